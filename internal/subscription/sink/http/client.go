@@ -8,7 +8,7 @@ import (
 )
 
 // maxConnAge limits how long connections are reused, so that the host name is resolved again periodically.
-const oldest = 5 * time.Minute
+const maxConnAge = 5 * time.Minute
 
 // client sends requests over a transport that is replaced as a whole. The zero value is ready to use.
 type client struct {
@@ -19,15 +19,15 @@ type client struct {
 
 // do sends a request without following redirects.
 func (c *client) do(request *http.Request) (*http.Response, error) {
-	of := http.Client{Transport: c.current(time.Now()), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return of.Do(request)
+	hc := http.Client{Transport: c.current(time.Now()), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return hc.Do(request)
 }
 
 func (c *client) current(now time.Time) *http.Transport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.transport != nil && now.Sub(c.since) > oldest {
-		c.giveUp()
+	if c.transport != nil && now.Sub(c.since) > maxConnAge {
+		c.dropTransport()
 	}
 	if c.transport == nil {
 		c.since = now
@@ -54,11 +54,11 @@ func newTransport() *http.Transport {
 func (c *client) renew() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.giveUp()
+	c.dropTransport()
 }
 
 // dropTransport closes idle connections. Connections in use are closed shortly after their requests finish.
-func (c *client) giveUp() {
+func (c *client) dropTransport() {
 	if c.transport != nil {
 		c.transport.CloseIdleConnections()
 		c.transport = nil

@@ -22,36 +22,36 @@ var faults = map[int]subscription.Fault{
 }
 
 // isTimeout reports whether the status indicates a timeout, in which case a smaller batch may succeed.
-func slow(status int) bool {
+func isTimeout(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
 }
 
-func (o *Sink) refused(answer *http.Response, said []byte, events int) error {
-	f := &subscription.Failure{Fault: faults[answer.StatusCode], Code: itoa(answer.StatusCode), RetryAfter: retryAfter(answer.Header.Get("Retry-After"), time.Now())}
-	words := answer.Status
+func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error {
+	f := &subscription.Failure{Fault: faults[resp.StatusCode], Code: itoa(resp.StatusCode), RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now())}
+	words := resp.Status
 	switch {
-	case answer.StatusCode/100 == 3:
+	case resp.StatusCode/100 == 3:
 		f.Fault = subscription.FaultStop
-		words += ": the webhook redirects to " + answer.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
-	case answer.StatusCode == http.StatusGone:
+		words += ": the webhook redirects to " + resp.Header.Get("Location") + ", and redirects are not followed; change the URL, then resume the subscription"
+	case resp.StatusCode == http.StatusGone:
 		words += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
-	case slow(answer.StatusCode) && events > 1:
+	case isTimeout(resp.StatusCode) && events > 1:
 		f.Fault = subscription.FaultSize
 	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnclear:
 		f.Fault = subscription.FaultReceiver
 	}
-	if text := strings.TrimSpace(string(said)); text != "" && utf8.ValidString(text) {
+	if text := strings.TrimSpace(string(body)); text != "" && utf8.ValidString(text) {
 		words += ": " + text
 	}
-	f.Words = o.words.Cut(words)
-	if len(f.Words) > mostWords {
-		f.Words = strings.ToValidUTF8(f.Words[:mostWords], "") + "…"
+	f.Words = o.secrets.Cut(words)
+	if len(f.Words) > maxMessageBytes {
+		f.Words = strings.ToValidUTF8(f.Words[:maxMessageBytes], "") + "…"
 	}
 	return f
 }
 
 // maxRetryAfter limits the delay that a receiver can request.
-const mostPatience = time.Hour
+const maxRetryAfter = time.Hour
 
 // retryAfter parses a Retry-After header, which is either a number of seconds or a date.
 func retryAfter(header string, now time.Time) time.Duration {
@@ -63,12 +63,12 @@ func retryAfter(header string, now time.Time) time.Duration {
 		}
 		wait = at.Sub(now)
 	}
-	return min(max(wait, 0), mostPatience)
+	return min(max(wait, 0), maxRetryAfter)
 }
 
 // requestFailure classifies a request that got no response. A request that was never sent is not the event's fault.
-func (o *Sink) unanswered(err error, events int) error {
-	f := &subscription.Failure{Words: o.words.Cut(err.Error())}
+func (o *Sink) requestFailure(err error, events int) error {
+	f := &subscription.Failure{Words: o.secrets.Cut(err.Error())}
 	var dial *net.OpError
 	var name *net.DNSError
 	var certificate *tls.CertificateVerificationError

@@ -32,7 +32,7 @@ type receiver struct {
 	bodies []string
 }
 
-func receive(t testing.TB, answer http.HandlerFunc) *receiver {
+func receive(t testing.TB, resp http.HandlerFunc) *receiver {
 	t.Helper()
 	r := &receiver{}
 	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -40,8 +40,8 @@ func receive(t testing.TB, answer http.HandlerFunc) *receiver {
 		r.mu.Lock()
 		r.got, r.bodies = append(r.got, request), append(r.bodies, string(body))
 		r.mu.Unlock()
-		if answer != nil {
-			answer(w, request)
+		if resp != nil {
+			resp(w, request)
 		}
 	}))
 	t.Cleanup(r.Close)
@@ -77,8 +77,8 @@ func open(t testing.TB, url, declared string, withState bool) *Sink {
 
 func at(t testing.TB, offset uint64, data string) subscription.Event {
 	t.Helper()
-	of := eventwire.Event{ID: fmt.Sprint("e", offset), Type: "Paid", Source: "/shop", Data: []byte(data)}
-	d := subscription.Event{Restart: 1767323045000, Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), offset, offset, []byte("orders"), []byte("k"), 1e18)}
+	rec := eventwire.Event{ID: fmt.Sprint("e", offset), Type: "Paid", Source: "/shop", Data: []byte(data)}
+	d := subscription.Event{Restart: 1767323045000, Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &rec), offset, offset, []byte("orders"), []byte("k"), 1e18)}
 	if err := eventwire.ViewRecorded(d.Recorded, &d.View); err != nil {
 		t.Fatal(err)
 	}
@@ -295,7 +295,7 @@ func TestOldConnectionsAreGivenUp(t *testing.T) {
 	var c client
 	now := time.Now()
 	first := c.current(now)
-	if c.current(now.Add(oldest)) != first || c.current(now.Add(oldest+1)) == first {
+	if c.current(now.Add(maxConnAge)) != first || c.current(now.Add(maxConnAge+1)) == first {
 		t.Error("a connection is used for 5 minutes")
 	}
 }

@@ -31,19 +31,19 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 		m.body = append(m.body, '[')
 	}
 	for i := range events {
-		var of eventwire.Recorded
-		if err := eventwire.AliasRecorded(events[i].Recorded, &of); err != nil {
-			return nil, refused(err)
+		var rec eventwire.Recorded
+		if err := eventwire.AliasRecorded(events[i].Recorded, &rec); err != nil {
+			return nil, eventFailure(err)
 		}
-		inJSON(&of, &events[i].View)
+		convertToJSON(&rec, &events[i].View)
 		if i > 0 {
 			m.body = append(m.body, ',')
 		}
 		var err error
-		if m.body, err = o.item(m.body, &of, &events[i]); err != nil {
-			return nil, refused(err)
+		if m.body, err = o.appendItem(m.body, &rec, &events[i]); err != nil {
+			return nil, eventFailure(err)
 		}
-		names.Write(subscription.AppendName(nil, events[i].Subscription, &of, events[i].Restart))
+		names.Write(subscription.AppendName(nil, events[i].Subscription, &rec, events[i].Restart))
 	}
 	if o.batch {
 		m.body = append(m.body, ']')
@@ -55,23 +55,23 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 	if !o.batch {
 		m.header.Set("Idempotency-Key", m.id)
 		if o.body != nil {
-			describe(m.header, &events[0])
+			setDeliveryHeaders(m.header, &events[0])
 		}
 	}
 	return m, nil
 }
 
 // convertToJSON replaces an event's non-JSON data with its JSON form, if a schema describes it.
-func inJSON(of *eventwire.Recorded, v *eventwire.View) {
-	if v.JSON == nil || jsondata.IsType(of.ContentType) {
+func convertToJSON(rec *eventwire.Recorded, v *eventwire.View) {
+	if v.JSON == nil || jsondata.IsType(rec.ContentType) {
 		return
 	}
 	if doc := v.JSON(v); len(doc) > 0 {
-		of.Data, of.ContentType = doc, jsondata.TypeJSON
+		rec.Data, rec.ContentType = doc, jsondata.TypeJSON
 	}
 }
 
-func refused(err error) error {
+func eventFailure(err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) {
 		return f
@@ -90,14 +90,14 @@ func (o *Sink) contentType() string {
 }
 
 // appendItem appends the encoding of one event to dst.
-func (o *Sink) item(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
+func (o *Sink) appendItem(dst []byte, rec *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
 	if o.body != nil {
 		return o.custom(dst, e)
 	}
 	if !o.withState {
-		return cloudEvent(dst, of, e)
+		return cloudEvent(dst, rec, e)
 	}
-	dst, err := cloudEvent(append(dst, `{"event":`...), of, e)
+	dst, err := cloudEvent(append(dst, `{"event":`...), rec, e)
 	if err != nil {
 		return nil, err
 	}
@@ -125,8 +125,8 @@ func (o *Sink) custom(dst []byte, e *subscription.Event) ([]byte, error) {
 }
 
 // cloudEvent appends a CloudEvent with the delivery attributes to dst.
-func cloudEvent(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
-	dst, err := cloudevents.AppendJSON(dst, of)
+func cloudEvent(dst []byte, rec *eventwire.Recorded, e *subscription.Event) ([]byte, error) {
+	dst, err := cloudevents.AppendJSON(dst, rec)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func cloudEvent(dst []byte, of *eventwire.Recorded, e *subscription.Event) ([]by
 }
 
 // setDeliveryHeaders adds the delivery attributes as headers.
-func describe(h http.Header, e *subscription.Event) {
+func setDeliveryHeaders(h http.Header, e *subscription.Event) {
 	h.Set("Gesta-Restart", itoa(e.Restart))
 	h.Set("Gesta-Revision", itoa(e.View.Revision))
 	if e.Repeated {
@@ -163,9 +163,9 @@ func newSigner(key string) (signer, error) {
 	bytes, err := base64.StdEncoding.DecodeString(text)
 	switch {
 	case key == "":
-		return nil, refuse("to.http.sign", "is an empty secret")
+		return nil, invalidField("to.http.sign", "is an empty secret")
 	case err != nil && marked:
-		return nil, refuse("to.http.sign", "starts with whsec_, but the rest is not valid base64")
+		return nil, invalidField("to.http.sign", "starts with whsec_, but the rest is not valid base64")
 	case err != nil:
 		return signer(key), nil
 	}

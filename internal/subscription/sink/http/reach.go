@@ -15,7 +15,7 @@ import (
 func (o *Sink) Reach(ctx context.Context) error {
 	to, err := url.Parse(o.url)
 	if err != nil {
-		return refuse("to.http.url", "is not a valid URL")
+		return invalidField("to.http.url", "is not a valid URL")
 	}
 	if proxy, err := http.ProxyFromEnvironment(&http.Request{URL: to}); err == nil && proxy != nil {
 		to = proxy
@@ -32,7 +32,7 @@ func (o *Sink) Reach(ctx context.Context) error {
 	}
 	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(to.Hostname(), cmp.Or(to.Port(), port)))
 	if err != nil {
-		return errors.New(o.words.Cut(err.Error()))
+		return errors.New(o.secrets.Cut(err.Error()))
 	}
 	return conn.Close()
 }

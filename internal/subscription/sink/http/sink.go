@@ -28,7 +28,7 @@ type Sink struct {
 	withState bool
 	body      *filter.Value
 	signers   []signer
-	words     redact.Words
+	secrets   redact.Words
 	client    client
 }
 
@@ -36,11 +36,11 @@ var _ subscription.Sink = (*Sink)(nil)
 
 const (
 	// defaultTimeout is the request timeout that Standard Webhooks recommends.
-	usualTimeout = 30 * time.Second
+	defaultTimeout = 30 * time.Second
 	// maxResponseBytes is how much of a response body is read so that the connection can be reused.
-	mostAnswer = 64 << 10
+	maxResponseBytes = 64 << 10
 	// maxMessageBytes is how much of the response appears in a failure message.
-	mostWords = 500
+	maxMessageBytes = 500
 )
 
 // Open returns the sink for a subscription. text resolves a literal value or a secret reference. The sink connects on
@@ -49,7 +49,7 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*
 	to := s.To.HTTP
 	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), batch: to.Batch > 0, withState: s.WithState}
 	if o.timeout <= 0 {
-		o.timeout = usualTimeout
+		o.timeout = defaultTimeout
 	}
 	var hidden []string
 	read := func(t resource.Text) (string, error) {
@@ -74,22 +74,22 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*
 		if err != nil {
 			return nil, err
 		}
-		of, err := newSigner(key)
+		rec, err := newSigner(key)
 		if err != nil {
 			return nil, err
 		}
-		o.signers = append(o.signers, of)
+		o.signers = append(o.signers, rec)
 	}
 	if to.Body != "" {
 		if o.body, err = filter.NewValues(s.WithState).Value(string(to.Body), "to.http.body"); err != nil {
 			return nil, err
 		}
 	}
-	o.words = redact.Of(append(hidden, redact.Passwords(o.url)...)...)
+	o.secrets = redact.Of(append(hidden, redact.Passwords(o.url)...)...)
 	return o, nil
 }
 
-func refuse(field, format string, args ...any) error {
+func invalidField(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }
 
@@ -97,7 +97,7 @@ func refuse(field, format string, args ...any) error {
 func checkURL(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return refuse("to.http.url", "must be an http:// or https:// URL with a host")
+		return invalidField("to.http.url", "must be an http:// or https:// URL with a host")
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (o *Sink) readHeaders(from map[string]resource.Text, text func(resource.Tex
 			return err
 		}
 		if !headerName.MatchString(name) || !headerValue.MatchString(value) {
-			return refuse("to.http.headers."+name, "is not a valid header; check for line breaks, for example at the end of the secret")
+			return invalidField("to.http.headers."+name, "is not a valid header; check for line breaks, for example at the end of the secret")
 		}
 		if http.CanonicalHeaderKey(name) == "Host" {
 			o.host = value
@@ -131,7 +131,7 @@ func (o *Sink) Close() { o.client.close() }
 
 // Deliver posts the events, in one request if batching is enabled and otherwise one by one.
 func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
-	if events = o.sayable(events); len(events) == 0 {
+	if events = o.dropUnencodable(events); len(events) == 0 {
 		return nil
 	}
 	if o.batch {
@@ -146,18 +146,18 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 }
 
 // dropUnencodable omits tombstones for which the custom body cannot be built because they have no data.
-func (o *Sink) sayable(events []subscription.Event) []subscription.Event {
-	mute := func(e subscription.Event) bool {
+func (o *Sink) dropUnencodable(events []subscription.Event) []subscription.Event {
+	unencodable := func(e subscription.Event) bool {
 		if o.body == nil || !e.Removes() {
 			return false
 		}
 		_, err := o.custom(nil, &e)
 		return err != nil && errs.AsPanic(err) == nil // a panic must fail the delivery, not drop the event
 	}
-	if !slices.ContainsFunc(events, mute) {
+	if !slices.ContainsFunc(events, unencodable) {
 		return events
 	}
-	return slices.DeleteFunc(slices.Clone(events), mute)
+	return slices.DeleteFunc(slices.Clone(events), unencodable)
 }
 
 func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
@@ -177,7 +177,7 @@ func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
 func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, method, o.url, bytes.NewReader(m.body))
 	if err != nil {
-		return nil, &subscription.Failure{Fault: subscription.FaultStop, Words: o.words.Cut(err.Error()) + ": change the URL, then resume the subscription"}
+		return nil, &subscription.Failure{Fault: subscription.FaultStop, Words: o.secrets.Cut(err.Error()) + ": change the URL, then resume the subscription"}
 	}
 	request.Host = o.host
 	request.Header.Set("User-Agent", "gesta")
@@ -196,17 +196,17 @@ func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Re
 }
 
 func (o *Sink) send(request *http.Request, events int) error {
-	answer, err := o.client.do(request)
+	resp, err := o.client.do(request)
 	if err != nil {
-		return o.unanswered(err, events)
+		return o.requestFailure(err, events)
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	// only the status matters, so read errors are ignored
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, mostAnswer))
-	if answer.StatusCode/100 == 2 {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
+	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	return o.refused(answer, said, events)
+	return o.statusFailure(resp, body, events)
 }
 
 func itoa[T int | int64 | uint64](n T) string { return strconv.FormatInt(int64(n), 10) }

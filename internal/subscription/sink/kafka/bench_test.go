@@ -47,7 +47,7 @@ func BenchmarkTransactions(b *testing.B) {
 				events[i] = made(b, s.next, eventwire.Event{Type: "OrderPlaced", ContentType: "application/json", Data: []byte(data)}, fmt.Sprint("order-", i))
 			}
 			count += len(events)
-			records, err := s.maker.records(events, 0, time.Now())
+			records, err := s.builder.records(events, 0, time.Now())
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -97,7 +97,7 @@ func BenchmarkTransactions(b *testing.B) {
 
 // BenchmarkRecords makes records of events.
 func BenchmarkRecords(b *testing.B) {
-	m, err := newMaker((&kafkaFor{t: b, address: "k:9092"}).subscription("topic: t").To.Kafka, false)
+	m, err := newRecordBuilder((&kafkaFor{t: b, address: "k:9092"}).subscription("topic: t").To.Kafka, false)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -24,28 +24,28 @@ const checkID = "gesta-check-"
 
 // check verifies that the brokers provide everything that delivery needs, without writing records. The checks run
 // concurrently, because the caller of apply is waiting.
-func (c *common) check(ctx context.Context, at declared) (notes []string, err error) {
-	var questions []func() error
+func (c *common) check(ctx context.Context, at configuredCluster) (notes []string, err error) {
+	var checks []func() error
 	if c.to.Exact() {
-		questions = append(questions,
+		checks = append(checks,
 			func() error { return checkTransactions(ctx, at) },
 			func() error {
-				return checkTopic(ctx, at, c.to.Cursors, partitions, leastSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
+				return checkTopic(ctx, at, c.to.Cursors, partitions, minimalSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
 			})
 	}
-	if c.maker.topic != "" {
-		questions = append(questions, func() error {
-			if err := checkTopic(ctx, at, c.maker.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE"); err != nil {
+	if c.builder.topic != "" {
+		checks = append(checks, func() error {
+			if err := checkTopic(ctx, at, c.builder.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE"); err != nil {
 				return err
 			}
-			found, err := at.Topic(ctx, c.maker.topic)
+			found, err := at.Topic(ctx, c.builder.topic)
 			if err == nil && found != nil {
-				notes, err = c.maker.suits(found)
+				notes, err = c.builder.validateTopic(found)
 			}
 			return err
 		})
 	}
-	if err := first(append([]func() error{func() error { return at.Reach(ctx) }}, questions...)); err != nil {
+	if err := runChecks(append([]func() error{func() error { return at.Reach(ctx) }}, checks...)); err != nil {
 		return nil, err
 	}
 	if c.to.Exact() {
@@ -55,18 +55,18 @@ func (c *common) check(ctx context.Context, at declared) (notes []string, err er
 }
 
 // runChecks runs all checks concurrently and returns the first error in slice order.
-func first(questions []func() error) error {
-	answers := make([]error, len(questions))
+func runChecks(checks []func() error) error {
+	results := make([]error, len(checks))
 	var asked sync.WaitGroup
-	for i, ask := range questions {
-		asked.Go(func() { answers[i] = errs.Guard(ask) })
+	for i, ask := range checks {
+		asked.Go(func() { results[i] = errs.Guard(ask) })
 	}
 	asked.Wait()
-	return cmp.Or(answers...)
+	return cmp.Or(results...)
 }
 
 // checkTransactions initializes an unused transactional ID.
-func checkTransactions(ctx context.Context, at declared) error {
+func checkTransactions(ctx context.Context, at configuredCluster) error {
 	p, _, err := at.Take(ctx, checkID+rand.Text(), nil) // random, because other nodes check concurrently
 	if err == nil {
 		p.Close()
@@ -79,7 +79,7 @@ func checkTransactions(ctx context.Context, at declared) error {
 }
 
 // checkTopic reports missing permissions on a topic, or the reason why it cannot be created.
-func checkTopic(ctx context.Context, at declared, name string, partitions int, settings map[string]string, rights ...string) error {
+func checkTopic(ctx context.Context, at configuredCluster, name string, partitions int, settings map[string]string, permissions ...string) error {
 	found, err := at.Topic(ctx, name)
 	if err != nil {
 		return err
@@ -87,20 +87,20 @@ func checkTopic(ctx context.Context, at declared, name string, partitions int, s
 	if found == nil {
 		return at.MayCreate(ctx, name, partitions, settings)
 	}
-	if missing := found.Lacks(rights...); len(missing) > 0 {
+	if missing := found.Lacks(permissions...); len(missing) > 0 {
 		return &subscription.Failure{Fault: subscription.FaultReceiver, Words: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
 	}
 	if settings != nil {
-		return checkCursors(name, found)
+		return checkCheckpointTopic(name, found)
 	}
 	return nil
 }
 
 // defaultMaxEventSize is the largest event that a node accepts with default settings.
-const largestEvent = 1 << 20
+const defaultMaxEventSize = 1 << 20
 
 // validateTopic checks a topic's settings against the records that will be written to it.
-func (m *maker) suits(t *kafka.Topic) (notes []string, err error) {
+func (m *recordBuilder) validateTopic(t *kafka.Topic) (notes []string, err error) {
 	if strings.Contains(t.Settings["cleanup.policy"], "compact") {
 		if m.key != nil {
 			if kind, _ := m.key.Kind(); kind == filter.None || kind == filter.Null {
@@ -110,8 +110,8 @@ func (m *maker) suits(t *kafka.Topic) (notes []string, err error) {
 		}
 		notes = append(notes, fmt.Sprintf("topic %s is compacted and retains only the latest event of each key", m.topic))
 	}
-	if most, err := strconv.Atoi(t.Settings["max.message.bytes"]); err == nil && most < largestEvent {
-		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event parks its stream", m.topic, most))
+	if limit, err := strconv.Atoi(t.Settings["max.message.bytes"]); err == nil && limit < defaultMaxEventSize {
+		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event parks its stream", m.topic, limit))
 	}
 	if ms, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && ms > 0 && m.timestamp != nil && strings.Contains(t.Settings["cleanup.policy"], "delete") {
 		notes = append(notes, fmt.Sprintf("topic %s deletes records %s after their to.kafka.timestamp; old events may be deleted immediately",

@@ -38,12 +38,12 @@ type Reader interface {
 }
 
 // configuredCluster is a Cluster whose producers use the subscription's options.
-type declared struct {
+type configuredCluster struct {
 	*kafka.Cluster
 	options []kgo.Opt
 }
 
-func (d declared) TakeOver(ctx context.Context, id string, written []kafka.Partition) (Producer, kafka.Mark, error) {
+func (d configuredCluster) TakeOver(ctx context.Context, id string, written []kafka.Partition) (Producer, kafka.Mark, error) {
 	p, mark, err := d.Cluster.TakeOver(ctx, id, written, d.options...)
 	if err != nil {
 		return nil, mark, err // avoids a non-nil interface that holds a nil pointer
@@ -51,7 +51,7 @@ func (d declared) TakeOver(ctx context.Context, id string, written []kafka.Parti
 	return p, mark, nil
 }
 
-func (d declared) Read(topic string, from map[int32]kafka.Place) (Reader, error) {
+func (d configuredCluster) Read(topic string, from map[int32]kafka.Place) (Reader, error) {
 	r, err := d.Cluster.Read(topic, from)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 )
 
 // errorClass is the classification of a Kafka error code, with a hint for the operator.
-type meaning struct {
+type errorClass struct {
 	fault subscription.Fault
 	hint  string
 }
@@ -19,11 +19,11 @@ type meaning struct {
 const (
 	hintCompression = "the brokers may not support this compression codec; try to.kafka.compression: none"
 	hintTopic       = "the topic does not exist or was deleted"
-	hintRights      = "the Kafka user needs Write and Describe on the topic, Read on the checkpoint topic, and Write on the transactional ID prefix gesta-"
+	hintPermissions = "the Kafka user needs Write and Describe on the topic, Read on the checkpoint topic, and Write on the transactional ID prefix gesta-"
 )
 
 // errorClasses lists the codes that are permanent or have a known cause. All others are treated as FaultSink.
-var meanings = map[int16]meaning{
+var errorClasses = map[int16]errorClass{
 	kerr.MessageTooLarge.Code:    {subscription.FaultSize, "the record exceeds the topic's max.message.bytes"},
 	kerr.RecordListTooLarge.Code: {subscription.FaultSize, "the batch exceeds the topic's segment size"},
 	kerr.InvalidRecord.Code:      {subscription.FaultEvent, "a compacted topic requires a record key"},
@@ -35,9 +35,9 @@ var meanings = map[int16]meaning{
 	kerr.UnknownTopicOrPartition.Code:     {subscription.FaultReceiver, hintTopic},
 	kerr.UnknownTopicID.Code:              {subscription.FaultReceiver, hintTopic},
 
-	kerr.TopicAuthorizationFailed.Code:           {subscription.FaultReceiver, hintRights},
-	kerr.TransactionalIDAuthorizationFailed.Code: {subscription.FaultReceiver, hintRights},
-	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultReceiver, hintRights},
+	kerr.TopicAuthorizationFailed.Code:           {subscription.FaultReceiver, hintPermissions},
+	kerr.TransactionalIDAuthorizationFailed.Code: {subscription.FaultReceiver, hintPermissions},
+	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultReceiver, hintPermissions},
 }
 
 // failure classifies an error by its Kafka error code, never by its text.
@@ -46,18 +46,18 @@ func (c *common) failure(err error) error {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
-	var said *kerr.Error
-	if errors.As(err, &said) {
-		f.Code = strconv.Itoa(int(said.Code))
-		if means, is := meanings[said.Code]; is {
+	var kafkaErr *kerr.Error
+	if errors.As(err, &kafkaErr) {
+		f.Code = strconv.Itoa(int(kafkaErr.Code))
+		if means, is := errorClasses[kafkaErr.Code]; is {
 			f.Fault = means.fault
 			f.Words += "; " + means.hint
 		}
-		if said.Code == kerr.InvalidTimestamp.Code && c.maker.timestamp != nil {
+		if kafkaErr.Code == kerr.InvalidTimestamp.Code && c.builder.timestamp != nil {
 			f.Fault = subscription.FaultEvent
 		}
 	}
-	f.Words = c.words.Cut(f.Words)
+	f.Words = c.secrets.Cut(f.Words)
 	return f
 }
 

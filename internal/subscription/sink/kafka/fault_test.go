@@ -33,11 +33,11 @@ func TestFaults(t *testing.T) {
 		{"", errors.New("no route to pa55word"), subscription.FaultReceiver, "no route to ***"},
 	} {
 		s := k.subscription("topic: t" + c.declared)
-		common, err := newCommon(s, declared{})
+		common, err := newCommon(s, configuredCluster{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		common.words = redact.Of("pa55word")
+		common.secrets = redact.Of("pa55word")
 		var f *subscription.Failure
 		if err := common.failure(fmt.Errorf("produced: %w", c.err)); !errors.As(err, &f) || f.Fault != c.fault || !strings.Contains(f.Words, c.words) {
 			t.Errorf("%v%s: %+v, want fault %d and %q", c.err, c.declared, f, c.fault, c.words)

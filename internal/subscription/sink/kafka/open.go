@@ -12,18 +12,18 @@ import (
 
 // common holds the state that Sink and TxSink share.
 type common struct {
-	to     *resource.Kafka
-	maker  *maker
-	topics *topics
-	words  redact.Words
-	at     *declared // nil if the cluster is simulated
+	to      *resource.Kafka
+	builder *recordBuilder
+	topics  *topics
+	secrets redact.Words
+	at      *configuredCluster // nil if the cluster is simulated
 }
 
 // Open returns the subscription's sink: a TxSink, or a Sink if exactly-once delivery is disabled. text resolves a
 // literal value or a secret reference. The sink connects on first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (subscription.Receiver, error) {
 	to := s.To.Kafka
-	words, err := hidden(to.SASL, text)
+	words, err := saslSecrets(to.SASL, text)
 	if err != nil {
 		return subscription.Receiver{}, err
 	}
@@ -31,14 +31,14 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 	if err != nil { // a TLS file on this node is unreadable
 		return subscription.Receiver{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
 	}
-	d := declared{cluster, optionsOf(to)}
+	d := configuredCluster{cluster, optionsOf(to)}
 	c, err := newCommon(s, d)
 	if err != nil {
 		return subscription.Receiver{}, err
 	}
-	c.words, c.at = words, &d
+	c.secrets, c.at = words, &d
 	if to.Exact() {
-		return subscription.Receiver{Ledger: newLedger(c, d)}, nil
+		return subscription.Receiver{Ledger: newTxSink(c, d)}, nil
 	}
 	return subscription.Receiver{Sink: &Sink{common: c, turn: make(chan struct{}, 1)}}, nil
 }
@@ -49,13 +49,13 @@ func New(s *resource.Subscription, at Cluster) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newLedger(c, at), nil
+	return newTxSink(c, at), nil
 }
 
 func newCommon(s *resource.Subscription, at Cluster) (c common, err error) {
 	c.to = s.To.Kafka
 	c.topics = &topics{at: at, partitions: c.to.Partitions}
-	c.maker, err = newMaker(c.to, s.WithState)
+	c.builder, err = newRecordBuilder(c.to, s.WithState)
 	return c, err
 }
 
@@ -69,7 +69,7 @@ func (c *common) Check(ctx context.Context) (notes []string, err error) {
 }
 
 // saslSecrets returns the credentials that must be redacted from errors.
-func hidden(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Words, error) {
+func saslSecrets(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Words, error) {
 	var all []string
 	if s != nil {
 		for _, t := range []resource.Text{s.Password, s.Token} {

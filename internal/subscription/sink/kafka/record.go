@@ -19,26 +19,26 @@ import (
 )
 
 // recordBuilder converts events to Kafka records.
-type maker struct {
+type recordBuilder struct {
 	topic                string // the Kafka topic; empty if its name contains expressions
-	name                 []part
+	name                 []namePart
 	key, data, timestamp *filter.Value
 }
 
 // namePart is one part of a topic name template: literal text or an expression.
-type part struct {
+type namePart struct {
 	text  string
 	value *filter.Value
 }
 
-func newMaker(to *resource.Kafka, withState bool) (*maker, error) {
+func newRecordBuilder(to *resource.Kafka, withState bool) (*recordBuilder, error) {
 	const at = "to.kafka."
 	language := filter.NewValues(withState)
-	m := &maker{}
+	m := &recordBuilder{}
 	var plain bool
 	if m.topic, plain = to.Name(); !plain {
 		for text, expression := range resource.Template(to.Topic).All() {
-			p := part{text: text}
+			p := namePart{text: text}
 			if expression != "" {
 				var err error
 				if p.value, err = language.Value(expression, at+"topic"); err != nil {
@@ -78,11 +78,11 @@ const (
 )
 
 // droppedMetadata lists the metadata that describes where an event came from. The new record has its own values.
-var notPassedOn = []string{metaPartition, metaOffset, kafka.OriginName, nameRestart, nameRepeated, nameLate}
+var droppedMetadata = []string{metaPartition, metaOffset, kafka.OriginName, nameRestart, nameRepeated, nameLate}
 
 // records returns one record per event, in order, with spare capacity for more records. It omits a tombstone if the
 // expressions need data that it lacks. It fails on the first other event that cannot be converted.
-func (m *maker) records(events []subscription.Event, more int, now time.Time) ([]*kgo.Record, error) {
+func (m *recordBuilder) records(events []subscription.Event, more int, now time.Time) ([]*kgo.Record, error) {
 	room := make([]kgo.Record, len(events))
 	all := make([]*kgo.Record, 0, len(events)+more)
 	headers := kafka.NewRoom(len(events))
@@ -106,7 +106,7 @@ func (m *maker) records(events []subscription.Event, more int, now time.Time) ([
 	return all, nil
 }
 
-func (m *maker) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, headers *kafka.Room) error {
+func (m *recordBuilder) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, headers *kafka.Room) error {
 	var of eventwire.Recorded
 	if err := eventwire.AliasRecorded(e.Recorded, &of); err != nil {
 		return err
@@ -143,7 +143,7 @@ func valueOf(x *filter.Value, scope *filter.Scope) (filter.Result, error) {
 	return result, err
 }
 
-func (m *maker) topicOf(scope *filter.Scope) (string, error) {
+func (m *recordBuilder) topicOf(scope *filter.Scope) (string, error) {
 	if m.topic != "" {
 		return m.topic, nil
 	}
@@ -174,7 +174,7 @@ func textOf(r filter.Result) string {
 	return string(r.AppendJSON(nil))
 }
 
-func (m *maker) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
+func (m *recordBuilder) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.key == nil {
 		partition := int32(-1)
 		if r.Key, partition = kafka.Bytes(of.Key); partition >= 0 {
@@ -190,7 +190,7 @@ func (m *maker) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *filter.Sco
 }
 
 // fillValue sets the record's value to the event's payload, or to the result of the data expression.
-func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
+func (m *recordBuilder) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.data == nil {
 		if r.Value = of.Data; of.Data == nil && of.Type != kafka.TombstoneType {
 			r.Value = []byte{} // a null value would delete the key in a compacted topic
@@ -201,7 +201,7 @@ func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.S
 	switch {
 	case err != nil || result.Kind == filter.Null:
 		return err
-	case isWhole(result, of.Data):
+	case isPayload(result, of.Data):
 		r.Value = of.Data
 	case result.Kind == filter.Bytes:
 		r.Value, of.ContentType = []byte(result.Text), "application/octet-stream"
@@ -215,7 +215,7 @@ func (m *maker) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.S
 const registryPrefix = 5
 
 // isPayload reports whether an expression returned the payload itself, which is then written byte for byte.
-func isWhole(r filter.Result, data []byte) bool {
+func isPayload(r filter.Result, data []byte) bool {
 	whole := bytes.TrimSpace(data)
 	return len(data) > 0 && r.Text != "" && (string(whole) == r.Text ||
 		data[0] == 0 && len(data) > registryPrefix && string(bytes.TrimSpace(data[registryPrefix:])) == r.Text)
@@ -251,7 +251,7 @@ func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, r
 	if broken == nil { // otherwise, the entry is ordinary user metadata
 		delete(of.Metadata, kafka.HeadersName)
 	}
-	for _, name := range notPassedOn {
+	for _, name := range droppedMetadata {
 		delete(of.Metadata, name)
 	}
 	if err := room.Headers(of); err != nil {

@@ -20,7 +20,7 @@ func record(t *testing.T, declared string, e subscription.Event) (*kgo.Record, e
 	t.Helper()
 	s := (&kafkaFor{t: t, address: "k:9092"}).subscription(declared)
 	s.WithState = true
-	m, err := newMaker(s.To.Kafka, true)
+	m, err := newRecordBuilder(s.To.Kafka, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func TestRemovedStream(t *testing.T) {
 		"topic: t, key: data.n":                      0,
 		`topic: "t-{data.region}"`:                   0,
 	} {
-		m, err := newMaker((&kafkaFor{t: t, address: "k:9092"}).subscription(declared).To.Kafka, false)
+		m, err := newRecordBuilder((&kafkaFor{t: t, address: "k:9092"}).subscription(declared).To.Kafka, false)
 		if err != nil {
 			t.Fatal(err)
 		}

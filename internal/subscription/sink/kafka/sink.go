@@ -30,11 +30,11 @@ func (s *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 }
 
 func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err error) {
-	records, err := s.maker.records(events, 0, time.Now())
+	records, err := s.builder.records(events, 0, time.Now())
 	if err != nil {
 		return err
 	}
-	if err := s.topics.need(ctx, records); err != nil {
+	if err := s.topics.ensure(ctx, records); err != nil {
 		return err
 	}
 	if s.writer == nil {

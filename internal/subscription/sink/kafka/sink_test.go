@@ -44,12 +44,12 @@ func TestQuota(t *testing.T) {
 	s := k.open("topic: " + topic + ", compression: none")
 	quota := func(remove bool) {
 		t.Helper()
-		said, err := k.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		kafkaErr, err := k.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: kadm.StringPtr("gesta")}},
 			Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 100_000, Remove: remove}},
 		}})
-		if err != nil || said[0].Err != nil {
-			t.Fatal(err, said)
+		if err != nil || kafkaErr[0].Err != nil {
+			t.Fatal(err, kafkaErr)
 		}
 	}
 	quota(false)

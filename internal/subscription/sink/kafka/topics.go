@@ -24,10 +24,10 @@ type topics struct {
 }
 
 // maxKnownTopics limits the cache, because names that are computed from events can be numerous.
-const mostKnown = 10_000
+const maxKnownTopics = 10_000
 
 // ensure creates the records' topics if they do not exist.
-func (t *topics) need(ctx context.Context, records []*kgo.Record) error {
+func (t *topics) ensure(ctx context.Context, records []*kgo.Record) error {
 	last := ""
 	for _, r := range records {
 		if r.Topic == last {
@@ -65,7 +65,7 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.known) >= mostKnown || t.known == nil {
+	if len(t.known) >= maxKnownTopics || t.known == nil {
 		t.known = map[string]bool{}
 	}
 	t.known[name] = true
@@ -73,7 +73,7 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 }
 
 // allPartitions returns all partitions of those named topics that exist.
-func (t *topics) parts(ctx context.Context, names []string) (parts []kafka.Partition, err error) {
+func (t *topics) allPartitions(ctx context.Context, names []string) (parts []kafka.Partition, err error) {
 	for _, name := range names {
 		found, err := t.at.Topic(ctx, name)
 		if err != nil {

@@ -20,7 +20,7 @@ type effects struct {
 	keys   [][]string
 	table  *table
 	calls  []sqlsink.Call
-	own    []call
+	parsed []call
 }
 
 func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
@@ -31,7 +31,7 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 		e.calls, err = l.plan.Calls(events)
 	default:
 		if e.batch, err = l.plan.Touches(lane, events); err == nil {
-			err = checkMembers(e.batch.Columns)
+			err = checkFieldNames(e.batch.Columns)
 		}
 		if e.batch != nil && e.batch.Empty() {
 			e.batch = nil // no event affects a row
@@ -41,13 +41,13 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 }
 
 // checkFieldNames rejects event fields whose names are not valid column names.
-func checkMembers(names []string) error {
+func checkFieldNames(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		folded := strings.ToLower(name)
 		if !isName(name) || seen[folded] {
 			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
-				"MySQL column names have 1 to %d characters and are case-insensitive", name, mostName))
+				"MySQL column names have 1 to %d characters and are case-insensitive", name, maxNameLength))
 		}
 		seen[folded] = true
 	}
@@ -55,27 +55,27 @@ func checkMembers(names []string) error {
 }
 
 func isName(s string) bool {
-	return s != "" && len([]rune(s)) <= mostName && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
+	return s != "" && len([]rune(s)) <= maxNameLength && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
 }
 
 // useCachedSchema loads the cached catalog data. It reports whether that is sufficient for the batch and no DDL is
 // needed.
-func (e *effects) recall(s session) bool {
+func (e *effects) useCachedSchema(s session) bool {
 	if e.batch == nil {
 		own := e.Ledger.calls.Load()
 		if own != nil {
-			e.own = *own
+			e.parsed = *own
 		}
 		return len(e.calls) == 0 || own != nil
 	}
 	e.table = e.known.Load()
-	return e.table != nil && e.table.there && len(e.change(e.table, e.batch, s.about.maria)) == 0
+	return e.table != nil && e.table.exists && len(e.neededDDL(e.table, e.batch, s.info.maria)) == 0
 }
 
 // loadSchema reads the catalog and creates any missing table or columns.
-func (e *effects) learn(ctx context.Context, s session) (err error) {
+func (e *effects) loadSchema(ctx context.Context, s session) (err error) {
 	if e.batch == nil {
-		e.own, err = e.prepareCalls(ctx, s)
+		e.parsed, err = e.prepareCalls(ctx, s)
 	} else {
 		e.table, err = e.prepare(ctx, s, e.batch)
 	}
@@ -104,7 +104,7 @@ func (e *effects) columns(names []string) []*column {
 func (e *effects) clear(to *script) {
 	w := &writer{target: e.target(), keys: e.columns(e.batch.OfStream), script: to}
 	keys := e.batch.GoneKeys(func(i int, value filter.Result) (string, error) { return w.keys[i].key(value) })
-	if e.table.there {
+	if e.table.exists {
 		w.delete(keys)
 	}
 }
@@ -131,8 +131,8 @@ func (e *effects) write(ctx context.Context, s session, to *script) (err error) 
 	if err := w.statements(changes); err != nil {
 		return err
 	}
-	e.remember(changes, to)
-	return w.apart(changes)
+	e.recordDeletions(changes, to)
+	return w.checkCollisions(changes)
 }
 
 // mark returns the table's identifier in gesta_deleted.
@@ -164,9 +164,9 @@ func (e *effects) versions(ctx context.Context, s session, w *writer) (map[strin
 	gone, mark := e.qualified(deleted), text(e.mark())
 	// locks until the transaction ends
 	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
-	answers, err := s.query(ctx, strings.Join([]string{
+	results, err := s.query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, gone, mark, hash("")),
-		fmt.Sprintf("select %s, %s from %s where %s", each(w.keys, "?", ", "), quote(guard.name), w.target, w.in(keys)),
+		fmt.Sprintf("select %s, %s from %s where %s", joinColumns(w.keys, "?", ", "), quote(guard.name), w.target, w.in(keys)),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
 			gone, mark, strings.Join(hashes, ", ")),
 	}, "; "))
@@ -174,13 +174,13 @@ func (e *effects) versions(ctx context.Context, s session, w *writer) (map[strin
 		return nil, err
 	}
 	known := map[string]*sqlsink.Version{}
-	for _, row := range answers[0] {
+	for _, row := range results[0] {
 		key := w.keyOf(row)
 		if v := sqlsink.ReadVersion(versionText(row[len(key)].String)); v != nil {
 			known[sqlsink.Name(key)] = v
 		}
 	}
-	for _, row := range answers[1] {
+	for _, row := range results[1] {
 		if v := sqlsink.ReadVersion(row[1].String); v != nil {
 			known[sqlsink.Name(sqlsink.ReadKey(row[0].String))] = v
 		}
@@ -197,7 +197,7 @@ func versionText(s string) string {
 }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
-func (e *effects) remember(changes []*sqlsink.Change, to *script) {
+func (e *effects) recordDeletions(changes []*sqlsink.Change, to *script) {
 	if e.plan.Version == "" {
 		return
 	}

@@ -34,7 +34,7 @@ var faults = map[subscription.Fault][]uint16{
 var readOnly = []uint16{1290, 1792, 1836}
 
 // sessionEnded lists the errors with which a server terminates a session, leaving the outcome unknown.
-var ended = []uint16{1053, 1180, 1927, 4031}
+var sessionEnded = []uint16{1053, 1180, 1927, 4031}
 
 var faultOf = func() map[uint16]subscription.Fault {
 	all := map[uint16]subscription.Fault{}
@@ -52,24 +52,24 @@ func (l *Ledger) failure(err error) error {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.words.Cut(oneLine)}
-	var said *driver.MySQLError
-	if !errors.As(err, &said) {
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.secrets.Cut(oneLine)}
+	var dbErr *driver.MySQLError
+	if !errors.As(err, &dbErr) {
 		if errors.Is(err, driver.ErrPktTooLarge) {
 			f.Fault = subscription.FaultSize
 		}
 		return f
 	}
-	f.Fault, f.Code = faultOf[said.Number], strconv.Itoa(int(said.Number))
-	f.Words = l.pool.words.Cut(said.Message + l.hint(said.Number))
-	if said.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
+	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
+	f.Words = l.pool.secrets.Cut(dbErr.Message + l.hint(dbErr.Number))
+	if dbErr.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Fault == subscription.FaultEvent {
-		f.Column = l.columnIn(said.Message)
+		f.Column = l.columnIn(dbErr.Message)
 	}
 	for _, number := range readOnly {
-		if said.Number == number {
+		if dbErr.Number == number {
 			l.pool.renew()
 		}
 	}
@@ -107,13 +107,13 @@ func (l *Ledger) columnIn(words string) (name string) {
 
 // outcomeUnknown reports whether err leaves the outcome unknown, because the server did not respond or ended the
 // session.
-func unanswered(err error) bool {
-	var said *driver.MySQLError
-	if !errors.As(err, &said) {
+func outcomeUnknown(err error) bool {
+	var dbErr *driver.MySQLError
+	if !errors.As(err, &dbErr) {
 		return true
 	}
-	for _, number := range ended {
-		if said.Number == number {
+	for _, number := range sessionEnded {
+		if dbErr.Number == number {
 			return true
 		}
 	}

@@ -34,20 +34,20 @@ func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``"
 // script collects statements into as few packets as possible.
 type script struct {
 	// limit is the maximum packet size in bytes, unless a single statement is larger.
-	most    int
+	limit   int
 	packets []string
-	now     []byte
+	current []byte
 }
 
 // add appends a complete statement.
 func (s *script) add(statement string) {
-	if len(s.now) > 0 && len(s.now)+len(statement) > s.most {
+	if len(s.current) > 0 && len(s.current)+len(statement) > s.limit {
 		s.flush()
 	}
-	if len(s.now) > 0 {
-		s.now = append(s.now, "\n;\n"...) // the newline terminates a trailing comment
+	if len(s.current) > 0 {
+		s.current = append(s.current, "\n;\n"...) // the newline terminates a trailing comment
 	}
-	s.now = append(s.now, statement...)
+	s.current = append(s.current, statement...)
 }
 
 // send executes the completed packets.
@@ -62,7 +62,7 @@ func (s *script) send(ctx context.Context, to session) error {
 }
 
 func (s *script) flush() {
-	if len(s.now) > 0 {
-		s.packets, s.now = append(s.packets, string(s.now)), s.now[:0]
+	if len(s.current) > 0 {
+		s.packets, s.current = append(s.packets, string(s.current)), s.current[:0]
 	}
 }

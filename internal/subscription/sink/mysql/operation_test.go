@@ -123,9 +123,9 @@ func TestATableReplacedWithinABatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.leave()
+		defer c.release()
 		now := result{{{String: mark, Valid: true}}}[0][0]
-		if err := c.run(t.Context(), begin+s.move(s.lane, []byte("x"), now)); err == nil || !strings.Contains(err.Error(), "1048") {
+		if err := c.run(t.Context(), begin+s.updateCheckpoint(s.lane, []byte("x"), now)); err == nil || !strings.Contains(err.Error(), "1048") {
 			t.Errorf("the cursor moved for another table: %v", err)
 		}
 	})
@@ -242,7 +242,7 @@ func TestADeadLeader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer dead.leave()
+		defer dead.release()
 		if _, err := s.lock(t.Context(), dead, s.lane, false); err != nil {
 			t.Fatal(err)
 		}
@@ -271,10 +271,10 @@ func TestAProcedureThatCommits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.leave()
-		answers, err := c.query(t.Context(), begin+"select @@sql_mode, @@time_zone, @@autocommit")
-		if err != nil || !strings.Contains(answers[0][0][0].String, "STRICT") || answers[0][0][1].String != "+00:00" || answers[0][0][2].String != "1" {
-			t.Errorf("what the procedure has set is still there: %v %v", answers, err)
+		defer c.release()
+		results, err := c.query(t.Context(), begin+"select @@sql_mode, @@time_zone, @@autocommit")
+		if err != nil || !strings.Contains(results[0][0][0].String, "STRICT") || results[0][0][1].String != "+00:00" || results[0][0][2].String != "1" {
+			t.Errorf("what the procedure has set is still there: %v %v", results, err)
 		}
 	})
 }
@@ -423,7 +423,7 @@ func TestShardsShareConnections(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if n := pools.Connections(); n > usualConnections {
+		if n := pools.Connections(); n > maxConnections {
 			t.Errorf("%d connections", n)
 		}
 		db.expect("select sum(counter) from gesta_cursors", "180")
@@ -503,12 +503,12 @@ func killServer(t *testing.T, kind string) {
 }
 
 func TestOldServers(t *testing.T) {
-	for said, is := range map[string]bool{"8.0.16": true, "8.0.17": false, "9.6.0": false, "5.7.44-log": true, "whatever": false} {
-		if older(said, oldest[false]) != is {
-			t.Error(said)
+	for dbErr, is := range map[string]bool{"8.0.16": true, "8.0.17": false, "9.6.0": false, "5.7.44-log": true, "whatever": false} {
+		if older(dbErr, minVersion[false]) != is {
+			t.Error(dbErr)
 		}
 	}
-	if !older("10.4.34-MariaDB", oldest[true]) || older("10.11.6-MariaDB-0+deb12u1", oldest[true]) {
+	if !older("10.4.34-MariaDB", minVersion[true]) || older("10.11.6-MariaDB-0+deb12u1", minVersion[true]) {
 		t.Error("MariaDB")
 	}
 }

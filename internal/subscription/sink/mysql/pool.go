@@ -21,14 +21,14 @@ import (
 const (
 	// maxConnections is how many connections a node opens per URL, for all shards and subscriptions together. Databases
 	// allow only a limited number.
-	usualConnections = 4
+	maxConnections = 4
 	// idleTransaction is the number of seconds after which the server ends a silent session, which releases the locks
 	// of a dead leader.
 	idleTransaction = 30
 	// idleConnection must be shorter than idleTransaction.
 	idleConnection = 20 * time.Second
 	// maxPacketBytes limits the memory for a batch's SQL text, even if the server accepts larger packets.
-	mostPacket = 4 << 20
+	maxPacketBytes = 4 << 20
 )
 
 // variables are the session variables of every connection.
@@ -49,16 +49,16 @@ type Pools struct {
 type pool struct {
 	*sql.DB
 	user, database string
-	words          redact.Words
+	secrets        redact.Words
 	users          int
 	renewed        atomic.Int32
 
-	server sync.Mutex
-	about  *server
+	infoMu sync.Mutex
+	info   *serverInfo
 }
 
 // serverInfo describes a database server.
-type server struct {
+type serverInfo struct {
 	maria bool
 	// packet is the server's max_allowed_packet, in bytes.
 	packet int
@@ -66,7 +66,7 @@ type server struct {
 
 // open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
 // only its password.
-func (p *Pools) open(url string, hidden bool) (*pool, error) {
+func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if of := p.pools[url]; of != nil {
@@ -87,12 +87,12 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
 	}
 	words := redact.Of(redact.Passwords(url)...)
-	if hidden {
+	if secretURL {
 		words = redact.Of(url)
 	}
-	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, words: words, users: 1}
-	of.SetMaxOpenConns(usualConnections)
-	of.SetMaxIdleConns(usualConnections)
+	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words, users: 1}
+	of.SetMaxOpenConns(maxConnections)
+	of.SetMaxIdleConns(maxConnections)
 	of.SetConnMaxIdleTime(idleConnection)
 	if p.pools == nil {
 		p.pools = map[string]*pool{}
@@ -102,7 +102,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 }
 
 // release drops a reference to a pool, and closes the pool after the last one.
-func (p *Pools) leave(url string) {
+func (p *Pools) release(url string) {
 	p.mu.Lock()
 	of := p.pools[url]
 	of.users--
@@ -130,44 +130,44 @@ func (p *Pools) Connections() (n int) {
 func (p *pool) renew() {
 	p.renewed.Add(1)
 	p.SetMaxIdleConns(0)
-	p.SetMaxIdleConns(usualConnections)
-	p.server.Lock()
-	defer p.server.Unlock()
-	p.about = nil
+	p.SetMaxIdleConns(maxConnections)
+	p.infoMu.Lock()
+	defer p.infoMu.Unlock()
+	p.info = nil
 }
 
 var version = regexp.MustCompile(`^(\d+)\.(\d+)\.(\d+)`)
 
 // minVersion holds the oldest supported server versions. The map key is true for MariaDB.
-var oldest = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
+var minVersion = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
 
 // detectServer returns the server's flavor and limits, and rejects unsupported versions. The result is cached.
-func (p *pool) ask(ctx context.Context, s session) (*server, error) {
-	p.server.Lock()
-	defer p.server.Unlock()
-	if p.about != nil {
-		return p.about, nil
+func (p *pool) detectServer(ctx context.Context, s session) (*serverInfo, error) {
+	p.infoMu.Lock()
+	defer p.infoMu.Unlock()
+	if p.info != nil {
+		return p.info, nil
 	}
-	answers, err := s.query(ctx, "select version(), @@max_allowed_packet")
+	results, err := s.query(ctx, "select version(), @@max_allowed_packet")
 	if err != nil {
 		return nil, err
 	}
-	said := answers[0][0][0].String
-	about := &server{maria: strings.Contains(strings.ToLower(said), "mariadb")}
-	about.packet, err = strconv.Atoi(answers[0][0][1].String)
+	versionString := results[0][0][0].String
+	info := &serverInfo{maria: strings.Contains(strings.ToLower(versionString), "mariadb")}
+	info.packet, err = strconv.Atoi(results[0][0][1].String)
 	if err != nil {
 		return nil, err
 	}
-	if least := oldest[about.maria]; older(said, least) {
+	if least := minVersion[info.maria]; older(versionString, least) {
 		return nil, &subscription.Failure{Fault: subscription.FaultReceiver,
-			Words: "unsupported server version " + said + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
+			Words: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
-	p.about = about
-	return about, nil
+	p.info = info
+	return info, nil
 }
 
-func older(said string, least [3]int) bool {
-	parts := version.FindStringSubmatch(said)
+func older(versionString string, least [3]int) bool {
+	parts := version.FindStringSubmatch(versionString)
 	if parts == nil {
 		return false
 	}

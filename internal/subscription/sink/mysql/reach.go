@@ -15,7 +15,7 @@ func (l *Ledger) Reach(ctx context.Context) error {
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	return l.failure(l.check(ctx, s))
 }
 
@@ -27,17 +27,17 @@ func (l *Ledger) check(ctx context.Context, s session) error {
 		if _, err := l.prepareCalls(ctx, s); err != nil {
 			return err
 		}
-		return s.reads(ctx, l.missing(nil, s.about.maria))
+		return s.prepareAll(ctx, l.internalDDL(nil, s.info.maria))
 	}
 	t, err := l.read(ctx, s, l.name())
 	if err == nil {
-		err = l.fit(ctx, s, t)
+		err = l.validateTable(ctx, s, t)
 	}
 	switch {
 	case err != nil:
 		return err
-	case t.there:
-		return s.reads(ctx, append(l.missing(nil, s.about.maria), l.trial(t)...))
+	case t.exists:
+		return s.prepareAll(ctx, append(l.internalDDL(nil, s.info.maria), l.trialStatements(t)...))
 	case l.to.NoCreate:
 		return sqlsink.Missing(l.plan.Table, l.target())
 	}
@@ -46,17 +46,17 @@ func (l *Ledger) check(ctx context.Context, s session) error {
 		return err
 	}
 	if len(found[0]) == 0 {
-		return l.refuse("database %s does not exist, or user %s cannot access it", quote(l.database), text(l.pool.user))
+		return l.configFailure("database %s does not exist, or user %s cannot access it", quote(l.database), text(l.pool.user))
 	}
-	names, wants := []string(nil), map[string]*wanted{}
+	names, wants := []string(nil), map[string]*requirement{}
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
 		// no events are available, so assume strings
-		names, wants[c.Name] = append(names, c.Name), &wanted{kind: filter.Text}
+		names, wants[c.Name] = append(names, c.Name), &requirement{kind: filter.Text}
 	}
-	return s.reads(ctx, append(l.missing(nil, s.about.maria), l.create(names, wants, s.about.maria)))
+	return s.prepareAll(ctx, append(l.internalDDL(nil, s.info.maria), l.create(names, wants, s.info.maria)))
 }
 
-func (s session) reads(ctx context.Context, statements []string) error {
+func (s session) prepareAll(ctx context.Context, statements []string) error {
 	for _, statement := range statements {
 		if _, err := s.parameters(ctx, statement); err != nil {
 			return err
@@ -66,10 +66,10 @@ func (s session) reads(ctx context.Context, statements []string) error {
 }
 
 // trialStatements returns the statements of a batch with placeholder values, for validation.
-func (l *Ledger) trial(t *table) []string {
+func (l *Ledger) trialStatements(t *table) []string {
 	var names, set []string
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
-		if !t.ours || t.find(c.Name) != nil {
+		if !t.managed || t.find(c.Name) != nil {
 			names, set = append(names, quote(c.Name)), append(set, quote(c.Name)+" = null")
 		}
 	}

@@ -39,12 +39,12 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	t, err := l.read(ctx, s, l.name())
 	switch {
 	case err != nil:
 		return nil, l.failure(err)
-	case !t.there:
+	case !t.exists:
 		const how = "table %s does not exist; restart the subscription to populate it from the start"
 		return nil, errs.New(errs.Invalid, how, l.target())
 	case t.view:
@@ -54,14 +54,14 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 		names := strings.Join(slices.Sorted(maps.Keys(t.triggers)), ", ")
 		notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", l.target(), names))
 	}
-	answers, err := s.query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
+	results, err := s.query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
 		from information_schema.key_column_usage
 		where referenced_table_schema = %s and referenced_table_name = %s
 		and not (table_schema = %[1]s and table_name = %[2]s)`, text(l.database), text(l.name())))
 	if err != nil {
 		return nil, l.failure(err)
 	}
-	for _, row := range answers[0] {
+	for _, row := range results[0] {
 		notes = append(notes, "the rebuild is blocked if it must delete a row that a foreign key references; see "+
 			quote(row[0].String)+"."+quote(row[1].String))
 	}
@@ -78,7 +78,7 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 	if err != nil {
 		return false, l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	done, err = l.replace(ctx, s, &r)
 	if err == nil && done {
 		s.rollback()
@@ -95,20 +95,20 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	if behind, err := p.Behind(); err != nil || behind > subscription.Soon {
 		return false, err
 	}
-	if _, err := l.share(ctx, s, true); err != nil {
+	if _, err := l.planCopy(ctx, s, true); err != nil {
 		return false, err
 	}
 	lock := fmt.Sprintf("select 1 from %s where subscription = %s order by shard, lane for update",
 		l.qualified(cursors), text(r.Live))
 	if _, err := s.query(ctx, begin+lock); err != nil {
-		var said *driver.MySQLError
-		if errors.As(err, &said) && said.Number == 1205 {
+		var dbErr *driver.MySQLError
+		if errors.As(err, &dbErr) && dbErr.Number == 1205 {
 			return false, nil // another node is performing the switch
 		}
 		return false, err
 	}
-	look := func() (*sqlsink.Progress, error) { return l.progress(ctx, s, r, "") }
-	if p, err = sqlsink.CatchUp(ctx, look); err != nil || p.Done {
+	poll := func() (*sqlsink.Progress, error) { return l.progress(ctx, s, r, "") }
+	if p, err = sqlsink.CatchUp(ctx, poll); err != nil || p.Done {
 		return err == nil, err
 	}
 	if p, err = l.progress(ctx, s, r, " for update"); err != nil || p.Done {
@@ -117,37 +117,37 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 	if behind, err := p.Behind(); err != nil || behind > 0 {
 		return false, err // the rebuild was restarted in the meantime
 	}
-	both, err := l.share(ctx, s, false)
+	both, err := l.planCopy(ctx, s, false)
 	if err != nil || both == nil {
 		return false, err
 	}
-	return l.takePlace(ctx, s, both, r)
+	return l.switchOver(ctx, s, both, r)
 }
 
 // progress reads the checkpoints of the live subscription and the rebuild.
 func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, how string) (*sqlsink.Progress, error) {
 	const both = "select subscription, concat(shard, '/', lane), `cursor`, table_name from %s " +
 		"where subscription in (%s, %s) and lane < %d order by subscription, shard, lane%s"
-	answers, err := s.query(ctx, fmt.Sprintf(both, l.qualified(cursors), text(r.Live), text(r.Rebuilt), r.Lanes, how))
+	results, err := s.query(ctx, fmt.Sprintf(both, l.qualified(cursors), text(r.Live), text(r.Rebuilt), r.Lanes, how))
 	if err != nil {
 		return nil, err
 	}
 	p := &sqlsink.Progress{Replacement: *r, Table: l.qualified(l.live)}
-	for _, row := range answers[0] {
+	for _, row := range results[0] {
 		p.Add(row[0].String, row[1].String, []byte(row[2].String), row[3].String)
 	}
 	return p, nil
 }
 
 // copyPlan holds both tables and the columns that are copied from the shadow table to the live table.
-type shared struct {
+type copyPlan struct {
 	live, rebuilt *table
 	keys, others  []*column
 }
 
 // planCopy determines the columns to copy. If add is set, it adds or widens columns of a managed live table as needed.
 // Otherwise, it returns nil if that would be necessary, because DDL would end the transaction.
-func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error) {
+func (l *Ledger) planCopy(ctx context.Context, s session, add bool) (*copyPlan, error) {
 	live, err := l.read(ctx, s, l.live)
 	if err != nil {
 		return nil, err
@@ -156,7 +156,7 @@ func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error
 	if err != nil {
 		return nil, err
 	}
-	both := &shared{live: live, rebuilt: rebuilt}
+	both := &copyPlan{live: live, rebuilt: rebuilt}
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		named := func(of sqlsink.Column) bool { return strings.EqualFold(of.Name, c.name) }
@@ -166,11 +166,11 @@ func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error
 		case slices.ContainsFunc(l.plan.Keys, named):
 			both.keys = append(both.keys, c)
 			continue
-		case c.generated || !l.plan.Open && !slices.ContainsFunc(l.plan.Columns, named) || has == nil && !live.ours:
+		case c.generated || !l.plan.Open && !slices.ContainsFunc(l.plan.Columns, named) || has == nil && !live.managed:
 			continue
 		case has == nil:
 			change = "add"
-		case has.declared != c.declared && live.ours: // the column was widened
+		case has.declared != c.declared && live.managed: // the column was widened
 			change = "modify"
 		}
 		both.others = append(both.others, c)
@@ -196,8 +196,8 @@ func (l *Ledger) share(ctx context.Context, s session, add bool) (*shared, error
 }
 
 // switchOver makes the live table equal to the shadow table and transfers the checkpoints.
-func (l *Ledger) takePlace(ctx context.Context, s session, both *shared, r *subscription.Replacement) (bool, error) {
-	w, live := &script{most: mostPacket}, l.qualified(l.live)
+func (l *Ledger) switchOver(ctx context.Context, s session, both *copyPlan, r *subscription.Replacement) (bool, error) {
+	w, live := &script{limit: maxPacketBytes}, l.qualified(l.live)
 	for _, statement := range merge(live, l.target(), both.keys, both.others) {
 		w.add(statement)
 	}
@@ -220,18 +220,18 @@ func (l *Ledger) takePlace(ctx context.Context, s session, both *shared, r *subs
 // merge returns statements that make the rows of into equal to those of from. They compare bytes, because collations
 // treat some different strings as equal.
 func merge(into, from string, keys, others []*column) (all []string) {
-	same := each(keys, "t.? = n.?", " and ")
+	same := joinColumns(keys, "t.? = n.?", " and ")
 	all = append(all, fmt.Sprintf("delete t from %s as t left join %s as n on %s where %s",
-		into, from, same, each(keys[:1], "n.? is null", "")))
+		into, from, same, joinColumns(keys[:1], "n.? is null", "")))
 	if len(others) > 0 {
-		equal := each(others, "cast(t.? as binary) <=> cast(n.? as binary)", " and ")
+		equal := joinColumns(others, "cast(t.? as binary) <=> cast(n.? as binary)", " and ")
 		all = append(all, fmt.Sprintf("update %s as t join %s as n on %s set %s where not (%s)",
-			into, from, same, each(others, "t.? = n.?", ", "), equal))
+			into, from, same, joinColumns(others, "t.? = n.?", ", "), equal))
 	}
 	columns := slices.Concat(keys, others)
 	return append(all, fmt.Sprintf("insert into %s (%s) select %s from %s as n "+
 		"where not exists (select 1 from %s as t where %s)",
-		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same))
+		into, joinColumns(columns, "?", ", "), joinColumns(columns, "n.?", ", "), from, into, same))
 }
 
 // Abandon drops the shadow table.
@@ -240,8 +240,8 @@ func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
-	if err := l.makeOwn(ctx, s); err != nil {
+	defer s.release()
+	if err := l.createInternalTables(ctx, s); err != nil {
 		return l.failure(err)
 	}
 	return l.failure(s.run(ctx, begin+l.retire(subscription, "")+"; commit; "+l.drop()))

@@ -10,20 +10,20 @@ import (
 // session is a connection that runs one transaction at a time. It accepts multi-statement queries.
 type session struct {
 	*sql.Conn
-	of    *pool
-	about *server
+	pool *pool
+	info *serverInfo
 	// generation is the pool's renewal count when the connection was acquired.
-	made int32
+	generation int32
 	// committed is set if the last statement was a COMMIT, so that no rollback is needed.
 	committed *bool
 }
 
 // release returns the connection to the pool, or discards it if the pool has been renewed.
-func (s session) leave() {
+func (s session) release() {
 	if !*s.committed {
 		s.rollback()
 	}
-	if s.made != s.of.renewed.Load() {
+	if s.generation != s.pool.renewed.Load() {
 		s.discard()
 	}
 	_ = s.Close()

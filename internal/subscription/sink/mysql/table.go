@@ -13,27 +13,27 @@ import (
 )
 
 // maxNameLength is the maximum length of an identifier, in characters.
-const mostName = 64
+const maxNameLength = 64
 
 // table is the catalog's description of a user table. It is immutable once read.
 type table struct {
-	there, view bool
-	engine      string
-	columns     []column
+	exists, view bool
+	engine       string
+	columns      []column
 	// mark is the random identifier of a table that this package created.
 	mark string
 	// managed is set if this package created the table and no column has been dropped since. New event fields are then
 	// added as columns.
-	ours bool
+	managed bool
 	// createdColumns is the number of columns that this package has created.
-	made int
+	createdColumns int
 	// unique maps the name of each unique index to its columns.
 	unique map[string][]string
 	// strict is set if constraints or triggers check inserted rows beyond their column types.
 	strict bool
 	// otherUnique is set if an insert can conflict on a unique index other than the key. keyIsPrimary is set if the key
 	// is checked first.
-	clashes, first bool
+	otherUnique, keyIsPrimary bool
 	// triggers maps trigger names to their bodies.
 	triggers map[string]string
 }
@@ -45,7 +45,7 @@ type column struct {
 	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
 	scale int
 	// required is set if an insert must supply a value. generated is set if the server computes it.
-	needed, generated bool
+	required, generated bool
 	// folds is set if the collation treats some different strings as equal.
 	folds bool
 	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
@@ -63,7 +63,7 @@ func (t *table) find(name string) *column {
 }
 
 // splitName splits a table name into its database and table parts.
-func names(declared string) (database, name string) {
+func splitName(declared string) (database, name string) {
 	database, name, ok := strings.Cut(declared, ".")
 	if !ok {
 		return "", declared
@@ -76,7 +76,7 @@ func (l *Ledger) qualified(name string) string { return quote(l.database) + "." 
 
 // name returns the name of the target table, without its database.
 func (l *Ledger) name() string {
-	_, name := names(l.plan.Table)
+	_, name := splitName(l.plan.Table)
 	return name
 }
 
@@ -94,16 +94,16 @@ func checkNames(p *sqlsink.Plan, at string) error {
 		field = at + "." + field
 		return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 	}
-	database, name := names(p.Table)
-	if most := max(len([]rune(database)), len([]rune(name))); most > mostName {
-		return refuse("table", "has %d characters; names in MySQL have at most %d", most, mostName)
+	database, name := splitName(p.Table)
+	if longest := max(len([]rune(database)), len([]rune(name))); longest > maxNameLength {
+		return refuse("table", "has %d characters; names in MySQL have at most %d", longest, maxNameLength)
 	}
 	seen := map[string]bool{}
 	for _, c := range slices.Concat(p.Keys, p.Columns) {
 		folded := strings.ToLower(c.Name)
 		switch {
-		case len([]rune(c.Name)) > mostName:
-			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), mostName)
+		case len([]rune(c.Name)) > maxNameLength:
+			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), maxNameLength)
 		case seen[folded]:
 			return refuse("columns."+c.Name, "is a duplicate; MySQL column names are case-insensitive")
 		}
@@ -159,45 +159,45 @@ func (l *Ledger) describe(name string, maria bool) string {
 
 // read returns the description of a table in the target table's database.
 func (l *Ledger) read(ctx context.Context, s session, name string) (*table, error) {
-	answers, err := s.query(ctx, l.describe(name, s.about.maria))
+	results, err := s.query(ctx, l.describe(name, s.info.maria))
 	if err != nil {
 		return nil, err
 	}
-	return described(answers), nil
+	return parseTable(results), nil
 }
 
-func described(answers []result) *table {
+func parseTable(results []result) *table {
 	t := &table{triggers: map[string]string{}, unique: map[string][]string{}}
-	if len(answers[0]) == 0 {
+	if len(results[0]) == 0 {
 		return t
 	}
 	yes := func(row result, i, k int) bool { return row[i][k].String == "1" }
-	t.there, t.view, t.engine = true, yes(answers[0], 0, 0), answers[0][0][1].String
-	if at := tableComment.FindStringSubmatch(answers[0][0][2].String); at != nil {
+	t.exists, t.view, t.engine = true, yes(results[0], 0, 0), results[0][0][1].String
+	if at := tableComment.FindStringSubmatch(results[0][0][2].String); at != nil {
 		t.mark = at[1]
-		t.made, _ = strconv.Atoi(at[2])
+		t.createdColumns, _ = strconv.Atoi(at[2])
 	}
 	commented := 0
-	for i, row := range answers[1] {
+	for i, row := range results[1] {
 		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
-		c.needed, c.generated = yes(answers[1], i, 5), yes(answers[1], i, 6)
+		c.required, c.generated = yes(results[1], i, 5), yes(results[1], i, 6)
 		c.precision, _ = strconv.Atoi(row[3].String)
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {
 			commented++
-			c.note(at[1])
+			c.applyComment(at[1])
 		}
 		t.columns = append(t.columns, c)
 	}
-	t.ours = t.mark != "" && commented >= t.made
-	for _, row := range answers[2] {
+	t.managed = t.mark != "" && commented >= t.createdColumns
+	for _, row := range results[2] {
 		t.unique[row[0].String] = append(t.unique[row[0].String], row[1].String)
 	}
-	for _, row := range answers[3] {
+	for _, row := range results[3] {
 		t.triggers[row[0].String] = row[1].String
 	}
-	for _, row := range answers[4] {
+	for _, row := range results[4] {
 		t.check(row[0].String)
 	}
 	t.strict = t.strict || len(t.triggers) > 0
@@ -205,8 +205,8 @@ func described(answers []result) *table {
 }
 
 // applyComment applies the type annotation in a managed column's comment.
-func (c *column) note(said string) {
-	switch said {
+func (c *column) applyComment(annotation string) {
+	switch annotation {
 	case "JSON":
 		c.class = document
 	case "any number":

@@ -299,7 +299,7 @@ func TestParameters(t *testing.T) {
 	for statement, want := range map[string]int{
 		"select ?, '?', \"?\", `?` -- ?": 1, "select ? --\n, ?": 2, "select ?--?": 2, "select /* ? \n ? */ ? # ?\n, ?;\n": 2, `select 'it''s \'?', ?`: 1,
 	} {
-		if n := len(apart(statement)) - 1; n != want {
+		if n := len(splitAtPlaceholders(statement)) - 1; n != want {
 			t.Errorf("%q has %d parameters", statement, n)
 		}
 	}

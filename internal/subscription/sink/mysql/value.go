@@ -18,7 +18,7 @@ type class uint8
 
 const (
 	plain class = iota // written unchanged
-	whole
+	integer
 	decimal
 	float
 	document
@@ -30,7 +30,7 @@ const (
 )
 
 var classes = map[string]class{
-	"tinyint": whole, "smallint": whole, "mediumint": whole, "int": whole, "bigint": whole, "bit": whole, "year": whole,
+	"tinyint": integer, "smallint": integer, "mediumint": integer, "int": integer, "bigint": integer, "bit": integer, "year": integer,
 	"decimal": decimal, "float": float, "double": float, "json": document, "set": set, "uuid": uuid,
 	"datetime": instant, "timestamp": instant, "date": date,
 	"binary": binary, "varbinary": binary, "tinyblob": binary, "blob": binary, "mediumblob": binary, "longblob": binary,
@@ -39,11 +39,11 @@ var classes = map[string]class{
 }
 
 var (
-	errHalf    = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
-	errWhole   = errors.New("the column requires an integer value")
-	errNoTime  = errors.New("the key column requires a time value")
-	wholeDigit = regexp.MustCompile(`^-?[0-9]+$`)
-	anyDigits  = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
+	errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
+	errWhole             = errors.New("the column requires an integer value")
+	errNoTime            = errors.New("the key column requires a time value")
+	wholeDigit           = regexp.MustCompile(`^-?[0-9]+$`)
+	anyDigits            = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
 )
 
 // write appends a value as a literal for the column.
@@ -58,10 +58,10 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 		return appendText(dst, string(v.AppendJSON(nil))), nil
 	}
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return dst, sqlsink.Refuse(c.name, errHalf)
+		return dst, sqlsink.Refuse(c.name, errUnpairedSurrogate)
 	}
-	switch s := c.form(v); c.class {
-	case whole:
+	switch s := c.format(v); c.class {
+	case integer:
 		if !wholeDigit.MatchString(s) {
 			return dst, sqlsink.Refuse(c.name, errWhole)
 		}
@@ -82,17 +82,17 @@ func isDocument(s string) bool {
 }
 
 // format returns a value's text in the column's format.
-func (c *column) form(v filter.Result) string {
+func (c *column) format(v filter.Result) string {
 	switch c.class {
-	case whole, decimal, float:
+	case integer, decimal, float:
 		if v.Kind == filter.Bool {
 			return map[string]string{"true": "1", "false": "0"}[v.Text]
 		}
-		if c.class == whole {
+		if c.class == integer {
 			return sqlsink.Integer(v)
 		}
 	case instant:
-		return c.moment(v.Text)
+		return c.formatTime(v.Text)
 	case date:
 		return sqlsink.Moment(v.Text, "2006-01-02")
 	case set:
@@ -116,7 +116,7 @@ func (c *column) form(v filter.Result) string {
 }
 
 // formatTime truncates a time to the column's precision, because the server would round it.
-func (c *column) moment(s string) string {
+func (c *column) formatTime(s string) string {
 	layout := "2006-01-02 15:04:05"
 	if c.precision > 0 {
 		layout += "." + strings.Repeat("0", c.precision)
@@ -131,16 +131,16 @@ func (c *column) moment(s string) string {
 // key returns the canonical text of a key value, so that values that are equal on the server have equal text.
 func (c *column) key(v filter.Result) (string, error) {
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return "", sqlsink.Refuse(c.name, errHalf)
+		return "", sqlsink.Refuse(c.name, errUnpairedSurrogate)
 	}
-	s := c.form(v)
+	s := c.format(v)
 	switch c.class {
-	case whole:
+	case integer:
 		return s, sqlsink.WholeKey(c.name, s)
 	case decimal:
 		return sqlsink.ShortDecimal(s), nil
 	case instant, date:
-		if s == v.Text && v.Kind != filter.Time && !readable(s) {
+		if s == v.Text && v.Kind != filter.Time && !isColumnTime(s) {
 			return "", sqlsink.Refuse(c.name, errNoTime)
 		}
 	case binary:
@@ -150,12 +150,12 @@ func (c *column) key(v filter.Result) (string, error) {
 }
 
 // isColumnTime reports whether s is a time in the format that the server returns.
-func readable(s string) bool { return givenTime.MatchString(s) }
+func isColumnTime(s string) bool { return givenTime.MatchString(s) }
 
 var givenTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d{1,6})?)?$`)
 
 // keyFromServer is like key for a value that the server returned.
-func (c *column) given(s string) string {
+func (c *column) keyFromServer(s string) string {
 	switch c.class {
 	case decimal:
 		return sqlsink.ShortDecimal(s)
@@ -169,7 +169,7 @@ func (c *column) given(s string) string {
 // comparing a number with a string converts both to doubles.
 func (c *column) appendKey(dst []byte, s string) []byte {
 	switch {
-	case c.class == whole, c.class == decimal && anyDigits.MatchString(s):
+	case c.class == integer, c.class == decimal && anyDigits.MatchString(s):
 		return append(dst, s...)
 	case c.class == binary:
 		return append(append(append(dst, "x'"...), strings.TrimPrefix(s, `\x`)...), '\'')

@@ -70,7 +70,7 @@ func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 			continue
 		}
 		of := w.table.find(w.batch.Columns[i])
-		if of == nil && v.Kind == filter.Null && w.table.ours || of != nil && of.generated && w.open || slices.Contains(w.keys, of) {
+		if of == nil && v.Kind == filter.Null && w.table.managed || of != nil && of.generated && w.open || slices.Contains(w.keys, of) {
 			continue // not created until it has a value, or already has one
 		}
 		set, places = append(set, i), append(places, byte(i), byte(i>>8))
@@ -93,7 +93,7 @@ func (w *writer) shape(at []int) *shape {
 // lacks reports whether the shape omits a column that an insert requires.
 func (w *writer) lacks(s *shape) bool {
 	for i := range w.table.columns {
-		if c := &w.table.columns[i]; c.needed && !c.generated && !slices.Contains(s.columns, c) {
+		if c := &w.table.columns[i]; c.required && !c.generated && !slices.Contains(s.columns, c) {
 			return true
 		}
 	}
@@ -101,7 +101,7 @@ func (w *writer) lacks(s *shape) bool {
 }
 
 // joinColumns substitutes each quoted column name for ? in format and joins the results.
-func each(columns []*column, format, between string) string {
+func joinColumns(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
 		parts[i] = strings.ReplaceAll(format, "?", quote(c.name))
@@ -128,18 +128,18 @@ func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err err
 // fits rejects a row that exceeds the server's packet limit on its own.
 func (w *writer) fits(bytes int) error {
 	const others = 64 << 10 // reserved for the other statements
-	if bytes+others < w.about.packet {
+	if bytes+others < w.info.packet {
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Words: fmt.Sprintf(
-		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.about.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.info.packet)}
 }
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
 func (w *writer) upsert(s *shape) error {
 	change := w.sameRow()
 	if others := s.columns[len(w.keys):]; len(others) > 0 {
-		change += ", " + each(others, "? = values(?)", ", ")
+		change += ", " + joinColumns(others, "? = values(?)", ", ")
 	}
 	return w.insert(s, " on duplicate key update "+change)
 }
@@ -148,7 +148,7 @@ func (w *writer) upsert(s *shape) error {
 // different key. A unique index may have been added since the catalog was read, and the server would otherwise update
 // the wrong row.
 func (w *writer) sameRow() string {
-	same := each(w.keys, w.target+".? = values(?)", " and ")
+	same := joinColumns(w.keys, w.target+".? = values(?)", " and ")
 	name := quote(w.keys[0].name)
 	was := w.target + "." + name
 	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, same, was)
@@ -158,7 +158,7 @@ func (w *writer) insert(s *shape, tail string) error {
 	if len(s.changes) == 0 {
 		return nil
 	}
-	head := fmt.Sprintf("insert into %s (%s) values ", w.target, each(s.columns, "?", ", "))
+	head := fmt.Sprintf("insert into %s (%s) values ", w.target, joinColumns(s.columns, "?", ", "))
 	now := []byte(head)
 	for _, c := range s.changes {
 		begin := len(now)
@@ -172,7 +172,7 @@ func (w *writer) insert(s *shape, tail string) error {
 		if err := w.fits(len(now) - begin); err != nil {
 			return err
 		}
-		if len(now) > w.script.most && begin > len(head) { // move the last row to a new statement
+		if len(now) > w.script.limit && begin > len(head) { // move the last row to a new statement
 			last := string(now[begin+1:])
 			w.script.add(string(now[:begin]) + tail)
 			now = append(append(now[:0], head...), last...)
@@ -187,7 +187,7 @@ func (w *writer) insert(s *shape, tail string) error {
 // the keys are looked up first and missing rows are written with a plain INSERT.
 func (w *writer) write(s *shape) error {
 	single := w.table.strict || w.lacks(s)
-	if !single && !w.table.clashes {
+	if !single && !w.table.otherUnique {
 		return w.upsert(s)
 	}
 	there, err := w.lock(s.changes)
@@ -203,7 +203,7 @@ func (w *writer) write(s *shape) error {
 			change.changes = append(change.changes, c)
 		}
 	}
-	if single || !w.table.first {
+	if single || !w.table.keyIsPrimary {
 		err = w.update(&change)
 	} else {
 		err = w.upsert(&change)
@@ -237,7 +237,7 @@ func (w *writer) update(s *shape) (err error) {
 // lock locks the existing rows among the changes and returns the set of their key names.
 func (w *writer) lock(changes []*sqlsink.Change) (map[string]bool, error) {
 	there := map[string]bool{}
-	for part := range slices.Chunk(changes, mostKeys) {
+	for part := range slices.Chunk(changes, maxKeysPerQuery) {
 		found, err := w.find(part, " for update")
 		if err != nil {
 			return nil, err
@@ -255,11 +255,11 @@ func (w *writer) find(changes []*sqlsink.Change, how string) (result, error) {
 	for i, c := range changes {
 		keys[i] = c.Key
 	}
-	answers, err := w.query(w.ctx, "select "+each(w.keys, "?", ", ")+" from "+w.target+" where "+w.in(keys)+how)
+	results, err := w.query(w.ctx, "select "+joinColumns(w.keys, "?", ", ")+" from "+w.target+" where "+w.in(keys)+how)
 	if err != nil {
 		return nil, err
 	}
-	return answers[0], nil
+	return results[0], nil
 }
 
 // in returns a condition that matches any of the keys. A single key uses equality, because MariaDB uses no index for a
@@ -286,15 +286,15 @@ func (w *writer) in(keys [][]string) string {
 		}
 		b = append(b, ')')
 	}
-	return "(" + each(w.keys, "?", ", ") + ") in (" + string(b) + ")"
+	return "(" + joinColumns(w.keys, "?", ", ") + ") in (" + string(b) + ")"
 }
 
 // maxKeysPerQuery limits the number of keys in one condition.
-const mostKeys = 1000
+const maxKeysPerQuery = 1000
 
 func (w *writer) delete(keys [][]string) {
 	folds := w.folds()
-	for part := range slices.Chunk(keys, mostKeys) {
+	for part := range slices.Chunk(keys, maxKeysPerQuery) {
 		if !folds {
 			w.script.add("delete from " + w.target + " where " + w.in(part))
 			continue
@@ -320,14 +320,14 @@ func (w *writer) folds() bool {
 func (w *writer) keyOf(row []sql.NullString) []string {
 	key := make([]string, len(w.keys))
 	for i, c := range w.keys {
-		key[i] = c.given(row[i].String)
+		key[i] = c.keyFromServer(row[i].String)
 	}
 	return key
 }
 
 // checkCollisions rejects a batch that wrote a key that equals another row's key under the column's collation. Only the
 // server can detect this, so the pending statements are executed first.
-func (w *writer) apart(changes []*sqlsink.Change) error {
+func (w *writer) checkCollisions(changes []*sqlsink.Change) error {
 	if !w.folds() {
 		return nil
 	}
@@ -343,7 +343,7 @@ func (w *writer) apart(changes []*sqlsink.Change) error {
 	for _, c := range written {
 		if !there[sqlsink.Name(c.Key)] {
 			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
-			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, exact[w.about.maria]))
+			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, binaryCollation[w.info.maria]))
 		}
 	}
 	return nil

@@ -16,12 +16,12 @@ import (
 // effects holds the result of mapping a batch of events: changes to the target table, or calls of custom statements.
 type effects struct {
 	*Ledger
-	events int
-	batch  *sqlsink.Batch
-	keys   [][]string
-	table  *table
-	calls  []sqlsink.Call
-	takes  *[][]column
+	events     int
+	batch      *sqlsink.Batch
+	keys       [][]string
+	table      *table
+	calls      []sqlsink.Call
+	paramTypes *[][]column
 }
 
 func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
@@ -32,7 +32,7 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 		e.calls, err = l.plan.Calls(events)
 	default:
 		if e.batch, err = l.plan.Touches(lane, events); err == nil {
-			err = checkMembers(e.batch.Columns[len(l.plan.Columns):])
+			err = checkFieldNames(e.batch.Columns[len(l.plan.Columns):])
 		}
 		if e.batch != nil && e.batch.Empty() {
 			e.batch = nil // no event affects a row
@@ -42,32 +42,32 @@ func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e
 }
 
 // checkFieldNames rejects event fields whose names are not valid column names.
-func checkMembers(names []string) error {
+func checkFieldNames(names []string) error {
 	for _, name := range names {
-		if name == "" || len(name) > mostName || strings.Contains(name, "\x00") || slices.Contains(taken, name) {
-			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, mostName))
+		if name == "" || len(name) > maxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, maxNameLength))
 		}
 	}
 	return nil
 }
 
 // systemColumns lists the hidden columns that every table has.
-var taken = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
+var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
 // useCachedSchema loads the cached catalog data. It reports whether that is sufficient for the batch and no DDL is
 // needed.
-func (e *effects) recall() bool {
-	e.table, e.takes = e.known.Load(), e.Ledger.takes.Load()
+func (e *effects) useCachedSchema() bool {
+	e.table, e.paramTypes = e.known.Load(), e.Ledger.paramTypes.Load()
 	if e.batch == nil {
-		return len(e.calls) == 0 || e.takes != nil
+		return len(e.calls) == 0 || e.paramTypes != nil
 	}
-	return e.table != nil && e.table.oid != "" && len(e.change(e.table, e.batch)) == 0
+	return e.table != nil && e.table.oid != "" && len(e.neededDDL(e.table, e.batch)) == 0
 }
 
 // loadSchema reads the catalog and creates any missing table or columns.
-func (e *effects) learn(ctx context.Context, s session) (err error) {
+func (e *effects) loadSchema(ctx context.Context, s session) (err error) {
 	if e.batch == nil {
-		e.takes, err = e.parameters(ctx, s)
+		e.paramTypes, err = e.parameters(ctx, s)
 	} else {
 		e.table, err = e.prepare(ctx, s, e.batch)
 	}
@@ -93,13 +93,13 @@ func (e *effects) columns(names []string) []*column {
 }
 
 // versioned reports whether row versions must be read before the batch's changes can be computed.
-func (e *effects) guarded() bool { return e.plan.Version != "" && e.table.oid != "" }
+func (e *effects) versioned() bool { return e.plan.Version != "" && e.table.oid != "" }
 
 // versionQueries returns the queries for the versions of the existing and deleted rows that the batch touches. They
 // take a lock that serializes workers until the transaction ends.
-func (e *effects) reads() []query {
+func (e *effects) versionQueries() []query {
 	w := writer{target: e.target(), table: e.table, keys: e.keyColumns()}
-	shape, names := w.shape(nil), texts{}
+	shape, names := w.shape(nil), textArray{}
 	seen := map[string]bool{}
 	for _, key := range e.keys {
 		if name := sqlsink.Name(key); !seen[name] {
@@ -112,22 +112,22 @@ func (e *effects) reads() []query {
 	if c := e.table.find(e.plan.Version); c != nil && c.class == instant {
 		version = "(extract(epoch from t." + quote(e.plan.Version) + ") * 1000000)::text"
 	}
-	from, params := shape.given()
+	from, params := shape.fromClause()
 	var key []string
 	for i := range w.keys {
-		key = append(key, "n."+sent(i))
+		key = append(key, "n."+rawColumn(i))
 	}
 	return []query{
-		e.turn(),
-		{sql: fmt.Sprintf("select %s, %s from %s as t join %s on %s", strings.Join(key, ", "), version, w.target, from, each(w.keys, "t.? = n.?", " and ")), params: params},
-		{sql: "select key, version::text from " + e.qualified(own[1].name) + " where table_oid = $1::oid and key = any($2)", params: []param{text(e.table.oid), names.param()}},
+		e.tableLock(),
+		{sql: fmt.Sprintf("select %s, %s from %s as t join %s on %s", strings.Join(key, ", "), version, w.target, from, joinColumns(w.keys, "t.? = n.?", " and ")), params: params},
+		{sql: "select key, version::text from " + e.qualified(internalTables[1].name) + " where table_oid = $1::oid and key = any($2)", params: []param{text(e.table.oid), names.param()}},
 	}
 }
 
 // versions parses the results of versionQueries.
-func (e *effects) versions(answers []*pgconn.Result) map[string]*sqlsink.Version {
+func (e *effects) versions(results []*pgconn.Result) map[string]*sqlsink.Version {
 	known := map[string]*sqlsink.Version{}
-	for _, row := range answers[1].Rows {
+	for _, row := range results[1].Rows {
 		key := make([]string, len(row)-1)
 		for i := range key {
 			key[i] = string(row[i])
@@ -136,7 +136,7 @@ func (e *effects) versions(answers []*pgconn.Result) map[string]*sqlsink.Version
 			known[sqlsink.Name(key)] = v
 		}
 	}
-	for _, row := range answers[2].Rows {
+	for _, row := range results[2].Rows {
 		if v, ok := sqlsink.NumberVersion(string(row[1])); ok {
 			known[sqlsink.Name(sqlsink.ReadKey(string(row[0])))] = v
 		}
@@ -155,12 +155,12 @@ func (e *effects) statements(ctx context.Context, s session) ([]query, error) {
 		return nil, err
 	}
 	var known map[string]*sqlsink.Version
-	if e.guarded() {
-		answers, err := s.run(ctx, e.reads()...)
+	if e.versioned() {
+		results, err := s.run(ctx, e.versionQueries()...)
 		if err != nil {
 			return nil, err
 		}
-		known = e.versions(answers)
+		known = e.versions(results)
 	}
 	changes, err := e.batch.Changes(e.keys, e.plan.Version, known)
 	if err != nil {
@@ -168,7 +168,7 @@ func (e *effects) statements(ctx context.Context, s session) ([]query, error) {
 	}
 	w := writer{target: e.target(), table: e.table, keys: columns, batch: e.batch, open: e.plan.Open}
 	all, err := w.statements(changes)
-	return slices.Concat(e.clear(), all, e.remember(changes)), err
+	return slices.Concat(e.clear(), all, e.recordDeletions(changes)), err
 }
 
 // clear returns a statement that deletes all rows that belong to deleted streams.
@@ -188,11 +188,11 @@ func (e *effects) clear() []query {
 
 // recordDeletions returns statements that store the versions of deleted rows and remove the entries of rows that exist
 // again.
-func (e *effects) remember(changes []*sqlsink.Change) []query {
+func (e *effects) recordDeletions(changes []*sqlsink.Change) []query {
 	if e.plan.Version == "" {
 		return nil
 	}
-	var gone, versions, back texts
+	var gone, versions, back textArray
 	for _, c := range changes {
 		if c.Write {
 			back.add(sqlsink.KeyText(c.Key))
@@ -201,7 +201,7 @@ func (e *effects) remember(changes []*sqlsink.Change) []query {
 			versions.add(c.Version.String())
 		}
 	}
-	deleted := e.qualified(own[1].name)
+	deleted := e.qualified(internalTables[1].name)
 	return []query{
 		{sql: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", params: []param{text(e.table.oid), back.param()}},
 		{sql: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
@@ -213,9 +213,9 @@ func (e *effects) remember(changes []*sqlsink.Change) []query {
 func (e *effects) callAll() (all []query, err error) {
 	for _, call := range e.calls {
 		own := call.Number()
-		q := query{sql: call.SQL, own: own + 1}
+		q := query{sql: call.SQL, custom: own + 1}
 		for i, arg := range call.Args {
-			s, null, err := (*e.takes)[own][i].write(arg)
+			s, null, err := (*e.paramTypes)[own][i].write(arg)
 			if err != nil {
 				return nil, err
 			}

@@ -15,7 +15,7 @@ type class uint8
 
 const (
 	plain class = iota // written unchanged
-	whole
+	integer
 	decimal
 	document
 	array
@@ -29,7 +29,7 @@ func classOf(base string, isArray bool) class {
 		return array
 	}
 	return map[string]class{
-		"smallint": whole, "integer": whole, "bigint": whole, "numeric": decimal, "json": document, "jsonb": document,
+		"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "json": document, "jsonb": document,
 		"timestamp with time zone": instant, "timestamp without time zone": instant, "bytea": bytea, "uuid": uuid,
 	}[base]
 }
@@ -49,7 +49,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 		return string(v.AppendJSON(nil)), false, nil
 	case array:
 		return arrayOf(v), false, nil
-	case whole:
+	case integer:
 		return sqlsink.Integer(v), false, nil
 	case instant:
 		if v.Kind == filter.Time {
@@ -73,7 +73,7 @@ func (c *column) key(v filter.Result) (string, error) {
 	switch {
 	case err != nil:
 		return "", err
-	case c.class == whole:
+	case c.class == integer:
 		return s, sqlsink.WholeKey(c.name, s)
 	case c.class == decimal:
 		s = sqlsink.ShortDecimal(s)
@@ -85,11 +85,11 @@ func (c *column) key(v filter.Result) (string, error) {
 
 // micros truncates a UTC timestamp to microseconds.
 func micros(s string) string {
-	const whole = len("2006-01-02T15:04:05.000000")
-	if len(s) <= whole {
+	const integer = len("2006-01-02T15:04:05.000000")
+	if len(s) <= integer {
 		return s
 	}
-	return s[:whole] + "Z"
+	return s[:integer] + "Z"
 }
 
 // arrayOf converts a JSON array to an array literal.

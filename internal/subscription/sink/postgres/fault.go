@@ -41,11 +41,11 @@ func (l *Ledger) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.words.Cut(reason(err))}
-	var said *pgconn.PgError
-	if errors.As(err, &said) {
-		f.Fault, f.Code, f.Table, f.Column = faultOf(said), said.Code, said.TableName, said.ColumnName
-		f.Words = l.pool.words.Cut(words(said))
+	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.secrets.Cut(reason(err))}
+	var dbErr *pgconn.PgError
+	if errors.As(err, &dbErr) {
+		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
+		f.Words = l.pool.secrets.Cut(errorText(dbErr))
 	}
 	if f.Code == "42703" && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
@@ -54,8 +54,8 @@ func (l *Ledger) failure(err error) error {
 		l.pool.Reset()
 	}
 	var at *failedQuery
-	if errors.As(err, &at) && at.own > 0 {
-		f.Words = l.plan.Statements()[at.own-1].Field + ": " + f.Words
+	if errors.As(err, &at) && at.custom > 0 {
+		f.Words = l.plan.Statements()[at.custom-1].Field + ": " + f.Words
 	}
 	return f
 }
@@ -69,7 +69,7 @@ func reason(err error) string {
 	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }
 
-func words(e *pgconn.PgError) string {
+func errorText(e *pgconn.PgError) string {
 	parts := []string{e.Message}
 	for _, more := range []string{e.Detail, e.Hint} {
 		if more != "" {
@@ -81,7 +81,7 @@ func words(e *pgconn.PgError) string {
 
 // outcomeUnknown reports whether err leaves the outcome unknown, because the server did not respond or ended the
 // session.
-func unanswered(err error) bool {
-	var said *pgconn.PgError
-	return !errors.As(err, &said) || said.SeverityUnlocalized == "FATAL" || said.SeverityUnlocalized == "PANIC"
+func outcomeUnknown(err error) bool {
+	var dbErr *pgconn.PgError
+	return !errors.As(err, &dbErr) || dbErr.SeverityUnlocalized == "FATAL" || dbErr.SeverityUnlocalized == "PANIC"
 }

@@ -249,7 +249,7 @@ func TestShardsShareConnections(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if n := pools.Connections(); n > usualConnections {
+	if n := pools.Connections(); n > defaultMaxConns {
 		t.Errorf("%d connections", n)
 	}
 	if got := db.rows("select sum(counter) as n from gesta_cursors"); got != `[{"n":180}]` {

@@ -15,7 +15,7 @@ import (
 
 // defaultMaxConns is how many connections a node opens per URL, for all shards and subscriptions together. Databases
 // allow only a limited number. The URL parameter pool_max_conns overrides it.
-const usualConnections = 4
+const defaultMaxConns = 4
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
@@ -26,14 +26,14 @@ type Pools struct {
 // pool is shared by all sinks with the same URL.
 type pool struct {
 	*pgxpool.Pool
-	user  string
-	words redact.Words
-	users int
+	user    string
+	secrets redact.Words
+	users   int
 }
 
 // open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
 // only its password.
-func (p *Pools) open(url string, hidden bool) (*pool, error) {
+func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if of := p.pools[url]; of != nil {
@@ -41,7 +41,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 		return of, nil
 	}
 	words := redact.Of(redact.Passwords(url)...)
-	if hidden {
+	if secretURL {
 		words = redact.Of(url)
 	}
 	config, err := pgxpool.ParseConfig(url)
@@ -49,7 +49,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", words.Cut(err.Error()))
 	}
 	if !strings.Contains(url, "pool_max_conns") {
-		config.MaxConns = usualConnections
+		config.MaxConns = defaultMaxConns
 	}
 	if config.ConnConfig.ValidateConnect == nil { // after a failover, the old primary may be up but read-only
 		config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
@@ -64,7 +64,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
-	of := &pool{Pool: opened, user: config.ConnConfig.User, words: words, users: 1}
+	of := &pool{Pool: opened, user: config.ConnConfig.User, secrets: words, users: 1}
 	if p.pools == nil {
 		p.pools = map[string]*pool{}
 	}
@@ -73,7 +73,7 @@ func (p *Pools) open(url string, hidden bool) (*pool, error) {
 }
 
 // release drops a reference to a pool, and closes the pool after the last one.
-func (p *Pools) leave(url string) {
+func (p *Pools) release(url string) {
 	p.mu.Lock()
 	of := p.pools[url]
 	of.users--

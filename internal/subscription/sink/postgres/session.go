@@ -16,7 +16,7 @@ type query struct {
 	sql    string
 	params []param
 	// custom is the 1-based index of the custom statement, or 0 for a generated one.
-	own int
+	custom int
 }
 
 // param is an encoded parameter value and its type. With OID 0, the server infers the type.
@@ -45,22 +45,22 @@ func raw(b []byte) param {
 }
 
 // textArray builds a text[] parameter in binary format. Elements may be NULL.
-type texts struct {
+type textArray struct {
 	values []byte
 	count  int
 }
 
-func (t *texts) add(s string) {
+func (t *textArray) add(s string) {
 	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(s))), s...)
 	t.count++
 }
 
-func (t *texts) addNull() {
+func (t *textArray) addNull() {
 	t.values = binary.BigEndian.AppendUint32(t.values, ^uint32(0))
 	t.count++
 }
 
-func (t *texts) param() param {
+func (t *textArray) param() param {
 	head := make([]byte, 0, 20+len(t.values))
 	dimensions := 1
 	if t.count == 0 {
@@ -83,7 +83,7 @@ type session struct {
 // failedQuery is an error together with the custom statement that caused it, if any.
 type failedQuery struct {
 	error
-	own int
+	custom int
 }
 
 func (f *failedQuery) Unwrap() error { return f.error }
@@ -107,8 +107,8 @@ func (s session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error
 
 // ignoreServer drops server errors, which collect has already reported.
 func ignoreServer(err error) error {
-	var said *pgconn.PgError
-	if errors.As(err, &said) {
+	var dbErr *pgconn.PgError
+	if errors.As(err, &dbErr) {
 		return nil
 	}
 	return err
@@ -122,14 +122,14 @@ func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
 	for i, q := range all {
 		answer, err := pipeline.GetResults()
 		if err != nil {
-			return nil, &failedQuery{err, q.own}
+			return nil, &failedQuery{err, q.custom}
 		}
 		reader, ok := answer.(*pgconn.ResultReader)
 		if !ok {
 			return nil, errors.New("the server returned fewer results than expected")
 		}
 		if results[i] = reader.Read(); results[i].Err != nil {
-			return nil, &failedQuery{results[i].Err, q.own}
+			return nil, &failedQuery{results[i].Err, q.custom}
 		}
 	}
 	return results, nil
@@ -145,7 +145,7 @@ func (s session) rollback() {
 }
 
 // release returns the connection to the pool.
-func (s session) leave() {
+func (s session) release() {
 	s.rollback()
 	s.Release()
 }

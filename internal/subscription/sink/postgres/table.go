@@ -14,7 +14,7 @@ import (
 )
 
 // maxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
-const mostName = 63
+const maxNameLength = 63
 
 // table is the catalog's description of a user table. It is immutable once read.
 type table struct {
@@ -25,14 +25,14 @@ type table struct {
 	strict bool
 	// managed is set if this package created the table and no column has been dropped since. New event fields are then
 	// added as columns.
-	ours bool
+	managed bool
 }
 
 type column struct {
 	name, cast string
 	class      class
 	// required is set if an insert must supply a value. generated is set if the server computes it.
-	needed, generated bool
+	required, generated bool
 	// folds is set if different strings can denote the same value.
 	folds bool
 }
@@ -48,7 +48,7 @@ func (t *table) find(name string) *column {
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // splitName splits a table name into its schema and table parts.
-func names(declared string) (schema, name string) {
+func splitName(declared string) (schema, name string) {
 	schema, name, ok := strings.Cut(declared, ".")
 	if !ok {
 		return "", declared
@@ -58,7 +58,7 @@ func names(declared string) (schema, name string) {
 
 // qualified returns the quoted name of a table in the target table's schema.
 func (l *Ledger) qualified(name string) string {
-	if schema, _ := names(l.plan.Table); schema != "" {
+	if schema, _ := splitName(l.plan.Table); schema != "" {
 		return quote(schema) + "." + quote(name)
 	}
 	return quote(name)
@@ -66,20 +66,20 @@ func (l *Ledger) qualified(name string) string {
 
 // target returns the quoted name of the target table.
 func (l *Ledger) target() string {
-	_, name := names(l.plan.Table)
+	_, name := splitName(l.plan.Table)
 	return l.qualified(name)
 }
 
 // checkNames rejects names that the server would truncate.
 func checkNames(p *sqlsink.Plan, at string) error {
-	schema, name := names(p.Table)
+	schema, name := splitName(p.Table)
 	all := map[string]string{schema: "table", name: "table"}
 	for _, c := range slices.Concat(p.Keys, p.Columns) {
 		all[c.Name] = "columns." + c.Name
 	}
 	for name, field := range all {
-		if len(name) > mostName {
-			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), mostName).With("field", at+"."+field)
+		if len(name) > maxNameLength {
+			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), maxNameLength).With("field", at+"."+field)
 		}
 	}
 	return nil
@@ -103,14 +103,14 @@ func describeTable(name string) query {
 	return query{sql: describe, params: []param{text(name)}}
 }
 
-func described(r *pgconn.Result) *table {
+func parseTable(r *pgconn.Result) *table {
 	t := &table{}
 	for _, row := range r.Rows {
 		yes := func(i int) bool { return string(row[i]) == "t" }
-		t.oid, t.strict, t.ours = string(row[0]), yes(6), yes(9)
+		t.oid, t.strict, t.managed = string(row[0]), yes(6), yes(9)
 		if row[1] != nil {
-			c := column{name: string(row[1]), cast: string(row[2]), class: classOf(string(row[3]), yes(4)), needed: yes(5), generated: yes(7)}
-			c.folds = yes(8) || !slices.Contains([]class{whole, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
+			c := column{name: string(row[1]), cast: string(row[2]), class: classOf(string(row[3]), yes(4)), required: yes(5), generated: yes(7)}
+			c.folds = yes(8) || !slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)
 		}
 	}
@@ -136,7 +136,7 @@ func typeOf(c *sqlsink.Column, seen filter.Kind) string {
 }
 
 // managedComment marks tables that this package created. describe matches its prefix.
-const ourComment = "Made by Gesta, which adds columns as events bring them until one is removed"
+const managedComment = "Made by Gesta, which adds columns as events bring them until one is removed"
 
 // create returns the statements that create the table, with the columns whose types are known. It returns nil if the
 // type of a key column is not known yet.
@@ -164,7 +164,7 @@ func (l *Ledger) create(seen sqlsink.Kinds) []query {
 	}
 	return []query{
 		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", l.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
-		{sql: fmt.Sprintf("comment on table %s is '%s'", l.target(), ourComment)},
+		{sql: fmt.Sprintf("comment on table %s is '%s'", l.target(), managedComment)},
 	}
 }
 
@@ -192,14 +192,14 @@ func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
 func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
 	t := l.known.Load()
 	if t == nil || t.oid == "" {
-		answers, err := s.run(ctx, l.describe())
+		results, err := s.run(ctx, l.describe())
 		if err != nil {
 			return nil, err
 		}
-		t = described(answers[0])
+		t = parseTable(results[0])
 	}
-	if change := l.change(t, b); len(change) > 0 {
-		made, err := l.make(ctx, s, t.oid == "", change)
+	if change := l.neededDDL(t, b); len(change) > 0 {
+		made, err := l.runDDL(ctx, s, t.oid == "", change)
 		if err != nil {
 			return nil, err
 		}
@@ -209,11 +209,11 @@ func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*tab
 	return t, nil
 }
 
-func (l *Ledger) change(t *table, b *sqlsink.Batch) []query {
+func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch) []query {
 	switch {
 	case l.live != "" && t.oid == "":
 		return l.copyTable()
-	case l.to.NoCreate || t.oid != "" && (b == nil || !t.ours):
+	case l.to.NoCreate || t.oid != "" && (b == nil || !t.managed):
 		return nil
 	}
 	absent := func(name string) bool { return t.find(name) == nil }
@@ -231,23 +231,23 @@ func (l *Ledger) change(t *table, b *sqlsink.Batch) []query {
 
 // runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
 // the table already exists.
-func (l *Ledger) make(ctx context.Context, s session, create bool, change []query) (*table, error) {
-	answers, err := s.run(ctx, append(begin(), l.turn(), l.describe())...)
+func (l *Ledger) runDDL(ctx context.Context, s session, create bool, change []query) (*table, error) {
+	results, err := s.run(ctx, append(begin(), l.tableLock(), l.describe())...)
 	if err != nil {
 		return nil, err
 	}
-	if last := answers[len(answers)-1]; create && len(last.Rows) > 0 {
+	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
 		change = nil
 	}
-	answers, err = s.run(ctx, append(change, l.describe(), query{sql: "commit"})...)
+	results, err = s.run(ctx, append(change, l.describe(), query{sql: "commit"})...)
 	if err != nil {
-		return nil, l.explain(err)
+		return nil, l.addGrantHint(err)
 	}
-	return described(answers[len(change)]), nil
+	return parseTable(results[len(change)]), nil
 }
 
 // tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
 // writes if the table has a version column.
-func (l *Ledger) turn() query {
+func (l *Ledger) tableLock() query {
 	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + l.target())}}
 }

@@ -24,7 +24,7 @@ type writer struct {
 type shape struct {
 	columns []*column // key columns first
 	at      []int     // index in the batch of each non-key column
-	values  []texts
+	values  []textArray
 }
 
 // statements returns the statements for the changes: first the deletes, then the writes.
@@ -50,7 +50,7 @@ func (w *writer) statements(changes []*sqlsink.Change) (all []query, err error) 
 		}
 	}
 	if len(changes) > 1 && slices.ContainsFunc(w.keys, func(c *column) bool { return c.folds }) {
-		all = append(all, w.apart(changes))
+		all = append(all, w.checkCollisions(changes))
 	}
 	if gone.values[0].count > 0 {
 		all = append(all, w.delete(gone))
@@ -69,7 +69,7 @@ func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
 			continue
 		}
 		of := w.table.find(w.batch.Columns[i])
-		if of == nil && v.Kind == filter.Null && w.table.ours || of != nil && of.generated && w.open {
+		if of == nil && v.Kind == filter.Null && w.table.managed || of != nil && of.generated && w.open {
 			continue // not created until it has a value, or generated
 		}
 		set = append(set, i)
@@ -87,7 +87,7 @@ func (w *writer) shape(at []int) *shape {
 		}
 		s.columns = append(s.columns, c)
 	}
-	s.values = make([]texts, len(s.columns))
+	s.values = make([]textArray, len(s.columns))
 	return s
 }
 
@@ -115,20 +115,20 @@ func (s *shape) add(c *sqlsink.Change) error {
 
 // fromClause returns a subquery n that exposes the shape's values under their column names. It also exposes the uncast
 // strings, under the names from rawColumn.
-func (s *shape) given() (from string, params []param) {
+func (s *shape) fromClause() (from string, params []param) {
 	var cast, names, unnest []string
 	for i, c := range s.columns {
-		names, unnest = append(names, sent(i)), append(unnest, fmt.Sprint("$", i+1))
-		cast = append(cast, fmt.Sprintf("%s::%s as %s", sent(i), c.cast, quote(c.name)))
+		names, unnest = append(names, rawColumn(i)), append(unnest, fmt.Sprint("$", i+1))
+		cast = append(cast, fmt.Sprintf("%s::%s as %s", rawColumn(i), c.cast, quote(c.name)))
 		params = append(params, s.values[i].param())
 	}
 	return fmt.Sprintf("(select u.*, %s from unnest(%s) as u(%s)) as n", strings.Join(cast, ", "), strings.Join(unnest, ", "), strings.Join(names, ", ")), params
 }
 
-func sent(i int) string { return quote(fmt.Sprint("sent ", i)) }
+func rawColumn(i int) string { return quote(fmt.Sprint("sent ", i)) }
 
 // joinColumns substitutes each quoted column name for ? in format and joins the results.
-func each(columns []*column, format, between string) string {
+func joinColumns(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
 		parts[i] = strings.ReplaceAll(format, "?", quote(c.name))
@@ -138,44 +138,44 @@ func each(columns []*column, format, between string) string {
 
 // checkCollisions returns a query that fails with SQLSTATE 21000 if several keys denote the same row, which only the
 // server can detect. The batch is then split.
-func (w *writer) apart(changes []*sqlsink.Change) query {
+func (w *writer) checkCollisions(changes []*sqlsink.Change) query {
 	s := w.shape(nil)
 	for _, c := range changes {
 		s.addKey(c)
 	}
-	from, params := s.given()
-	return query{params: params, sql: fmt.Sprintf("select case when count(*) > count(distinct (%s)) then (select 1 from (values (1), (2)) as two) end from %s", each(w.keys, "n.?", ", "), from)}
+	from, params := s.fromClause()
+	return query{params: params, sql: fmt.Sprintf("select case when count(*) > count(distinct (%s)) then (select 1 from (values (1), (2)) as two) end from %s", joinColumns(w.keys, "n.?", ", "), from)}
 }
 
 func (w *writer) delete(s *shape) query {
-	from, params := s.given()
-	return query{sql: fmt.Sprintf("delete from %s as t using %s where %s", w.target, from, each(w.keys, "t.? = n.?", " and ")), params: params}
+	from, params := s.fromClause()
+	return query{sql: fmt.Sprintf("delete from %s as t using %s where %s", w.target, from, joinColumns(w.keys, "t.? = n.?", " and ")), params: params}
 }
 
 // upsert returns the statements that write a shape's rows. If an insert would be checked against more than the column
 // types, existing rows are updated first.
 func (w *writer) upsert(s *shape) (all []query) {
-	from, params := s.given()
+	from, params := s.fromClause()
 	others := s.columns[len(w.keys):]
-	same := each(w.keys, "t.? = n.?", " and ")
+	same := joinColumns(w.keys, "t.? = n.?", " and ")
 	conflict, only := "nothing", ""
 	if len(others) > 0 {
-		conflict = "update set " + each(others, "? = excluded.?", ", ")
+		conflict = "update set " + joinColumns(others, "? = excluded.?", ", ")
 	}
 	if w.table.strict || w.lacks(s) {
 		if len(others) > 0 {
-			all = append(all, query{sql: fmt.Sprintf("update %s as t set %s from %s where %s", w.target, each(others, "? = n.?", ", "), from, same), params: params})
+			all = append(all, query{sql: fmt.Sprintf("update %s as t set %s from %s where %s", w.target, joinColumns(others, "? = n.?", ", "), from, same), params: params})
 		}
 		only = fmt.Sprintf(" where not exists (select from %s as t where %s)", w.target, same)
 	}
 	return append(all, query{params: params, sql: fmt.Sprintf("insert into %s (%s) overriding system value select %s from %s%s on conflict (%s) do %s",
-		w.target, each(s.columns, "?", ", "), each(s.columns, "n.?", ", "), from, only, each(w.keys, "?", ", "), conflict)})
+		w.target, joinColumns(s.columns, "?", ", "), joinColumns(s.columns, "n.?", ", "), from, only, joinColumns(w.keys, "?", ", "), conflict)})
 }
 
 // lacks reports whether the shape omits a column that an insert requires.
 func (w *writer) lacks(s *shape) bool {
 	for _, c := range w.table.columns {
-		found := !c.needed
+		found := !c.required
 		for _, has := range s.columns {
 			found = found || has.name == c.name
 		}
@@ -194,7 +194,7 @@ func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
 	var set []int
 	for i, c := range l.plan.Columns {
 		w.batch.Columns = append(w.batch.Columns, c.Name)
-		if !t.ours || t.find(c.Name) != nil {
+		if !t.managed || t.find(c.Name) != nil {
 			set = append(set, i)
 		}
 	}
@@ -204,7 +204,7 @@ func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
 }
 
 // assumeText returns the column kinds to use when no events are available.
-func (l *Ledger) anything() sqlsink.Kinds {
+func (l *Ledger) assumeText() sqlsink.Kinds {
 	k := sqlsink.Kinds{}
 	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
 		k[c.Name] = filter.Text

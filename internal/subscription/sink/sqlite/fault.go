@@ -18,7 +18,7 @@ var faults = map[int]subscription.Fault{
 }
 
 // columnInMessage extracts the table and column from an error message. SQLite does not report them in any other way.
-var inWords = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(\d+\))?$`)
+var columnInMessage = regexp.MustCompile(`([^\s.,]+)\.([^\s.,]+?)(?:, .*)?(?: \(\d+\))?$`)
 
 // failure classifies an error. running is set if the statement was prepared successfully, in which case a value may be
 // the cause.
@@ -27,18 +27,18 @@ func failure(err error, running bool) error {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
-	var said *driver.Error
-	if !errors.As(err, &said) {
+	var dbErr *driver.Error
+	if !errors.As(err, &dbErr) {
 		return f
 	}
-	f.Code = strconv.Itoa(said.Code())
-	primary := said.Code() & 0xff
+	f.Code = strconv.Itoa(dbErr.Code())
+	primary := dbErr.Code() & 0xff
 	if fault, ok := faults[primary]; ok {
 		f.Fault = fault
 	} else if primary == lib.SQLITE_ERROR && running {
 		f.Fault = subscription.FaultUnclear
 	}
-	if at := inWords.FindStringSubmatch(said.Error()); at != nil && f.Fault == subscription.FaultEvent {
+	if at := columnInMessage.FindStringSubmatch(dbErr.Error()); at != nil && f.Fault == subscription.FaultEvent {
 		f.Table, f.Column = at[1], at[2]
 	}
 	return f

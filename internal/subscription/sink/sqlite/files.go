@@ -32,10 +32,10 @@ type Files struct {
 // file is an open database with a single connection, because SQLite allows one writer at a time.
 type file struct {
 	*sql.DB
-	path  string
-	users int
-	idle  *time.Timer
-	was   os.FileInfo // the file that the connection has open; guarded by holding the connection
+	path   string
+	users  int
+	idle   *time.Timer
+	opened os.FileInfo // the file that the connection has open; guarded by holding the connection
 	// held maps each blocked subscription to a channel that is closed when it may write again.
 	held sync.Map
 }
@@ -85,11 +85,11 @@ func (f *Files) acquire(name string) (*file, error) {
 	}
 	of := &file{path: filepath.Join(f.Folder, name), users: 1}
 	var err error
-	if of.DB, err = sql.Open("sqlite", address(of.path, settings)); err != nil {
+	if of.DB, err = sql.Open("sqlite", dataSourceName(of.path, settings)); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot open %s: %w", of.path, err)
 	}
 	of.SetMaxOpenConns(1)
-	of.idle = time.AfterFunc(idleAfter, of.rest)
+	of.idle = time.AfterFunc(idleAfter, of.truncateWAL)
 	if f.open == nil {
 		f.open = map[string]*file{}
 	}
@@ -99,37 +99,37 @@ func (f *Files) acquire(name string) (*file, error) {
 
 // dataSourceName returns the URI for a path that may contain any character. It disables double-quoted strings, so that
 // a misspelled column name is an error.
-func address(path string, options url.Values) string {
+func dataSourceName(path string, options url.Values) string {
 	options.Set("_dqs", "0")
 	return "file:" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() + "?" + options.Encode()
 }
 
 // truncateWAL checkpoints and truncates the write-ahead log. If the file is busy, a later call does so.
-func (f *file) rest() {
+func (f *file) truncateWAL() {
 	defer errs.Contain(context.Background()) // the file belongs to no single subscription
 	_, _ = f.Exec("pragma wal_checkpoint(truncate)")
 }
 
 // reopenIfReplaced discards the connection if the file has been deleted or replaced. It would otherwise keep writing to
 // the unlinked file.
-func (f *file) look(ctx context.Context) error {
+func (f *file) reopenIfReplaced(ctx context.Context) error {
 	c, err := f.Conn(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	now, err := os.Stat(f.path)
-	if f.was == nil {
-		f.was = now
+	if f.opened == nil {
+		f.opened = now
 	}
-	if err != nil || !os.SameFile(f.was, now) {
-		f.was = nil
+	if err != nil || !os.SameFile(f.opened, now) {
+		f.opened = nil
 		_ = c.Raw(func(any) error { return driver.ErrBadConn })
 	}
 	return nil
 }
 
-func (f *Files) leave(name string) {
+func (f *Files) release(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	of := f.open[name]
@@ -142,7 +142,7 @@ func (f *Files) leave(name string) {
 
 // Reader opens a file read-only, for a program that embeds the node. Close it before closing the node.
 func (f *Files) Reader(name string) (*sql.DB, error) {
-	return sql.Open("sqlite", address(filepath.Join(f.Folder, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
+	return sql.Open("sqlite", dataSourceName(filepath.Join(f.Folder, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
 }
 
 // Size returns the disk usage of the open files, including their write-ahead logs.

@@ -33,7 +33,7 @@ func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !live.there {
+	if !live.exists {
 		return nil, &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.live, Words: "no such table: " + quote(l.live)}
 	}
 	var strict bool
@@ -55,7 +55,7 @@ func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	var parts, keys []string
 	for _, c := range live.columns {
 		part := quote(c.name) + " " + c.declared
-		if l.names(l.plan.Keys, c.name) {
+		if l.hasColumn(l.plan.Keys, c.name) {
 			part, keys = part+" not null", append(keys, quote(c.name))
 		}
 		parts = append(parts, part)
@@ -68,7 +68,7 @@ func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	return l.describe(ctx, tx)
 }
 
-func (l *Ledger) names(columns []sqlsink.Column, name string) bool {
+func (l *Ledger) hasColumn(columns []sqlsink.Column, name string) bool {
 	return slices.ContainsFunc(columns, func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) })
 }
 
@@ -76,7 +76,7 @@ func (l *Ledger) names(columns []sqlsink.Column, name string) bool {
 func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 	var unfit error
 	err = l.transaction(ctx, false, func(tx *sql.Tx) error {
-		if err := makeOwn(ctx, tx); err != nil {
+		if err := createInternalTables(ctx, tx); err != nil {
 			return err
 		}
 		var kind string
@@ -136,7 +136,7 @@ func (l *Ledger) replace(ctx context.Context, r *subscription.Replacement) (p *s
 			return err
 		}
 		p.Done = true
-		return l.takePlace(ctx, tx, live, rebuilt, r)
+		return l.switchOver(ctx, tx, live, rebuilt, r)
 	})
 	return p, err
 }
@@ -162,8 +162,8 @@ func (l *Ledger) progress(ctx context.Context, tx *sql.Tx, r *subscription.Repla
 }
 
 // switchOver makes the live table equal to the shadow table, transfers the checkpoints and drops the shadow table.
-func (l *Ledger) takePlace(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
-	keys, others, err := l.shared(ctx, tx, live, rebuilt)
+func (l *Ledger) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
+	keys, others, err := l.columnsToCopy(ctx, tx, live, rebuilt)
 	if err != nil {
 		return err
 	}
@@ -187,17 +187,17 @@ func (l *Ledger) takePlace(ctx context.Context, tx *sql.Tx, live, rebuilt *table
 	if err != nil {
 		return err
 	}
-	return l.remove(ctx, tx, r.Rebuilt, l.live)
+	return l.dropShadow(ctx, tx, r.Rebuilt, l.live)
 }
 
 // columnsToCopy returns the columns to copy from the shadow table. It adds missing ones to a managed live table.
-func (l *Ledger) shared(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
+func (l *Ledger) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		switch {
-		case l.names(l.plan.Keys, c.name):
+		case l.hasColumn(l.plan.Keys, c.name):
 			keys = append(keys, c)
-		case !l.plan.Open && !l.names(l.plan.Columns, c.name):
+		case !l.plan.Open && !l.hasColumn(l.plan.Columns, c.name):
 		case live.find(c.name) != nil:
 			others = append(others, c)
 		case live.mark != "":
@@ -215,30 +215,30 @@ func (l *Ledger) shared(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (
 
 // merge returns statements that make the rows of into equal to those of from.
 func merge(into, from string, keys, others []*column) (all []string) {
-	same := each(keys, "t.? = n.?", " and ")
+	same := joinColumns(keys, "t.? = n.?", " and ")
 	all = append(all, fmt.Sprintf("delete from %s as t where not exists (select 1 from %s as n where %s)", into, from, same))
 	if len(others) > 0 {
 		all = append(all, fmt.Sprintf("update %s as t set %s from %s as n where %s and (%s)",
-			into, each(others, "? = n.?", ", "), from, same, each(others, "t.? is not n.?", " or ")))
+			into, joinColumns(others, "? = n.?", ", "), from, same, joinColumns(others, "t.? is not n.?", " or ")))
 	}
 	columns := slices.Concat(keys, others)
 	return append(all, fmt.Sprintf("insert into %s (%s) select %s from %s as n where not exists (select 1 from %s as t where %s)",
-		into, each(columns, "?", ", "), each(columns, "n.?", ", "), from, into, same))
+		into, joinColumns(columns, "?", ", "), joinColumns(columns, "n.?", ", "), from, into, same))
 }
 
 // Abandon drops the shadow table.
 func (l *Ledger) Abandon(ctx context.Context, sub string) error {
 	return l.transaction(ctx, true, func(tx *sql.Tx) error {
-		if err := makeOwn(ctx, tx); err != nil {
+		if err := createInternalTables(ctx, tx); err != nil {
 			return err
 		}
-		return l.remove(ctx, tx, sub, "")
+		return l.dropShadow(ctx, tx, sub, "")
 	})
 }
 
 // dropShadow drops the shadow table and pauses its checkpoints, so that a late worker cannot recreate it. The rows
 // record which table received the data.
-func (l *Ledger) remove(ctx context.Context, tx *sql.Tx, sub, into string) error {
+func (l *Ledger) dropShadow(ctx context.Context, tx *sql.Tx, sub, into string) error {
 	_, err := tx.ExecContext(ctx, `update gesta_cursors set counter = counter + 1, paused = 1, cursor = x'', table_name = ?2, mark = null
 		where subscription = ?1`, sub, into)
 	if err != nil {

@@ -358,7 +358,7 @@ func TestATableThatIsLost(t *testing.T) {
 func TestAnotherProgramHoldsTheFile(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	s := open(t, files, orders, "o")
-	other, err := sql.Open("sqlite", address(s.file.path, map[string][]string{"_txlock": {"immediate"}}))
+	other, err := sql.Open("sqlite", dataSourceName(s.file.path, map[string][]string{"_txlock": {"immediate"}}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -382,7 +382,7 @@ func TestTheLogIsEmptied(t *testing.T) {
 		s.commit(event{"", "a", `{"total": "` + strings.Repeat("x", 1<<16) + `"}`})
 	}
 	before := files.Size()
-	s.file.rest()
+	s.file.truncateWAL()
 	if info, err := os.Stat(s.file.path + "-wal"); err != nil || info.Size() > 0 || files.Size() >= before {
 		t.Errorf("%v %v: %d bytes, and %d before", info, err, files.Size(), before)
 	}

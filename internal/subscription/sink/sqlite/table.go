@@ -16,7 +16,7 @@ import (
 
 // table is the schema of a user table.
 type table struct {
-	there   bool
+	exists  bool
 	columns []column
 	// mark is the random identifier of a table that this package created. New event fields are added to it as columns.
 	mark string
@@ -28,7 +28,7 @@ type column struct {
 	name     string
 	declared string // the declared type
 	affinity affinity
-	needed   bool
+	required bool
 }
 
 func (t *table) find(name string) *column {
@@ -60,7 +60,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	t.there, t.strict = true, triggers > 0 || checks.MatchString(declared)
+	t.exists, t.strict = true, triggers > 0 || checks.MatchString(declared)
 	if at := markOf.FindStringSubmatch(declared); at != nil {
 		t.mark = at[1]
 	}
@@ -71,7 +71,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	defer found.Close()
 	for found.Next() {
 		var c column
-		if err := found.Scan(&c.name, &c.declared, &c.needed); err != nil {
+		if err := found.Scan(&c.name, &c.declared, &c.required); err != nil {
 			return nil, err
 		}
 		c.affinity = affinityOf(c.declared)
@@ -87,7 +87,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 func typeOf(c *sqlsink.Column) string {
 	switch {
 	case c.Type != "":
-		return strict[affinityOf(c.Type)]
+		return strictTypes[affinityOf(c.Type)]
 	case c.Whole:
 		return "integer"
 	case c.Kind == filter.Text, c.Kind == filter.Time, c.Kind == filter.JSON:
@@ -97,18 +97,18 @@ func typeOf(c *sqlsink.Column) string {
 }
 
 // ensureTable creates the table, or adds the columns that are new in the definition or the batch, if permitted.
-func (l *Ledger) make(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
-	if err := apart(names); err != nil {
+func (l *Ledger) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
+	if err := checkFieldNames(names); err != nil {
 		return nil, err
 	}
 	t, err := l.describe(ctx, tx)
-	if err == nil && l.live != "" && !t.there {
+	if err == nil && l.live != "" && !t.exists {
 		t, err = l.copyTable(ctx, tx)
 	}
-	if err != nil || l.to.NoCreate || t.there && t.mark == "" {
+	if err != nil || l.to.NoCreate || t.exists && t.mark == "" {
 		return t, err
 	}
-	made := !t.there
+	made := !t.exists
 	if made {
 		if _, err := tx.ExecContext(ctx, l.create()); err != nil {
 			return nil, err
@@ -153,7 +153,7 @@ func (l *Ledger) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Colum
 }
 
 // checkFieldNames rejects event fields whose names are invalid or differ only in case.
-func apart(names []string) error {
+func checkFieldNames(names []string) error {
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		if folded := strings.ToLower(name); seen[folded] || name == "" || strings.Contains(name, "\x00") {

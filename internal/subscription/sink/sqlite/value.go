@@ -47,17 +47,17 @@ func affinityOf(declared string) affinity {
 }
 
 // strictTypes maps each affinity to the type that is used in STRICT tables.
-var strict = map[affinity]string{anything: "any", integer: "integer", float: "real", text: "text", blob: "blob"}
+var strictTypes = map[affinity]string{anything: "any", integer: "integer", float: "real", text: "text", blob: "blob"}
 
 // sortable is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
 const sortable = "2006-01-02T15:04:05.000000Z"
 
-var errHalf = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
+var errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which SQLite cannot store")
 
 // write converts a value to the form in which the column stores it.
 func (c *column) write(v filter.Result) (any, error) {
 	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return nil, sqlsink.Refuse(c.name, errHalf)
+		return nil, sqlsink.Refuse(c.name, errUnpairedSurrogate)
 	}
 	switch v.Kind {
 	case filter.None, filter.Null:

@@ -53,18 +53,18 @@ func (w *writer) columns(names []string) []*column {
 }
 
 // clearBatchSize is the number of streams per DELETE statement. Most tables have no index for this lookup.
-const clearAtOnce = 500
+const clearBatchSize = 500
 
 // clear deletes all rows that belong to deleted streams.
 func (w *writer) clear(b *sqlsink.Batch) error {
-	if !w.table.there {
+	if !w.table.exists {
 		return nil
 	}
 	columns := w.columns(b.OfStream)
 	keys := b.GoneKeys(func(i int, value filter.Result) (string, error) { return columns[i].key(value) })
-	for part := range slices.Chunk(keys, clearAtOnce) {
-		one := "(" + each(columns, "%", ", ") + ")"
-		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", quote(w.plan.Table), each(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
+	for part := range slices.Chunk(keys, clearBatchSize) {
+		one := "(" + joinColumns(columns, "%", ", ") + ")"
+		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", quote(w.plan.Table), joinColumns(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
 		if _, err := w.tx.ExecContext(w.ctx, text, anyOf(slices.Concat(part...))...); err != nil {
 			return failure(err, true)
 		}
@@ -101,7 +101,7 @@ func (w *writer) write(b *sqlsink.Batch) error {
 			return err
 		}
 	}
-	return w.remember(changes)
+	return w.recordDeletions(changes)
 }
 
 // versions reads the versions of the existing and deleted rows that the batch touches.
@@ -110,7 +110,7 @@ func (w *writer) versions(keys [][]string) (map[string]*sqlsink.Version, error) 
 	if w.plan.Version == "" {
 		return known, nil
 	}
-	row, err := w.tx.PrepareContext(w.ctx, fmt.Sprintf("select %s from %s where %s", quote(w.plan.Version), quote(w.plan.Table), each(w.keyColumns(), "? = %", " and ")))
+	row, err := w.tx.PrepareContext(w.ctx, fmt.Sprintf("select %s from %s where %s", quote(w.plan.Version), quote(w.plan.Table), joinColumns(w.keyColumns(), "? = %", " and ")))
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func anyOf(key []string) []any {
 }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
-func (w *writer) remember(changes []*sqlsink.Change) (err error) {
+func (w *writer) recordDeletions(changes []*sqlsink.Change) (err error) {
 	if w.plan.Version == "" {
 		return nil
 	}
@@ -187,7 +187,7 @@ func newUpsert(w *writer, b *sqlsink.Batch, keys []*column) *upsert {
 		}
 		u.columns = append(u.columns, c)
 	}
-	u.remove = fmt.Sprintf("delete from %s where %s", quote(w.plan.Table), each(keys, "? = %", " and "))
+	u.remove = fmt.Sprintf("delete from %s where %s", quote(w.plan.Table), joinColumns(keys, "? = %", " and "))
 	return u
 }
 
@@ -235,22 +235,22 @@ func (u *upsert) put(name string, set []*column, args []any) error {
 }
 
 func (u *upsert) prepare(name string, set []*column) {
-	table, keys := quote(u.plan.Table), each(u.keys, "?", ", ")
+	table, keys := quote(u.plan.Table), joinColumns(u.keys, "?", ", ")
 	all := append(append([]*column(nil), set...), u.keys...)
-	conflict, change := "nothing", each(u.keys, "? = ?", ", ")
+	conflict, change := "nothing", joinColumns(u.keys, "? = ?", ", ")
 	if len(set) > 0 {
-		change = each(set, "? = %", ", ")
-		conflict = "update set " + each(set, "? = excluded.?", ", ")
+		change = joinColumns(set, "? = %", ", ")
+		conflict = "update set " + joinColumns(set, "? = excluded.?", ", ")
 	}
 	u.simple[name] = !u.table.strict && !u.table.lacks(all)
-	u.update[name] = fmt.Sprintf("update %s set %s where %s", table, change, each(u.keys, "? = %", " and "))
-	u.insert[name] = fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s", table, each(all, "?", ", "), each(all, "%", ", "), keys, conflict)
+	u.update[name] = fmt.Sprintf("update %s set %s where %s", table, change, joinColumns(u.keys, "? = %", " and "))
+	u.insert[name] = fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s", table, joinColumns(all, "?", ", "), joinColumns(all, "%", ", "), keys, conflict)
 }
 
 // lacks reports whether columns omits a column that an insert requires.
 func (t *table) lacks(columns []*column) bool {
 	for _, c := range t.columns {
-		found := !c.needed
+		found := !c.required
 		for _, has := range columns {
 			found = found || strings.EqualFold(has.name, c.name)
 		}
@@ -263,7 +263,7 @@ func (t *table) lacks(columns []*column) bool {
 
 // joinColumns expands format for each column and joins the results. In format, ? is the column name and % is a
 // parameter.
-func each(columns []*column, format, between string) string {
+func joinColumns(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
 		name, value, _ := strings.Cut(format, "%")

@@ -55,11 +55,11 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	case len(t.Statements) > 0:
 		c.statements(p, t.Statements)
 	case len(t.Upsert) == 0:
-		p.Keys, p.Columns = c.everyEvent()
-		p.stream = ofStream(slices.Concat(p.Keys, p.Columns))
+		p.Keys, p.Columns = c.eventTableColumns()
+		p.stream = streamColumns(slices.Concat(p.Keys, p.Columns))
 	default:
 		p.Keys = c.columns("upsert", t.Upsert)
-		p.stream = ofStream(p.Keys)
+		p.stream = streamColumns(p.Keys)
 		p.Columns = c.columns("columns", t.Columns.Each)
 		p.members = c.value("columns", t.Columns.Members)
 		p.delete = c.condition("delete", t.Delete)
@@ -71,7 +71,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 
 // streamColumns returns the indexes of the columns that identify a row's stream, or nil if none of them is the stream
 // key.
-func ofStream(columns []Column) (places []int) {
+func streamColumns(columns []Column) (places []int) {
 	known := false
 	for i, c := range columns {
 		if e, is := c.value.(expression); is && e.Value != nil {
@@ -160,7 +160,7 @@ func (c *compiler) version(p *Plan) {
 
 // eventTableColumns returns the columns of a table with one row per event: the attributes that filters use, and the
 // shard.
-func (c *compiler) everyEvent() (keys, columns []Column) {
+func (c *compiler) eventTableColumns() (keys, columns []Column) {
 	keys = []Column{
 		{Name: "shard", Kind: filter.Number, Whole: true, value: shard{}},
 		c.column("table", "offset", resource.Column{Value: "offset"}),

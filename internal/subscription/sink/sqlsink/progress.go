@@ -30,18 +30,18 @@ func (p *Progress) Add(subscription, lane string, cursor []byte, table string) {
 }
 
 // Behind returns the rebuild's largest lag over all lanes, in events.
-func (p *Progress) Behind() (most uint64, err error) {
+func (p *Progress) Behind() (maxLag uint64, err error) {
 	if len(p.rebuilt) == 0 {
-		most = 1
+		maxLag = 1
 	}
 	for lane, at := range p.live {
 		behind, err := subscription.Behind(at, p.rebuilt[lane])
 		if err != nil {
 			return 0, err
 		}
-		most = max(most, behind)
+		maxLag = max(maxLag, behind)
 	}
-	return most, nil
+	return maxLag, nil
 }
 
 const (
@@ -52,9 +52,9 @@ const (
 
 // CatchUp polls the progress until the rebuild has caught up or the switch has happened. It returns ErrBehind after
 // ReplaceTimeout.
-func CatchUp(ctx context.Context, look func() (*Progress, error)) (*Progress, error) {
+func CatchUp(ctx context.Context, poll func() (*Progress, error)) (*Progress, error) {
 	for until := time.Now().Add(ReplaceTimeout); ; time.Sleep(replaceInterval) {
-		p, err := look()
+		p, err := poll()
 		if err != nil || p.Done {
 			return p, err
 		}

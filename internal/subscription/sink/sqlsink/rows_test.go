@@ -302,7 +302,7 @@ func TestRemovedStreamsInBatches(t *testing.T) {
 						continue
 					}
 					r := row{name: name, stream: c.Key[0]}
-					if p.everyEvent() {
+					if p.rowPerEvent() {
 						r.stream = Name([]string{c.Values[0].Text, c.Values[1].Text})
 					}
 					r.event = fmt.Sprint(c.Event + int(events[0].View.Offset))

@@ -67,7 +67,7 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 		if len(list) == 0 {
 			continue
 		}
-		m.see(&events[i])
+		m.setEvent(&events[i])
 		for _, s := range list {
 			call := Call{Statement: s, Args: make([]filter.Result, len(s.args))}
 			for a, arg := range s.args {

@@ -71,7 +71,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 		b.Columns = append(b.Columns, c.Name)
 	}
 	half := 0
-	if !p.Open && len(events) >= worthHalving {
+	if !p.Open && len(events) >= parallelThreshold {
 		half = len(events) / 2
 	}
 	first := make(chan error, 1)
@@ -85,7 +85,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 }
 
 // parallelThreshold is the batch size from which two goroutines map the events, since the database is idle meanwhile.
-const worthHalving = 100
+const parallelThreshold = 100
 
 func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.Event, from, to int) (err error) {
 	m := mapping{Plan: p, lane: lane, batch: b}
@@ -93,8 +93,8 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 		if p.unchanged != nil && resource.NamesNoRow(string(events[i].View.Type)) {
 			continue // a touch without a key is dropped later
 		}
-		m.see(&events[i])
-		if events[i].Removes() && !p.everyEvent() {
+		m.setEvent(&events[i])
+		if events[i].Removes() && !p.rowPerEvent() {
 			if len(p.stream) == len(p.Keys) {
 				if b.Touches[i], err = m.forget(); err != nil {
 					return err
@@ -111,12 +111,12 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 	return nil
 }
 
-func (m *mapping) see(e *subscription.Event) {
+func (m *mapping) setEvent(e *subscription.Event) {
 	m.scope.Set(&e.View, e.StateData())
 }
 
 // rowPerEvent reports whether the table has one row per event.
-func (p *Plan) everyEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
+func (p *Plan) rowPerEvent() bool { return len(p.Keys) > 0 && p.Keys[0].value == shard{} }
 
 // forget returns the touch that deletes a deleted stream's row, for tables with one row per stream. If the key has no
 // value, there is no such row.
@@ -137,7 +137,7 @@ func (m *mapping) forget() (Touch, error) {
 // clear handles deleted streams for tables with several rows per stream. It turns the batch's earlier touches into
 // deletions, and adds the stream to Batch.Gone for the stored rows.
 func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
-	if len(p.stream) == 0 || len(p.stream) == len(p.Keys) && !p.everyEvent() {
+	if len(p.stream) == 0 || len(p.stream) == len(p.Keys) && !p.rowPerEvent() {
 		return nil
 	}
 	m := mapping{Plan: p, batch: b}
@@ -146,7 +146,7 @@ func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 		if !events[i].Removes() {
 			continue
 		}
-		m.see(&events[i])
+		m.setEvent(&events[i])
 		gone := make([]filter.Result, len(p.stream))
 		for n, at := range p.stream {
 			if gone[n], err = columns[at].value.of(&m); err != nil {
@@ -231,15 +231,15 @@ func (m *mapping) values() (values []filter.Result, err error) {
 		}
 	}
 	if m.members != nil {
-		if values, err = m.open(values); err != nil {
+		if values, err = m.appendFields(values); err != nil {
 			return nil, err
 		}
 	}
-	return values, m.keep(values)
+	return values, m.omitUnchanged(values)
 }
 
 // appendFields adds the fields of the columns object to values. It skips key columns, which already have their values.
-func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
+func (m *mapping) appendFields(values []filter.Result) ([]filter.Result, error) {
 	object, err := m.members.Of(&m.scope)
 	switch {
 	case err != nil:
@@ -267,7 +267,7 @@ func (m *mapping) open(values []filter.Result) ([]filter.Result, error) {
 }
 
 // omitUnchanged clears the values that the event lists in data.unchanged, by column name or by source field.
-func (m *mapping) keep(values []filter.Result) error {
+func (m *mapping) omitUnchanged(values []filter.Result) error {
 	if m.unchanged == nil || !m.scope.Mentions(`"unchanged"`) {
 		return nil
 	}

@@ -250,7 +250,7 @@ func TestForgetful(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range made[0].Configs {
-		if want, is := settings[c.Key]; is && c.MaybeValue() != want {
+		if want, is := checkpointSettings[c.Key]; is && c.MaybeValue() != want {
 			t.Errorf("%s is %s, want %s", c.Key, c.MaybeValue(), want)
 		}
 	}
@@ -263,16 +263,16 @@ func TestManyWait(t *testing.T) {
 	for i := range 1000 {
 		cursor.Holds[subscription.Place{Topic: "orders", Key: fmt.Sprint("order/", i)}] = subscription.Hold{Revision: uint64(i), Reason: strings.Repeat("x", 100)}
 	}
-	now := &place{}
+	now := &checkpoint{}
 	var topic []*kgo.Record
-	move := func(most int) {
+	move := func(limit int) {
 		t.Helper()
-		next, records, err := now.move(lane, "cursors", "me", cursor.Encode())
+		next, records, err := now.advance(lane, "cursors", "me", cursor.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(records) > most {
-			t.Errorf("%d records, want up to %d", len(records), most)
+		if len(records) > limit {
+			t.Errorf("%d records, want up to %d", len(records), limit)
 		}
 		for _, r := range records {
 			if len(r.Value) > largeCursor {
@@ -280,9 +280,9 @@ func TestManyWait(t *testing.T) {
 			}
 		}
 		now, topic = next, append(topic, records...)
-		read := &place{}
+		read := &checkpoint{}
 		for _, r := range topic {
-			if err := read.take(keyOf(lane), r); err != nil {
+			if err := read.apply(keyOf(lane), r); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -290,8 +290,8 @@ func TestManyWait(t *testing.T) {
 		if err != nil || row.Counter != now.Counter || string(row.Cursor) != string(cursor.Encode()) {
 			t.Fatalf("the cursor that was read is another one: %d, %v", row.Counter, err)
 		}
-		if !reflect.DeepEqual(read, now) && len(now.apart)+len(read.apart) > 0 {
-			t.Errorf("the worker knows something else than what is there: %d and %d streams", len(now.apart), len(read.apart))
+		if !reflect.DeepEqual(read, now) && len(now.splitHolds)+len(read.splitHolds) > 0 {
+			t.Errorf("the worker knows something else than what is there: %d and %d streams", len(now.splitHolds), len(read.splitHolds))
 		}
 	}
 	move(1001)

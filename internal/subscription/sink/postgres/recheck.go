@@ -13,7 +13,7 @@ import (
 // recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
 // which the server reports for only a few errors.
-func (l *Ledger) blame(ctx context.Context, s session, e *effects, err error) error {
+func (l *Ledger) recheckFailure(ctx context.Context, s session, e *effects, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && e.events == 1 {
 		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
@@ -22,57 +22,57 @@ func (l *Ledger) blame(ctx context.Context, s session, e *effects, err error) er
 		return err
 	}
 	s.rollback()
-	switch l.outdated(ctx, s) {
+	switch l.detectSchemaChange(ctx, s) {
 	case replacedTable:
 		return subscription.ErrMoved
-	case otherColumns:
+	case columnsChanged:
 		f.Fault = subscription.FaultPassing
 		return f
 	}
 	if f.Fault == subscription.FaultEvent && f.Column == "" && e.batch != nil && e.events == 1 {
-		f.Column = e.refused(ctx, s, f.Code)
+		f.Column = e.findRejectedColumn(ctx, s, f.Code)
 	}
 	return f
 }
 
 // schemaChange describes how the catalog differs from the cached copy.
-type difference uint8
+type schemaChange uint8
 
 const (
-	asKnown difference = iota
-	otherColumns
+	schemaUnchanged schemaChange = iota
+	columnsChanged
 	replacedTable
 )
 
 // detectSchemaChange rereads the catalog and compares it with the cache. A replaced table is left for Load to handle.
-func (l *Ledger) outdated(ctx context.Context, s session) difference {
-	if takes := l.takes.Swap(nil); takes != nil {
-		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(takes, now) {
-			return otherColumns
+func (l *Ledger) detectSchemaChange(ctx context.Context, s session) schemaChange {
+	if paramTypes := l.paramTypes.Swap(nil); paramTypes != nil {
+		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(paramTypes, now) {
+			return columnsChanged
 		}
 	}
 	known := l.known.Load()
 	if known == nil || known.oid == "" {
-		return asKnown
+		return schemaUnchanged
 	}
-	answers, err := s.run(ctx, l.describe())
+	results, err := s.run(ctx, l.describe())
 	if err != nil {
-		return asKnown
+		return schemaUnchanged
 	}
-	now := described(answers[0])
+	now := parseTable(results[0])
 	if now.oid != known.oid {
 		return replacedTable
 	}
 	l.known.Store(now)
 	if reflect.DeepEqual(known, now) {
-		return asKnown
+		return schemaUnchanged
 	}
-	return otherColumns
+	return columnsChanged
 }
 
 // findRejectedColumn returns the column whose value fails with the given SQLSTATE. It has the server convert each value
 // separately.
-func (e *effects) refused(ctx context.Context, s session, code string) string {
+func (e *effects) findRejectedColumn(ctx context.Context, s session, code string) string {
 	t := e.batch.Touches[0]
 	for i, value := range t.Values {
 		c := e.table.find(e.batch.Columns[i])
@@ -87,8 +87,8 @@ func (e *effects) refused(ctx context.Context, s session, code string) string {
 		if c.class == document {
 			read = query{sql: "select $1::text::" + c.cast, params: []param{text(written)}}
 		}
-		var said *pgconn.PgError
-		if _, err := s.run(ctx, read); errors.As(err, &said) && said.Code == code {
+		var dbErr *pgconn.PgError
+		if _, err := s.run(ctx, read); errors.As(err, &dbErr) && dbErr.Code == code {
 			return c.name
 		}
 	}

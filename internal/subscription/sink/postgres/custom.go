@@ -10,7 +10,7 @@ import (
 
 // parameters returns the parameter types of the custom statements, asking the server if they are not cached.
 func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error) {
-	if known := l.takes.Load(); known != nil {
+	if known := l.paramTypes.Load(); known != nil {
 		return known, nil
 	}
 	var all [][]uint32
@@ -24,29 +24,29 @@ func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error)
 		}
 		all = append(all, of.ParamOIDs)
 	}
-	takes, err := l.types(ctx, s, all)
+	paramTypes, err := l.types(ctx, s, all)
 	if err == nil {
-		l.takes.Store(&takes)
+		l.paramTypes.Store(&paramTypes)
 	}
-	return &takes, err
+	return &paramTypes, err
 }
 
 // types looks up the encoding class of each parameter type OID.
 func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
-	takes := make([][]column, len(all))
+	paramTypes := make([][]column, len(all))
 	for i, oids := range all {
-		takes[i] = make([]column, len(oids))
+		paramTypes[i] = make([]column, len(oids))
 		for k, oid := range oids {
-			answers, err := s.run(ctx, query{sql: "select format_type($1::oid, -1), typcategory = 'A' from pg_type where oid = $1::oid", params: []param{number(oid)}})
+			results, err := s.run(ctx, query{sql: "select format_type($1::oid, -1), typcategory = 'A' from pg_type where oid = $1::oid", params: []param{number(oid)}})
 			if err != nil {
 				return nil, err
 			}
-			for _, row := range answers[0].Rows {
-				takes[i][k] = column{cast: string(row[0]), class: classOf(string(row[0]), string(row[1]) == "t")}
+			for _, row := range results[0].Rows {
+				paramTypes[i][k] = column{cast: string(row[0]), class: classOf(string(row[0]), string(row[1]) == "t")}
 			}
 		}
 	}
-	return takes, nil
+	return paramTypes, nil
 }
 
 // Reach validates the subscription against the database, using the delivery code. It connects, creates any missing
@@ -56,31 +56,31 @@ func (l *Ledger) Reach(ctx context.Context) error {
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	return l.failure(l.check(ctx, s))
 }
 
 func (l *Ledger) check(ctx context.Context, s session) error {
-	answers, err := s.run(ctx, append(begin(), l.haveOwn(), l.describe())...)
+	results, err := s.run(ctx, append(begin(), l.internalTablesQuery(), l.describe())...)
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, append(l.ownStatements(answers[len(answers)-2]), query{sql: "select"})...); err != nil {
-		return l.explain(err)
+	if _, err := s.run(ctx, append(l.internalDDL(results[len(results)-2]), query{sql: "select"})...); err != nil {
+		return l.addGrantHint(err)
 	}
 	if l.plan.Own() {
 		_, err := l.parameters(ctx, s)
 		return err
 	}
-	t := described(answers[len(answers)-1])
+	t := parseTable(results[len(results)-1])
 	if t.oid == "" {
 		if l.to.NoCreate {
 			return sqlsink.Missing(l.plan.Table, l.target())
 		}
-		if answers, err = s.run(ctx, append(l.create(l.anything()), l.describe())...); err != nil {
-			return l.explain(err)
+		if results, err = s.run(ctx, append(l.create(l.assumeText()), l.describe())...); err != nil {
+			return l.addGrantHint(err)
 		}
-		t = described(answers[len(answers)-1])
+		t = parseTable(results[len(results)-1])
 	}
 	return l.tryWrite(ctx, s, t)
 }

@@ -14,30 +14,30 @@ import (
 )
 
 // numberSize describes the values that a numeric column must hold.
-type size struct {
+type numberSize struct {
 	// scale is the number of fractional digits. large is set if the integer part may exceed a bigint.
 	scale int
 	large bool
 }
 
-const mostDigits, mostScale = 65, 30
+const maxDigits, maxScale = 65, 30
 
-func (z *size) add(v filter.Result) {
+func (z *numberSize) add(v filter.Result) {
 	s := v.Text
 	if strings.ContainsAny(s, "eE") {
 		if s = sqlsink.Integer(v); s == v.Text {
-			z.scale = mostScale
+			z.scale = maxScale
 			return
 		}
 	}
 	s, fraction, _ := strings.Cut(s, ".")
-	z.scale = max(z.scale, min(len(fraction), mostScale))
+	z.scale = max(z.scale, min(len(fraction), maxScale))
 	if len(s) > len(strconv.Itoa(math.MaxInt64))-1 {
 		z.large = true
 	}
 }
 
-func (z size) String() string {
+func (z numberSize) String() string {
 	if z.scale == 0 && !z.large {
 		return "bigint"
 	}
@@ -45,21 +45,21 @@ func (z size) String() string {
 	if scale == 1 { // monetary amounts need two, even if the first value has one
 		scale = 2
 	}
-	return fmt.Sprintf("decimal(%d,%d)", mostDigits, scale)
+	return fmt.Sprintf("decimal(%d,%d)", maxDigits, scale)
 }
 
 // requirement is the kind and size of the values that a batch has for a column.
-type wanted struct {
+type requirement struct {
 	kind filter.Kind
-	size size
+	size numberSize
 }
 
 // requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
-func (l *Ledger) wants(t *table, b *sqlsink.Batch) (names []string, all map[string]*wanted) {
+func (l *Ledger) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
 	kinds := b.Kinds(l.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
-	all = make(map[string]*wanted, len(kinds))
+	all = make(map[string]*requirement, len(kinds))
 	for _, name := range kinds.Names() {
-		all[name] = &wanted{kind: kinds[name]}
+		all[name] = &requirement{kind: kinds[name]}
 	}
 	sized := func(name string, of func(*sqlsink.Touch) filter.Result) {
 		if w := all[name]; w != nil && w.kind == filter.Number {
@@ -85,9 +85,9 @@ func (l *Ledger) wants(t *table, b *sqlsink.Batch) (names []string, all map[stri
 }
 
 // typeOf returns the type and comment for a new column, or "" if the type is not known yet.
-func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
+func (l *Ledger) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if w == nil {
-		w = &wanted{}
+		w = &requirement{}
 	}
 	kind := c.Kind
 	if kind == filter.None {
@@ -105,9 +105,9 @@ func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
 		return w.size.String() + " comment 'Gesta: any number'"
 	case key && (kind == filter.Text || kind == filter.JSON):
 		const of = "varchar(%d) character set utf8mb4 collate %s comment 'Gesta'"
-		return fmt.Sprintf(of, mostKey/4/len(l.plan.Keys), exact[maria])
+		return fmt.Sprintf(of, maxKeyBytes/4/len(l.plan.Keys), binaryCollation[maria])
 	case key && kind == filter.Bytes:
-		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", mostKey/len(l.plan.Keys))
+		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", maxKeyBytes/len(l.plan.Keys))
 	}
 	return map[filter.Kind]string{
 		filter.Bool: "boolean comment 'Gesta'", filter.Text: "longtext comment 'Gesta'",
@@ -117,16 +117,16 @@ func (l *Ledger) typeOf(c *sqlsink.Column, w *wanted, maria bool) string {
 }
 
 // maxKeyBytes is the maximum size of an index key.
-const mostKey = 3072
+const maxKeyBytes = 3072
 
 // binaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
-var exact = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
+var binaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
 
 const options = " engine=InnoDB default charset=utf8mb4"
 
 // create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
 // column is not known yet.
-func (l *Ledger) create(names []string, wants map[string]*wanted, maria bool) string {
+func (l *Ledger) create(names []string, wants map[string]*requirement, maria bool) string {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
 		of := l.typeOf(&c, wants[c.Name], maria)
@@ -156,18 +156,18 @@ func notNull(of string) string { return strings.Replace(of, " comment ", " not n
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
-func (l *Ledger) change(t *table, b *sqlsink.Batch, maria bool) []string {
+func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
-	case l.live != "" && !t.there:
+	case l.live != "" && !t.exists:
 		return l.copyTable()
-	case l.to.NoCreate || t.there && (b == nil || !t.ours):
+	case l.to.NoCreate || t.exists && (b == nil || !t.managed):
 		return nil
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
 	}
-	names, wants := l.wants(t, b)
-	if !t.there {
+	names, wants := l.requirements(t, b)
+	if !t.exists {
 		if made := l.create(names, wants, maria); made != "" {
 			return []string{made}
 		}
@@ -177,7 +177,7 @@ func (l *Ledger) change(t *table, b *sqlsink.Batch, maria bool) []string {
 }
 
 // alter returns statements that add a batch's new columns and widen numeric ones.
-func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria bool) (all []string) {
+func (l *Ledger) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
 	var parts []string
 	added := 0
 	for _, name := range names {
@@ -187,9 +187,9 @@ func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria
 			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), l.typeOf(&c, w, maria))), added+1
 		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
 			// grow in steps, because altering a large table is slow
-			w.size.scale = max(w.size.scale, min(2*has.scale, mostScale))
+			w.size.scale = max(w.size.scale, min(2*has.scale, maxScale))
 			of := l.typeOf(&c, w, maria)
-			if has.needed {
+			if has.required {
 				of = notNull(of)
 			}
 			parts = append(parts, fmt.Sprintf("modify column %s %s", quote(has.name), of))
@@ -199,13 +199,15 @@ func (l *Ledger) alter(t *table, names []string, wants map[string]*wanted, maria
 		all = append(all, "alter table "+l.target()+" "+strings.Join(parts, ", "))
 	}
 	if added > 0 { // separate, because ADD COLUMN is instant only on its own
-		all = append(all, fmt.Sprintf("alter table %s comment=%s", l.target(), text(commentOf(t.mark, t.made+added))))
+		all = append(all, fmt.Sprintf("alter table %s comment=%s", l.target(), text(commentOf(t.mark, t.createdColumns+added))))
 	}
 	return all
 }
 
 // holds reports whether a managed numeric column can store values of the given size.
-func (c *column) holds(z size) bool { return z.scale <= c.scale && (!z.large || c.class != whole) }
+func (c *column) holds(z numberSize) bool {
+	return z.scale <= c.scale && (!z.large || c.class != integer)
+}
 
 // column returns the configured definition of a column.
 func (l *Ledger) column(name string) sqlsink.Column {
@@ -224,7 +226,7 @@ func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*tab
 	if err != nil {
 		return nil, err
 	}
-	if change := l.change(t, b, s.about.maria); len(change) > 0 {
+	if change := l.neededDDL(t, b, s.info.maria); len(change) > 0 {
 		for _, definition := range change {
 			if err := s.run(ctx, definition); err != nil {
 				return nil, err
@@ -234,7 +236,7 @@ func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*tab
 			return nil, err
 		}
 	}
-	if err := l.fit(ctx, s, t); err != nil {
+	if err := l.validateTable(ctx, s, t); err != nil {
 		return nil, err
 	}
 	l.known.Store(t)

@@ -20,17 +20,17 @@ const cursors, deleted = "gesta_cursors", "gesta_deleted"
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
-func (l *Ledger) makeOwn(ctx context.Context, s session) error {
-	answers, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
+func (l *Ledger) createInternalTables(ctx context.Context, s session) error {
+	results, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
 		where table_schema = %s and table_name in ('%s', '%s')`, text(l.database), cursors, deleted))
 	if err != nil {
 		return err
 	}
 	var have []string
-	for _, row := range answers[0] {
+	for _, row := range results[0] {
 		have = append(have, row[0].String)
 	}
-	for _, missing := range l.missing(have, s.about.maria) {
+	for _, missing := range l.internalDDL(have, s.info.maria) {
 		if err := s.run(ctx, missing); err != nil {
 			return err
 		}
@@ -39,16 +39,16 @@ func (l *Ledger) makeOwn(ctx context.Context, s session) error {
 }
 
 // internalDDL returns the statements that create the internal tables that are not listed in have.
-func (l *Ledger) missing(have []string, maria bool) (all []string) {
+func (l *Ledger) internalDDL(have []string, maria bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
 	if !is(cursors) {
-		all = append(all, l.own(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
+		all = append(all, l.internalTableDDL(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
 			lane bigint not null, counter bigint unsigned not null default 0, $cursor longblob not null,
 			paused boolean not null default false, table_name text, mark varchar(64),
 			primary key (subscription, shard, lane)`))
 	}
 	if l.plan.Version != "" && !is(deleted) {
-		all = append(all, l.own(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
+		all = append(all, l.internalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
 			$key longtext not null, version text not null, primary key (mark, hash)`))
 	}
 	return all
@@ -56,25 +56,25 @@ func (l *Ledger) missing(have []string, maria bool) (all []string) {
 
 // internalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
 // because it is a reserved word.
-func (l *Ledger) own(name string, maria bool, columns string) string {
+func (l *Ledger) internalTableDDL(name string, maria bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
-	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", l.qualified(name), columns, options, exact[maria])
+	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", l.qualified(name), columns, options, binaryCollation[maria])
 }
 
 var reserved = regexp.MustCompile(`\$(\w+)`)
 
 // lockedRow is a lane's checkpoint row, locked by the current transaction.
-type locked struct {
+type lockedRow struct {
 	subscription.Row
 	// mark identifies the table that the checkpoint belongs to, and currentMark the table that now has the configured
 	// name. An empty string means that the table is known only by name. NULL means that there is no table.
-	mark, now sql.NullString
+	mark, currentMark sql.NullString
 }
 
 // lost reports whether the checkpoint's table has been dropped or replaced.
-func (r *locked) lost() bool { return r.mark.Valid && r.mark != r.now }
+func (r *lockedRow) lost() bool { return r.mark.Valid && r.mark != r.currentMark }
 
-func ofLane(lane subscription.Lane) string {
+func whereLane(lane subscription.Lane) string {
 	const where = " where subscription = %s and shard = %d and lane = %d"
 	return fmt.Sprintf(where, text(lane.Subscription), lane.Shard, lane.Number)
 }
@@ -89,59 +89,59 @@ func (l *Ledger) ensure(lane subscription.Lane) string {
 // lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
 // transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
 // finish.
-func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*locked, error) {
+func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
 	how, first := " for update nowait; ", ""
 	if wait {
 		how, first = " for update; ", l.ensure(lane)
 	}
-	answers, err := s.query(ctx, begin+first+
-		"select counter, `cursor`, paused, mark from "+l.qualified(cursors)+ofLane(lane)+how+
+	results, err := s.query(ctx, begin+first+
+		"select counter, `cursor`, paused, mark from "+l.qualified(cursors)+whereLane(lane)+how+
 		"select table_comment from information_schema.tables"+l.whereTable())
-	r := &locked{}
-	var said *driver.MySQLError
-	if errors.As(err, &said) && said.Number == 1146 || err == nil && len(answers[0]) == 0 {
+	r := &lockedRow{}
+	var dbErr *driver.MySQLError
+	if errors.As(err, &dbErr) && dbErr.Number == 1146 || err == nil && len(results[0]) == 0 {
 		return r, subscription.ErrMoved // the checkpoint table or this row was deleted
 	} else if err != nil {
 		return r, err
 	}
-	row := answers[0][0]
+	row := results[0][0]
 	r.Paused, r.mark = row[2].String == "1", row[3]
-	r.see(answers[1])
+	r.setCurrentMark(results[1])
 	if row[1].String != "" {
 		r.Cursor = []byte(row[1].String)
 	}
 	if r.Counter, err = strconv.ParseUint(row[0].String, 10, 64); err == nil && r.lost() {
-		err = l.lookAgain(ctx, s, r)
+		err = l.confirmLost(ctx, s, r)
 	}
 	return r, err
 }
 
 // setCurrentMark records the catalog's entry for the target table.
-func (r *locked) see(comment result) {
-	if r.now = (sql.NullString{}); len(comment) > 0 {
-		r.now = sql.NullString{String: markIn(comment[0][0].String), Valid: true}
+func (r *lockedRow) setCurrentMark(comment result) {
+	if r.currentMark = (sql.NullString{}); len(comment) > 0 {
+		r.currentMark = sql.NullString{String: markIn(comment[0][0].String), Valid: true}
 	}
 }
 
 // confirmLost verifies that the table has been dropped or replaced. During ALTER TABLE, MariaDB's catalog can briefly
 // omit the table. Reading from the table waits for the statement to finish.
-func (l *Ledger) lookAgain(ctx context.Context, s session, r *locked) error {
+func (l *Ledger) confirmLost(ctx context.Context, s session, r *lockedRow) error {
 	_, err := s.query(ctx, "select 1 from "+l.target()+" limit 0")
-	var said *driver.MySQLError
-	if errors.As(err, &said) && said.Number == 1146 {
+	var dbErr *driver.MySQLError
+	if errors.As(err, &dbErr) && dbErr.Number == 1146 {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	answers, err := s.query(ctx, "select table_comment from information_schema.tables"+l.whereTable())
+	results, err := s.query(ctx, "select table_comment from information_schema.tables"+l.whereTable())
 	if err == nil {
-		r.see(answers[0])
+		r.setCurrentMark(results[0])
 	}
 	return err
 }
 
 // moved returns ErrMoved if the row differs from the worker's copy or does not permit a batch.
-func (r *locked) moved(known subscription.Row, batch bool) error {
+func (r *lockedRow) moved(known subscription.Row, batch bool) error {
 	if r.Counter != known.Counter || r.Paused && batch || r.lost() && !known.Lost {
 		return subscription.ErrMoved
 	}
@@ -151,7 +151,7 @@ func (r *locked) moved(known subscription.Row, batch bool) error {
 // updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If a managed table has been
 // replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
 // have run, their locks prevent a replacement.
-func (l *Ledger) move(lane subscription.Lane, next []byte, now sql.NullString) string {
+func (l *Ledger) updateCheckpoint(lane subscription.Lane, next []byte, now sql.NullString) string {
 	counter, mark := "counter + 1", "null"
 	if now.Valid {
 		mark = text(now.String)
@@ -161,17 +161,17 @@ func (l *Ledger) move(lane subscription.Lane, next []byte, now sql.NullString) s
 			"and table_comment like '%% %s,%%') then counter + 1 end", l.whereTable(), now.String)
 	}
 	return fmt.Sprintf("update %s set counter = %s, `cursor` = %s, table_name = %s, mark = %s%s",
-		l.qualified(cursors), counter, appendBytes(nil, next), text(l.target()), mark, ofLane(lane))
+		l.qualified(cursors), counter, appendBytes(nil, next), text(l.target()), mark, whereLane(lane))
 }
 
 // handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
-func (l *Ledger) lose(ctx context.Context, s session, lane subscription.Lane, r *locked) error {
+func (l *Ledger) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
 	if l.to.OnLoss != "refill" {
-		return sqlsink.Lost(l.plan.Table, l.target(), !r.now.Valid)
+		return sqlsink.Lost(l.plan.Table, l.target(), !r.currentMark.Valid)
 	}
 	r.Counter, r.Cursor = r.Counter+1, nil
 	const forget = " set counter = counter + 1, `cursor` = '', table_name = null, mark = null"
-	return s.run(ctx, "update "+l.qualified(cursors)+forget+ofLane(lane))
+	return s.run(ctx, "update "+l.qualified(cursors)+forget+whereLane(lane))
 }
 
 // Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
@@ -180,11 +180,11 @@ func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool)
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
-	if err := l.makeOwn(ctx, s); err != nil {
+	defer s.release()
+	if err := l.createInternalTables(ctx, s); err != nil {
 		return l.failure(err)
 	}
 	change := fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t); commit",
-		l.qualified(cursors), paused, ofLane(lane))
+		l.qualified(cursors), paused, whereLane(lane))
 	return l.failure(s.run(ctx, begin+l.ensure(lane)+change))
 }

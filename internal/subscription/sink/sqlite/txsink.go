@@ -36,7 +36,7 @@ func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
 		return nil, err
 	}
 	for _, statement := range plan.Statements() {
-		if err := single(statement); err != nil {
+		if err := checkSingleStatement(statement); err != nil {
 			return nil, err
 		}
 	}
@@ -48,12 +48,12 @@ func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
 }
 
 // Close releases the sink's reference to the file.
-func (l *Ledger) Close() { l.files.leave(l.to.File) }
+func (l *Ledger) Close() { l.files.release(l.to.File) }
 
 // transaction runs f while holding the file's write lock. It commits if keep is set and f succeeds, and rolls back
 // otherwise.
 func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) error) error {
-	if err := l.file.look(ctx); err != nil {
+	if err := l.file.reopenIfReplaced(ctx); err != nil {
 		return failure(err, false)
 	}
 	tx, err := l.file.BeginTx(ctx, nil)
@@ -68,13 +68,13 @@ func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) 
 		return nil
 	}
 	l.file.idle.Reset(idleAfter)
-	return committed(tx.Commit())
+	return commitFailure(tx.Commit())
 }
 
 // commitFailure classifies an error from COMMIT. Only SQLITE_BUSY proves that nothing was committed.
-func committed(err error) error {
-	var said *driver.Error
-	if err == nil || errors.As(err, &said) && said.Code()&0xff == lib.SQLITE_BUSY {
+func commitFailure(err error) error {
+	var dbErr *driver.Error
+	if err == nil || errors.As(err, &dbErr) && dbErr.Code()&0xff == lib.SQLITE_BUSY {
 		return failure(err, false)
 	}
 	return fmt.Errorf("%w: %w", subscription.ErrUnknown, err)
@@ -94,16 +94,16 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscrip
 		}
 		if r.lost(t) {
 			if l.to.OnLoss != "refill" {
-				lost, row = sqlsink.Lost(l.plan.Table, quote(l.plan.Table), !t.there), r.Row
+				lost, row = sqlsink.Lost(l.plan.Table, quote(l.plan.Table), !t.exists), r.Row
 				return nil
 			}
 			r.Counter, r.Cursor = r.Counter+1, nil
-			if _, err := tx.ExecContext(ctx, "update gesta_cursors set counter = counter + 1, cursor = x'', mark = null"+ofLane, place(lane)...); err != nil {
+			if _, err := tx.ExecContext(ctx, "update gesta_cursors set counter = counter + 1, cursor = x'', mark = null"+whereLane, laneArgs(lane)...); err != nil {
 				return err
 			}
 		}
 		if !l.plan.Own() {
-			_, err = l.make(ctx, tx, nil)
+			_, err = l.ensureTable(ctx, tx, nil)
 		}
 		row = r.Row
 		return err
@@ -124,7 +124,7 @@ func (l *Ledger) Peek(ctx context.Context, lane subscription.Lane) (row subscrip
 		return row, err
 	}
 	defer db.Close()
-	found := db.QueryRowContext(ctx, "select counter, cursor, paused from gesta_cursors"+ofLane, place(lane)...)
+	found := db.QueryRowContext(ctx, "select counter, cursor, paused from gesta_cursors"+whereLane, laneArgs(lane)...)
 	err = found.Scan(&row.Counter, &row.Cursor, &row.Paused)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
@@ -160,7 +160,7 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 		}
 		w := &writer{ctx: ctx, tx: tx, plan: l.plan, statements: map[string]*sql.Stmt{}}
 		if batch != nil {
-			if w.table, err = l.make(ctx, tx, batch.Columns); err != nil {
+			if w.table, err = l.ensureTable(ctx, tx, batch.Columns); err != nil {
 				return err
 			}
 			t, err = w.table, w.write(batch)
@@ -171,7 +171,7 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 		if err != nil {
 			return err
 		}
-		_, err = tx.ExecContext(ctx, "update gesta_cursors set counter = counter + 1, cursor = ?4, table_name = ?5, mark = ?6"+ofLane, append(place(lane), append([]byte{}, next...), l.plan.Table, t.identity())...)
+		_, err = tx.ExecContext(ctx, "update gesta_cursors set counter = counter + 1, cursor = ?4, table_name = ?5, mark = ?6"+whereLane, append(laneArgs(lane), append([]byte{}, next...), l.plan.Table, t.identity())...)
 		return err
 	})
 }
@@ -179,18 +179,18 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 // Reach validates the subscription against the file, using the delivery code, and rolls everything back.
 func (l *Ledger) Reach(ctx context.Context) error {
 	return l.transaction(ctx, false, func(tx *sql.Tx) error {
-		if err := makeOwn(ctx, tx); err != nil {
+		if err := createInternalTables(ctx, tx); err != nil {
 			return err
 		}
 		w := &writer{ctx: ctx, tx: tx, plan: l.plan, statements: map[string]*sql.Stmt{}}
 		if l.plan.Own() {
 			return w.tryCalls()
 		}
-		t, err := l.make(ctx, tx, nil)
+		t, err := l.ensureTable(ctx, tx, nil)
 		if err != nil {
 			return err
 		}
-		if !t.there {
+		if !t.exists {
 			return sqlsink.Missing(l.plan.Table, quote(l.plan.Table))
 		}
 		w.table = t

@@ -23,7 +23,7 @@ var (
 
 // inMemory is a cluster whose topics are there.
 type inMemory struct {
-	declared
+	configuredCluster
 	of *kafkatest.World
 }
 
@@ -49,7 +49,7 @@ type leader struct {
 func (w *worlds) lead(number int) *leader {
 	l := &leader{Process: w.Process(fmt.Sprint("leader ", number)), t: w.t, events: w.events}
 	var err error
-	if l.ledger, err = New(w.k.subscription("topic: "+w.topic), inMemory{declared{Cluster: l.Cluster()}, w.World}); err != nil {
+	if l.ledger, err = New(w.k.subscription("topic: "+w.topic), inMemory{configuredCluster{Cluster: l.Cluster()}, w.World}); err != nil {
 		w.t.Fatal(err)
 	}
 	l.Go(l.run)
@@ -166,7 +166,7 @@ func TestWorlds(t *testing.T) {
 				if w.Old = kind.old; *seed != 0 {
 					w.Say = t.Logf
 				}
-				w.Foreign = w.stranger
+				w.Foreign = w.foreign
 				if seen := w.play(); strings.Join(seen, " ") != strings.Join(want, " ") {
 					t.Fatalf("%s: readers see %s", name, seen)
 				}
@@ -175,8 +175,8 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// stranger writes to the target, or moves the cursor of another lane in the same partition.
-func (w *worlds) stranger() (kafka.Partition, kafkatest.Record) {
+// foreign writes to the target, or moves the cursor of another lane in the same partition.
+func (w *worlds) foreign() (kafka.Partition, kafkatest.Record) {
 	if w.Random.IntN(2) == 0 {
 		return kafka.Partition{Topic: "target"}, kafkatest.Record{Value: []byte("foreign")}
 	}

@@ -13,7 +13,7 @@ import (
 var quoted = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|` + "`[^`]*`" + `|\[[^\]]*\]|--[^\n]*|(?s:/\*.*?\*/)`)
 
 // checkSingleStatement rejects SQL with several statements, because the driver would run all of them.
-func single(s *sqlsink.Statement) error {
+func checkSingleStatement(s *sqlsink.Statement) error {
 	if _, more, _ := strings.Cut(quoted.ReplaceAllString(s.SQL, " "), ";"); strings.TrimSpace(more) != "" {
 		return errs.New(errs.Invalid, "%s contains multiple statements; use a list instead", s.Field).With("field", s.Field)
 	}

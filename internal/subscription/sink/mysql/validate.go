@@ -13,34 +13,34 @@ import (
 
 // validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
+func (l *Ledger) validateTable(ctx context.Context, s session, t *table) error {
 	switch {
-	case !t.there:
+	case !t.exists:
 		return nil
 	case t.view:
-		return l.refuse("%s is a view; specify the underlying table", l.target())
+		return l.configFailure("%s is a view; specify the underlying table", l.target())
 	case t.engine != engine:
-		return l.refuse("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
+		return l.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
 			l.target(), t.engine)
 	}
 	var keys []string
 	for _, k := range l.plan.Keys {
 		keys = append(keys, strings.ToLower(k.Name))
 		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
-			return l.refuse("key column %s has type %s, which does not compare values exactly; "+
+			return l.configFailure("key column %s has type %s, which does not compare values exactly; "+
 				"use another column or type", quote(k.Name), c.declared)
 		}
 	}
-	t.first = sameNames(t.unique["PRIMARY"], keys)
+	t.keyIsPrimary = sameNames(t.unique["PRIMARY"], keys)
 	found := func(index []string) bool { return sameNames(index, keys) }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(t.unique)), found) {
-		return l.refuse("%s has no unique index on exactly the key columns %s; run: "+
+		return l.configFailure("%s has no unique index on exactly the key columns %s; run: "+
 			"ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
 			l.target(), strings.Join(keys, ", "))
 	}
-	t.clashes = len(t.unique) > 1
+	t.otherUnique = len(t.unique) > 1
 	for name, trigger := range t.triggers {
-		if err := l.transactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
+		if err := l.checkTransactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (l *Ledger) fit(ctx context.Context, s session, t *table) error {
 }
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
-func (l *Ledger) refuse(format string, args ...any) *subscription.Failure {
+func (l *Ledger) configFailure(format string, args ...any) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
 }
 
@@ -68,17 +68,17 @@ func sameNames(index, keys []string) bool {
 }
 
 // checkTransactional rejects a statement that refers to a non-transactional table.
-func (l *Ledger) transactional(ctx context.Context, s session, who, statement string) error {
-	answers, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
+func (l *Ledger) checkTransactional(ctx context.Context, s session, who, statement string) error {
+	results, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
 		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(l.database), engine))
 	if err != nil {
 		return err
 	}
-	for _, row := range answers[0] {
+	for _, row := range results[0] {
 		name := row[0].String
 		alone := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
 		if alone.MatchString(statement) {
-			return l.refuse("%s refers to table %s, which uses the non-transactional engine %s; run: "+
+			return l.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
 				"ALTER TABLE %[2]s ENGINE=InnoDB",
 				who, l.qualified(name), row[1].String)
 		}

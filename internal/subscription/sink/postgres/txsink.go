@@ -25,7 +25,7 @@ type Ledger struct {
 	// known caches the catalog's description of the target table.
 	known atomic.Pointer[table]
 	// paramTypes caches the parameter types that the server inferred for the custom statements.
-	takes atomic.Pointer[[][]column]
+	paramTypes atomic.Pointer[[][]column]
 	// live is the quoted name of the live table while this sink fills a shadow table, and "" otherwise.
 	live string
 }
@@ -52,7 +52,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 }
 
 // Close releases the sink's reference to the connection pool.
-func (l *Ledger) Close() { l.pools.leave(l.url) }
+func (l *Ledger) Close() { l.pools.release(l.url) }
 
 func (l *Ledger) session(ctx context.Context) (session, error) {
 	c, err := l.pool.Acquire(ctx)
@@ -66,13 +66,13 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription
 	if err != nil {
 		return subscription.Row{}, l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	row, err := l.load(ctx, s, lane)
 	return row, l.failure(err)
 }
 
 func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
-	if err := l.makeOwn(ctx, s); err != nil {
+	if err := l.createInternalTables(ctx, s); err != nil {
 		return subscription.Row{}, err
 	}
 	if _, err := s.run(ctx, l.ensure(lane)); err != nil {
@@ -80,15 +80,15 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 	}
 	r, err := l.lock(ctx, s, lane, true)
 	if err == nil && !r.Paused && r.lost() {
-		err = l.lose(ctx, s, lane, r)
+		err = l.handleLostTable(ctx, s, lane, r)
 	}
 	if err == nil {
 		// not earlier, or another lane could recreate a lost table that awaits an operator's decision
 		l.known.Store(nil)
-		l.takes.Store(nil)
+		l.paramTypes.Store(nil)
 		_, err = s.run(ctx, query{sql: "commit"})
 	}
-	if err == nil && !r.Paused && !l.plan.Own() && r.now == "" {
+	if err == nil && !r.Paused && !l.plan.Own() && r.currentOID == "" {
 		_, err = l.prepare(ctx, s, nil)
 	}
 	return r.Row, err
@@ -100,25 +100,25 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	e, err := l.commit(ctx, s, lane, known, next, events)
-	return l.blame(ctx, s, e, l.failure(err))
+	return l.recheckFailure(ctx, s, e, l.failure(err))
 }
 
 func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) (*effects, error) {
 	if known.Lost {
 		l.known.Store(nil)
 	}
-	locking := l.lockAside(ctx, s, lane)
+	locking := l.lockAsync(ctx, s, lane)
 	defer func() { _, _ = locking() }() // after a panic, the session must be idle before it is released
 	e, err := l.effects(lane, events)
 	r, failed := locking()
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
 		return e, err
 	}
-	if !e.recall() { // DDL runs before a batch, never within one
+	if !e.useCachedSchema() { // DDL runs before a batch, never within one
 		s.rollback()
-		if err := e.learn(ctx, s); err != nil {
+		if err := e.loadSchema(ctx, s); err != nil {
 			return e, err
 		}
 		r, err = l.lock(ctx, s, lane, false)
@@ -130,12 +130,12 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	if err != nil {
 		return e, err
 	}
-	return e, l.finish(ctx, s, append(all, l.move(lane, next, r.now)))
+	return e, l.finish(ctx, s, append(all, l.updateCheckpoint(lane, next, r.currentOID)))
 }
 
 // lockAsync locks the row in the background, so that events can be mapped during the round trip.
-func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lane) (wait func() (*locked, error)) {
-	var r *locked
+func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
+	var r *lockedRow
 	var err error
 	done := make(chan struct{})
 	go func() {
@@ -143,7 +143,7 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lan
 		defer errs.Recover(&err)
 		r, err = l.lock(ctx, s, lane, false)
 	}()
-	return func() (*locked, error) {
+	return func() (*lockedRow, error) {
 		<-done
 		return r, err
 	}
@@ -151,30 +151,30 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lan
 
 // finish runs the statements of a batch and commits.
 func (l *Ledger) finish(ctx context.Context, s session, all []query) error {
-	answers, err := s.run(ctx, append(all, query{sql: "commit"})...)
+	results, err := s.run(ctx, append(all, query{sql: "commit"})...)
 	switch {
-	case err != nil && unanswered(err):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.words.Cut(err.Error()))
+	case err != nil && outcomeUnknown(err):
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Cut(err.Error()))
 	case replaced(err):
 		return subscription.ErrMoved
 	case err != nil:
 		return err
 	}
-	if tag := answers[len(answers)-1].CommandTag.String(); tag != "COMMIT" {
+	if tag := results[len(results)-1].CommandTag.String(); tag != "COMMIT" {
 		return fmt.Errorf("the transaction was not committed: the server returned %s", tag)
 	}
 	return nil
 }
 
 // addGrantHint adds the required GRANT statement to a permission error.
-func (l *Ledger) explain(err error) error {
-	var said *pgconn.PgError
-	if errors.As(err, &said) && said.Code == "42501" {
-		schema, _ := names(l.plan.Table)
+func (l *Ledger) addGrantHint(err error) error {
+	var dbErr *pgconn.PgError
+	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
+		schema, _ := splitName(l.plan.Table)
 		if schema == "" {
 			schema = "public"
 		}
-		said.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(l.pool.user))
+		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(l.pool.user))
 	}
 	return err
 }

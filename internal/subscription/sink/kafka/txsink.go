@@ -22,40 +22,40 @@ type Ledger struct {
 	name    string // random writer ID that identifies this sink's checkpoint records
 
 	mu    sync.Mutex
-	lanes map[subscription.Lane]*held
+	lanes map[subscription.Lane]*laneState
 }
 
 var _ subscription.Ledger = (*Ledger)(nil)
 
-func newLedger(c common, at Cluster) *Ledger {
-	return &Ledger{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*held{}}
+func newTxSink(c common, at Cluster) *Ledger {
+	return &Ledger{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*laneState{}}
 }
 
 // laneState is the state of a lane whose transactional ID this sink has acquired. It is used by one goroutine at a
 // time.
-type held struct {
-	producer Producer // nil if the ID must be acquired and the checkpoint read
-	place    *place   // as of the last transaction
-	wrote    []string // the known topics to which the last transaction wrote events
-	rivals   rivals
-	lost     bool // an operator must decide how to continue
+type laneState struct {
+	producer   Producer    // nil if the ID must be acquired and the checkpoint read
+	checkpoint *checkpoint // as of the last transaction
+	wrote      []string    // the known topics to which the last transaction wrote events
+	fencing    fencing
+	lost       bool // an operator must decide how to continue
 }
 
-func (h *held) leave() {
+func (h *laneState) closeProducer() {
 	if h.producer != nil {
 		h.producer.Close()
 		h.producer = nil
 	}
 }
 
-func (l *Ledger) lane(of subscription.Lane) *held {
+func (l *Ledger) lane(of subscription.Lane) *laneState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := l.lanes[of]
 	if h == nil {
-		h = &held{}
-		if l.maker.topic != "" {
-			h.wrote = []string{l.maker.topic}
+		h = &laneState{}
+		if l.builder.topic != "" {
+			h.wrote = []string{l.builder.topic}
 		}
 		l.lanes[of] = h
 	}
@@ -67,7 +67,7 @@ func (l *Ledger) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.lanes {
-		h.leave()
+		h.closeProducer()
 	}
 }
 
@@ -77,45 +77,45 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription
 	return row, l.failure(err)
 }
 
-func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *held) (row subscription.Row, err error) {
-	h.leave()
-	if err := h.rivals.wait(ctx); err != nil {
+func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *laneState) (row subscription.Row, err error) {
+	h.closeProducer()
+	if err := h.fencing.wait(ctx); err != nil {
 		return row, err
 	}
-	if err := l.cursors(ctx); err != nil {
+	if err := l.ensureCheckpointTopic(ctx); err != nil {
 		return row, err
 	}
 	var topic *kafka.Topic
-	if l.maker.topic != "" {
-		if topic, err = l.topics.describe(ctx, l.maker.topic); err != nil {
+	if l.builder.topic != "" {
+		if topic, err = l.topics.describe(ctx, l.builder.topic); err != nil {
 			return row, err
 		}
 	}
-	p, found, err := l.take(ctx, idOf(lane), lane, h.wrote...)
+	p, found, err := l.takeOver(ctx, idOf(lane), lane, h.wrote...)
 	if err != nil {
 		return row, err
 	}
-	stranger := h.place != nil && found.Counter > h.place.Counter && found.by != "" && found.by != l.name
-	h.producer, h.place = p, found
+	foreign := h.checkpoint != nil && found.Counter > h.checkpoint.Counter && found.writer != "" && found.writer != l.name
+	h.producer, h.checkpoint = p, found
 	if row, err = found.row(); err != nil || row.Paused {
 		return row, err
 	}
-	if err = h.rivals.judge(idOf(lane), stranger); err == nil && topic != nil {
-		err = l.compare(found, topic)
+	if err = h.fencing.check(idOf(lane), foreign); err == nil && topic != nil {
+		err = l.checkTopicID(found, topic)
 	}
 	h.lost = err != nil
 	return row, err
 }
 
 // checkTopicID stops the lane if the destination topic has been recreated since the checkpoint was written.
-func (l *Ledger) compare(p *place, now *kafka.Topic) error {
+func (l *Ledger) checkTopicID(p *checkpoint, now *kafka.Topic) error {
 	if p.topic == [16]byte{} || p.topic == now.ID {
 		p.topic = now.ID
 		return nil
 	}
 	p.topic = now.ID // stored by the next transaction, once an operator resumes
 	return &subscription.Failure{Fault: subscription.FaultStop, Words: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
-		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.maker.topic)}
+		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.builder.topic)}
 }
 
 // Commit writes the events' records and the next checkpoint in one transaction.
@@ -123,31 +123,31 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	return l.failure(l.commit(ctx, lane, l.lane(lane), known, next, events))
 }
 
-func (l *Ledger) commit(ctx context.Context, lane subscription.Lane, h *held, known subscription.Row, next []byte, events []subscription.Event) error {
-	if h.producer == nil || h.place.Counter != known.Counter || h.place.Paused && len(events) > 0 || h.lost && !known.Lost {
+func (l *Ledger) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
+	if h.producer == nil || h.checkpoint.Counter != known.Counter || h.checkpoint.Paused && len(events) > 0 || h.lost && !known.Lost {
 		return subscription.ErrMoved
 	}
-	now, cursor, err := h.place.move(lane, l.to.Cursors, l.name, next)
+	now, cursor, err := h.checkpoint.advance(lane, l.to.Cursors, l.name, next)
 	if err != nil {
 		return err
 	}
-	records, err := l.maker.records(events, len(cursor), time.Now())
+	records, err := l.builder.records(events, len(cursor), time.Now())
 	if err != nil {
 		return err
 	}
-	if err := l.topics.need(ctx, records); err != nil {
+	if err := l.topics.ensure(ctx, records); err != nil {
 		return err
 	}
-	if l.maker.topic == "" && len(records) > 0 {
+	if l.builder.topic == "" && len(records) > 0 {
 		h.wrote = topicsOf(records)
 	}
 	h.producer.Settled()
 	begun := time.Now()
 	if err := write(ctx, h.producer, append(records, cursor...)); err != nil {
-		return l.refused(h, err, time.Since(begun), len(events))
+		return l.commitFailure(h, err, time.Since(begun), len(events))
 	}
-	h.place, h.lost = now, false
-	h.rivals.passed()
+	h.checkpoint, h.lost = now, false
+	h.fencing.committed()
 	return nil
 }
 
@@ -172,25 +172,25 @@ func write(ctx context.Context, p Producer, records []*kgo.Record) error {
 }
 
 // slowTransaction is the duration after which a failed transaction is retried with a smaller batch.
-const tooLong = 10 * time.Second
+const slowTransaction = 10 * time.Second
 
 // commitFailure classifies a failed transaction. If the Producer is no longer usable, it is closed, so that the ID is
 // acquired again.
-func (l *Ledger) refused(h *held, err error, took time.Duration, events int) error {
+func (l *Ledger) commitFailure(h *laneState, err error, took time.Duration, events int) error {
 	over := h.producer.Over()
 	if over {
-		h.leave()
+		h.closeProducer()
 	}
 	l.topics.forget()
 	switch {
 	case errors.Is(err, kafka.ErrUnknown):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.words.Cut(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.secrets.Cut(err.Error()))
 	case !over:
 		return err
-	case took > tooLong && events > 1:
+	case took > slowTransaction && events > 1:
 		return &subscription.Failure{Fault: subscription.FaultSize, Words: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
 	case fenced(err):
-		h.rivals.fenced = true
+		h.fencing.fenced = true
 		return subscription.ErrMoved
 	}
 	return err
@@ -203,11 +203,11 @@ func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool)
 }
 
 func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool) error {
-	if err := l.cursors(ctx); err != nil {
+	if err := l.ensureCheckpointTopic(ctx); err != nil {
 		return err
 	}
 	if !paused { // read with another ID, so that an unpaused lane is not fenced
-		p, found, err := l.take(ctx, idOf(lane)+"-look", lane)
+		p, found, err := l.takeOver(ctx, idOf(lane)+"-look", lane)
 		if err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool)
 			return nil
 		}
 	}
-	p, found, err := l.take(ctx, idOf(lane), lane, l.lane(lane).wrote...)
+	p, found, err := l.takeOver(ctx, idOf(lane), lane, l.lane(lane).wrote...)
 	if err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool)
 		return err
 	}
 	found.Paused = paused
-	_, records, err := found.move(lane, l.to.Cursors, found.by, row.Cursor)
+	_, records, err := found.advance(lane, l.to.Cursors, found.writer, row.Cursor)
 	if err != nil {
 		return err
 	}

@@ -20,15 +20,15 @@ import (
 // checkpoint is a lane's state in the checkpoint topic. It is one record with the encoded cursor as its value and the
 // rest of the row in its headers. If the holds would make it too large, each hold has its own record, whose key starts
 // with the lane's key.
-type place struct {
+type checkpoint struct {
 	subscription.Row // excludes the holds in splitHolds
 	// topic is the ID of the destination topic so far. It is zero if there are several or none.
 	topic [16]byte
 	// writer identifies the TxSink that wrote the record.
-	by string
+	writer string
 	// If isSplit is set, splitHolds contains the holds that have their own records, by record key.
-	apart   map[string][]byte
-	isApart bool
+	splitHolds map[string][]byte
+	isSplit    bool
 }
 
 // The headers of a lane's checkpoint record.
@@ -66,21 +66,21 @@ func partitionOf(l subscription.Lane) int32 {
 }
 
 // apply applies a record of the checkpoint topic, if it belongs to the lane with the given key.
-func (p *place) take(key string, r *kgo.Record) error {
+func (p *checkpoint) apply(key string, r *kgo.Record) error {
 	rest, ours := strings.CutPrefix(string(r.Key), key)
 	if !ours || rest != "" && rest[0] != '/' {
 		return nil
 	}
 	if rest != "" {
-		if p.apart == nil {
-			p.apart = map[string][]byte{}
+		if p.splitHolds == nil {
+			p.splitHolds = map[string][]byte{}
 		}
-		if p.apart[string(r.Key)] = r.Value; r.Value == nil {
-			delete(p.apart, string(r.Key))
+		if p.splitHolds[string(r.Key)] = r.Value; r.Value == nil {
+			delete(p.splitHolds, string(r.Key))
 		}
 		return nil
 	}
-	*p = place{Row: subscription.Row{Cursor: r.Value}, apart: p.apart}
+	*p = checkpoint{Row: subscription.Row{Cursor: r.Value}, splitHolds: p.splitHolds}
 	for _, h := range r.Headers {
 		var err error
 		switch value := string(h.Value); h.Key {
@@ -93,9 +93,9 @@ func (p *place) take(key string, r *kgo.Record) error {
 				err = fmt.Errorf("invalid topic ID %q", value)
 			}
 		case headerBy:
-			p.by = value
+			p.writer = value
 		case headerApart:
-			p.isApart = true
+			p.isSplit = true
 		}
 		if err != nil {
 			return fmt.Errorf("cannot parse checkpoint record %s at offset %d of partition %d: %w", key, r.Offset, r.Partition, err)
@@ -105,16 +105,16 @@ func (p *place) take(key string, r *kgo.Record) error {
 }
 
 // row returns the lane's row, with all holds merged into the cursor.
-func (p *place) row() (subscription.Row, error) {
+func (p *checkpoint) row() (subscription.Row, error) {
 	row := p.Row
-	if !p.isApart {
+	if !p.isSplit {
 		return row, nil
 	}
 	var c subscription.Cursor
 	if err := c.Fold(p.Cursor); err != nil {
 		return row, err
 	}
-	for key, value := range p.apart {
+	for key, value := range p.splitHolds {
 		var h hold
 		if err := json.Unmarshal(value, &h); err != nil {
 			return row, fmt.Errorf("cannot parse record %s for a parked or failing stream: %w", key, err)
@@ -132,11 +132,11 @@ type hold struct {
 }
 
 // advance returns the checkpoint that has next as its cursor and the given writer, and the records that store it.
-func (p *place) move(lane subscription.Lane, topic, by string, next []byte) (now *place, records []*kgo.Record, err error) {
+func (p *checkpoint) advance(lane subscription.Lane, topic, writer string, next []byte) (now *checkpoint, records []*kgo.Record, err error) {
 	key := keyOf(lane)
-	now = &place{Row: subscription.Row{Counter: p.Counter + 1, Cursor: next, Paused: p.Paused}, topic: p.topic, by: by}
-	if now.isApart = len(next) > largeCursor || p.isApart && len(next) > smallCursor; now.isApart {
-		if err := now.part(key); err != nil {
+	now = &checkpoint{Row: subscription.Row{Counter: p.Counter + 1, Cursor: next, Paused: p.Paused}, topic: p.topic, writer: writer}
+	if now.isSplit = len(next) > largeCursor || p.isSplit && len(next) > smallCursor; now.isSplit {
+		if err := now.split(key); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -145,13 +145,13 @@ func (p *place) move(lane subscription.Lane, topic, by string, next []byte) (now
 		records = append(records, r)
 		return r
 	}
-	for _, name := range slices.Sorted(maps.Keys(now.apart)) {
-		if value := now.apart[name]; !bytes.Equal(value, p.apart[name]) {
+	for _, name := range slices.Sorted(maps.Keys(now.splitHolds)) {
+		if value := now.splitHolds[name]; !bytes.Equal(value, p.splitHolds[name]) {
 			record(name, value)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.apart)) {
-		if now.apart[name] == nil {
+	for _, name := range slices.Sorted(maps.Keys(p.splitHolds)) {
+		if now.splitHolds[name] == nil {
 			record(name, nil)
 		}
 	}
@@ -163,28 +163,28 @@ func (p *place) move(lane subscription.Lane, topic, by string, next []byte) (now
 }
 
 // split moves the holds from the cursor to splitHolds.
-func (p *place) part(key string) error {
+func (p *checkpoint) split(key string) error {
 	var c subscription.Cursor
 	if err := c.Fold(p.Cursor); err != nil {
 		return err
 	}
-	p.apart = make(map[string][]byte, len(c.Holds))
+	p.splitHolds = make(map[string][]byte, len(c.Holds))
 	for at, h := range c.Holds {
 		value, err := json.Marshal(hold{at, h})
 		if err != nil {
 			return err
 		}
-		p.apart[fmt.Sprintf("%s/%d/%s/%s", key, at.Alone, at.Topic, at.Key)] = value
+		p.splitHolds[fmt.Sprintf("%s/%d/%s/%s", key, at.Alone, at.Topic, at.Key)] = value
 	}
 	c.Holds = nil
 	p.Cursor = c.Encode()
 	return nil
 }
 
-func (p *place) headers() []kgo.RecordHeader {
+func (p *checkpoint) headers() []kgo.RecordHeader {
 	all := []kgo.RecordHeader{
 		{Key: headerCounter, Value: strconv.AppendUint(nil, p.Counter, 10)},
-		{Key: headerBy, Value: []byte(p.by)},
+		{Key: headerBy, Value: []byte(p.writer)},
 	}
 	if p.topic != [16]byte{} {
 		all = append(all, kgo.RecordHeader{Key: headerTopic, Value: hex.AppendEncode(nil, p.topic[:])})
@@ -192,7 +192,7 @@ func (p *place) headers() []kgo.RecordHeader {
 	if p.Paused {
 		all = append(all, kgo.RecordHeader{Key: headerPaused, Value: []byte("true")})
 	}
-	if p.isApart {
+	if p.isSplit {
 		all = append(all, kgo.RecordHeader{Key: headerApart, Value: []byte("true")})
 	}
 	return all

@@ -10,10 +10,10 @@ import (
 
 // recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again.
-func (l *Ledger) blame(ctx context.Context, s session, err error) error {
+func (l *Ledger) recheckFailure(ctx context.Context, s session, err error) error {
 	var f *subscription.Failure
 	known := l.known.Load()
-	if !errors.As(err, &f) || known == nil || !known.there || !aboutRows(f) {
+	if !errors.As(err, &f) || known == nil || !known.exists || !mayBeSchemaChange(f) {
 		return err
 	}
 	s.rollback()
@@ -21,11 +21,11 @@ func (l *Ledger) blame(ctx context.Context, s session, err error) error {
 	switch {
 	case failed != nil:
 		return err
-	case now.there != known.there || now.mark != known.mark:
+	case now.exists != known.exists || now.mark != known.mark:
 		return subscription.ErrMoved // Load decides how to handle the replaced table
 	case f.Code == "" && reflect.DeepEqual(known.find(f.Column), now.find(f.Column)):
 		return err // rejected by this package, and the column is unchanged
-	case l.fit(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
+	case l.validateTable(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
 		l.known.Store(now)
 		f.Fault = subscription.FaultPassing
 	}
@@ -34,6 +34,6 @@ func (l *Ledger) blame(ctx context.Context, s session, err error) error {
 
 // mayBeSchemaChange reports whether a changed table could explain the failure: it is attributed to an event, or a table
 // or column is missing.
-func aboutRows(f *subscription.Failure) bool {
+func mayBeSchemaChange(f *subscription.Failure) bool {
 	return f.Fault == subscription.FaultEvent || f.Fault == subscription.FaultUnclear || f.Code == "1146" || f.Code == "1054"
 }

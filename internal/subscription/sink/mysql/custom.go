@@ -20,13 +20,13 @@ type call []string
 
 // placeholderScanner matches placeholders, and the strings, identifiers and comments in which a question mark is not a
 // placeholder.
-var beside = regexp.MustCompile(`'(?:[^'\\]|\\(?s:.)|'')*'|"(?:[^"\\]|\\(?s:.)|"")*"|` + "`[^`]*`" +
+var placeholderScanner = regexp.MustCompile(`'(?:[^'\\]|\\(?s:.)|'')*'|"(?:[^"\\]|\\(?s:.)|"")*"|` + "`[^`]*`" +
 	`|--(?:\n|[^\S\n][^\n]*)|#[^\n]*|(?s:/\*.*?\*/)|\?`)
 
-func apart(statement string) (c call) {
+func splitAtPlaceholders(statement string) (c call) {
 	statement = strings.TrimRight(statement, "; \t\r\n")
 	from := 0
-	for _, at := range beside.FindAllStringIndex(statement, -1) {
+	for _, at := range placeholderScanner.FindAllStringIndex(statement, -1) {
 		if statement[at[0]:at[1]] == "?" {
 			c, from = append(c, statement[from:at[0]]), at[1]
 		}
@@ -35,7 +35,7 @@ func apart(statement string) (c call) {
 }
 
 // bind substitutes an event's values for the placeholders.
-func (c call) with(args []filter.Result) (string, error) {
+func (c call) bind(args []filter.Result) (string, error) {
 	dst := []byte(c[0])
 	for i, arg := range args {
 		var err error
@@ -48,14 +48,14 @@ func (c call) with(args []filter.Result) (string, error) {
 }
 
 // jsonNumber matches a JSON number.
-var anyNumber = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
+var jsonNumber = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
 // appendValue appends a literal of the value's own type, because the target type is unknown.
 func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 	switch {
 	case v.Kind == filter.Bool:
 		return append(dst, v.Text...), nil
-	case v.Kind == filter.Number && anyNumber.MatchString(v.Text):
+	case v.Kind == filter.Number && jsonNumber.MatchString(v.Text):
 		if v.Text[0] == '-' { // after a minus sign, it would start a comment
 			return append(append(append(dst, '('), v.Text...), ')'), nil
 		}
@@ -74,19 +74,19 @@ func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
 	}
 	all := []call{}
 	for _, statement := range l.plan.Statements() {
-		c := apart(statement.SQL)
+		c := splitAtPlaceholders(statement.SQL)
 		if len(c) == 1 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1") {
-			return nil, l.inStatement(statement, l.refuse("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
+			return nil, l.inStatement(statement, l.configFailure("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
 		}
 		takes, err := s.parameters(ctx, strings.Join(c, "?"))
 		if err != nil {
 			return nil, l.inStatement(statement, err)
 		}
 		if takes != statement.Args() || len(c) != takes+1 {
-			return nil, l.inStatement(statement, l.refuse(
+			return nil, l.inStatement(statement, l.configFailure(
 				"the statement has %d parameters but %d args; specify one expression for each ?", takes, statement.Args()))
 		}
-		if err := l.transactional(ctx, s, statement.Field, statement.SQL); err != nil {
+		if err := l.checkTransactional(ctx, s, statement.Field, statement.SQL); err != nil {
 			return nil, err
 		}
 		all = append(all, c)
@@ -120,9 +120,9 @@ func (l *Ledger) inStatement(s *sqlsink.Statement, err error) error {
 // A missing savepoint shows that the transaction was ended, which a procedure can do with COMMIT or DDL. Earlier
 // statements are then committed regardless of what follows.
 const (
-	savepoint = "savepoint gesta_batch"
-	release   = "release savepoint gesta_batch"
-	missing   = 1305
+	savepoint      = "savepoint gesta_batch"
+	release        = "release savepoint gesta_batch"
+	errNoSavepoint = 1305
 )
 
 // callAll runs the custom statements, updates the checkpoint and commits.
@@ -135,7 +135,7 @@ func (e *effects) callAll(ctx context.Context, s session, move string) error {
 	}
 	if err := s.run(ctx, release); err != nil {
 		var f *subscription.Failure
-		if err = e.ended(ctx, s, err); errors.As(err, &f) {
+		if err = e.checkImplicitCommit(ctx, s, err); errors.As(err, &f) {
 			err = cmp.Or(s.run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
 		}
 		return err
@@ -146,10 +146,10 @@ func (e *effects) callAll(ctx context.Context, s session, move string) error {
 // runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
 // that a failure can name its statement.
 func (e *effects) runCalls(ctx context.Context, s session) error {
-	w := &script{most: min(s.about.packet/2, mostPacket)}
+	w := &script{limit: min(s.info.packet/2, maxPacketBytes)}
 	w.add(savepoint)
 	for _, c := range e.calls {
-		statement, err := e.own[c.Number()].with(c.Args)
+		statement, err := e.parsed[c.Number()].bind(c.Args)
 		if err != nil {
 			return e.inStatement(c.Statement, err)
 		}
@@ -162,24 +162,24 @@ func (e *effects) runCalls(ctx context.Context, s session) error {
 			return err
 		}
 		if err := s.run(ctx, statement); err != nil {
-			return e.inStatement(c.Statement, e.ended(ctx, s, err))
+			return e.inStatement(c.Statement, e.checkImplicitCommit(ctx, s, err))
 		}
 	}
 	w.flush()
 	if err := w.send(ctx, s); err != nil {
-		return e.ended(ctx, s, err)
+		return e.checkImplicitCommit(ctx, s, err)
 	}
 	return nil
 }
 
 // checkImplicitCommit returns a FaultStop failure if a statement has committed the batch's transaction, and err
 // otherwise.
-func (e *effects) ended(ctx context.Context, s session, err error) error {
-	var said *mysqldriver.MySQLError
-	if !errors.As(err, &said) || said.Number == 1213 || said.Number == 1205 || unanswered(err) {
+func (e *effects) checkImplicitCommit(ctx context.Context, s session, err error) error {
+	var dbErr *mysqldriver.MySQLError
+	if !errors.As(err, &dbErr) || dbErr.Number == 1213 || dbErr.Number == 1205 || outcomeUnknown(err) {
 		return err // these also end the transaction, but roll it back
 	}
-	if !errors.As(s.run(ctx, release), &said) || said.Number != missing {
+	if !errors.As(s.run(ctx, release), &dbErr) || dbErr.Number != errNoSavepoint {
 		return err
 	}
 	return &subscription.Failure{Fault: subscription.FaultStop, Words: "a statement ended the transaction, " +

@@ -47,7 +47,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 		return nil, err
 	}
 	l := &Ledger{pools: p, pool: of, url: url, to: to, plan: plan}
-	if l.database, _ = names(plan.Table); l.database == "" {
+	if l.database, _ = splitName(plan.Table); l.database == "" {
 		l.database = of.database
 	}
 	if l.database == "" {
@@ -60,15 +60,15 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 }
 
 // Close releases the sink's reference to the connection pool.
-func (l *Ledger) Close() { l.pools.leave(l.url) }
+func (l *Ledger) Close() { l.pools.release(l.url) }
 
 func (l *Ledger) session(ctx context.Context) (session, error) {
 	c, err := l.pool.Conn(ctx)
 	if err != nil {
 		return session{}, err
 	}
-	s := session{Conn: c, of: l.pool, made: l.pool.renewed.Load(), committed: new(bool)}
-	if s.about, err = l.pool.ask(ctx, s); err != nil {
+	s := session{Conn: c, pool: l.pool, generation: l.pool.renewed.Load(), committed: new(bool)}
+	if s.info, err = l.pool.detectServer(ctx, s); err != nil {
 		_ = c.Close()
 	}
 	return s, err
@@ -81,18 +81,18 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription
 	if err != nil {
 		return subscription.Row{}, l.failure(err)
 	}
-	defer s.leave()
+	defer s.release()
 	row, err := l.load(ctx, s, lane)
 	return row, l.failure(err)
 }
 
 func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
-	if err := l.makeOwn(ctx, s); err != nil {
+	if err := l.createInternalTables(ctx, s); err != nil {
 		return subscription.Row{}, err
 	}
 	r, err := l.lock(ctx, s, lane, true)
 	if err == nil && !r.Paused && r.lost() {
-		err = l.lose(ctx, s, lane, r)
+		err = l.handleLostTable(ctx, s, lane, r)
 	}
 	if err == nil {
 		// not earlier, or another lane could recreate a lost table that awaits an operator's decision
@@ -113,8 +113,8 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	if err != nil {
 		return l.failure(err)
 	}
-	defer s.leave()
-	return l.blame(ctx, s, l.failure(l.commit(ctx, s, lane, known, next, events)))
+	defer s.release()
+	return l.recheckFailure(ctx, s, l.failure(l.commit(ctx, s, lane, known, next, events)))
 }
 
 func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte,
@@ -122,16 +122,16 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 	if known.Lost {
 		l.known.Store(nil)
 	}
-	locking := l.lockAside(ctx, s, lane)
+	locking := l.lockAsync(ctx, s, lane)
 	defer func() { _, _ = locking() }() // after a panic, the session must be idle before it is released
 	e, err := l.effects(lane, events)
 	r, failed := locking()
 	if err = cmp.Or(err, failed, r.moved(known, len(events) > 0)); err != nil {
 		return err
 	}
-	if !e.recall(s) { // DDL runs before a batch, never within one
+	if !e.useCachedSchema(s) { // DDL runs before a batch, never within one
 		s.rollback()
-		if err := e.learn(ctx, s); err != nil {
+		if err := e.loadSchema(ctx, s); err != nil {
 			return err
 		}
 		r, err = l.lock(ctx, s, lane, false)
@@ -140,21 +140,21 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 		}
 	}
 	if e.calls != nil {
-		return e.callAll(ctx, s, l.move(lane, next, r.now))
+		return e.callAll(ctx, s, l.updateCheckpoint(lane, next, r.currentMark))
 	}
-	w := &script{most: min(s.about.packet/2, mostPacket)}
+	w := &script{limit: min(s.info.packet/2, maxPacketBytes)}
 	if e.batch != nil {
 		if err := e.write(ctx, s, w); err != nil {
 			return err
 		}
 	}
-	w.add(l.move(lane, next, r.now))
+	w.add(l.updateCheckpoint(lane, next, r.currentMark))
 	return l.finish(ctx, s, w)
 }
 
 // lockAsync locks the row in the background, so that events can be mapped during the round trip.
-func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lane) (wait func() (*locked, error)) {
-	var r *locked
+func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
+	var r *lockedRow
 	var err error
 	done := make(chan struct{})
 	go func() {
@@ -162,7 +162,7 @@ func (l *Ledger) lockAside(ctx context.Context, s session, lane subscription.Lan
 		defer errs.Recover(&err)
 		r, err = l.lock(ctx, s, lane, false)
 	}()
-	return func() (*locked, error) {
+	return func() (*lockedRow, error) {
 		<-done
 		return r, err
 	}
@@ -178,8 +178,8 @@ func (l *Ledger) finish(ctx context.Context, s session, w *script) error {
 		return err
 	}
 	err := s.run(ctx, last)
-	if err != nil && unanswered(err) {
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.words.Cut(err.Error()))
+	if err != nil && outcomeUnknown(err) {
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Cut(err.Error()))
 	}
 	*s.committed = err == nil
 	return err

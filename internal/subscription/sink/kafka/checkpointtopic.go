@@ -14,22 +14,22 @@ import (
 
 // checkpointSettings configures the checkpoint topic. Small segments are compacted early, so a new leader has little to
 // read.
-var settings = map[string]string{
+var checkpointSettings = map[string]string{
 	"cleanup.policy": "compact", "segment.bytes": "16777216", "min.cleanable.dirty.ratio": "0.1", "unclean.leader.election.enable": "false",
 }
 
 // minimalSettings is the fallback for brokers that reject checkpointSettings.
-var leastSettings = map[string]string{"cleanup.policy": "compact"}
+var minimalSettings = map[string]string{"cleanup.policy": "compact"}
 
 // ensureCheckpointTopic creates the checkpoint topic if it is missing, and rejects one whose cleanup policy would lose
 // checkpoints.
-func (l *Ledger) cursors(ctx context.Context) error {
+func (l *Ledger) ensureCheckpointTopic(ctx context.Context) error {
 	name := l.to.Cursors
 	found, err := l.cluster.Topic(ctx, name)
 	if err == nil && found == nil {
-		err = l.cluster.Create(ctx, name, partitions, settings)
+		err = l.cluster.Create(ctx, name, partitions, checkpointSettings)
 		if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) {
-			err = l.cluster.Create(ctx, name, partitions, leastSettings)
+			err = l.cluster.Create(ctx, name, partitions, minimalSettings)
 		}
 		if err == nil {
 			found, err = l.cluster.Topic(ctx, name)
@@ -38,10 +38,10 @@ func (l *Ledger) cursors(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return checkCursors(name, found)
+	return checkCheckpointTopic(name, found)
 }
 
-func checkCursors(name string, t *kafka.Topic) error {
+func checkCheckpointTopic(name string, t *kafka.Topic) error {
 	f := &subscription.Failure{Fault: subscription.FaultReceiver}
 	switch {
 	case t == nil:
@@ -62,13 +62,13 @@ func checkCursors(name string, t *kafka.Topic) error {
 }
 
 // readTimeout limits the wait for other producers' open transactions that precede a marker. Brokers abort them sooner.
-const readWithin = 2 * time.Minute
+const readTimeout = 2 * time.Minute
 
 // takeOver acquires a transactional ID and reads the lane's checkpoint up to the marker, which is the only proof that
 // earlier producers can write nothing more. It also writes markers to the given topics, in which those producers may
 // have written events.
-func (l *Ledger) take(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *place, error) {
-	written, err := l.topics.parts(ctx, topics)
+func (l *Ledger) takeOver(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *checkpoint, error) {
+	written, err := l.topics.allPartitions(ctx, topics)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -85,15 +85,15 @@ func (l *Ledger) take(ctx context.Context, id string, lane subscription.Lane, to
 	return p, found, nil
 }
 
-func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark, key string) (*place, error) {
-	ctx, cancel := context.WithTimeout(ctx, readWithin)
+func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark, key string) (*checkpoint, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	r, err := l.cluster.Read(at.Topic, map[int32]kafka.Place{at.Number: kafka.Start})
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	found, last := &place{}, int64(-1)
+	found, last := &checkpoint{}, int64(-1)
 	for {
 		records, err := r.Next(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -106,7 +106,7 @@ func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark
 			if last = one.Offset; mark.Is(one) {
 				return found, nil
 			}
-			if err := found.take(key, one); err != nil {
+			if err := found.apply(key, one); err != nil {
 				return nil, err
 			}
 		}
