@@ -6,12 +6,13 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// NewClaims makes the language of expressions about what a token says. Their Scope is that of Claims.
+// NewClaims returns the language for expressions over a token's claims. Evaluate them in a Scope returned by Claims.
 func NewClaims() *Language {
 	return languageOf([]variable{{"claims", cel.DynType}}, "access token claims as claims.NAME", "claims.groups")
 }
 
-// Claims is what a token says, as expressions of NewClaims see it: a JSON object, which may not change meanwhile.
+// Claims returns a Scope in which the variable claims is the given JSON object. The caller must not modify doc while
+// the scope is in use.
 func Claims(doc []byte) *Scope {
 	s := new(Scope)
 	s.Set(new(eventwire.View), nil)

@@ -62,16 +62,17 @@ func isConstant(i interpreter.InterpretableV2) bool {
 }
 
 const (
-	// bytesPerStep is how much of a text is gone through in a step, at about a byte a nanosecond.
+	// bytesPerStep is the number of string bytes that can be scanned in one step, at about one byte per nanosecond.
 	bytesPerStep = 256
-	// zoneSteps is what it takes to look up a time zone, which is read from a file.
+	// zoneSteps is the cost of looking up a time zone, which is read from a file.
 	zoneSteps = 200
 )
 
-// steps counts what the calls of functions take. It looks at the values, since the texts and lists of an event are of any length.
+// steps computes the cost of function calls from their actual arguments, because an event's strings and lists can have
+// any length.
 type steps struct{}
 
-// small are the counts that most calls have, so that to tell them allocates nothing.
+// smallCosts holds the most common costs, so that CallCost can return a pointer without allocating.
 var small = func() (list [256]uint64) {
 	for i := range list {
 		list[i] = uint64(i)
@@ -79,7 +80,7 @@ var small = func() (list [256]uint64) {
 	return list
 }()
 
-// CallCost is asked after each call.
+// CallCost returns the cost of a call. The CEL library invokes it after each call.
 func (steps) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uint64 {
 	n := callSteps(function, args)
 	if n < uint64(len(small)) {
@@ -99,7 +100,8 @@ func callSteps(function string, args []ref.Val) uint64 {
 	case operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
 		return 1 + min(length(args[0]), length(args[1]))
 	case overloads.Matches:
-		return 1 + length(args[0])*bytesPerStep/lettersPerStep // its program is paid for in regexFirst, against the same limit
+		// regexFirst checks the program's cost separately, against the same limit
+		return 1 + length(args[0])*bytesPerStep/lettersPerStep
 	}
 	n := uint64(1)
 	for _, a := range args {
@@ -113,7 +115,8 @@ func callSteps(function string, args []ref.Val) uint64 {
 	return n
 }
 
-// zoned tells the accessors of a time in a zone: they are the only functions of a timestamp and a text.
+// usesTimeZone reports whether a call is a time accessor with a time zone. No other function takes a timestamp and a
+// string.
 func zoned(args []ref.Val) bool {
 	_, isTime := args[0].(types.Timestamp)
 	_, isText := args[1].(types.String)
@@ -130,7 +133,7 @@ func textBytes(v ref.Val) (int, bool) {
 	return 0, false
 }
 
-// length is a text's in steps, or a list's or map's own, without what is in its elements.
+// length returns the length of a string in steps, or the number of elements of a list or map, ignoring their contents.
 func length(v ref.Val) uint64 {
 	if n, ok := textBytes(v); ok {
 		return uint64(n / bytesPerStep)

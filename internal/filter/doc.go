@@ -1,56 +1,58 @@
-// Package filter says in a few words which events a reader wants, and what of them: expressions of CEL (the Common Expression Language)
-// over an event's envelope and its JSON payload.
+// Package filter compiles and evaluates CEL (Common Expression Language) expressions over an event's envelope and JSON
+// payload. They are used to filter reads and to map events in resources. Start reading at language.go, then match.go
+// for filters and value.go for mappings.
 //
-// # What it promises
+// # Guarantees
 //
-//   - An expression that cannot mean anything is refused before it is used: with the code invalid, the line and column, and what
-//     to do.
-//   - An expression costs what its limits allow, whoever wrote it and whatever the events hold: its length and size, the program
-//     of a regular expression (which must be written out, not come from an event), the steps of each evaluation, and, as a
-//     backstop, its time. What goes beyond is stopped with too_large, and the read with it: an event is never passed over in
-//     silence because looking at it was dear.
-//   - Only what an expression uses is decoded, and when it comes to it: a payload is parsed when data is looked at.
-//   - It changes nothing, and reads nothing but the event: no clock, no network, no other event.
+//   - An invalid expression is rejected at compile time with the code invalid, its line and column, and a remedy.
+//   - The cost of an expression is bounded for any author and any event. The limits cover its length and size, the
+//     program of each regular expression (which must be a literal), the steps of each evaluation and, as a backstop,
+//     its duration. Exceeding a limit fails the evaluation and the read with too_large. An event is never silently
+//     skipped because it was expensive to evaluate.
+//   - Decoding is lazy. For example, the payload is parsed only when the expression accesses data.
+//   - Evaluation has no side effects and depends only on the event, never on the clock, the network or other events.
 //
-// # What an expression sees
+// # Variables
 //
 //	id, type, topic, key, source, content_type   string
 //	revision, offset, schema_version             int
-//	time                                         timestamp, as the producer says; null when it says nothing
+//	time                                         timestamp set by the producer, or null
 //	recorded                                     timestamp
 //	tags                                         list(string)
 //	metadata                                     map(string, string)
-//	data                                         the payload, when it is JSON or View.JSON gives it so; else null
+//	data                                         the payload if it is JSON or View.JSON converts it, otherwise null
 //
-// Numbers in data are doubles, as CEL says of JSON; integers from 2^53 on are ints, so that long numbers are never taken for their
-// neighbours. Numbers of all kinds compare with each other.
+// Numbers in data are doubles, as CEL specifies for JSON. Integers of 2^53 and above are ints, so that adjacent large
+// integers remain distinct. Numbers of different types can be compared with each other.
 //
-// # What matches
+// # Matching
 //
-// An event matches when the expression is true. When it fails (a field that is not there, a text compared with a number) it is
-// not true, so the event does not match; as everywhere in CEL, || and && do not mind the failure of one side that the other side
-// decides. has(data.field) asks whether a field is there.
+// An event matches if the expression is true. If evaluation fails, for example on a missing field or a comparison of a
+// string with a number, the event does not match. As usual in CEL, || and && ignore a failure of one operand if the
+// other determines the result. Use has(data.field) to test whether a field exists.
 //
 // # Values
 //
-// Declarations map events with expressions that give values (Value), and names in which expressions stand (Name). Some have one more
-// variable:
+// Resources map events with expressions that return values ([Value]) and with templates that embed expressions
+// ([Name]). Some contexts define an additional variable:
 //
-//	state                                        what the stream amounts to after the event, when it is JSON; null after a deletion
-//	item                                         an item of a list in the event, where it is split
+//	state                                        the entity state after the event if it is JSON; null after a deletion
+//	item                                         the current list item, when an event is split
 //
-// Expressions that say who a token belongs to see no event, but what the token says (NewClaims):
+// Expressions that map a token to a subject ([NewClaims]) see no event and have a single variable:
 //
-//	claims                                       an object
+//	claims                                       the token's claims, as an object
 //
-// An expression that is only a path copies what stands there, digits included; so do the members of an object that is written out. What
-// reads a missing field has no value, which is not null. Any other failure is an error that names the field of the declaration.
+// A plain path copies the JSON value verbatim, which preserves the digits of numbers. The same applies to paths inside
+// an object literal. An expression that reads a missing field has no value, which is different from null. Any other
+// failure is an error that names the resource's field.
 //
 // # Cost
 //
-// The library counts steps as it goes, but takes several things for one step that are not: the length of a text is found by going
-// through it, and two payloads are compared member by member. So the steps of every function are counted here (cost.go): a step
-// stands for less than a microsecond of work. An operation is paid for when it is done, and none is much dearer than what was paid for its
-// operands, but for regular expressions and comparisons, which are checked before they run. The cost of type-checking is
-// estimated from the syntax tree (typecost.go), and all values computed from one event share a limit on steps and output.
+// The CEL library counts steps, but it charges a single step for some operations whose cost depends on their input,
+// such as taking the length of a string or comparing two payloads. This package therefore computes the cost of every
+// function itself (cost.go), with one step representing less than a microsecond of work. Operations are charged after
+// they run, which is safe because none costs much more than its operands did. The exceptions are regular expressions
+// and comparisons, which are checked in advance. The cost of type-checking is estimated from the syntax tree
+// (typecost.go), and all values computed from one event share a limit on steps and output.
 package filter

@@ -13,18 +13,21 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The limits. They are no settings: nothing that is written by hand comes near them.
+// Limits on expressions. They are not configurable, because hand-written expressions stay far below them.
 const (
-	// MostBytes bounds an expression's text: it is parsed for every page of a read.
+	// MaxBytes limits the length of an expression, which is parsed for every page of a read.
 	MostBytes = 4 << 10
-	// mostNodes bounds what macros may make of it, mostNesting how deep it goes: both are walked by recursion.
+	// maxNodes limits the size of an expression after macro expansion, and maxNesting its depth. The tree is walked
+	// recursively.
 	mostNodes   = 4_000
 	mostNesting = 64
-	// mostLoops bounds how deep all, exists, map and filter may stand in one another: each is a power of the payload's length.
+	// maxLoops limits the nesting of all, exists, map and filter. Each level multiplies the cost by the payload's
+	// length.
 	mostLoops = 3
-	// mostRegex bounds the instructions of a regular expression's program: each may be tried at every letter.
+	// maxRegex limits the instructions in a regular expression's program. Each may be tried at every character.
 	mostRegex = 500
-	// mostSteps bounds the evaluation for one event: some 50 ms at worst, enough to go through 20,000 elements of a list.
+	// maxSteps limits one evaluation. It corresponds to about 50 ms at worst and is enough to iterate over 20,000 list
+	// elements.
 	mostSteps = 100_000
 	// maxScopeSteps and maxScopeBytes bound the work and the output of all values that are computed from one event.
 	maxScopeSteps = 20 * mostSteps
@@ -33,8 +36,8 @@ const (
 	itemSteps = 200
 	// maxRegexParseSteps bounds the work of parsing the regular expressions of one expression.
 	maxRegexParseSteps = 200_000
-	// mostTime is a backstop for the filter of a read. It does not apply to results that are stored or delivered,
-	// which must not depend on the speed of the machine.
+	// maxTime is a backstop for the filter of a read. It does not apply to results that are stored or delivered, which
+	// must not depend on the speed of the machine.
 	mostTime = time.Second
 )
 
@@ -43,7 +46,7 @@ type variable struct {
 	kind *cel.Type
 }
 
-// variables are what an expression sees of an event.
+// variables lists the event attributes that are available to expressions.
 var variables = []variable{
 	{"id", cel.StringType}, {"type", cel.StringType}, {"topic", cel.StringType}, {"key", cel.StringType},
 	{"source", cel.StringType}, {"content_type", cel.StringType},
@@ -52,14 +55,16 @@ var variables = []variable{
 	{"tags", cel.ListType(cel.StringType)}, {"metadata", cel.MapType(cel.StringType, cel.StringType)}, {"data", cel.DynType},
 }
 
-// Language compiles expressions. It is safe for concurrent use, and worth keeping: to make it costs milliseconds.
+// Language compiles expressions. It is safe for concurrent use. Creating one takes milliseconds, so callers should
+// reuse it.
 type Language struct {
 	env *cel.Env
-	// names are the variables, member says how to name a part of them, and example what could be written: they are shown with mistakes.
+	// names lists the variables, member explains how to access their fields, and example is a valid expression. All
+	// three appear in error messages.
 	names, member, example string
 }
 
-// New makes the language of conditions on events.
+// New returns the language for event filters.
 func New() *Language { return newLanguage(`type == "OrderPlaced" && data.total > 100`) }
 
 func newLanguage(example string, more ...variable) *Language {
@@ -79,13 +84,13 @@ func languageOf(all []variable, member, example string) *Language {
 	}
 	env, err := cel.NewEnv(options...)
 	if err != nil {
-		panic(fmt.Sprintf("cannot create the CEL environment: %v", err)) // it depends on nothing that could differ
+		panic(fmt.Sprintf("cannot create the CEL environment: %v", err)) // unreachable: the options are constant
 	}
 	return &Language{env, strings.Join(names, ", "), member, example}
 }
 
-// Compile makes an expression ready to be matched with events. The error is invalid, or too_large for one over a limit; its detail
-// "field" is "where".
+// Compile compiles a filter. The error has the code invalid, or too_large if a limit is exceeded, and its "field"
+// detail is "where".
 func (l *Language) Compile(text string) (_ *Expression, err error) {
 	defer errs.Recover(&err)
 	switch {
@@ -139,10 +144,10 @@ func refuse(why string) *errs.Error {
 	return errs.New(errs.Invalid, "%s", why).With("field", "where")
 }
 
-// mostTold bounds what is told of one mistake: the parser may list everything that could have stood there.
+// maxMessageBytes limits the length of a compiler message, in which the parser may list every expected token.
 const mostTold = 400
 
-// explain tells of the first mistake, where it is, and what to do.
+// explain converts the first compiler issue into an error with its location and a remedy.
 func (l *Language) explain(issues *cel.Issues) error {
 	first := issues.Errors()[0]
 	message := strings.ReplaceAll(strings.ToValidUTF8(first.Message, "\uFFFD"), " (in container '')", "")
@@ -166,7 +171,7 @@ func (l *Language) advice(message string) string {
 	return "example: " + l.example
 }
 
-// loops tells whether there are any.
+// hasLoops reports whether an expression contains a comprehension.
 func loops(a *ast.AST) (found bool) {
 	ast.PostOrderVisit(a.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
 		found = found || e.Kind() == ast.ComprehensionKind

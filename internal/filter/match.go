@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Expression is a compiled condition on events. It is for one goroutine at a time.
+// Expression is a compiled event filter. It is not safe for concurrent use.
 type Expression struct {
 	text    string
 	program cel.Program
@@ -23,11 +23,11 @@ type Expression struct {
 	vars    vars
 }
 
-// String is the expression as it was written, so that another node can compile it too.
+// String returns the source text, so that another node can compile the same expression.
 func (x *Expression) String() string { return x.text }
 
-// Match reports whether the expression is true of an event: its encoding as the log keeps it, and its parts. It keeps neither. The
-// error is too_large when the expression was stopped, and corrupt for an encoding that is none.
+// Match reports whether the expression is true for an event. It does not retain its arguments. The error is too_large
+// if the evaluation exceeded a limit, and corrupt if the event cannot be decoded.
 func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 	ok, err := x.answer(v, x.loops)
 	if failed(err) {
@@ -36,8 +36,8 @@ func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return ok, err
 }
 
-// Answer is Match for callers that report the events on which an expression fails, as on a missing field: that is an error, too. They go
-// by the answer for good.
+// Answer is like Match, but it also returns an error if the expression fails, for example on a missing field. It has no
+// time limit, because its callers act on the result permanently.
 func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.answer(v, false) }
 
 func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
@@ -63,7 +63,7 @@ func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 	return false, errs.New(errs.Internal, "the expression could not be evaluated for the event at offset %d: %w", v.Offset, err)
 }
 
-// evaluate runs a program, within mostTime if timed is set. If the evaluation panics, the error wraps an *errs.Panic.
+// evaluate runs a program, within maxTime if timed is set. If the evaluation panics, the error wraps an *errs.Panic.
 func evaluate(program cel.Program, vars any, timed bool) (result ref.Val, details *cel.EvalDetails, err error) {
 	if timed {
 		ctx, cancel := context.WithTimeout(context.Background(), mostTime)
@@ -78,41 +78,42 @@ func evaluate(program cel.Program, vars any, timed bool) (result ref.Val, detail
 	return result, details, err
 }
 
-// stopped tells whether an evaluation went beyond its limits.
+// exceededLimit reports whether an evaluation was stopped by a limit.
 func stopped(err error) bool {
 	var cancelled interpreter.EvalCancelledError
 	return errors.As(err, &cancelled) || errors.Is(err, interpreter.InterruptError{})
 }
 
-// errNoBool is the failure of an expression whose value comes from the payload and is neither true nor false.
+// errNoBool is the failure of an expression whose dynamically typed result is not a boolean.
 var errNoBool = types.WrapErr(errors.New("the value is not a boolean")).(*types.Err)
 
-// failed reports whether the expression itself has no value for the event.
+// failed reports whether err is an ordinary CEL evaluation error, which means that the expression has no value for the
+// event.
 func failed(err error) bool {
 	var of *types.Err
 	return errors.As(err, &of)
 }
 
-// vars gives the variables of one event, each when it is asked for.
+// vars resolves the variables of one event lazily.
 type vars struct {
 	view    *eventwire.View
 	event   eventwire.Event
 	decoded bool
 	data    any
 	parsed  bool
-	instead []byte // other data than the event's, as JSON
+	instead []byte // JSON that replaces the event's payload, if not nil
 	err     error
 	// oversized is set once the payload has turned out to be too large to convert to JSON.
 	oversized bool
 }
 
-// forget lets go of the event: its memory is its reader's.
+// forget drops all references to the event, whose memory belongs to the reader.
 func (a *vars) forget() { *a = vars{err: nil} }
 
-// Parent is nil: there are no other variables.
+// Parent returns nil, because there is no enclosing activation.
 func (a *vars) Parent() interpreter.Activation { return nil }
 
-// ResolveName gives a variable.
+// ResolveName returns the value of a variable.
 func (a *vars) ResolveName(name string) (any, bool) {
 	switch name {
 	case "id":
@@ -157,7 +158,8 @@ func (a *vars) resolveDecoded(name string) (any, bool) {
 	return nil, false
 }
 
-// decode reads the event once. Its strings are parts of the encoding, which nobody keeps beyond Match.
+// decode decodes the event on first use. Its strings alias the encoded event and must not be retained after Match
+// returns.
 func (a *vars) decode() *eventwire.Event {
 	if !a.decoded {
 		a.decoded = true
@@ -180,7 +182,8 @@ func (a *vars) payload(e *eventwire.Event) any {
 	return a.data
 }
 
-// translated gives data of another form as JSON, where somebody knows it; nil: nobody does, or they are JSON.
+// translated returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or cannot be
+// converted.
 func (a *vars) translated(e *eventwire.Event) []byte {
 	if a.instead != nil {
 		return a.instead

@@ -7,16 +7,17 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Name is a text in which expressions stand, such as the name of an event's type.
+// Name is a string template with embedded expressions, used for example for an event's type.
 type Name struct{ pieces []namePiece }
 
-// namePiece is a text, or an expression that gives one.
+// namePiece is either literal text or an expression.
 type namePiece struct {
 	text  string
 	value *Value
 }
 
-// Name compiles a name of its parts: pairs of a text and an expression, one of which is empty. Errors are those of Value.
+// Name compiles a template. Each part is a pair of literal text and an expression, one of which is empty. It returns
+// the same errors as Value.
 func (l *Language) Name(field string, parts iter.Seq2[string, string]) (*Name, error) {
 	n := new(Name)
 	for text, expression := range parts {
@@ -32,7 +33,7 @@ func (l *Language) Name(field string, parts iter.Seq2[string, string]) (*Name, e
 	return n, nil
 }
 
-// Of puts the name together. The error is that of Value.Name.
+// Eval renders the template. It returns the same errors as Value.Name.
 func (n *Name) Of(s *Scope) (string, error) {
 	if len(n.pieces) == 1 && n.pieces[0].value == nil {
 		return n.pieces[0].text, nil
@@ -50,7 +51,8 @@ func (n *Name) Of(s *Scope) (string, error) {
 	return name.String(), nil
 }
 
-// Name is Of for an expression that names something: a text, or a number's digits. Anything else is invalid, as is a missing field.
+// Name evaluates an expression that must return a string or a number, and returns the result as text. Any other result,
+// or a missing field, is an invalid error.
 func (x *Value) Name(s *Scope) (string, error) {
 	r, err := x.Of(s)
 	switch {
@@ -64,7 +66,7 @@ func (x *Value) Name(s *Scope) (string, error) {
 	return r.Text, nil
 }
 
-// Missing is the error for who needs the value where there is none.
+// Missing returns the error for a required value whose expression read a missing field.
 func (x *Value) Missing() error {
 	return errs.New(errs.Invalid, "%s: the expression reads a field that the event does not have", x.field).With("field", x.field)
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/gesta-db/gesta/api/jsonwalk"
 )
 
-// path is an expression that only says where a value stands: data.items[0].sku, metadata["actor"], key.
+// path is an expression that only selects a value, such as data.items[0].sku, metadata["actor"] or key.
 type path struct {
 	variable string
 	steps    []step
 }
 
-// step goes into an object by a name, or into a list by a place.
+// step selects an object member by name or a list element by index.
 type step struct {
 	name  string
-	place int // -1: by name
+	place int // -1 to select by name
 }
 
 func pathOf(e ast.Expr) (p path, ok bool) {
@@ -52,7 +52,7 @@ func pathOf(e ast.Expr) (p path, ok bool) {
 	return p, ok
 }
 
-// isVariable leaves out the names of types, which are identifiers too.
+// isVariable reports whether an identifier is a variable rather than a type name.
 func isVariable(name string) bool {
 	for _, v := range variables {
 		if v.name == name {
@@ -95,7 +95,7 @@ func (p path) of(s *Scope) (Result, error) {
 		return Result{}, nil
 	}
 	v, _ := s.ResolveName(p.variable)
-	return resultOf(v.(ref.Val), maxScopeBytes) // all but data, state and item are
+	return resultOf(v.(ref.Val), maxScopeBytes) // every variable except data, state and item is a ref.Val
 }
 
 func optional(text string, there bool) Result {
@@ -105,7 +105,7 @@ func optional(text string, there bool) Result {
 	return Result{Text, strings.Clone(text)}
 }
 
-// walk goes along the steps in a JSON document, which is nil where there is none: then every step leads to nothing.
+// walk follows steps through a JSON document. If doc is nil, any step yields no value.
 func walk(doc []byte, steps []step) Result {
 	for _, to := range steps {
 		if to.place >= 0 {
@@ -120,7 +120,7 @@ func walk(doc []byte, steps []step) Result {
 	return fromJSON(doc)
 }
 
-// member gives the last one of the name, as everybody reads JSON.
+// member returns the value of an object's member. If the name is repeated, the last one wins, as in most JSON parsers.
 func member(doc []byte, name string) (found []byte) {
 	w, ok := jsonwalk.Object(doc)
 	if !ok {
@@ -148,7 +148,7 @@ func element(doc []byte, place int) []byte {
 	return nil
 }
 
-// fromJSON copies a value of a document as it stands.
+// fromJSON converts a JSON value to a Result, preserving its text.
 func fromJSON(v []byte) Result {
 	if len(v) == 0 {
 		return Result{Kind: Null}
@@ -166,7 +166,7 @@ func fromJSON(v []byte) Result {
 	return Result{Number, string(v)}
 }
 
-// document gives what can be walked, or nil for what is no JSON.
+// document returns a payload as plain JSON, or nil if it is not JSON.
 func document(contentType string, data []byte) []byte {
 	if data = unframed(contentType, data); len(data) == 0 {
 		return nil
@@ -174,5 +174,5 @@ func document(contentType string, data []byte) []byte {
 	if json.Valid(data) {
 		return bytes.TrimSpace(data)
 	}
-	return jsondata.Value(data) // with a byte-order mark, or in UTF-16
+	return jsondata.Value(data) // handles a byte-order mark and UTF-16
 }

@@ -26,7 +26,7 @@ func parse(e *eventwire.Event) any {
 	}
 	v, err := decode(data)
 	if err != nil {
-		v, err = decode(jsondata.Value(data)) // without its byte-order mark
+		v, err = decode(jsondata.Value(data)) // retry without a byte-order mark
 	}
 	if err != nil || v == nil {
 		return types.NullValue
@@ -34,10 +34,12 @@ func parse(e *eventwire.Event) any {
 	return v
 }
 
-// frameBytes is what clients of schema registries write before a value: a byte 0 and the schema's number.
+// frameBytes is the length of the prefix that schema registry clients write before a value: a zero byte and the schema
+// ID.
 const frameBytes = 5
 
-// unframed gives the part of a payload that may be JSON; nil: there is none. Records of Kafka keep what stands before their value.
+// unframed returns the part of a payload that may be JSON, or nil if there is none. Ingested Kafka records keep their
+// schema registry prefix.
 func unframed(contentType string, data []byte) []byte {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
 	if len(data) > frameBytes && data[0] == 0 && (isJSON || contentType == jsondata.TypeBytes) {
@@ -65,10 +67,11 @@ func decode(data []byte) (v any, err error) {
 	return numbers(v), nil
 }
 
-// exactDigits is how many digits every double keeps.
+// exactDigits is the number of decimal digits that a double always preserves.
 const exactDigits = 15
 
-// longNumber reports whether there is a row of digits, perhaps with a point in it, that a double might not keep.
+// longNumber reports whether data contains a run of digits, possibly with a decimal point, that a double might not
+// preserve.
 func longNumber(data []byte) bool {
 	n := 0
 	for _, c := range data {
@@ -84,7 +87,7 @@ func longNumber(data []byte) bool {
 	return false
 }
 
-// numbers puts a value of its own in the place of every json.Number.
+// numbers replaces every json.Number in v with a numeric value.
 func numbers(v any) any {
 	switch v := v.(type) {
 	case json.Number:
@@ -101,14 +104,15 @@ func numbers(v any) any {
 	return v
 }
 
-// exactBelow is 2^53, from where on doubles are not next to each other.
+// exactBelow is 2^53, above which doubles cannot represent every integer.
 const exactBelow = 1 << 53
 
-// longestExact bounds the digits that are looked at: their cost grows with the square of how many there are.
+// longestExact limits the length of a number that is parsed exactly, because parsing takes quadratic time.
 const longestExact = 1000
 
-// number is a double below 2^53. An integer from there on is an int, or a uint, also when a double would hold it: compared with an int of
-// the expression, a double would stand for its neighbours too. What is out of every integer's range is the double nearest to it.
+// number converts a JSON number. Values below 2^53 become doubles. Larger integers become int64 or uint64, even if a
+// double could hold them exactly, because a double would also compare equal to neighboring integers. All other values
+// become the nearest double.
 func number(n json.Number) any {
 	f, _ := n.Float64()
 	if math.Abs(f) < exactBelow || math.Abs(f) > 1<<64 || len(n) > longestExact {

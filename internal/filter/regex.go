@@ -15,13 +15,14 @@ import (
 	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// literalRegex refuses regular expressions that come from an event: they would be compiled anew for each, and be anything.
+// literalRegex rejects regular expressions that are not literals. They would have to be compiled for every event, and
+// their cost could not be checked in advance.
 type literalRegex struct{}
 
-// Name is what the library calls the check.
+// Name returns the validator's name for the CEL library.
 func (literalRegex) Name() string { return "gesta.where.regex" }
 
-// Validate looks at every call of matches.
+// Validate checks every call to matches.
 func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issues *cel.Issues) {
 	root, parseSteps := ast.NavigateAST(a), 0
 	for _, call := range ast.MatchDescendants(root, ast.FunctionMatcher(overloads.Matches)) {
@@ -57,7 +58,8 @@ func checkRegex(pattern string) error {
 	return nil
 }
 
-// regexFirst replaces a call of matches by one whose expression is compiled, and which refuses a text that would cost too much.
+// regexFirst replaces a call to matches with one that uses a precompiled pattern and rejects input that would exceed
+// the step limit.
 var regexFirst = &interpreter.RegexOptimization{
 	Function: overloads.Matches, RegexIndex: 1,
 	Factory: func(call interpreter.InterpretableCall, pattern string) (interpreter.InterpretableCall, error) {
@@ -79,16 +81,16 @@ var regexFirst = &interpreter.RegexOptimization{
 	},
 }
 
-// lettersPerStep is how many letters a small regular expression looks at in a step.
+// charsPerStep is the number of characters that a small regular expression scans in one step.
 const lettersPerStep = 16
 
-// regexSteps is what it takes to hold a text against a program. Every ten instructions cost as much again: each may be tried at
-// each letter.
+// regexSteps returns the cost of matching a string against a program. Every ten instructions add the base cost again,
+// because each instruction may be tried at each character.
 func regexSteps(text, instructions int) uint64 {
 	return uint64(text) * uint64(1+instructions/10) / lettersPerStep
 }
 
-// instructions is the size of the program of an expression that compiles.
+// instructions returns the size of a pattern's compiled program. An invalid pattern counts as too large.
 func instructions(pattern string) int {
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {

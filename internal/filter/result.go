@@ -24,28 +24,28 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Kind is that of a value.
+// Kind is the type of a Result.
 type Kind uint8
 
-// The kinds.
+// The kinds of results. The comments describe Result.Text.
 const (
-	None   Kind = iota // there is no value: a field is missing
-	Null               // it is there, and null
+	None   Kind = iota // no value, because a field is missing
+	Null               // an explicit null
 	Bool               // true or false
-	Number             // its digits, as JSON writes them
-	Text               // may hold what is not UTF-8, where JSON wrote half of a character
-	Time               // RFC 3339 in UTC, with as many digits of the second as it needs
-	Bytes              // the bytes themselves
-	JSON               // an object or a list
+	Number             // the number in JSON notation
+	Text               // may be invalid UTF-8 if the JSON had an unpaired surrogate
+	Time               // RFC 3339 in UTC, without trailing zeros in the fraction
+	Bytes              // the raw bytes
+	JSON               // an encoded object or list
 )
 
-// Result is what an expression gives for an event.
+// Result is the value of an expression for one event.
 type Result struct {
 	Kind Kind
 	Text string
 }
 
-// AppendJSON writes the value as JSON; a missing one as null.
+// AppendJSON appends the value as JSON. A missing value is written as null.
 func (r Result) AppendJSON(dst []byte) []byte {
 	switch r.Kind {
 	case None, Null:
@@ -58,7 +58,7 @@ func (r Result) AppendJSON(dst []byte) []byte {
 	return append(dst, r.Text...)
 }
 
-// Members goes through those of an object, or the elements of a list, which have no names.
+// Members iterates over the members of an object, or over the elements of a list with empty names.
 func (r Result) Members() iter.Seq2[string, Result] {
 	return func(yield func(string, Result) bool) {
 		if r.Kind != JSON {
@@ -77,10 +77,11 @@ func (r Result) Members() iter.Seq2[string, Result] {
 	}
 }
 
-// IsObject reports whether Members have names.
+// IsObject reports whether the result is a JSON object.
 func (r Result) IsObject() bool { return r.Kind == JSON && r.Text[0] == '{' }
 
-// appendText writes a text as JSON. Half of a character, which JSON can write and UTF-8 cannot, is written as it was.
+// appendText appends s as a JSON string. An unpaired surrogate, which JSON can represent but UTF-8 cannot, is written
+// as its original escape.
 func appendText(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	for i := 0; i < len(s); {
@@ -100,7 +101,7 @@ func appendText(dst []byte, s string) []byte {
 	return append(dst, '"')
 }
 
-// object is one whose members are written out. A member without a value is left out.
+// object is an object literal. Members without a value are omitted.
 type object struct {
 	names  []string
 	values []node
@@ -126,7 +127,8 @@ func (o object) of(s *Scope) (Result, error) {
 	return Result{JSON, string(append(doc, '}'))}, nil
 }
 
-// list is one whose elements are written out. Without the value of one it has none, since the others would change their places.
+// list is a list literal. If an element has no value, neither does the list, because omitting the element would shift
+// the others.
 type list []node
 
 func (l list) of(s *Scope) (Result, error) {
@@ -153,7 +155,7 @@ func appendPart(doc []byte, r Result, s *Scope) ([]byte, error) {
 	return doc, s.produce(2 * (len(doc) - before)) // doc is copied once more into the result
 }
 
-// choice is condition ? one : other.
+// choice is a conditional expression: its nodes are the condition and the two branches.
 type choice []node
 
 func (c choice) of(s *Scope) (Result, error) {
@@ -169,7 +171,7 @@ func (c choice) of(s *Scope) (Result, error) {
 	return c[2].of(s)
 }
 
-// same compares what stands somewhere with a text, as most conditions do: they need no program.
+// stringEquality compares a path with a string literal. Most conditions have this form, and it needs no CEL program.
 type same struct {
 	path path
 	text string
@@ -197,7 +199,7 @@ func (c same) of(s *Scope) (Result, error) {
 	return Result{Bool, strconv.FormatBool((r.Kind == Text && r.Text == c.text) != c.not)}, nil
 }
 
-// computed is what CEL evaluates.
+// computed is a subexpression that CEL evaluates.
 type computed struct {
 	program cel.Program
 }
@@ -230,7 +232,7 @@ func (c *computed) of(s *Scope) (Result, error) {
 	return Result{}, errs.New(errs.Invalid, "expression evaluation failed: %s%w", hint(err), err)
 }
 
-// hint says what an error of CEL means that does not say so itself.
+// hint returns a prefix that explains an obscure CEL error, or "".
 func hint(err error) string {
 	if strings.Contains(err.Error(), "no such overload") {
 		return "type mismatch: "
@@ -238,7 +240,8 @@ func hint(err error) string {
 	return ""
 }
 
-// missing reports whether an evaluation came to a field or an element that is not there. The library has no other sign of it.
+// missing reports whether an evaluation read a missing field or element. The library indicates this only in its error
+// text.
 func missing(err error) bool {
 	for ; err != nil; err = errors.Unwrap(err) {
 		if text := err.Error(); strings.HasPrefix(text, "no such key") || strings.HasPrefix(text, "index out of bounds") {
@@ -338,5 +341,5 @@ func appendList(doc []byte, l traits.Lister, limit int) (_ []byte, err error) {
 	return append(doc, ']'), nil
 }
 
-// Whole is a whole number.
+// Whole returns a Result for an integer.
 func Whole(n int64) Result { return Result{Number, strconv.FormatInt(n, 10)} }

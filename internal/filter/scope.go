@@ -11,12 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Scope is one event as expressions see it. What several of them look at is decoded once. It is for one goroutine at a time.
+// Scope holds the variables of one event. Data is decoded once and shared by all expressions evaluated in the scope. It
+// is not safe for concurrent use.
 type Scope struct {
 	vars
 	state   tree
 	item    tree
-	opaque  bool // there is a state that is no JSON
+	opaque  bool // the entity has a state that is not JSON
 	raw     []byte
 	rawRead bool
 	items   uint64 // the number of SetItem calls for this event
@@ -49,7 +50,7 @@ func (s *Scope) produce(n int) error {
 var errOutputTooLarge = errs.New(errs.TooLarge, "the expressions produce more than %d MiB for one event, "+
 	"which is a fixed limit; copy less of the event", maxScopeBytes>>20).With("limit", "expression_bytes")
 
-// tree is a JSON document beside the event, which is parsed when something must be computed of it.
+// tree is a JSON document other than the payload. It is parsed only if CEL needs it.
 type tree struct {
 	doc    []byte
 	parsed any
@@ -62,30 +63,31 @@ func (t *tree) value() any {
 	return t.parsed
 }
 
-// Set makes it that of another event. Until the next Set or Forget neither the event nor the state may change; state is a JSON document,
-// or nil where there is none.
+// Set resets the scope for another event. state is a JSON document, or nil if there is none. Neither may be modified
+// until the next call to Set or Forget.
 func (s *Scope) Set(v *eventwire.View, state []byte) {
 	*s = Scope{vars: vars{view: v}, state: tree{doc: document("", state)}}
 	s.opaque = state != nil && s.state.doc == nil
 }
 
-// SetItem makes it that of another item of the same event: a JSON document, which may not change until the next one.
+// SetItem sets the variable item to a JSON document, which must not be modified until the next call.
 func (s *Scope) SetItem(doc []byte) { s.item, s.items = tree{doc: doc}, s.items+1 }
 
-// SetData gives the same event other data: a JSON document, which may not change until the next Set, SetData or Forget.
+// SetData replaces the event's payload with a JSON document, which must not be modified until the next call to Set,
+// SetData or Forget.
 func (s *Scope) SetData(doc []byte) {
 	s.rawRead, s.parsed, s.oversized, s.data, s.instead = false, false, false, nil, doc
 	s.Usage = Usage{}
 }
 
-// errOpaque keeps a state that cannot be read from being taken for none, which would be a deletion.
+// errOpaque prevents an unreadable state from being mistaken for a missing one, which would mean a deletion.
 var errOpaque = errs.New(errs.Invalid, "expressions cannot read the entity state because it is not JSON; "+
 	"make the handler write JSON, or provide the Protobuf schema in its hello")
 
-// Forget lets go of the event.
+// Forget drops all references to the event.
 func (s *Scope) Forget() { *s = Scope{} }
 
-// payload is the event's data as a document that can be walked; nil when it is not JSON.
+// payload returns the event's data as a JSON document, or nil if it is not JSON.
 func (s *Scope) payload() []byte {
 	if !s.rawRead {
 		s.rawRead = true
@@ -97,7 +99,7 @@ func (s *Scope) payload() []byte {
 	return s.raw
 }
 
-// ResolveName gives a variable.
+// ResolveName returns the value of a variable.
 func (s *Scope) ResolveName(name string) (any, bool) {
 	switch {
 	case name == "item", name == "claims":
@@ -112,10 +114,10 @@ func (s *Scope) ResolveName(name string) (any, bool) {
 
 var _ interpreter.Activation = (*Scope)(nil)
 
-// Mentions reports whether a text stands anywhere in the event's data.
+// Mentions reports whether the event's JSON data contains text anywhere.
 func (s *Scope) Mentions(text string) bool { return bytes.Contains(s.payload(), []byte(text)) }
 
-// Payload is the event's data, whatever it is: JSON, text, or bytes.
+// Payload returns the event's data as JSON, text or bytes, whichever applies.
 func (s *Scope) Payload() Result {
 	if doc := s.payload(); doc != nil {
 		return fromJSON(doc)

@@ -41,7 +41,7 @@ type typeEstimate struct {
 	growth float64
 	// openLoop is set if a loop variable has an open type.
 	openLoop bool
-	tooDeep  ast.Expr // the first loop that exceeds mostLoops
+	tooDeep  ast.Expr // the first loop that exceeds maxLoops
 }
 
 // loopScope is the environment of a subexpression.

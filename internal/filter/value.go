@@ -11,24 +11,26 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Value is a compiled expression whose result is a value. It is safe for concurrent use.
+// Value is a compiled expression that returns a value. It is safe for concurrent use.
 //
-// Only what must be computed goes through CEL, whose numbers are doubles. A path copies what stands there, digits included, also where it
-// is a member of an object, an element of a list or a side of a condition: {"order": key, "total": data.total}.
+// CEL represents JSON numbers as doubles, so it evaluates only the parts that need computation. A path copies its value
+// verbatim and preserves all digits. This includes paths that are members of an object literal, elements of a list
+// literal or branches of a conditional, as in {"order": key, "total": data.total}.
 type Value struct {
 	text, field string
 	root        node
 	kind        Kind
 	whole       bool
-	reads       map[string]bool // the variables
+	reads       map[string]bool // the variables that the expression reads
 }
 
-// node is a part of an expression. A result of the kind None means that a field is missing.
+// node is a subexpression. A result of kind None means that a field is missing.
 type node interface {
 	of(s *Scope) (Result, error)
 }
 
-// NewValues makes the language of expressions that give values: that of filters, and the variable state where there is one.
+// NewValues returns the language for value expressions. It has the variables of filters, plus state if withState is
+// true.
 func NewValues(withState bool) *Language {
 	if withState {
 		return newLanguage(`data.total`, variable{"state", cel.DynType})
@@ -36,11 +38,12 @@ func NewValues(withState bool) *Language {
 	return newLanguage(`data.total`)
 }
 
-// NewItemValues makes the language of expressions about one item of a list in an event: that of filters, and the variable item.
+// NewItemValues returns the language for expressions over one item of a split event. It has the variables of filters,
+// plus item.
 func NewItemValues() *Language { return newLanguage(`item.price`, variable{"item", cel.DynType}) }
 
-// Value compiles an expression that gives a value. The error is invalid, or too_large for one over a limit; it names the field, and its
-// detail "field" is the field.
+// Value compiles a value expression. The error has the code invalid, or too_large if a limit is exceeded. Both its
+// message and its "field" detail name the field.
 func (l *Language) Value(text, field string) (_ *Value, err error) {
 	defer errs.Recover(&err)
 	checked, err := l.checked(text, field)
@@ -68,7 +71,7 @@ func variablesOf(a *ast.AST) map[string]bool {
 	return found
 }
 
-// kindOf gives the kind of all values of a type; None when they may have several.
+// kindOf returns the kind of a type's values, or None if it varies, and whether they are integers.
 func kindOf(t *cel.Type) (kind Kind, whole bool) {
 	switch t.Kind() {
 	case types.BoolKind:
@@ -89,7 +92,7 @@ func kindOf(t *cel.Type) (kind Kind, whole bool) {
 	return None, false
 }
 
-// Condition compiles an expression that is true or false.
+// Condition compiles a boolean expression.
 func (l *Language) Condition(text, field string) (_ *Value, err error) {
 	defer errs.Recover(&err)
 	checked, err := l.checked(text, field)
@@ -102,7 +105,7 @@ func (l *Language) Condition(text, field string) (_ *Value, err error) {
 	return l.Value(text, field)
 }
 
-// checked compiles a text up to the program, for the field that it stands in.
+// checked parses and type-checks an expression, and attributes any error to field.
 func (l *Language) checked(text, field string) (*cel.Ast, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, inField(refuse("the expression is empty; example: "+l.example), field)
@@ -123,16 +126,18 @@ func inField(err error, field string) error {
 	return e.With("field", field)
 }
 
-// String is the expression as it was written.
+// String returns the source text.
 func (x *Value) String() string { return x.text }
 
-// Field is where it stands.
+// Field returns the resource field that contains the expression.
 func (x *Value) Field() string { return x.field }
 
-// Kind is that of all values which the expression gives, and whether they are whole numbers; None when only an event can say.
+// Kind returns the kind of the expression's results and whether they are integers. It returns None if the kind depends
+// on the event.
 func (x *Value) Kind() (kind Kind, whole bool) { return x.kind, x.whole }
 
-// Last is the last name of an expression that is only a path, like total of data.total; else "".
+// Last returns the final member name of a plain path, such as total for data.total. For other expressions it returns
+// "".
 func (x *Value) Last() string {
 	p, ok := x.root.(path)
 	if !ok || len(p.steps) == 0 {
@@ -141,7 +146,8 @@ func (x *Value) Last() string {
 	return p.steps[len(p.steps)-1].name
 }
 
-// OfStream reports whether all events of a stream have the same value, and whether it is made of the stream's key.
+// OfStream reports whether the expression has the same value for all events of a stream, and whether it reads the
+// stream's key.
 func (x *Value) OfStream() (same, named bool) {
 	for name := range x.reads {
 		if name != "key" && name != "topic" {
@@ -151,11 +157,11 @@ func (x *Value) OfStream() (same, named bool) {
 	return true, x.reads["key"]
 }
 
-// Reads reports whether a variable is in the expression.
+// Reads reports whether the expression uses a variable.
 func (x *Value) Reads(variable string) bool { return x.reads[variable] }
 
-// Of evaluates the expression. The error names the field. It is invalid if the expression fails, too_large if it exceeds
-// a limit, and internal if the evaluation panics.
+// Eval evaluates the expression. The error names the field. It is invalid if the expression fails, too_large if it
+// exceeds a limit, and internal if the evaluation panics.
 func (x *Value) Of(s *Scope) (Result, error) {
 	result, err := x.evaluate(s)
 	if err == nil && s.vars.err != nil {
@@ -175,7 +181,7 @@ func (x *Value) evaluate(s *Scope) (result Result, err error) {
 	return result, err
 }
 
-// Holds evaluates a condition. One that reads a missing field is not true.
+// Holds reports whether a condition is true. A condition that reads a missing field is false.
 func (x *Value) Holds(s *Scope) (bool, error) {
 	result, err := x.Of(s)
 	switch {
@@ -189,7 +195,7 @@ func (x *Value) Holds(s *Scope) (bool, error) {
 	return false, inField(errs.New(errs.Invalid, "the expression must return a boolean"), x.field)
 }
 
-// node takes apart what needs no computing.
+// node compiles a subexpression, using CEL only for the parts that need computation.
 func (l *Language) node(whole *cel.Ast, e ast.Expr, top bool) (node, error) {
 	if p, ok := pathOf(e); ok {
 		return p, nil
@@ -227,7 +233,7 @@ func (l *Language) nodes(whole *cel.Ast, all []ast.Expr) ([]node, error) {
 	return parts, nil
 }
 
-// members gives an object's, when their names are written out.
+// members returns the names and values of a map literal, if all its keys are string literals.
 func members(m ast.MapExpr) (names []string, values []ast.Expr, ok bool) {
 	for _, entry := range m.Entries() {
 		member := entry.AsMapEntry()
@@ -243,7 +249,8 @@ func members(m ast.MapExpr) (names []string, values []ast.Expr, ok bool) {
 	return names, values, true
 }
 
-// computed makes the program of a part; one of a larger expression is written out and checked by itself.
+// computed compiles a subexpression into a CEL program. Unless it is the whole expression, it is first printed and
+// type-checked on its own.
 func (l *Language) computed(whole *cel.Ast, e ast.Expr, top bool) (node, error) {
 	if !top {
 		text, err := cel.ExprToString(e, whole.NativeRep().SourceInfo())

@@ -10,24 +10,24 @@ import (
 	"strings"
 )
 
-// Change is a difference by which a schema would no longer take all that it took.
+// Change is a difference between two schemas that makes previously valid data invalid.
 type Change struct {
-	// Field is the place, from data on.
+	// Field is the path of the affected field, starting with "data".
 	Field string
-	// Was and Now say what holds there.
+	// Was and Now describe the field's old and new constraints.
 	Was, Now string
-	// Renamed: the field is gone, and one of the same type is new.
+	// Renamed reports that the field was removed and a field of the same type was added.
 	Renamed bool
-	// As is the place of that one, if no other could be meant.
+	// As is the path of the added field, if it is the only candidate.
 	As string
 }
 
-// comparison holds one schema against the one that is to take its place.
+// comparison compares a JSON Schema with its replacement.
 type comparison struct {
 	was, now documents
 	changes  []Change
-	seen     map[string]bool // pairs that are being compared: schemas may refer to themselves
-	plain    bool            // renamed fields are no changes
+	seen     map[string]bool // pairs already visited, because schemas may be recursive
+	plain    bool            // do not report renamed fields as changes
 	meter
 	// identical reports whether the documents of both schemas are equal.
 	identical bool
@@ -43,20 +43,21 @@ var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex
 // pairSteps is the cost of comparing a pair of subschemas. Its path stays in memory meanwhile, so each byte counts.
 func pairSteps(place string) int { return 50 + len(place) }
 
-// documents are a schema and those that it refers to.
+// documents holds a schema and the documents that it references.
 type documents struct {
 	doc  any
 	refs map[string]any
 }
 
-// Breaks lists what another schema, in the place of this one, would no longer take. A field that is new there and not
-// required is none, although data could have had one by that name: that is asked of the events.
+// BreakingChanges lists the differences that make next reject data that s accepts. A new optional field is not
+// reported, although existing data could have a field of that name; the caller checks stored events for that.
 func (s *JSON) Breaks(next *JSON) []Change { return compareJSON(s, next, false) }
 
-// Surprises lists what data that fit the next schema may have, and who knows this one alone does not expect.
+// ForwardBreakingChanges lists the differences that make next accept data that a reader who knows only s does not
+// expect.
 func (s *JSON) Surprises(next *JSON) []Change { return compareJSON(next, s, true) }
 
-// Fields lists the fields of data that the schema names.
+// Fields returns the top-level properties that the schema declares.
 func (s *JSON) Fields() []string {
 	object, _ := s.follow(s.doc).(map[string]any)
 	return slices.Sorted(maps.Keys(properties(object)))
@@ -81,7 +82,7 @@ func (c *comparison) add(place, was, now string) {
 	}
 }
 
-// follow gives what a reference stands for, where that can be found.
+// follow resolves a schema that consists only of a $ref. It returns v itself if the target cannot be found.
 func (d documents) follow(v any) any {
 	for range mostFollowed {
 		object, _ := v.(map[string]any)
@@ -108,7 +109,7 @@ func (d documents) follow(v any) any {
 	return v
 }
 
-// mostFollowed bounds how many references stand behind one another.
+// maxRefChain limits the length of a chain of references.
 const mostFollowed = 32
 
 func (c *comparison) schemas(place string, was, now any) {
@@ -126,7 +127,7 @@ func (c *comparison) schemas(place string, was, now any) {
 		return
 	}
 	c.seen[pair] = true
-	a, _ := was.(map[string]any) // true is the schema without rules
+	a, _ := was.(map[string]any) // the schema true has no constraints
 	b, is := now.(map[string]any)
 	if !is && now != nil {
 		c.add(place, takes(a), "not allowed")
@@ -151,7 +152,7 @@ func breadth(s map[string]any) int {
 	return n
 }
 
-// values compares what is asked of a value itself.
+// values compares the constraints on the value itself.
 func (c *comparison) values(place string, a, b map[string]any) {
 	if was, now := typesOf(a), typesOf(b); !covers(now, was) {
 		c.add(place, textOf(was), textOf(now))
@@ -168,7 +169,7 @@ func (c *comparison) values(place string, a, b map[string]any) {
 	}
 }
 
-// limit compares numbers that bound a value: the new one may be further out.
+// limit compares a numeric bound. The new bound may be looser, which is in the direction of outwards.
 func (c *comparison) limit(place, name string, a, b map[string]any, outwards int) {
 	now, there := b[name]
 	if !there || reflect.DeepEqual(a[name], now) {
@@ -196,7 +197,7 @@ func shown(v any) string {
 	return texts([]any{v})
 }
 
-// typesOf lists the types that a schema takes, a whole number's beside that of numbers; nil: all.
+// typesOf returns the types that a schema allows, or nil for all. "number" implies "integer".
 func typesOf(s map[string]any) (all []string) {
 	switch t := s["type"].(type) {
 	case string:
@@ -213,7 +214,7 @@ func typesOf(s map[string]any) (all []string) {
 	return all
 }
 
-// valuesOf lists the values that a schema takes; nil: it names none.
+// valuesOf returns the values of enum or const, or nil if the schema has neither.
 func valuesOf(s map[string]any) (all []string) {
 	list, _ := s["enum"].([]any)
 	if v, there := s["const"]; there {
@@ -225,7 +226,7 @@ func valuesOf(s map[string]any) (all []string) {
 	return all
 }
 
-// covers reports whether all of was is among now; nil stands for everything.
+// covers reports whether now includes every element of was. A nil slice means everything.
 func covers(now, was []string) bool {
 	if now == nil || was == nil {
 		return now == nil
@@ -257,7 +258,7 @@ func requires(s map[string]any, name string) bool {
 	return slices.Contains(all, any(name))
 }
 
-// takes says in a few words what a schema takes.
+// summarize briefly describes the values that a schema allows.
 func takes(s map[string]any) string {
 	if values := valuesOf(s); values != nil {
 		return "one of " + textOf(values)
@@ -334,7 +335,7 @@ func textsIn(v any) (all []string) {
 	return all
 }
 
-// named reports whether a field is the new name of one that is gone.
+// isRenameTarget reports whether a field has already been reported as the new name of a removed field.
 func (c *comparison) named(place string) bool {
 	return slices.ContainsFunc(c.changes, func(one Change) bool {
 		return one.Renamed &&
@@ -342,7 +343,7 @@ func (c *comparison) named(place string) bool {
 	})
 }
 
-// renamed finds a field that is new and of the type of one that is gone, and rather one that is required, or not, as that was.
+// renamed returns a new field with the same type as a removed one, preferring one that is equally required or optional.
 func (c *comparison) renamed(name string, a, b map[string]any) (found string) {
 	was, now := properties(a), properties(b)
 	for _, as := range slices.Sorted(maps.Keys(now)) {
@@ -359,8 +360,8 @@ func (c *comparison) renamed(name string, a, b map[string]any) (found string) {
 	return found
 }
 
-// only reports whether a field that is gone and a new one are the only ones of their type, or of those that are required, or
-// not, as both are.
+// unambiguous reports whether a removed field and a new field are the only such fields with their type and required
+// status.
 func (c *comparison) only(name, as string, a, b map[string]any) bool {
 	was, now := properties(a), properties(b)
 	alike := func(all, others map[string]any, in *documents, of map[string]any, one string) (n int) {
@@ -381,13 +382,13 @@ func typesAt(in *documents, v any) []string {
 	return typesOf(object)
 }
 
-// compared are the keywords that are looked at one by one, and those that say nothing about data.
+// compared lists the keywords that have their own comparison or that do not constrain data.
 var compared = append([]string{
 	"type", "enum", "const", "minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties", "maximum", "exclusiveMaximum", "maxLength", "maxItems",
 	"maxProperties", "properties", "required", "additionalProperties", "items", "anyOf",
 }, slices.DeleteFunc(slices.Clone(aside), func(name string) bool { return name == "$ref" })...)
 
-// rest compares lists, and takes any other keyword that differs for a change.
+// otherKeywords compares items and anyOf, and reports any other keyword that differs as a change.
 func (c *comparison) rest(place string, a, b map[string]any) {
 	if now, there := b["items"]; there {
 		was := a["items"]
@@ -409,14 +410,14 @@ func (c *comparison) rest(place string, a, b map[string]any) {
 		}
 	}
 	for _, name := range []string{"patternProperties", "prefixItems", "then", "else",
-		"contains"} { // they change what others mean
+		"contains"} { // these affect the meaning of other keywords
 		if _, there := a[name]; there && b[name] == nil {
 			c.add(place, name+" "+shown(a[name]), "none")
 		}
 	}
 }
 
-// hasForms reports whether all forms that were allowed still are.
+// keepsAlternatives reports whether every alternative of was is still in now.
 func (c *comparison) hasForms(now []any, was any) bool {
 	list, is := was.([]any)
 	return is && !slices.ContainsFunc(list, func(one any) bool {
@@ -424,7 +425,7 @@ func (c *comparison) hasForms(now []any, was any) bool {
 	})
 }
 
-// same reports whether two values are equal, and refer to nothing that could differ.
+// same reports whether two values are equal and contain no references whose targets could differ.
 func (c *comparison) same(was, now any) bool {
 	return c.spend(2) && reflect.DeepEqual(was, now) && (c.identical || !refers(was))
 }

@@ -7,11 +7,11 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Breaks lists what another message, in the place of this one, would read otherwise. Names are not in the bytes, so a
-// field or a message may get another one.
+// BreakingChanges lists the differences that make next decode existing data differently. Fields and messages may be
+// renamed, because names are not encoded.
 func (m *Message) Breaks(next *Message) []Change { return compareMessages(m.kind, next.kind, false) }
 
-// Surprises lists what messages of the next form may have, and who knows this one alone does not expect.
+// ForwardBreakingChanges lists the values that next allows and that a reader who knows only m does not expect.
 func (m *Message) Surprises(next *Message) []Change { return compareMessages(next.kind, m.kind, true) }
 
 func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Change {
@@ -24,7 +24,7 @@ func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Cha
 
 type messagePair = [2]protoreflect.FullName
 
-// Fields lists the fields of the message by their names in JSON.
+// Fields returns the JSON names of the message's fields.
 func (m *Message) Fields() (names []string) {
 	for i := range m.kind.Fields().Len() {
 		names = append(names, m.kind.Fields().Get(i).JSONName())
@@ -32,8 +32,7 @@ func (m *Message) Fields() (names []string) {
 	return names
 }
 
-// Renamed lists the fields that another message, in the place of this one, has by another name in JSON, by their places with
-// the old names. Those within lists are left out.
+// Renamed returns the old paths of the fields that have a different JSON name in next, except for fields inside lists.
 // If there are too many paths to list, it returns the root, which stands for all fields.
 func (m *Message) Renamed(next *Message) []string {
 	r := renames{meter: meter{maxCompareSteps}, above: map[protoreflect.FullName]bool{}}
@@ -103,7 +102,7 @@ type messageComparison struct {
 	changes []Change
 	meter
 	seen   map[messagePair]bool
-	values bool // only values of enums that one side lacks
+	values bool // report only enum values that one side lacks
 }
 
 func (c *messageComparison) add(place, was, now string) {
@@ -161,7 +160,7 @@ func (c *messageComparison) fields(place string, was, now protoreflect.FieldDesc
 	}
 }
 
-// kindOf says what a field's bytes are: repeated int64, required string.
+// kindOf describes a field's type, for example "repeated int64" or "required string".
 func kindOf(f protoreflect.FieldDescriptor) string {
 	switch {
 	case f.IsMap():

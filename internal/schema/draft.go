@@ -9,29 +9,31 @@ import (
 )
 
 const (
-	// mostFields is how many names an object has before they are taken for data, as those of a table by customer are.
+	// maxFields is the number of distinct property names above which an object is treated as a map, such as one keyed
+	// by customer.
 	mostFields = 100
-	// mostLearnt bounds the places of which a draft learns something.
+	// maxShapes limits the number of locations that a Draft tracks.
 	mostLearnt = 5000
 )
 
-// Draft learns from JSON documents what they look like.
+// Draft infers a JSON Schema from sample documents.
 type Draft struct {
 	all    learnt
 	places int
 }
 
-// learnt is what was seen at one place.
+// shape summarizes the values seen at one location.
 type learnt struct {
-	kinds   map[string]int // how many values were of each type
-	objects int            // how many of them were objects; a field that all had is required
-	seen    int            // in how many objects the field was
+	kinds   map[string]int // number of values of each type
+	objects int            // number of objects; a field present in all of them is required
+	seen    int            // number of parent objects that had this field
 	fields  map[string]*learnt
 	items   *learnt
-	open    bool // the names are data, and fields has their values under one name
+	open    bool // the object is a map, and fields holds all its values under anyName
 }
 
-// Add learns from a document, and gives the names and types of its fields; ok is false for what is no JSON.
+// Add adds a sample document. It returns the document's top-level field names, or its type if it is not an object. ok
+// is false if data is not valid JSON.
 func (d *Draft) Add(data []byte) (form string, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
@@ -93,7 +95,7 @@ func (d *Draft) learn(l *learnt, v any) {
 	}
 }
 
-// place gives room for another one; nil: there is none.
+// newShape returns a shape for another location, or nil if maxShapes has been reached.
 func (d *Draft) place() *learnt {
 	if d.places++; d.places > mostLearnt {
 		return nil
@@ -101,7 +103,7 @@ func (d *Draft) place() *learnt {
 	return &learnt{}
 }
 
-// any stands for all names where they are data.
+// anyName represents all keys of an object that is treated as a map.
 const anyName = ""
 
 func (d *Draft) field(l *learnt, name string) *learnt {
@@ -126,7 +128,7 @@ func (d *Draft) field(l *learnt, name string) *learnt {
 	return f
 }
 
-// close takes the names of an object for data.
+// collapse merges all fields and treats the object as a map from now on.
 func (l *learnt) close() {
 	one := &learnt{}
 	for _, f := range l.fields {
@@ -165,13 +167,14 @@ func (l *learnt) merge(other *learnt) {
 	}
 }
 
-// Schema gives the JSON Schema that all documents fit: types, and the fields that each had.
+// Schema returns a JSON Schema that accepts all samples. It lists their types and requires the fields that every sample
+// had.
 func (d *Draft) Schema() map[string]any { return d.all.schema() }
 
 func (l *learnt) schema() map[string]any {
 	s := map[string]any{}
 	if l.kinds["number"] > 0 {
-		delete(l.kinds, "integer") // which are numbers too
+		delete(l.kinds, "integer") // "number" includes integers
 	}
 	switch kinds := slices.Sorted(maps.Keys(l.kinds)); len(kinds) {
 	case 0:

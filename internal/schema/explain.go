@@ -12,8 +12,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 )
 
-// leaves gives the faults that no other explains. Of several forms, of which one was to fit, the faults of those count
-// that got furthest.
+// leaves returns the root causes of a validation error. For anyOf and oneOf, it keeps only the errors of the
+// alternatives that matched deepest.
 func leaves(e *jsonschema.ValidationError) (all []*jsonschema.ValidationError) {
 	if _, names := e.ErrorKind.(*kind.PropertyNames); names || len(e.Causes) == 0 {
 		return []*jsonschema.ValidationError{e}
@@ -36,7 +36,7 @@ func leaves(e *jsonschema.ValidationError) (all []*jsonschema.ValidationError) {
 	return all
 }
 
-// ofItsType gives the fault of the one form that a value has the type of, or that of all forms.
+// ofItsType returns the error of the only alternative that has the value's type, or otherwise e itself.
 func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError) []*jsonschema.ValidationError {
 	all = slices.DeleteFunc(all, func(leaf *jsonschema.ValidationError) bool {
 		_, other := leaf.ErrorKind.(*kind.Type)
@@ -86,7 +86,7 @@ func misfit(place string, k jsonschema.ErrorKind) *Misfit {
 	return &Misfit{Field: place, Rule: rule(k)}
 }
 
-// rule says what a value has to be. Of the value itself it says at most the type.
+// rule describes the constraint that a value violates. It reveals at most the value's type.
 func rule(k jsonschema.ErrorKind) string {
 	switch k := k.(type) {
 	case *kind.Type:
@@ -128,7 +128,7 @@ func rule(k jsonschema.ErrorKind) string {
 	return "violates " + sizes(k)
 }
 
-// sizes are the rules about how much there is.
+// sizes describes a violated size constraint, or names any other keyword.
 func sizes(k jsonschema.ErrorKind) string {
 	want := 0
 	switch k := k.(type) {
@@ -172,7 +172,7 @@ func number(n *big.Rat) string {
 	return strconv.FormatFloat(f, 'g', -1, 64)
 }
 
-// mostShown bounds how much of a schema a rule shows.
+// maxShown limits the length of the schema excerpt in a rule.
 const mostShown = 200
 
 func texts(values []any) string {

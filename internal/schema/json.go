@@ -16,31 +16,30 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// JSON is a JSON Schema, ready to be held against data. It does not change, and is safe for concurrent use.
+// JSON is a compiled JSON Schema. It is immutable and safe for concurrent use.
 type JSON struct {
 	graph *graph
 	documents
 	table *quick
 }
 
-// base is where the documents of a schema are, for their references to each other. Nobody is there.
+// base is the base URL against which a schema's documents reference each other. It is never fetched.
 const base = "schema://gesta/"
 
-// itself is the name of the schema among the documents that it refers to.
+// itself is the name of the main document among a schema's documents.
 const itself = "."
 
-// root is the place of all data.
+// root is the path of the whole payload.
 const root = "data"
 
-// formats are those that are checked.
+// formats lists the values of the format keyword that are validated.
 var formats = []string{
 	"date", "date-time", "duration", "email", "hostname", "ipv4", "ipv6", "iri", "iri-reference", "json-pointer", "period", "regex", "relative-json-pointer", "semver",
 	"time", "uri", "uri-reference", "uri-template", "uuid",
 }
 
-// ParseJSON reads a JSON Schema, and documents that it refers to, by the names that it gives them. It reads nothing
-// else, from whatever address. Whatever stands in it and would check nothing is among what is wrong, in the order in
-// which it stands there.
+// ParseJSON compiles a JSON Schema. refs holds the documents that it references, by name; nothing is ever loaded from a
+// file or URL. Keywords that would have no effect are reported as problems too, in a deterministic order.
 func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, wrong []Misfit) {
 	if err := errs.Guard(func() error { s, wrong = parseJSON(text, refs); return nil }); err != nil {
 		return nil, []Misfit{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
@@ -89,10 +88,10 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 	return s, nil
 }
 
-// nowhere is where documents are read that nobody has sent.
+// noLoader is a loader that rejects every URL.
 type nowhere struct{}
 
-// Load reads nothing.
+// Load always fails.
 func (nowhere) Load(string) (any, error) {
 	return nil, errors.New("loading schemas from URLs is not supported")
 }
@@ -116,7 +115,7 @@ func document(place string, text []byte) (any, *Misfit) {
 	return doc, nil
 }
 
-// endless finds a schema that refers to itself without a step into the data.
+// findCycle reports a reference cycle that does not descend into the data.
 func (s *JSON) endless() *Misfit {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
 		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
@@ -126,7 +125,7 @@ func (s *JSON) endless() *Misfit {
 	return nil
 }
 
-// explain says where the library found fault with a schema.
+// explain converts a compile error of the library into a Violation that locates it in the schema.
 func (r *reading) explain(err error) Misfit {
 	var (
 		shape *jsonschema.SchemaValidationError
@@ -157,10 +156,10 @@ func (r *reading) explain(err error) Misfit {
 	return Misfit{Rule: strings.ReplaceAll(text, base, "")}
 }
 
-// ofGo says which patterns there are.
+// re2Hint explains the supported pattern syntax.
 const ofGo = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
 
-// placeOf finds who refers to an address.
+// pathOf returns the path of the $ref that points to a URL.
 func (r *reading) placeOf(address string) string {
 	for _, ref := range r.refs {
 		to, _, _ := strings.Cut(ref.to, "#")
@@ -171,7 +170,7 @@ func (r *reading) placeOf(address string) string {
 	return "$schema"
 }
 
-// placeAt gives the place that an address of the library ends with.
+// pathAt converts one of the library's URLs into a path in the schema.
 func placeAt(address string) (place string) {
 	document, fragment, _ := strings.Cut(address, "#")
 	if place = strings.TrimPrefix(document, base); place == "main" || place == document {
@@ -185,7 +184,8 @@ func placeAt(address string) (place string) {
 	return place
 }
 
-// Check says why data do not fit; nil: they do. They may begin with a byte-order mark, or be in UTF-16.
+// Check validates data and returns the violation, or nil if it is valid. The data may have a byte-order mark or be in
+// UTF-16.
 func (s *JSON) Check(data []byte) *Misfit {
 	return Guard(func() *Misfit {
 		if s.table.sure(data) {
@@ -195,7 +195,7 @@ func (s *JSON) Check(data []byte) *Misfit {
 	})
 }
 
-// ask decodes the data and runs the full validator.
+// validateFully decodes the data and runs the full validator.
 func (s *JSON) ask(data []byte) *Misfit {
 	if err := cost.CheckJSON(data, cost.MaxPayload, ""); err != nil {
 		return overLimit(err)

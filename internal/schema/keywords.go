@@ -7,25 +7,25 @@ import (
 	"strings"
 )
 
-// content is what stands behind a keyword.
+// content is the form of a keyword's value.
 type content uint8
 
 const (
 	plainValue   content = iota
 	oneSchema            // a schema
 	schemaList           // a list of schemas
-	namedSchemas         // schemas by names
-	oneOrSeveral         // a schema, or a list of them
-	namedOrNames         // schemas by names, some of which have a list of names in their place
+	namedSchemas         // an object of schemas
+	oneOrSeveral         // a schema or a list of schemas
+	namedOrNames         // an object whose values are schemas or lists of names
 )
 
-// keyword is a word of JSON Schema, with the drafts that know it; 0: all from the first, or up to the last.
+// keyword describes a JSON Schema keyword and the range of drafts that define it. A bound of 0 is open.
 type keyword struct {
 	has         content
 	from, until int
 }
 
-// keywords are those that the library minds, and those that only describe.
+// keywords lists the keywords that the library enforces, and the annotations.
 var keywords = map[string]keyword{
 	"$schema": {}, "$id": {from: 6}, "id": {until: 4}, "$ref": {}, "$comment": {}, "$anchor": {from: 2019}, "$vocabulary": {from: 2019},
 	"$recursiveRef": {from: 2019, until: 2019}, "$recursiveAnchor": {from: 2019,
@@ -50,13 +50,13 @@ var keywords = map[string]keyword{
 	"allOf": {has: schemaList}, "anyOf": {has: schemaList}, "oneOf": {has: schemaList}, "not": {has: oneSchema}, "if": {has: oneSchema, from: 7}, "then": {has: oneSchema, from: 7}, "else": {has: oneSchema, from: 7},
 }
 
-// aside are keywords that check nothing.
+// annotations lists the keywords that do not constrain data themselves.
 var aside = []string{"$schema", "$id", "id", "$ref", "$comment", "$defs", "definitions", "title", "description",
 	"default", "examples", "readOnly", "writeOnly", "deprecated"}
 
 func (k keyword) in(draft int) bool { return draft >= k.from && (k.until == 0 || draft <= k.until) }
 
-// draftOf gives the draft that a document names, or the newest.
+// draftOf returns the draft that a document declares, or the latest draft by default.
 func draftOf(doc any) int {
 	object, _ := doc.(map[string]any)
 	name, _ := object["$schema"].(string)
@@ -68,7 +68,7 @@ func draftOf(doc any) int {
 	return 2020
 }
 
-// reading looks for what a schema says and nobody would mind.
+// linter finds the parts of a schema that validation would silently ignore.
 type reading struct {
 	draft   int
 	formats []string
@@ -76,7 +76,7 @@ type reading struct {
 	refs    []reference
 }
 
-// reference is a $ref, and where it stands.
+// reference is a $ref and its path in the schema.
 type reference struct{ place, to string }
 
 func (r *reading) refuse(place, format string, args ...any) *Misfit {
@@ -87,7 +87,7 @@ func (r *reading) refuse(place, format string, args ...any) *Misfit {
 func (r *reading) schema(place string, v any) {
 	object, is := v.(map[string]any)
 	if !is {
-		return // true and false are schemas, and anything else is refused by the draft's own schema
+		return // true and false are valid schemas, and the metaschema rejects anything else
 	}
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		k, known := keywords[name]
@@ -107,7 +107,7 @@ func (r *reading) schema(place string, v any) {
 	}
 }
 
-// ineffective refuses keywords that check nothing where they stand.
+// ineffective reports keywords that have no effect in their context.
 func (r *reading) ineffective(place string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {

@@ -15,22 +15,22 @@ import (
 	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// Message is a Protobuf message that data can be held against. It does not change, and is safe for concurrent use.
+// Message validates data against a Protobuf message type. It is immutable and safe for concurrent use.
 type Message struct {
 	set  *Set
 	name string
 	kind protoreflect.MessageDescriptor
 	*layout
-	// requires: some message in it has required fields, which only the whole shows.
+	// requires is set if this or a nested message has required fields, which can only be checked by decoding.
 	requires bool
 	// safeSize is the size up to which no encoding can exceed maxDecodedMessage when it is decoded.
 	safeSize int
 }
 
-// layout is what the bytes of a message may be. A message that contains itself has itself in it.
+// layout describes the wire format of a message. The layout of a recursive message refers to itself.
 type layout struct {
 	fields map[protowire.Number]*slot
-	first  [16]*slot // those of the lowest numbers, which most fields have
+	first  [16]*slot // fast lookup for the lowest field numbers, which are the most common
 }
 
 func (l *layout) slot(number protowire.Number) *slot {
@@ -40,16 +40,16 @@ func (l *layout) slot(number protowire.Number) *slot {
 	return l.fields[number]
 }
 
-// slot is a field of a message.
+// slot describes the wire format of one field.
 type slot struct {
 	name   string
 	wire   protowire.Type
-	packed bool // several numbers may stand together
-	text   bool // it must be UTF-8
+	packed bool // packed encoding is allowed
+	text   bool // the value must be valid UTF-8
 	in     *layout
 }
 
-// Message finds one by its name.
+// Message returns the message type with the given full name.
 func (s *Set) Message(name string) (*Message, bool) {
 	m, ok := s.message(name)
 	if !ok {
@@ -98,7 +98,7 @@ func wireOf(k protoreflect.Kind) protowire.Type {
 	return protowire.VarintType
 }
 
-// utf8Only asks the library what the file's syntax says of texts.
+// utf8Only reports whether the file's syntax requires a string field to be valid UTF-8.
 func utf8Only(f protoreflect.FieldDescriptor) bool {
 	if says, is := f.(interface{ EnforceUTF8() bool }); is {
 		return says.EnforceUTF8()
@@ -106,11 +106,11 @@ func utf8Only(f protoreflect.FieldDescriptor) bool {
 	return f.Syntax() == protoreflect.Proto3
 }
 
-// deepestMessage bounds how deep messages lie in each other.
+// maxMessageDepth limits the nesting of messages.
 const deepestMessage = 1000
 
-// Check says why bytes are no such message; nil: they are one. Fields that the message does not know may be there: a
-// later version has them.
+// Check validates encoded data and returns the violation, or nil if it is valid. Unknown fields are allowed, because a
+// later version may define them.
 func (m *Message) Check(data []byte) *Misfit {
 	return Guard(func() *Misfit { return m.validate(data) })
 }
@@ -137,7 +137,7 @@ func (m *Message) validate(data []byte) *Misfit {
 
 var errCut = &Misfit{Rule: "is not a valid Protobuf message: a field is truncated"}
 
-// Unknown gives the fields of such a message that it does not know, as they stand in its bytes.
+// Unknown returns the encoded top-level fields of data that the message does not define.
 func (m *Message) Unknown(data []byte) (fields []byte) {
 	for len(data) > 0 {
 		number, _, n := protowire.ConsumeField(data)
@@ -202,7 +202,7 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 	return nil
 }
 
-// pack looks whether numbers that stand together are whole.
+// checkPacked checks that no value of a packed field is truncated.
 func (s *slot) pack(b []byte) *Misfit {
 	for len(b) > 0 {
 		n := protowire.ConsumeFieldValue(1, s.wire, b)
@@ -214,8 +214,7 @@ func (s *slot) pack(b []byte) *Misfit {
 	return nil
 }
 
-// Only gives the description of what a message needs: its file and those that this imports, in one form for all that
-// mean the same.
+// Only returns a canonical descriptor set that contains only the file of the named message and its imports.
 func (s *Set) Only(name string) ([]byte, error) {
 	m, ok := s.message(name)
 	if !ok {
@@ -224,10 +223,10 @@ func (s *Set) Only(name string) ([]byte, error) {
 	return describe(m.Descriptor().ParentFile())
 }
 
-// mostNamed bounds how many messages a text names.
+// maxListed limits the number of messages listed in an error.
 const mostNamed = 20
 
-// messages lists those of the set's files, without those within others.
+// messages returns the sorted names of the set's top-level messages, up to maxListed.
 func (s *Set) messages() (all []string) {
 	s.files.RangeFiles(func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Messages().Len() {

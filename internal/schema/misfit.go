@@ -8,13 +8,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Misfit says where something does not fit a schema, and which rule it breaks. It shows no value of the data.
+// Violation describes where data or a schema is invalid, and which rule it breaks. It never contains a value from the
+// data.
 type Misfit struct {
-	// Field is the place: data.items[2].price; for a schema, the place in it.
+	// Field is the path of the value, such as data.items[2].price. For an invalid schema, it is a path in the schema.
 	Field string
-	// Rule goes on where the field's name ends: "is missing".
+	// Rule completes a sentence that starts with Field, for example "is missing".
 	Rule string
-	// Known are fields that could have been meant, where there is none by the last name of Field.
+	// Known lists the valid names to suggest if the last name in Field is unknown.
 	Known []string
 	// Limit is set if there is no verdict because the check exceeded this limit.
 	Limit string
@@ -22,7 +23,7 @@ type Misfit struct {
 	Panic error
 }
 
-// Guard returns the result of check. If check panics, it returns a Misfit with Panic set, so that the data is not
+// Guard returns the result of check. If check panics, it returns a Violation with Panic set, so that the data is not
 // mistaken for valid.
 func Guard(check func() *Misfit) (m *Misfit) {
 	if err := errs.Guard(func() error { m = check(); return nil }); err != nil {
@@ -50,13 +51,13 @@ func (m *Misfit) Code() errs.Code {
 // Unwrap returns the recovered panic, if there is one.
 func (m *Misfit) Unwrap() error { return m.Panic }
 
-// Error is the whole sentence.
+// Error returns the field followed by the rule.
 func (m *Misfit) Error() string { return strings.TrimSpace(m.Field + " " + m.Rule) }
 
-// plainName is a name that needs no quotes in a place.
+// plainName matches the names that need no quotes in a path.
 var plainName = regexp.MustCompile(`^[\pL_$][\pL\pN_$-]{0,59}$`)
 
-// below gives the place of a member.
+// memberPath returns the path of an object's member.
 func below(place, name string) string {
 	if !plainName.MatchString(name) {
 		return fmt.Sprintf("%s[%.60q]", place, name)
@@ -67,5 +68,5 @@ func below(place, name string) string {
 	return place + "." + name
 }
 
-// item gives the place of an item of a list.
+// itemPath returns the path of a list's item.
 func item(place string, i int) string { return fmt.Sprintf("%s[%d]", place, i) }

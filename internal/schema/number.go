@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 )
 
-// mostDigits bounds the digits of a number, and its exponent both ways. Longer ones are compared by no library within a
-// useful time.
+// maxDigits limits the number of digits of a number and the magnitude of its exponent. Larger numbers take too long to
+// compare.
 const mostDigits = 400
 
-// longNumber finds the first number in a JSON document that is longer than any schema takes; -1: there is none.
+// longNumber returns the index of the first number in a JSON document that exceeds maxDigits, or -1 if there is none.
 func longNumber(doc []byte) int {
 	for i := 0; i < len(doc); {
 		switch c := doc[i]; {
@@ -28,7 +28,7 @@ func longNumber(doc []byte) int {
 	return -1
 }
 
-// behindText gives where the text that begins at i has ended.
+// skipString returns the index after the JSON string that starts at i.
 func behindText(doc []byte, i int) int {
 	for i++; i < len(doc); i++ {
 		switch doc[i] {
@@ -41,7 +41,7 @@ func behindText(doc []byte, i int) int {
 	return i
 }
 
-// behindNumber gives where the number that begins at i has ended, and whether it is too long.
+// skipNumber returns the index after the number that starts at i, and whether the number is too long.
 func behindNumber(doc []byte, i int) (end int, long bool) {
 	digits, exponent, behind := 0, 0, false
 	for ; i < len(doc); i++ {
@@ -60,15 +60,15 @@ func behindNumber(doc []byte, i int) (end int, long bool) {
 	return i, digits > mostDigits || exponent > mostDigits
 }
 
-// frame is an object or a list that a place is in.
+// frame is an object or list that encloses the current position.
 type frame struct {
 	list  bool
 	index int
 	name  string
-	named bool // the name is read, its value is next
+	named bool // the member's name has been read, and its value is next
 }
 
-// placeBehind gives the place of the value that follows the beginning of a document.
+// pathAfter returns the path of the value that follows the given prefix of a document.
 func placeBehind(beginning []byte) string {
 	d := json.NewDecoder(bytes.NewReader(beginning))
 	d.UseNumber()

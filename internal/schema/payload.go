@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// JSON writes such a message as JSON without blanks, fields of default values included; ok is false for data that are
-// no such message. ProtoJSON has integers of 64 bits as texts; with numbers they are what they are.
+// JSON converts an encoded message to compact JSON, including fields with default values. ok is false if data is not a
+// valid message. ProtoJSON encodes 64-bit integers as strings; if numbers is true, they are written as numbers instead.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	text, ok = m.set.decode(m.name, data) // a panic must reach the expression that reads the data
 	if !ok || !numbers {
@@ -32,13 +32,13 @@ func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	return bytes.TrimSpace(out.Bytes()), true
 }
 
-// withNumbers puts numbers in the place of the texts that ProtoJSON has for them.
+// withNumbers replaces ProtoJSON's string encoding of 64-bit integers with numbers.
 func withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	switch name := d.FullName(); {
 	case name == "google.protobuf.Int64Value", name == "google.protobuf.UInt64Value":
 		return asNumber(v)
 	case strings.HasPrefix(string(name), "google.protobuf."):
-		return v // it has a form of its own
+		return v // well-known types have their own JSON form
 	}
 	members, _ := v.(map[string]any)
 	for i := range d.Fields().Len() {
@@ -88,7 +88,7 @@ func asNumber(v any) any {
 	return v
 }
 
-// FromJSON makes such a message of JSON, or says why it cannot be one.
+// FromJSON converts JSON to an encoded message, or returns the violation that prevents it.
 func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 	data, _, err := m.set.Encode(m.name, text)
 	if err == nil {
@@ -102,7 +102,7 @@ func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 		return nil, &Misfit{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
 	}
 	wrong = &Misfit{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
-	if strings.Contains(e.Message, "unknown field") { // the library's words also quote values, and are not shown
+	if strings.Contains(e.Message, "unknown field") { // the library's message may quote values, so it is not passed on
 		wrong.Rule = "is not a field of " + m.name
 		wrong.Known = m.Fields()
 	}

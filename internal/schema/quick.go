@@ -15,19 +15,19 @@ import (
 // quick describes the values allowed at one location. If unsure is set, only the full validator can decide.
 type quick struct {
 	unsure   bool
-	slow     string // the keyword that makes it so
+	slow     string // the keyword that requires the full validator
 	kinds    kinds
 	fields   map[string]member
-	required uint64 // a bit for each field that must be there
-	closed   bool   // no other fields
-	others   *quick // what other fields must be; nil: anything
+	required uint64 // one bit per required field
+	closed   bool   // additional fields are not allowed
+	others   *quick // constraints on additional fields, or nil for none
 	items    *quick
-	texts    map[string]bool // the only ones; nil: any
+	texts    map[string]bool // the allowed strings, or nil for any
 	shortest int
 	longest  int
-	low      float64 // the least that is sure
+	low      float64 // the lowest value that is certainly valid
 	high     float64
-	format   func(text []byte) bool // true is sure
+	format   func(text []byte) bool // returns true only for certainly valid strings
 }
 
 type member struct {
@@ -52,10 +52,11 @@ var kindNamed = map[string]kinds{
 	"null": isNull, "boolean": isBool, "string": isText, "integer": isWhole, "number": isWhole | isNumber, "array": isList, "object": isObject,
 }
 
-// quickOf makes the table of a schema.
+// quickOf builds the fast-path table for a schema.
 func (d documents) quickOf() *quick {
 	doc := d.doc
-	if object, is := doc.(map[string]any); is && len(d.refs) == 0 { // its own name changes nothing for references within it
+	// the root's own ID does not affect internal references
+	if object, is := doc.(map[string]any); is && len(d.refs) == 0 {
 		object = maps.Clone(object)
 		delete(object, "$id")
 		delete(object, "id")
@@ -67,7 +68,7 @@ func (d documents) quickOf() *quick {
 	return d.quick(d.doc, map[string]*quick{})
 }
 
-// hasNames reports whether a document names places in it in other ways than by where they are.
+// hasNames reports whether a document identifies subschemas by IDs or anchors.
 func hasNames(v any) bool {
 	switch v := v.(type) {
 	case []any:
@@ -82,7 +83,8 @@ func hasNames(v any) bool {
 	return false
 }
 
-// isName reports whether a member is a keyword that names a place, and no field that is called so: that has a schema.
+// isName reports whether a member is an ID or anchor keyword, as opposed to a property of that name, whose value would
+// be a schema.
 func isName(name string, v any) bool {
 	_, text := v.(string)
 	return (text || strings.HasPrefix(name, "$")) && (name == "$id" || name == "id" || strings.HasSuffix(name, "nchor"))
@@ -109,7 +111,7 @@ func (d documents) quick(v any, known map[string]*quick) *quick {
 	return q
 }
 
-// keyword takes one over into the table; false: it has no place there.
+// keyword adds a keyword to the table. It returns false if the fast path cannot check it.
 func (d documents) keyword(q *quick, name string, v any, known map[string]*quick) bool {
 	switch name {
 	case "$schema", "$id", "id", "$comment", "$defs", "definitions", "title", "description", "default", "examples", "readOnly", "writeOnly", "deprecated", "required":
@@ -209,7 +211,7 @@ func (q *quick) limit(name string, v any) bool {
 	return true
 }
 
-// require gives each field that must be there a bit.
+// require assigns a bit to each required field.
 func (d documents) require(q *quick, s map[string]any) {
 	for i, name := range textsIn(s["required"]) {
 		if i >= 64 {
@@ -220,7 +222,7 @@ func (d documents) require(q *quick, s map[string]any) {
 			q.fields = map[string]member{}
 		}
 		f := q.fields[name]
-		if f.is == nil { // it is one of the others
+		if f.is == nil { // it is an additional property
 			f.is = q.others
 			if q.closed {
 				q.unsure, q.slow = true, "required"

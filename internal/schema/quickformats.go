@@ -5,13 +5,13 @@ import (
 	"reflect"
 )
 
-// pointer names a map by where it is.
+// pointer returns a key that identifies a map by its address.
 func pointer(m map[string]any) string { return fmt.Sprint(reflect.ValueOf(m).Pointer()) }
 
-// quickFormats are sure of the usual ways to write a format, and of no other.
+// quickFormats recognize only the common forms of each format. Anything else goes to the full validator.
 var quickFormats = map[string]func([]byte) bool{"date": isDate, "date-time": isTime, "uuid": isUUID}
 
-// like holds a text against a pattern, in which 0 stands for a digit and x for a hexadecimal one.
+// like reports whether text matches a pattern in which 0 means a digit and x a hexadecimal digit.
 func like(text []byte, pattern string) bool {
 	if len(text) != len(pattern) {
 		return false
@@ -40,7 +40,7 @@ func isUUID(text []byte) bool { return like(text, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxx
 
 func two(text []byte) int { return int(text[0]-'0')*10 + int(text[1]-'0') }
 
-// isDate is sure of days that every month has.
+// isDate recognizes dates whose day exists in every month.
 func isDate(text []byte) bool {
 	if !like(text, "0000-00-00") {
 		return false
@@ -49,7 +49,7 @@ func isDate(text []byte) bool {
 	return string(text[:4]) != "0000" && month >= 1 && month <= 12 && day >= 1 && day <= 28
 }
 
-// isTime is sure of times in UTC without leap seconds.
+// isTime recognizes UTC timestamps without leap seconds.
 func isTime(text []byte) bool {
 	n := len(text)
 	if n < 20 || !isDate(text[:10]) || text[n-1] != 'Z' || !like(text[10:19], "T00:00:00") {

@@ -9,22 +9,22 @@ import (
 	"github.com/gesta-db/gesta/api/jsonwalk"
 )
 
-// sure reports whether data are JSON that fits. False says nothing.
+// certainlyValid reports whether data is known to be valid. A false result is inconclusive.
 func (q *quick) sure(data []byte) bool {
 	w := walk{b: data}
 	return w.value(q, deepestWalk) && w.next() == 0 && w.i == len(data)
 }
 
-// deepestWalk bounds how deep values lie in each other.
+// maxWalkDepth limits the nesting that the fast path handles.
 const deepestWalk = 200
 
-// walk goes over a document once. Each step reports whether what it passed is JSON that fits.
+// walk scans a document in a single pass. Each method reports whether the input that it consumed is certainly valid.
 type walk struct {
 	b []byte
 	i int
 }
 
-// next gives the first character behind blanks; 0: there is none.
+// next skips whitespace and returns the next byte, or 0 at the end of the input.
 func (w *walk) next() byte {
 	for ; w.i < len(w.b); w.i++ {
 		if c := w.b[w.i]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
@@ -34,10 +34,10 @@ func (w *walk) next() byte {
 	return 0
 }
 
-// take passes a character, and blanks before it.
+// take consumes c, after optional whitespace.
 func (w *walk) take(c byte) bool { return w.next() == c && w.pass(c) }
 
-// pass passes a character that comes at once.
+// consume consumes c if it is the next byte.
 func (w *walk) pass(c byte) bool {
 	if w.i == len(w.b) || w.b[w.i] != c {
 		return false
@@ -48,7 +48,7 @@ func (w *walk) pass(c byte) bool {
 
 var anything = &quick{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 
-// value passes one; nil takes any.
+// value consumes one value. A nil q accepts any value.
 func (w *walk) value(q *quick, deep int) bool {
 	if q == nil {
 		q = anything
@@ -115,7 +115,7 @@ func (w *walk) object(q *quick, deep int) bool {
 	return false
 }
 
-// text passes one, and gives it without quotes and escapes.
+// text consumes a string and returns it unquoted and unescaped.
 func (w *walk) text() (text []byte, ok bool) {
 	plain := true
 	for i := w.i + 1; i < len(w.b); i++ {
@@ -142,7 +142,7 @@ func (w *walk) text() (text []byte, ok bool) {
 	return nil, false
 }
 
-// escape gives the length of the escape that b begins with; 0: it is none.
+// escape returns the length of the escape sequence at the start of b, or 0 if it is invalid.
 func escape(b []byte) int {
 	const unicode = `\uxxxx`
 	switch {
@@ -164,16 +164,17 @@ func (q *quick) takes(text []byte) bool {
 }
 
 const (
-	// mostExact is how many digits two numbers may have and compare as the floats that they become.
+	// maxExactDigits is the number of digits up to which numbers compare exactly as floats.
 	mostExact = 15
-	// mostSure is how many digits there may be before a point, or behind it, to know a number but for its margin.
+	// maxApproxDigits is the number of digits before or after the decimal point up to which a float is accurate to
+	// within margin.
 	mostSure = 50
 )
 
-// margin is more than what a float can be beside its number.
+// margin returns an upper bound on the rounding error of a parsed float.
 func margin(f float64) float64 { return max(math.Abs(f), 1) * 1e-9 }
 
-// number passes one without an exponent.
+// number consumes a number without an exponent.
 func (w *walk) number(q *quick) bool {
 	negative := w.pass('-')
 	zero := w.pass('0')
@@ -198,7 +199,7 @@ func (w *walk) number(q *quick) bool {
 	return max(whole, behind) <= mostSure && value-around >= q.low && value+around <= q.high
 }
 
-// digits passes some, and gives the number that they make behind others.
+// digits consumes a run of digits. It returns before with those digits appended, and their count.
 func (w *walk) digits(before float64) (value float64, n int) {
 	from := w.i
 	for value = before; w.i < len(w.b) && '0' <= w.b[w.i] && w.b[w.i] <= '9'; w.i++ {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// References lists the documents that a JSON Schema refers to by names relative to its own, each once.
+// References returns the distinct relative names of the documents that a JSON Schema references.
 func References(doc []byte) (names []string) {
 	var v any
 	if json.Unmarshal(doc, &v) != nil {
@@ -38,7 +38,7 @@ func References(doc []byte) (names []string) {
 
 var importing = regexp.MustCompile(`(?m)^\s*import\s+(?:public\s+|weak\s+)?["']([^"']+)["']\s*;`)
 
-// Imports lists the files that a .proto file imports, without those that are always there.
+// Imports returns the files that a .proto file imports, excluding the well-known types.
 func Imports(text []byte) (names []string) {
 	for _, found := range importing.FindAllSubmatch(text, -1) {
 		if name := string(found[1]); !strings.HasPrefix(name, wellKnown) {

@@ -1,9 +1,10 @@
-// Package schema knows JSON Schemas and descriptions of Protobuf messages. It holds data against them, and writes messages as JSON and back.
+// Package schema compiles JSON Schemas and Protobuf descriptors, validates data against them, compares their versions,
+// and converts Protobuf messages to and from JSON. It knows nothing about events; package registry applies it to them.
+// Start reading at json.go and message.go.
 //
-// It promises that what it makes of JSON is the same bytes each time, that an error names the field that did not parse or fit, and that it
-// reads nothing but what it was given: a description that refers to files it does not hold is refused, except for those of
-// google/protobuf that every description may refer to. What says why data do not fit (Misfit) shows no value of them. It does not know what
-// the data are for.
+// Converting JSON to Protobuf is deterministic. Errors name the field that failed to parse or validate, and a
+// [Violation] never contains a value from the data. The package reads only its input: a descriptor set that imports a
+// file it does not contain is rejected, except for the well-known files in google/protobuf.
 package schema
 
 import (
@@ -21,7 +22,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	// The files that descriptions may leave out.
+	// Register the well-known files, which descriptor sets may omit.
 	_ "google.golang.org/protobuf/types/known/anypb"
 	_ "google.golang.org/protobuf/types/known/durationpb"
 	_ "google.golang.org/protobuf/types/known/emptypb"
@@ -34,13 +35,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Set is what one description holds. The nil Set knows no message. It does not change.
+// Set is an immutable, parsed descriptor set. A nil Set contains no messages.
 type Set struct {
 	files *protoregistry.Files
 	types *dynamicpb.Types
 }
 
-// Parse reads a google.protobuf.FileDescriptorSet; nothing gives the nil Set. The error is invalid or too_large.
+// Parse parses a google.protobuf.FileDescriptorSet. Empty input yields a nil Set. The error is invalid or too_large.
 func Parse(description []byte) (_ *Set, err error) {
 	defer errs.Recover(&err)
 	if len(description) == 0 {
@@ -86,10 +87,10 @@ func longestMessageName(messages []*descriptorpb.DescriptorProto) (longest int) 
 	return longest
 }
 
-// deepest bounds how many files may import each other in a row, so that a ring ends.
+// maxImportDepth limits the length of an import chain, which also catches import cycles.
 const deepest = 64
 
-// add registers a file after those that it imports, in whatever order they come.
+// add registers a file after its imports, regardless of their order in the set.
 func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descriptorpb.FileDescriptorProto, depth int) error {
 	if _, err := s.files.FindFileByPath(f.GetName()); err == nil {
 		return nil
@@ -116,7 +117,7 @@ func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descripto
 
 const wellKnown = "google/protobuf/"
 
-// FindFileByPath finds a file of the set, or one of those that every set may refer to.
+// FindFileByPath returns a file of the set or a well-known file.
 func (s *Set) FindFileByPath(path string) (protoreflect.FileDescriptor, error) {
 	f, err := s.files.FindFileByPath(path)
 	if err != nil && strings.HasPrefix(path, wellKnown) {
@@ -125,7 +126,7 @@ func (s *Set) FindFileByPath(path string) (protoreflect.FileDescriptor, error) {
 	return f, err
 }
 
-// FindDescriptorByName is as FindFileByPath for names.
+// FindDescriptorByName returns a descriptor from the set or from the well-known files.
 func (s *Set) FindDescriptorByName(name protoreflect.FullName) (protoreflect.Descriptor, error) {
 	d, err := s.files.FindDescriptorByName(name)
 	if err != nil && strings.HasPrefix(string(name), "google.protobuf.") {
@@ -134,7 +135,7 @@ func (s *Set) FindDescriptorByName(name protoreflect.FullName) (protoreflect.Des
 	return d, err
 }
 
-// message makes an empty message of a type; ok is false for one that is not in the set.
+// message returns an empty message of the named type. ok is false if the set does not contain the type.
 func (s *Set) message(name string) (m *dynamicpb.Message, ok bool) {
 	if s == nil || name == "" {
 		return nil, false
@@ -150,14 +151,14 @@ func (s *Set) message(name string) (m *dynamicpb.Message, ok bool) {
 	return dynamicpb.NewMessage(of), true
 }
 
-// Has tells whether the set holds a message.
+// Has reports whether the set contains a message type.
 func (s *Set) Has(name string) bool {
 	_, ok := s.message(name)
 	return ok
 }
 
-// Encode makes a message of JSON; no JSON at all is the empty message. The error is invalid and names the field; ok is false for a type
-// that is not in the set.
+// Encode converts JSON to an encoded message. Empty input yields an empty message. ok is false if the set does not
+// contain the type. A parse error has the code invalid and names the field.
 func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error) {
 	defer errs.Recover(&err)
 	m, ok := s.message(name)
@@ -179,9 +180,9 @@ func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error)
 	return data, true, nil
 }
 
-// Decode writes a message as JSON without blanks, fields of default values included; ok is false for a type that is not in the set, and
-// for data that is no such message or is too large to convert.
-// It is also false if the conversion panics, in which case callers pass the message on unconverted.
+// Decode converts an encoded message to compact JSON, including fields with default values. ok is false if the set does
+// not contain the type, or if the data is invalid or too large to convert. It is also false if the conversion panics,
+// in which case callers pass the message on unconverted.
 func (s *Set) Decode(name string, data []byte) (text []byte, ok bool) {
 	err := errs.Guard(func() error { text, ok = s.decode(name, data); return nil })
 	return text, ok && err == nil
@@ -196,7 +197,7 @@ func (s *Set) decode(name string, data []byte) (text []byte, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	var compact bytes.Buffer // the library varies its blanks
+	var compact bytes.Buffer // protojson randomizes its whitespace
 	if json.Compact(&compact, text) != nil {
 		return nil, false
 	}
@@ -212,7 +213,7 @@ func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
 
 var named = regexp.MustCompile(`field "?([\w.]+)"?`)
 
-// notParsed says what of a message was wrong.
+// parseError converts a protojson error into one that names the field.
 func notParsed(name string, err error) error {
 	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
 	e := errs.New(errs.Invalid, "the data is not a valid %s: %s", name, text)

@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Compile makes a google.protobuf.FileDescriptorSet of a .proto file. Others that it imports are among files, by the
-// names that imports give them; those of google/protobuf need not be. The error is invalid, and has the file's line.
+// Compile compiles a .proto file into a google.protobuf.FileDescriptorSet. files must contain the file and its imports
+// by import path, except for those in google/protobuf. The error has the code invalid and includes the line number.
 func Compile(ctx context.Context, name string, files map[string]string) (_ []byte, err error) {
 	defer errs.Recover(&err) // the compiler recovers on its own goroutines
 	var (
@@ -48,7 +48,7 @@ func Compile(ctx context.Context, name string, files map[string]string) (_ []byt
 	return describe(found[0])
 }
 
-// describe writes a file and those that it imports, each behind what it imports itself, without their comments.
+// describe encodes a file and its imports as a descriptor set, in dependency order and without comments.
 func describe(f protoreflect.FileDescriptor) ([]byte, error) {
 	set, seen := &descriptorpb.FileDescriptorSet{}, map[string]bool{}
 	var add func(protoreflect.FileDescriptor)

@@ -12,10 +12,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// askedFor is how long one answer may take: whoever asks goes on from there.
+// checkTimeSlice limits the duration of one CheckSchema call. The client continues from the returned position.
 const askedFor = 5 * time.Second
 
-// CheckSchema holds the events that there are against their schema, from a position on, for some seconds.
+// CheckSchema validates stored events against their schema, starting at a position, for up to checkTimeSlice.
 func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest) (*gestav1.CheckSchemaResponse, error) {
 	if err := s.book.store.Refresh(ctx); err != nil {
 		return nil, err
@@ -49,7 +49,8 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 	return answer, err
 }
 
-// until adds what a reader gives, and says where it stopped; empty: there is no more.
+// scanUntil validates the events of r until the given time. It returns the position at which it stopped, or "" if it
+// reached the end.
 func (f *Findings) until(ctx context.Context, end time.Time, r event.Reader, c *Contract) (next string, err error) {
 	for {
 		batch, err := r.Next(ctx)
@@ -72,7 +73,7 @@ func (f *Findings) until(ctx context.Context, end time.Time, r event.Reader, c *
 	}
 }
 
-// contract finds a schema by its name.
+// schemaByName returns the schema with the given resource name.
 func (b *Book) contract(name string) (*Contract, error) {
 	for _, c := range b.Contracts() {
 		if c.Name == name {

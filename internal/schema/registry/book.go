@@ -15,17 +15,18 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Store keeps what is declared; the meta group does.
+// Store holds the resources. The meta group implements it.
 type Store interface {
-	// Refresh waits until what was changed anywhere before the call is seen here.
+	// Refresh waits until all changes made on any node before the call are visible on this node.
 	Refresh(ctx context.Context) error
-	// Change is the number of the newest change that is seen here. It is asked with every append.
+	// Change returns the latest resource version visible on this node. It is called for every append.
 	Change() uint64
-	// Declared lists a kind, and gives the number of the newest change. The channel is closed with the next one.
+	// Declared returns the resources of a kind and the latest resource version. The channel is closed on the next
+	// change.
 	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 }
 
-// Book has the schemas that are declared, ready for use. It is safe for concurrent use.
+// Registry holds the compiled form of all registered schemas. It is safe for concurrent use.
 type Book struct {
 	store  Store
 	logger *slog.Logger
@@ -34,52 +35,52 @@ type Book struct {
 	counts counts
 }
 
-// New makes one.
+// New returns a Registry that reads its schemas from s.
 func New(s Store, l *slog.Logger) *Book {
 	b := &Book{store: s, logger: l}
 	b.now.Store(&edition{})
 	return b
 }
 
-// edition is what is declared at one time. It does not change.
+// snapshot is the immutable set of schemas at one resource version.
 type edition struct {
 	change uint64
 	topics map[string]*topic
-	// messages: some events are Protobuf messages.
+	// messages is set if any schema describes a Protobuf message.
 	messages bool
 }
 
-// topic is what is known of the events in one.
+// topic holds the schemas of one topic.
 type topic struct {
 	required bool
-	// migrates: some types have migrations, or older names.
+	// migrates is set if any event type has migrations or aliases.
 	migrates bool
-	// types are those that schemas describe, by all their names.
+	// types maps each event type and alias to its schema.
 	types map[string]*Contract
 }
 
-// Contract is a schema, ready for use.
+// Schema is a compiled schema resource with all its versions and migrations.
 type Contract struct {
 	Name     string
 	Spec     *resource.EventSchema
 	id       string
 	change   uint64
 	versions map[uint32]Form
-	// steps are the migrations, by the versions that they begin with.
+	// steps holds the migrations, keyed by the version that they migrate from.
 	steps map[uint32]step
 	// panicked is set if compiling a stored schema panicked. Every validation and migration then fails with it.
 	panicked *schema.Misfit
 }
 
-// Form is what the events of one version look like.
+// Form is the compiled definition of one schema version.
 type Form interface {
-	// Check says why data do not fit; nil: they do.
+	// Check validates data and returns the violation, or nil if it is valid.
 	Check(data []byte) *schema.Misfit
-	// Fields lists those that it names, without those within them.
+	// Fields returns the top-level fields that the definition declares.
 	Fields() []string
 }
 
-// current gives the schemas that are declared now.
+// current returns the snapshot for the latest resource version, building it if necessary.
 func (b *Book) current() *edition {
 	if e := b.now.Load(); e.change == b.store.Change() {
 		return e
@@ -95,7 +96,7 @@ func (b *Book) current() *edition {
 	return e
 }
 
-// edit makes the next edition. What did not change is taken over.
+// rebuild builds a new snapshot, reusing the unchanged schemas of the previous one.
 func (b *Book) edit(was *edition) *edition {
 	all, change, _ := b.store.Declared("")
 	e := &edition{change: change, topics: map[string]*topic{}}
@@ -161,7 +162,7 @@ func of(r *resource.Resource) (*Contract, error) {
 	return c, nil
 }
 
-// Compile makes a schema ready for use, or says what is wrong in it, by the places in its declaration.
+// Compile compiles a schema resource. Each returned problem has the path of the invalid field in the resource.
 func Compile(name string, spec *resource.EventSchema) (*Contract, []schema.Misfit) {
 	c := &Contract{Name: name, Spec: spec, versions: map[uint32]Form{}, steps: map[uint32]step{}}
 	var problems []schema.Misfit
@@ -226,7 +227,7 @@ func panicIn(err error) error {
 	return err
 }
 
-// names are all that the type has.
+// names returns the event type and its aliases.
 func (c *Contract) names() [][]byte {
 	all := [][]byte{[]byte(c.Spec.Type)}
 	for _, name := range c.Spec.Aliases {
@@ -244,14 +245,15 @@ func (c *Contract) hasMessages() bool {
 	return false
 }
 
-// Versions lists those that are declared, in their order.
+// Versions returns the schema's version numbers in ascending order.
 func (c *Contract) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions)) }
 
-// waitFor bounds how long a commit waits for schemas that the log names and this node does not have.
+// refreshTimeout limits how long a commit waits for schemas that the shard's log refers to but that this node has not
+// loaded yet.
 const waitFor = 5 * time.Second
 
-// atLeast gives schemas as new as a change. Where the whole cluster knows none that new, it was lost with the
-// declarations, and the newest there are hold.
+// atLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
+// version, it was lost together with the resources, and the latest available schemas apply.
 func (b *Book) atLeast(change uint64) (*edition, error) {
 	e := b.current()
 	if e.change >= change {

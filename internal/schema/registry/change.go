@@ -16,17 +16,18 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Edit is a schema that is to take the place of another.
+// Edit is a proposed replacement of a schema.
 type Edit struct {
 	Was, Now *Contract
-	// Written are the versions as somebody has written them, with the names of files in the place of what is in them.
+	// Written holds the versions as the user wrote them, with file names instead of file contents.
 	Written map[string]resource.SchemaVersion
-	// Readers names what reads a field of the events.
+	// Readers returns the resources that read a field of the events.
 	Readers func(field string) []string
 }
 
-// Judge says why an edit would have events no longer fit that did, or no longer come in the newest form; nil: it does not.
-// A version's text may be edited as long as it takes all that it took. One without events may change freely.
+// CheckCompatibility returns an error if the edit would make valid stored events invalid, or would stop them from being
+// migrated to the latest version. A version may be edited as long as it accepts everything that it accepted before. A
+// version without events may change freely.
 func (e *Edit) Judge(ctx context.Context, log Events) error {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
@@ -43,7 +44,7 @@ func (e *Edit) Judge(ctx context.Context, log Events) error {
 	return e.judgeSteps(ctx, log)
 }
 
-// judgeSteps refuses to leave events behind that migrations led to a newer version.
+// checkMigrations rejects an edit that removes a migration which stored events still need.
 func (e *Edit) judgeSteps(ctx context.Context, log Events) error {
 	all := e.Now.Versions()
 	for i, from := range all[:len(all)-1] {
@@ -73,12 +74,12 @@ func (e *Edit) refuseGap(from, next, was uint32, example string) error {
 		example, text).With("schema", e.Now.Name).With("field", join(placeOf(next), "migrate"))
 }
 
-// placeIn says where an event of a schema is.
+// describeEvent returns an event's stream and revision for use in messages.
 func placeIn(c *Contract, v *eventwire.View) string {
 	return fmt.Sprintf("%s/%s revision %d", c.Spec.Topic, v.Key, v.Revision)
 }
 
-// changes compares the texts of a version.
+// changes returns the incompatible differences between the old and new definitions of a version.
 func (e *Edit) changes(version uint32) []schema.Change {
 	was, now := e.Was.versions[version], e.Now.versions[version]
 	if now == nil {
@@ -114,8 +115,8 @@ func describe(f Form) string {
 	return "a Protobuf message"
 }
 
-// events looks whether there are any of a version, and adds what the first and last ones have that only the new text
-// refuses.
+// sampleEvents reports whether events of a version exist. It also validates the oldest and newest of them, and adds a
+// change if only the new definition rejects one.
 func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
 	example string, err error) {
 	was, now := e.Was.versions[version], e.Now.versions[version]
@@ -141,7 +142,7 @@ func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *
 	return have, example, nil
 }
 
-// refuse says which field, before and now, and how to go on.
+// refuse returns the error for an incompatible edit, with the old and new constraints of each field and a remedy.
 func (e *Edit) refuse(version uint32, changes []schema.Change, example string) error {
 	lines := []string{fmt.Sprintf("schema %s: the change to version %d is not backward compatible", e.Now.Name, version)}
 	if example != "" {
@@ -165,10 +166,10 @@ func (e *Edit) refuse(version uint32, changes []schema.Change, example string) e
 		changes[0].Field)
 }
 
-// mostPasted bounds the text of a version that is shown to be pasted.
+// maxSnippetBytes limits the size of a version definition that is shown for copying.
 const mostPasted = 4 << 10
 
-// advice shows the lines by which the new form gets a version of its own.
+// advice returns the lines that show how to add the new definition as a separate version.
 func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	name := strconv.FormatUint(uint64(version), 10)
 	was, _ := e.Was.Spec.Version(version)
@@ -195,8 +196,8 @@ func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	}, more...)
 }
 
-// renames gives the migration by which fields get their new names; nil: there is none. More says so where it is not known which
-// field has become which.
+// renames returns a migration for the renamed fields, or nil if there are none. more holds a generic hint if a field's
+// new name is ambiguous.
 func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 	m = &resource.Migration{Set: map[string]resource.Expression{}}
 	for _, c := range changes {
@@ -217,13 +218,13 @@ func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 	return m, more
 }
 
-// inData is the place of a field within the data.
+// inData returns a field's path relative to the payload.
 func inData(place string) string { return strings.TrimPrefix(strings.TrimPrefix(place, "data"), ".") }
 
-// plainMember are names that can stand behind a point in an expression.
+// plainMember matches the names that can follow a dot in an expression.
 var plainMember = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// pathTo is the expression that reads a field.
+// pathTo returns the expression that reads a field.
 func pathTo(names []string) resource.Expression {
 	path := "data"
 	for _, name := range names {
@@ -236,12 +237,13 @@ func pathTo(names []string) resource.Expression {
 	return resource.Expression(path)
 }
 
-// some goes through the first or the last events of a version.
+// sampleVersion calls do for the oldest events of a version, or for the newest if last is true.
 func some(ctx context.Context, log Events, c *Contract, version uint32, last bool, do func(*eventwire.View)) error {
 	return search(ctx, log, c, versioned(version), last, mostTried, do)
 }
 
-// search goes through the first or the last events of a schema that are wanted.
+// search calls do for up to limit of a schema's events that match where, starting with the oldest, or with the newest
+// if last is true.
 func search(
 	ctx context.Context, log Events, c *Contract, where event.Predicate, last bool, most uint64, do func(*eventwire.View),
 ) error {

@@ -13,22 +13,22 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Fault is an event that does not fit what is declared about it.
+// EventViolation describes an event that violates its schema, or that lacks a required schema.
 type Fault struct {
-	// Schema is the name of the schema; empty: the topic requires one, and there is none for the type.
+	// Schema is the schema's name. It is empty if the topic requires a schema and the event type has none.
 	Schema  string
 	Topic   string
 	Type    string
 	Version uint32
-	// Enforced: such events are refused.
+	// Enforced reports whether such events are rejected.
 	Enforced bool
 	schema.Misfit
-	// advice is what to do.
+	// advice suggests a remedy.
 	advice string
 }
 
-// Check holds a commit against the schemas that are declared, of which the change least is known here before. The error
-// says that it is not yet.
+// Check validates a commit against schemas that are at least as new as resource version minVersion. It returns an error
+// only if this node cannot load that version yet; a violation is reported in the result.
 func (b *Book) Check(c *event.Commit, least uint64) (event.Checked, error) {
 	e, err := b.atLeast(least)
 	if err != nil {
@@ -38,7 +38,8 @@ func (b *Book) Check(c *event.Commit, least uint64) (event.Checked, error) {
 	if len(e.topics) == 0 {
 		return checked, nil
 	}
-	// What a source brings has happened already. It comes behind the source's cursor.
+	// Events ingested by a source have already happened upstream, so they are counted but never rejected. Their commit
+	// starts with the source's checkpoint.
 	past := event.IsSystem(c.Streams[0].Topic)
 	var found []counted
 	for i := range c.Streams {
@@ -71,7 +72,7 @@ func (b *Book) refuse(checked event.Checked, f counted) event.Checked {
 	return checked
 }
 
-// fault says what is wrong with an event; nil: nothing.
+// validateEvent returns the violation of an event, or nil if it is valid.
 func (t *topic) fault(name string, p *event.Prepared) *Fault {
 	c := t.types[string(p.Type)]
 	if c == nil {
@@ -97,7 +98,7 @@ func (t *topic) fault(name string, p *event.Prepared) *Fault {
 	return f
 }
 
-// ownTypes begin the types of events that the server writes itself.
+// systemTypePrefix is the prefix of the event types that the server writes itself.
 const ownTypes = "gesta."
 
 func (c *Contract) misfit(version uint32, contentType string, data []byte) *schema.Misfit {
@@ -114,7 +115,7 @@ func (c *Contract) misfit(version uint32, contentType string, data []byte) *sche
 
 func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
-// other names a version that the data fit.
+// suggestVersion returns a hint that names another version which accepts the data, or "".
 func (c *Contract) other(than uint32, contentType string, data []byte) string {
 	const maxTried = 8 // each costs a full validation
 	versions := c.Versions()
@@ -126,7 +127,7 @@ func (c *Contract) other(than uint32, contentType string, data []byte) string {
 	return ""
 }
 
-// refusal is what the one who appends is answered about an event, by its place in the commit.
+// refusal returns the error for the appender, which identifies the event by its indexes in the commit.
 func (f *Fault) refusal(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
 	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.last(), f.Known), f.by(),
@@ -142,7 +143,7 @@ func (f *Fault) withCause(e *errs.Error) error {
 	return e
 }
 
-// last is the name of the field alone, or the type that no schema describes.
+// lastName returns the last name in the field's path, or the event type if it has no schema.
 func (f *Fault) last() string {
 	if f.Schema == "" {
 		return f.Type
@@ -157,7 +158,8 @@ func (f *Fault) by() string {
 	return fmt.Sprintf(" (schema %s, version %d)", f.Schema, f.Version)
 }
 
-// Fits says why an event may not be written that is made here, as those of a derived topic are; nil: it may.
+// Validate returns an error if an event produced on this node, for example by a derived topic, would be rejected by its
+// schema.
 func (b *Book) Fits(topic, typ string, version uint32, contentType string, data []byte) error {
 	t := b.current().topics[topic]
 	if t == nil {

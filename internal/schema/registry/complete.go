@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Complete puts the files that a schema names into it, and looks whether all of it can be used. Of a declaration of
-// another kind nothing is asked. Sent are the files that came with the declarations, by their names.
+// Complete inlines the files that a schema resource references and checks that it compiles. sent holds the uploaded
+// files by name. Resources of other kinds are returned unchanged.
 func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]byte) (*resource.Declaration,
 	resource.Problems) {
 	spec, is := d.Body.(*resource.EventSchema)
@@ -95,7 +95,7 @@ func (c *completion) refuse(field, format string, args ...any) {
 	c.problems.Add(c.of.Problem(field, format, args...))
 }
 
-// file gives one that was sent, by its name as seen from the declaration.
+// file returns an uploaded file by its name relative to the resource's file.
 func (c *completion) file(field, name string) ([]byte, bool) {
 	text, ok := c.sent[path.Join(c.dir, name)]
 	if !ok {
@@ -118,7 +118,7 @@ func (c *completion) version(field string, v resource.SchemaVersion) resource.Sc
 	return v
 }
 
-// json takes a schema from its file, with the documents that it refers to.
+// json inlines a JSON Schema file and the documents that it references.
 func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	text, ok := c.file(field, name)
 	if !ok {
@@ -133,8 +133,8 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	c.refs(path.Join(c.dir, name), "/", v.JSON, v)
 }
 
-// refs adds the documents that one refers to, as far as they were sent. At is its file, and as the name that it has in
-// the schema.
+// refs recursively adds the uploaded documents that doc references. at is the path of doc's file, and as is its name
+// within the schema.
 func (c *completion) refs(at, as string, doc resource.Document, v *resource.SchemaVersion) {
 	for _, to := range schema.References(doc) {
 		file, name := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)[1:]
@@ -155,7 +155,7 @@ func (c *completion) refs(at, as string, doc resource.Document, v *resource.Sche
 	}
 }
 
-// canonical gives a JSON document without blanks, its members in the order of their names.
+// canonical returns a JSON document in compact form, with its members sorted by name.
 func canonical(text []byte) (resource.Document, error) {
 	plain, err := jsondata.Parse(text)
 	if err != nil {
@@ -173,7 +173,7 @@ func canonical(text []byte) (resource.Document, error) {
 	return json.Marshal(v)
 }
 
-// inline is the name of a .proto text that stands in the declaration.
+// inline is the file name given to .proto source that is written directly in the resource.
 const inline = "declaration.proto"
 
 func (c *completion) proto(field string, v *resource.SchemaVersion) {
@@ -212,7 +212,7 @@ func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
 	c.keep(field, set, v)
 }
 
-// keep keeps of descriptors what the message needs.
+// storeDescriptors stores in v only the descriptors that its message needs.
 func (c *completion) keep(field string, description []byte, v *resource.SchemaVersion) {
 	set, err := schema.Parse(description)
 	if err != nil {
@@ -227,7 +227,7 @@ func (c *completion) keep(field string, description []byte, v *resource.SchemaVe
 	v.Descriptors = base64.StdEncoding.EncodeToString(only)
 }
 
-// Files lists the files that a declaration names, as seen from where it is.
+// Files returns the files that a schema resource references, relative to the resource's own file.
 func Files(d *resource.Declaration) (documents, protos, others []string) {
 	spec, is := d.Body.(*resource.EventSchema)
 	if !is {

@@ -10,17 +10,17 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// mostCounted bounds how many fields are counted apart. What else does not fit is counted under no field.
+// maxCounted limits the number of fields that are counted separately. Further violations are counted without a field.
 const mostCounted = 1000
 
-// Tally counts the events of a schema's version that did not fit in one field.
+// Tally counts the violations of one field in one schema version.
 type Tally struct {
 	Schema, Topic, Type string
 	Version             uint32
 	Field, Rule         string
-	// Written and Refused count the events, since this node began to count.
+	// Written and Refused count the invalid events that were written and rejected since this node started.
 	Written, Refused uint64
-	// Last is the position of the last one that was written, and Time when any was.
+	// Last is the position of the last invalid event that was written. Time is the time of the last violation.
 	Last string
 	Time time.Time
 }
@@ -31,21 +31,21 @@ type tallied struct {
 	field               string
 }
 
-// counts is what did not fit while shards were led here.
+// counts holds the violations seen on the shards that this node leads or has led.
 type counts struct {
 	mu  sync.Mutex
 	all map[tallied]*Tally
 }
 
-// counted is a fault of an event, by the event's place in its commit.
+// counted is a violation together with the event's indexes in its commit.
 type counted struct {
 	*Fault
 	stream, event int
 }
 
-// refused counts an event of a commit that was refused for it.
+// refused counts a violation that caused a commit to be rejected.
 func (c *counts) refused(call *event.Call, f counted, why error) {
-	if call.Err == why { // nothing else came before
+	if call.Err == why { // the commit did not fail for another reason first
 		c.tally(f, func(t *Tally) { t.Refused++ })
 	}
 }
@@ -54,7 +54,7 @@ func (c *counts) whenWritten(all []counted) func(*event.Call) {
 	return func(call *event.Call) { c.written(call, all) }
 }
 
-// written counts events that do not fit and were written all the same.
+// written counts the invalid events of a commit that was written.
 func (c *counts) written(call *event.Call, all []counted) {
 	if call.Err != nil || call.Outcome.Repeated || call.Try {
 		return
@@ -71,7 +71,7 @@ func (c *counts) tally(f counted, count func(*Tally)) {
 	defer c.mu.Unlock()
 	key := tallied{f.Schema, f.Topic, f.Type, f.Version, withoutIndexes(f.Field)}
 	if f.Schema == "" {
-		key.kind = "" // whoever appends chooses it
+		key.kind = "" // the appender chooses the type, so its cardinality is unbounded
 	}
 	if c.all[key] == nil && len(c.all) >= mostCounted {
 		key = tallied{schema: f.Schema, topic: f.Topic}
@@ -90,7 +90,7 @@ func (c *counts) tally(f counted, count func(*Tally)) {
 	count(t)
 }
 
-// withoutIndexes makes one field of all items of a list: data.items[].price.
+// withoutIndexes removes the list indexes from a path, which gives for example data.items[].price.
 func withoutIndexes(field string) string {
 	plain, within := make([]byte, 0, len(field)), false
 	for i := range len(field) {
@@ -107,7 +107,7 @@ func withoutIndexes(field string) string {
 	return string(plain)
 }
 
-// Tallies lists what did not fit since this node began to count, the most frequent first.
+// Tallies returns the violations counted since this node started, grouped by schema with the most frequent first.
 func (b *Book) Tallies() []Tally {
 	b.counts.mu.Lock()
 	defer b.counts.mu.Unlock()

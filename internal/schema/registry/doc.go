@@ -1,18 +1,21 @@
-// Package registry holds events against the schemas that are declared.
+// Package registry validates events against their registered schemas, migrates old events when they are read, and
+// checks schema changes for compatibility. Package schema does the underlying validation. Start reading at registry.go,
+// then check.go for writes and reading.go for reads.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Every commit is held against all schemas that hold where its shard's log is, whatever way it came: Check is asked beside the shard's leader.
-//   - Where a change of the schemas holds from is a place in the shard's log (Lead). A node that does not know the change yet waits for it.
-//   - No error, count or log shows a value of the data. They name fields, rules, and what the schema says.
-//   - A schema is compiled once for each change.
-//   - Events that are Protobuf messages are given as JSON to whoever looks into them, and made of JSON where that is appended.
+//   - Every commit is validated against the schemas in effect at its position in the shard's log, however it was
+//     submitted, because [Registry.Check] runs on the shard's leader.
+//   - A schema change takes effect at a position in each shard's log ([Registry.Lead]). A node that has not seen the
+//     change yet waits for it.
+//   - Errors, counters and logs never contain values from the data. They name only fields, rules and the schema's own
+//     values.
+//   - A schema is compiled once per change.
+//   - Protobuf events are converted to JSON for expressions, and appended JSON is converted to Protobuf.
 //
-// # What it does not know
-//
-// Where shards are, how what is declared is kept, and how events are stored.
+// The package does not know where shards are located or how resources and events are stored.
 //
 // # Failure
 //
-// What it counts is in memory, for the time in which a node leads. A crash forgets the counts, and nothing else.
+// Violation counters are kept in memory on the leader. A crash loses them and nothing else.
 package registry

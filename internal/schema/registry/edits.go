@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// edit is what becomes of a member of an object: it goes, gets a value, or has edits within.
+// edit is an operation on one member of an object: drop it, set it, or apply nested edits to it.
 type edit struct {
 	name   string
 	drop   bool
@@ -21,13 +21,13 @@ type edit struct {
 	within edits
 }
 
-// edits are those of an object's members, in the order of their names.
+// edits holds the edits of an object's members, sorted by name.
 type edits []*edit
 
-// errTwice refuses a field with two edits.
+// errTwice is the error for a field that has more than one edit.
 var errTwice = errors.New("is listed twice, or is nested in another listed field")
 
-// at gives room for the edit of a place, which no other may hold or lie in.
+// insert adds and returns an empty edit for a path. The path must neither contain nor be inside that of another edit.
 func (all *edits) at(names []string) (*edit, error) {
 	i, there := all.find(names[0])
 	switch {
@@ -46,7 +46,7 @@ func (all edits) find(name string) (int, bool) {
 	return slices.BinarySearchFunc(all, name, func(e *edit, name string) int { return strings.Compare(e.name, name) })
 }
 
-// named finds the edit of a member by its name in a document, which may have escapes.
+// named finds the edit for a member name as it appears in a document, possibly with escapes.
 func (all edits) named(name []byte) (int, bool) {
 	if bytes.IndexByte(name, '\\') >= 0 {
 		return all.find(string(jsonwalk.UnquoteName(slices.Clone(name))))
@@ -59,7 +59,7 @@ func (all edits) named(name []byte) (int, bool) {
 	return 0, false
 }
 
-// apply writes an object with its members edited. The others stay as they are, digit by digit.
+// apply returns the object with its members edited. All other members are copied verbatim.
 func (all edits) apply(object []byte, s *filter.Scope) ([]byte, error) {
 	next, err := all.values(s)
 	if err != nil {
@@ -98,7 +98,7 @@ func (all edits) apply(object []byte, s *filter.Scope) ([]byte, error) {
 	return append(dst, '}'), nil
 }
 
-// values are what the members get; nil: they stay as they are.
+// values evaluates the new value of each member. A nil entry leaves the member unchanged.
 func (all edits) values(s *filter.Scope) ([][]byte, error) {
 	next := make([][]byte, len(all))
 	for i, e := range all {
@@ -116,7 +116,7 @@ func (all edits) values(s *filter.Scope) ([][]byte, error) {
 	return next, nil
 }
 
-// made gives a new object of the fields that get a value; nil: none does.
+// newObject returns an object with the fields that the edits set, or nil if they set none.
 func (all edits) made(s *filter.Scope) ([]byte, error) {
 	object, err := all.apply([]byte("{}"), s)
 	if err != nil || len(object) == len("{}") {
@@ -125,7 +125,7 @@ func (all edits) made(s *filter.Scope) ([]byte, error) {
 	return object, nil
 }
 
-// inside edits the fields of a member.
+// applyNested applies the nested edits to a member's value.
 func (e *edit) inside(value []byte, s *filter.Scope) ([]byte, error) {
 	if value[0] == '{' {
 		return e.within.apply(value, s)
@@ -150,13 +150,14 @@ func appendMember(dst, name, value []byte) []byte {
 	return append(dst, value...)
 }
 
-// nameOf writes a name as JSON, without its quotes.
+// nameOf returns a name as a JSON string without the quotes.
 func nameOf(name string) []byte {
 	text := filter.Result{Kind: filter.Text, Text: name}.AppendJSON(nil)
 	return text[1 : len(text)-1]
 }
 
-// namesIn reads the place of a field in the data, written as in errors: buyer, address.city, address["a.b"].
+// splitPath splits a field path such as buyer, address.city or address["a.b"] into its names. The syntax is the same as
+// in error messages.
 func namesIn(place string) (names []string, err error) {
 	for rest := place; ; {
 		name, after := rest, ""

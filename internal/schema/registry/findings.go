@@ -16,12 +16,12 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Events are those that there are, wherever they are led.
+// Events reads stored events from any shard of the cluster.
 type Events interface {
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
 }
 
-// Findings are what is wrong with events that were held against a schema.
+// Findings summarizes the result of validating stored events against a schema.
 type Findings struct {
 	Events, Unfit uint64
 	all           map[place]*Finding
@@ -32,17 +32,17 @@ type place struct {
 	field   string
 }
 
-// Finding counts the events that do not fit in one field.
+// Finding counts the events that have a violation in one field.
 type Finding struct {
 	Version     uint32
 	Field, Rule string
 	Count       uint64
-	// Key and Revision are those of the first event.
+	// Key and Revision identify the first such event.
 	Key      string
 	Revision uint64
 }
 
-// add holds an event against a schema.
+// add validates an event and records the result.
 func (f *Findings) add(c *Contract, v *eventwire.View) {
 	f.Events++
 	version, contentType, data := eventwire.ViewPayload(v.Event)
@@ -69,7 +69,7 @@ func (f *Findings) add(c *Contract, v *eventwire.View) {
 	one.Count++
 }
 
-// misfitLater says why an event does not fit the next versions once it is migrated to them; nil: it does.
+// validateMigrated migrates an event through each later version and returns the first violation, or nil.
 func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit {
 	for {
 		next, more := c.steps[version]
@@ -93,7 +93,7 @@ func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit
 	}
 }
 
-// Sorted lists the findings, the most frequent first.
+// Sorted returns the findings, the most frequent first.
 func (f *Findings) Sorted() []*Finding {
 	return slices.SortedFunc(maps.Values(f.all), func(a, b *Finding) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Field, b.Field))
@@ -101,13 +101,13 @@ func (f *Findings) Sorted() []*Finding {
 }
 
 const (
-	// mostTried is on how many of the first events of each version a schema is tried, and on how many of the last.
+	// maxSampled is the number of oldest events, and also of newest events, that are sampled for each version.
 	mostTried = 1000
-	// trialFor bounds how long that takes: a version may be rare.
+	// sampleTimeout limits the duration of sampling, because events of a version may be rare.
 	trialFor = 3 * time.Second
 )
 
-// versioned are events of one version.
+// versionIs is a predicate that matches the events of one version.
 type versioned uint32
 
 // Match implements event.Predicate.
@@ -115,10 +115,11 @@ func (n versioned) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return eventwire.ViewVersion(v.Event) == uint32(n), nil
 }
 
-// String is the same for another node.
+// String returns the equivalent expression, for evaluation on another node.
 func (n versioned) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
 
-// Try holds the first and last events of each version against a schema: the oldest are the strangest.
+// Try validates the oldest and newest events of each version against a schema. The oldest are the most likely to
+// differ.
 func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
@@ -134,7 +135,7 @@ func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
 	return f, nil
 }
 
-// some tries the first or the last events of a version, without those that were seen.
+// sample validates the oldest or newest events of a version, skipping those already seen.
 func (f *Findings) some(
 	ctx context.Context, log Events, c *Contract, version uint32, last bool, seen map[string]bool,
 ) error {
@@ -146,7 +147,7 @@ func (f *Findings) some(
 	})
 }
 
-// each goes through what a reader gives.
+// each calls do for every event of r.
 func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
 	for {
 		batch, err := r.Next(ctx)
@@ -166,10 +167,10 @@ func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
 	}
 }
 
-// mostNoted bounds how many fields an apply names.
+// maxNoted limits the number of fields listed in the output of an apply.
 const mostNoted = 5
 
-// Notes says what a person should know of a trial.
+// Notes summarizes the findings for the operator.
 func (f *Findings) Notes(c *Contract) []string {
 	if f.Unfit == 0 {
 		if f.Events == 0 {
@@ -188,7 +189,7 @@ func (f *Findings) Notes(c *Contract) []string {
 	return notes
 }
 
-// Costs says where checking events takes long.
+// Costs returns a note for each version whose validation cannot use the fast path.
 func (c *Contract) Costs() (notes []string) {
 	for _, version := range c.Versions() {
 		form, _ := c.versions[version].(asJSON)

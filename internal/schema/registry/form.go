@@ -8,13 +8,13 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// asJSON and asMessage are forms, with the content types that they are for.
+// jsonForm and messageForm implement Form for JSON Schemas and Protobuf messages.
 type (
 	asJSON    struct{ *schema.JSON }
 	asMessage struct{ *schema.Message }
 )
 
-// misfit holds data of a content type against a form.
+// checkForm validates data and its content type against a form.
 func misfit(f Form, contentType string, data []byte) *schema.Misfit {
 	return schema.Guard(func() *schema.Misfit { return validate(f, contentType, data) })
 }
@@ -36,7 +36,7 @@ func validate(f Form, contentType string, data []byte) *schema.Misfit {
 	return f.Check(data)
 }
 
-// isProtobuf reports whether a content type is one of those in use for Protobuf.
+// isProtobuf reports whether a content type is one of the common Protobuf media types.
 func isProtobuf(contentType string) bool {
 	media, _, _ := strings.Cut(contentType, ";")
 	switch strings.ToLower(strings.TrimSpace(media)) {
@@ -46,7 +46,7 @@ func isProtobuf(contentType string) bool {
 	return false
 }
 
-// placeOf is a version's place in its declaration.
+// versionPath returns the path of a version in a schema resource.
 func placeOf(version uint32) string { return "versions." + strconv.FormatUint(uint64(version), 10) }
 
 func join(place, more string) string {

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Gone lists the fields that the newest form of events lacks, as expressions read them: its migrations drop them, or those of
-// the schema that was there before gave them, and these do not.
+// RemovedFields returns, as expressions, the fields that events lack after migration to the latest version. These are
+// the fields that c's migrations drop, and those that the migrations of the previous schema set but c no longer
+// provides.
 func (c *Contract) Gone(was *Contract) []string {
 	gone, given := c.led()
 	_, before := was.led()
@@ -19,7 +20,7 @@ func (c *Contract) Gone(was *Contract) []string {
 	return slices.Sorted(maps.Keys(gone))
 }
 
-// led gives the fields that migrations take from older events, and those that they give them.
+// migratedFields returns the fields that the migrations remove from older events, and those that they add.
 func (c *Contract) led() (gone, given map[string]bool) {
 	gone, given = map[string]bool{}, map[string]bool{}
 	move := func(to, from map[string]bool, field string) {
@@ -46,7 +47,7 @@ func (c *Contract) led() (gone, given map[string]bool) {
 	return gone, given
 }
 
-// without gives the names of one list that another lacks.
+// without calls do for each name in all that is not in others.
 func without(all, others []string, do func(name string)) {
 	for _, name := range all {
 		if !slices.Contains(others, name) {
@@ -55,7 +56,7 @@ func without(all, others []string, do func(name string)) {
 	}
 }
 
-// declares reports whether the newest version has a field, or the one that it lies in.
+// declares reports whether the latest version declares a field or the top-level field that contains it.
 func (c *Contract) declares(field string) bool {
 	return slices.ContainsFunc(c.versions[slices.Max(c.Versions())].Fields(), func(name string) bool {
 		within, is := strings.CutPrefix(field, string(pathTo([]string{name})))
@@ -63,14 +64,14 @@ func (c *Contract) declares(field string) bool {
 	})
 }
 
-// readAs is the expression that reads the field at a place of a migration.
+// readAs converts a field path from a migration into the expression that reads the field.
 func readAs(place string) string {
-	names, _ := namesIn(place) // it was complete before
+	names, _ := namesIn(place) // already validated by Complete
 	return string(pathTo(names))
 }
 
-// Renamed lists the fields that an edit of a schema gives another name in all events, as expressions read them: Protobuf
-// has no names in the bytes.
+// Renamed returns, as expressions, the Protobuf fields that next renames. Such a rename affects all stored events,
+// because names are not encoded.
 func (c *Contract) Renamed(next *Contract) (fields []string) {
 	for _, number := range c.Versions() {
 		was, is := c.versions[number].(asMessage)

@@ -12,19 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Log is a shard, beside its leader and for one term.
+// Log is the leader's view of a shard during one term.
 type Log interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }
 
-// Loader reads a shard, wherever it is led.
+// Loader reads a shard on whichever node leads it.
 type Loader interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 }
 
-// Lead brings each change of schemas into the log of a shard that is led here, until ctx ends. It holds from there on,
-// whoever leads.
+// Lead records each schema change in the log of a shard that this node leads, until ctx is done. The change is in
+// effect from that position on, under any leader.
 func (b *Book) Lead(ctx context.Context, log Log) {
 	var in entered
 	for wait := shortWait; ctx.Err() == nil; {
@@ -65,7 +65,7 @@ func (b *Book) enter(ctx context.Context, log Log, change uint64, in *entered) e
 	return err
 }
 
-// newest is the number of the newest change by which events may come to be refused.
+// latestChange returns the latest resource version that can cause events to be rejected.
 func newest(all []resource.Resource) (change uint64) {
 	for i := range all {
 		switch r := &all[i]; r.Kind {
@@ -81,14 +81,14 @@ func newest(all []resource.Resource) (change uint64) {
 	return change
 }
 
-// entered is how much of the changes is in a shard's log, as far as it was read.
+// recordedChange tracks the latest schema change found in a shard's log, and how far the log has been read.
 type entered struct {
 	change   uint64
 	revision uint64
 	at       position.Position
 }
 
-// loadBytes is how much is read at once.
+// loadBytes limits the size of one read.
 const loadBytes = 64 << 10
 
 func (in *entered) read(ctx context.Context, log Loader) error {
@@ -96,7 +96,7 @@ func (in *entered) read(ctx context.Context, log Loader) error {
 	for more := true; more; {
 		l, err := log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, After: in.revision, Bytes: loadBytes,
 			Barrier: true})
-		if errs.CodeOf(err) == errs.Trimmed { // the newest event says all
+		if errs.CodeOf(err) == errs.Trimmed { // the latest event supersedes all earlier ones
 			if l, err = log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, After: math.MaxInt64, Bytes: 1}); err == nil {
 				in.revision = l.Head.Revision - 1
 				continue
@@ -117,8 +117,9 @@ func (in *entered) read(ctx context.Context, log Loader) error {
 	return nil
 }
 
-// Await waits until a change of schemas holds in the shards, and gives the positions from which on it does. Left are
-// those of which that is not known when ctx ends: it holds there before anything else is written.
+// Await waits until a schema change is in effect on the given shards, and returns the positions from which it applies.
+// left lists the shards that had not confirmed it when ctx was done. The change takes effect on those before anything
+// else is written.
 func Await(ctx context.Context, change uint64, shards []uint32,
 	log func(shard uint32) (Loader, error)) (from position.List, left []uint32) {
 	for _, shard := range shards {

@@ -13,13 +13,13 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// migration makes data of one version of those of the version before.
+// migration converts a payload from one schema version to the next.
 type migration struct {
 	edits edits
 	data  *filter.Value
 }
 
-// expressions is the language of migrations: an event, and no state.
+// expressions returns the language for migrations, which sees the event but no entity state.
 var expressions = sync.OnceValue(func() *filter.Language { return filter.NewValues(false) })
 
 func migrationOf(spec *resource.Migration) (*migration, []schema.Misfit) {
@@ -66,10 +66,10 @@ func (m *migration) edit(place string) (*edit, error) {
 	return m.edits.at(names)
 }
 
-// mostMigrated bounds what data may become: each of many versions could double them.
+// maxMigratedBytes limits the size of a migrated payload. Without it, each of many versions could double the size.
 const mostMigrated = 2 * limits.GroupBytes
 
-// apply gives the data of the next version. The scope has those of the one before.
+// apply returns the payload for the next version. The scope holds the payload of the previous one.
 func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 	var r filter.Result
 	switch {

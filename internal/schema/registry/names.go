@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// planned is what may come to be declared.
+// planned is a Store for resources that have not been applied yet.
 type planned []resource.Resource
 
 func (planned) Refresh(context.Context) error { return nil }
@@ -25,12 +25,12 @@ func (p planned) Declared(string) ([]resource.Resource, uint64, <-chan struct{})
 	return p, 1, nil
 }
 
-// ReadingBy is the reading by schemas that may not be declared yet.
+// ReadingBy returns the Reading for a set of resources that may not have been applied yet.
 func ReadingBy(all []resource.Resource) Reading {
 	return New(planned(all), slog.New(slog.DiscardHandler)).Reading()
 }
 
-// below are events of versions before one.
+// versionBelow is a predicate that matches the events older than a version.
 type below uint32
 
 // Match implements event.Predicate.
@@ -38,22 +38,22 @@ func (n below) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return eventwire.ViewVersion(v.Event) < uint32(n), nil
 }
 
-// String is the same for another node.
+// String returns the equivalent expression, for evaluation on another node.
 func (n below) String() string { return fmt.Sprintf("schema_version < %d", uint32(n)) }
 
-// Below reports whether there are events of a schema that have an older version.
+// Below reports whether a schema has stored events older than the given version.
 func Below(ctx context.Context, log Events, c *Contract, version uint32) (found bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
 	err = search(ctx, log, c, below(version), false, 1, func(*eventwire.View) { found = true })
 	if ctx.Err() != nil {
-		return true, nil // they are rare, and may be there
+		return true, nil // the search timed out, so assume that they exist
 	}
 	return found, err
 }
 
-// typed are events whose types are written so, of those that where wants; nil: all. A log also finds other names that types
-// have now.
+// storedTypeIs is a predicate that matches events by their stored type and by where, if it is not nil. It is needed
+// because the log's own type filter also matches aliases.
 type typed struct {
 	types [][]byte
 	where event.Predicate
@@ -67,7 +67,7 @@ func (p typed) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	return p.where.Match(recorded, v)
 }
 
-// String is the same for another node.
+// String returns the equivalent expression, for evaluation on another node.
 func (p typed) String() string {
 	names := make([]string, len(p.types))
 	for i, name := range p.types {
@@ -80,33 +80,34 @@ func (p typed) String() string {
 	return text
 }
 
-// Named gives the place of an event whose type is written so, whatever other names that has; empty: there is none.
+// Named describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is none.
 func Named(ctx context.Context, log Events, topic, typ string) (place string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
 	c := &Contract{Spec: &resource.EventSchema{Topic: topic, Type: typ}}
 	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { place = placeIn(c, v) })
 	if ctx.Err() != nil {
-		return place, nil // among many by other names there is none, or hardly one
+		return place, nil // the search timed out among aliased events, so there are few or none
 	}
 	return place, err
 }
 
-// Change is the number of the newest change that the reading knows.
+// Change returns the resource version that the reading is based on.
 func (r Reading) Change() uint64 { return r.by.change }
 
-// Mark differs between two readings where events of some topics may be read in another way; 0: they are read as they are
-// stored.
+// Mark returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
+// events are read as stored.
 func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
 	for c := range r.by.forming(topics) {
 		h := fnv.New64a()
 		_, _ = h.Write(strconv.AppendUint([]byte(c.id+" "), c.change, 10))
-		mark += h.Sum64() // in any order
+		mark += h.Sum64() // addition makes the order irrelevant
 	}
 	return mark
 }
 
-// Since reports whether events of some topics may be read in another way since a change.
+// Since reports whether a schema that transforms the events of the selected topics has changed after the given resource
+// version.
 func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
 	for c := range r.by.forming(topics) {
 		if c.change > change {
@@ -116,10 +117,10 @@ func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
 	return false
 }
 
-// Forms reports whether events are read in another way than they are stored.
+// Transforms reports whether the schema changes events on read, through migrations, aliases or Protobuf conversion.
 func (c *Contract) Forms() bool { return len(c.steps)+len(c.Spec.Aliases) > 0 || c.hasMessages() }
 
-// forming yields the schemas by which events of some topics are read in another way than they are stored.
+// transforming iterates over the schemas that change the events of the selected topics on read.
 func (e *edition) forming(topics func(topic string) bool) iter.Seq[*Contract] {
 	return func(yield func(*Contract) bool) {
 		for name, t := range e.topics {
@@ -135,11 +136,11 @@ func (e *edition) forming(topics func(topic string) bool) iter.Seq[*Contract] {
 	}
 }
 
-// Data gives an event's data as JSON for expressions, where they are a Protobuf message; nil: they are none, or no
-// schema describes it.
+// Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
+// has no schema.
 func (r Reading) Data(v *eventwire.View) []byte { return r.by.text(v, true) }
 
-// Is reports whether an event has one of some types, by whatever name.
+// Is reports whether an event has one of the given types or an alias of one.
 func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
 	if among(types, v.Type) {
 		return true
@@ -152,7 +153,8 @@ func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
 	return c != nil && slices.ContainsFunc(types, func(one []byte) bool { return t.types[string(one)] == c })
 }
 
-// Leads reports whether events of a type and version are migrated for who reads some versions alone.
+// Leads reports whether events of a type and version are migrated for a reader that accepts only the versions for which
+// reads is true.
 func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool {
 	t := r.by.topics[string(topic)]
 	if t == nil || !t.migrates || t.types[string(typ)] == nil {
@@ -162,8 +164,7 @@ func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte,
 	return found
 }
 
-// Names adds to types of event the other names that they have in a topic, or in any for an empty one: a type and its
-// aliases are one.
+// Names returns types together with their aliases in a topic, or in all topics if topic is empty.
 func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
 	if len(topic) > 0 {
 		return r.by.topics[string(topic)].names(types, types)
@@ -175,10 +176,10 @@ func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
 	return all
 }
 
-// Names is that of Reading, by what is declared now.
+// Names calls Reading.Names with the current schemas.
 func (b *Book) Names(topic []byte, types [][]byte) [][]byte { return b.Reading().Names(topic, types) }
 
-// names adds to others the names that some types have here.
+// names appends to others all names that the given types have in this topic.
 func (t *topic) names(types, others [][]byte) [][]byte {
 	if t == nil || !t.migrates {
 		return others

@@ -15,7 +15,7 @@ const (
 	typeProtobuf = "application/protobuf"
 )
 
-// message finds the Protobuf message that the data of events are; nil: no schema says that they are one.
+// message returns the Protobuf message type for an event type and version, or nil if no schema defines one.
 func (e *edition) message(topic, typ []byte, version uint32) *schema.Message {
 	if t := e.topics[string(topic)]; t != nil {
 		if c := t.types[string(typ)]; c != nil {
@@ -26,9 +26,8 @@ func (e *edition) message(topic, typ []byte, version uint32) *schema.Message {
 	return nil
 }
 
-// Data gives an event's data as JSON for expressions, where they are a Protobuf message; nil: they are none, or no
-// schema describes it.
-// The result is empty but not nil if the message is too large to convert.
+// Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
+// has no schema. The result is empty but not nil if the message is too large to convert.
 func (b *Book) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
 
 func (e *edition) text(v *eventwire.View, numbers bool) []byte {
@@ -50,8 +49,8 @@ func (e *edition) text(v *eventwire.View, numbers bool) []byte {
 	return text
 }
 
-// AsJSON gives a recorded event with its data as JSON, where they are a Protobuf message that a schema describes. Any
-// other is given as it is.
+// AsJSON returns a recorded event with its Protobuf payload converted to JSON. An event without a Protobuf schema is
+// returned unchanged.
 func (b *Book) AsJSON(recorded []byte) []byte {
 	var v eventwire.View
 	if !b.current().messages || eventwire.ViewRecorded(recorded, &v) != nil {
@@ -68,7 +67,7 @@ func (b *Book) AsJSON(recorded []byte) []byte {
 	return rewritten(recorded, &v, func(e *eventwire.Event) { e.Data, e.ContentType = text, typeJSON })
 }
 
-// rewritten encodes a recorded event with another payload.
+// rewritten re-encodes a recorded event after applying change to it.
 func rewritten(recorded []byte, v *eventwire.View, change func(*eventwire.Event)) []byte {
 	var e eventwire.Event
 	if eventwire.AliasEvent(v.Event, &e) != nil {
@@ -78,7 +77,7 @@ func rewritten(recorded []byte, v *eventwire.View, change func(*eventwire.Event)
 	return recordedAs(v, &e)
 }
 
-// recordedAs encodes an event with the place and time of a recorded one.
+// recordedAs encodes e with the position and recorded time of v.
 func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 	made := eventwire.AppendEvent(nil, e)
 	out := eventwire.AppendRecorded(nil, made, v.Offset, v.Revision, v.Topic, v.Key, v.Recorded)
@@ -88,8 +87,8 @@ func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 	return out
 }
 
-// Encode makes Protobuf messages of the JSON in a commit that nobody else has yet, where a schema describes one. What
-// cannot be one stays, and does not fit.
+// Encode converts the JSON payloads of a commit to Protobuf where their schema requires it. It modifies c, which must
+// not be shared yet. A payload that cannot be converted is left unchanged and later fails validation.
 func (b *Book) Encode(c *event.Commit) {
 	e := b.current()
 	if !e.messages {
@@ -110,7 +109,7 @@ func (b *Book) Encode(c *event.Commit) {
 	}
 }
 
-// EncodeData is Encode for one event that is made here, as those of a derived topic are.
+// EncodeData is like Encode for a single event produced on this node, for example by a derived topic.
 func (b *Book) EncodeData(topic, typ string, version uint32, contentType string, data []byte) (string, []byte) {
 	m := b.current().message([]byte(topic), []byte(typ), version)
 	if m == nil || !isObject(contentType, data) {
@@ -123,13 +122,13 @@ func (b *Book) EncodeData(topic, typ string, version uint32, contentType string,
 	return typeProtobuf, made
 }
 
-// isObject reports whether data can be a JSON object. No Protobuf message begins like one, but for one whose field 15
+// isObject reports whether data may be a JSON object. A Protobuf message starts with the same byte only if its field 15
 // is a group.
 func isObject(contentType string, data []byte) bool {
 	return (contentType == "" || jsondata.IsType(contentType)) && bytes.HasPrefix(bytes.TrimSpace(data), []byte("{"))
 }
 
-// encode puts the message in the place of its JSON, and gives by how much the event has grown.
+// encode replaces an event's JSON payload with the Protobuf encoding and returns the change in size.
 func encode(p *event.Prepared, m *schema.Message, text []byte) (grown int) {
 	data, wrong := m.FromJSON(text)
 	var e eventwire.Event

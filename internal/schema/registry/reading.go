@@ -9,27 +9,27 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// Reading is how events are read by one state of the declarations. It does not change, and is safe for concurrent use.
+// Reading migrates events on read, using the schemas of one resource version. It is immutable and safe for concurrent
+// use.
 type Reading struct{ by *edition }
 
-// Reading gives the one by what is declared now.
+// Reading returns the Reading for the current schemas.
 func (b *Book) Reading() Reading { return Reading{b.current()} }
 
-// Latest is that of Reading, by what is declared now.
+// Latest calls Reading.Latest with the current schemas.
 func (b *Book) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return b.Reading().Latest(recorded, v)
 }
 
-// Latest gives a recorded event, of which v is the view, in the form to which its migrations lead: its type, data and
-// schema_version are the newest, and all else is as it was. Then v is the view of what is returned. An event without a
-// migration is returned as it is, and so is one that cannot be migrated, with the error: invalid, too_large, or
-// internal after a panic.
+// Latest migrates a recorded event as far as its migrations go. Only its type, data and schema_version change. v is the
+// view of the event, and is updated to describe the result. An event without a migration is returned unchanged. So is
+// an event whose migration fails, together with an error that is invalid, too_large, or internal after a panic.
 func (r Reading) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return r.For(recorded, v, nil)
 }
 
-// For is Latest for who reads some versions alone: an event is migrated only until reads is true of its type and version.
-// One for which it never is stays as it is.
+// For is like Latest for a reader that accepts only some versions. It stops migrating as soon as reads returns true for
+// the event's type and version. If that never happens, the event is returned unchanged.
 func (r Reading) For(
 	recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool,
 ) ([]byte, error) {
@@ -61,13 +61,13 @@ func (r Reading) For(
 	return made, err
 }
 
-// step leads from one version to the next.
+// step is a migration and the version that it produces.
 type step struct {
 	to uint32
 	by *migration
 }
 
-// target is the version that a reader gets; found is false where an event stays as it is.
+// target returns the version that a reader receives. found is false if the event is left unchanged.
 func (c *Contract) target(typ []byte, version uint32, reads func([]byte, uint32) bool) (to uint32, found bool) {
 	if reads != nil && reads(typ, version) {
 		return version, false
@@ -84,14 +84,14 @@ func (c *Contract) target(typ []byte, version uint32, reads func([]byte, uint32)
 	}
 }
 
-// migrate gives an event the type, and the data of a version.
+// migrate gives an event the schema's current type name and converts its payload to version to.
 func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error {
 	if c.panicked != nil {
 		return errs.New(errs.Internal, "%w", c.panicked.Panic)
 	}
 	from := e.SchemaVersion
 	e.Type, e.SchemaVersion = c.Spec.Type, to
-	var unknown []byte // what a later version has written
+	var unknown []byte // fields written by a later version
 	var s filter.Scope
 	s.Set(v, nil)
 	changed := isMessage(c.versions[from]) != isMessage(c.versions[to])
@@ -126,8 +126,8 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 	return c.encode(e, s.Payload().AppendJSON(nil), unknown)
 }
 
-// encode makes a JSON document the data of an event, in the form that its version has. A message also keeps fields that were
-// not known; those of the document win.
+// encode sets the event's payload from a JSON document, in the format of the event's version. A Protobuf message keeps
+// its unknown fields, but the document's fields take precedence.
 func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
 	if f, is := c.versions[e.SchemaVersion].(asMessage); is {
 		data, wrong := f.FromJSON(doc)
@@ -149,7 +149,7 @@ func isMessage(f Form) bool {
 	return is
 }
 
-// withoutValues gives the text of an expression's failure without what the library says, which quotes values.
+// withoutValues returns the message of an expression error without the CEL library's detail, which may quote values.
 func withoutValues(err error) string {
 	const fails = "expression evaluation failed"
 	before, after, cut := strings.Cut(err.Error(), fails)
@@ -162,7 +162,7 @@ func withoutValues(err error) string {
 	return before + fails
 }
 
-// failure says which event cannot be migrated.
+// failure wraps a migration error with the identity of the event.
 func (c *Contract) failure(v *eventwire.View, to uint32, err error) error {
 	return errs.New(errs.CodeOf(err), "schema %s cannot migrate event %s/%s revision %d to version %d: %w", c.Name,
 		v.Topic, v.Key, v.Revision, to, err).With("schema", c.Name)

@@ -13,22 +13,24 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Server is the service Schemas. A node answers for the shards that it leads, and asks the others for theirs.
+// Server implements the Schemas gRPC service. A node reports on the shards that it leads and queries the other nodes
+// for the rest.
 type Server struct {
 	gestav1.UnimplementedSchemasServer
 	book   *Book
 	log    Events
 	others func(ctx context.Context, method string, body []byte) [][]byte
-	// Described gives what handlers at this node say of the events of a topic; nil: there are none.
+	// Described returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
 	Described func(topic string) []*gestav1.DescribedEvent
 }
 
-// NewServer makes one. others asks all other nodes the same, which answer by AnswerPeer.
+// NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(b *Book, log Events, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
 	return &Server{book: b, log: log, others: others}
 }
 
-// AnswerPeer says what did not fit here; handled is false for any other question.
+// AnswerPeer handles another node's request for this node's violation counts or event descriptions. handled is false
+// for any other method.
 func (s *Server) AnswerPeer(_ context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
 	case gestav1.Schemas_ListSchemas_FullMethodName:
@@ -51,7 +53,7 @@ func (s *Server) described(topic string) []*gestav1.DescribedEvent {
 	return s.Described(topic)
 }
 
-// DescribeEvents gives the messages that handlers of any node have described.
+// DescribeEvents returns the event messages that the handlers on all nodes have described.
 func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRequest) (*gestav1.DescribeEventsResponse, error) {
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, errs.As(err).With("field", "topic")
@@ -76,7 +78,7 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 	return all, nil
 }
 
-// status lists what did not fit, by schema.
+// status returns this node's violation counts, grouped by schema.
 func (b *Book) status() (all []*gestav1.SchemaStatus) {
 	for _, t := range b.Tallies() {
 		if len(all) == 0 || all[len(all)-1].GetName() != t.Schema || all[len(all)-1].GetTopic() != t.Topic {
@@ -90,7 +92,7 @@ func (b *Book) status() (all []*gestav1.SchemaStatus) {
 	return all
 }
 
-// ListSchemas lists the schemas that are declared, with what all nodes have counted.
+// ListSchemas lists the registered schemas with the violation counts of all nodes.
 func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest) (*gestav1.ListSchemasResponse, error) {
 	if err := s.book.store.Refresh(ctx); err != nil {
 		return nil, err
@@ -121,8 +123,8 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 	return list, nil
 }
 
-// addTo puts what a node has counted with the schema that it is about. What no schema describes, and what is no longer
-// declared, stands alone.
+// addTo merges one node's counts into the entry of their schema. Counts for event types without a schema, or for
+// deleted schemas, get their own entry.
 func addTo(list *gestav1.ListSchemasResponse, counted *gestav1.SchemaStatus) {
 	i := slices.IndexFunc(list.GetSchemas(), func(s *gestav1.SchemaStatus) bool {
 		return s.GetName() == counted.GetName() && s.GetTopic() == counted.GetTopic()
@@ -137,7 +139,7 @@ func addTo(list *gestav1.ListSchemasResponse, counted *gestav1.SchemaStatus) {
 	}
 }
 
-// merge adds what one node has counted to what others have.
+// merge adds one node's count for a field to the counts of the other nodes.
 func merge(all []*gestav1.SchemaMisfit, m *gestav1.SchemaMisfit) []*gestav1.SchemaMisfit {
 	i := slices.IndexFunc(all, func(a *gestav1.SchemaMisfit) bool {
 		return a.GetVersion() == m.GetVersion() && a.GetField() == m.GetField()
@@ -154,7 +156,7 @@ func merge(all []*gestav1.SchemaMisfit, m *gestav1.SchemaMisfit) []*gestav1.Sche
 	return all
 }
 
-// Contracts lists the schemas that are declared, in the order of their names.
+// Schemas returns the registered schemas, sorted by name.
 func (b *Book) Contracts() (all []*Contract) {
 	for _, t := range b.current().topics {
 		for name, c := range t.types {
