@@ -12,9 +12,9 @@ import (
 	"cel.dev/cel-go/interpreter"
 )
 
-func planned() []cel.ProgramOption {
+func programOptions() []cel.ProgramOption {
 	return []cel.ProgramOption{
-		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(regexFirst), cel.CostTracking(steps{}), cel.CostLimit(mostSteps), cel.InterruptCheckFrequency(64),
+		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(regexFirst), cel.CostTracking(steps{}), cel.CostLimit(maxSteps), cel.InterruptCheckFrequency(64),
 		cel.CustomDecoratorV2(guardComparison),
 	}
 }
@@ -38,7 +38,7 @@ func guardComparison(i interpreter.InterpretableV2) (interpreter.InterpretableV2
 		return i, nil
 	}
 	return interpreter.NewCall(call.ID(), function, call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
-		if callSteps(function, args) > mostSteps {
+		if callSteps(function, args) > maxSteps {
 			abort("the operands of a comparison are too large")
 		}
 		return compare(args[0], args[1])
@@ -73,7 +73,7 @@ const (
 type steps struct{}
 
 // smallCosts holds the most common costs, so that CallCost can return a pointer without allocating.
-var small = func() (list [256]uint64) {
+var smallCosts = func() (list [256]uint64) {
 	for i := range list {
 		list[i] = uint64(i)
 	}
@@ -83,8 +83,8 @@ var small = func() (list [256]uint64) {
 // CallCost returns the cost of a call. The CEL library invokes it after each call.
 func (steps) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uint64 {
 	n := callSteps(function, args)
-	if n < uint64(len(small)) {
-		return &small[n]
+	if n < uint64(len(smallCosts)) {
+		return &smallCosts[n]
 	}
 	return &n
 }
@@ -101,7 +101,7 @@ func callSteps(function string, args []ref.Val) uint64 {
 		return 1 + min(length(args[0]), length(args[1]))
 	case overloads.Matches:
 		// regexFirst checks the program's cost separately, against the same limit
-		return 1 + length(args[0])*bytesPerStep/lettersPerStep
+		return 1 + length(args[0])*bytesPerStep/charsPerStep
 	}
 	n := uint64(1)
 	for _, a := range args {
@@ -109,7 +109,7 @@ func callSteps(function string, args []ref.Val) uint64 {
 			n += uint64(s / bytesPerStep)
 		}
 	}
-	if len(args) == 2 && zoned(args) {
+	if len(args) == 2 && usesTimeZone(args) {
 		n += zoneSteps
 	}
 	return n
@@ -117,7 +117,7 @@ func callSteps(function string, args []ref.Val) uint64 {
 
 // usesTimeZone reports whether a call is a time accessor with a time zone. No other function takes a timestamp and a
 // string.
-func zoned(args []ref.Val) bool {
+func usesTimeZone(args []ref.Val) bool {
 	_, isTime := args[0].(types.Timestamp)
 	_, isText := args[1].(types.String)
 	return isTime && isText
@@ -155,7 +155,7 @@ func inSteps(v, in ref.Val) uint64 {
 			return length(list) * (1 + length(v))
 		}
 		if _, compound := v.(traits.Sizer); compound {
-			return weight(in, mostSteps)
+			return weight(in, maxSteps)
 		}
 		return length(list)
 	}
@@ -164,8 +164,8 @@ func inSteps(v, in ref.Val) uint64 {
 
 // minWeight returns the smaller weight of two values, in time proportional to that weight.
 func minWeight(a, b ref.Val) uint64 {
-	for limit := uint64(16); ; limit = min(4*limit, mostSteps) {
-		if w := weight(b, weight(a, limit)); w < limit || limit == mostSteps {
+	for limit := uint64(16); ; limit = min(4*limit, maxSteps) {
+		if w := weight(b, weight(a, limit)); w < limit || limit == maxSteps {
 			return w
 		}
 	}

@@ -19,18 +19,18 @@ const (
 	MostBytes = 4 << 10
 	// maxNodes limits the size of an expression after macro expansion, and maxNesting its depth. The tree is walked
 	// recursively.
-	mostNodes   = 4_000
-	mostNesting = 64
+	maxNodes   = 4_000
+	maxNesting = 64
 	// maxLoops limits the nesting of all, exists, map and filter. Each level multiplies the cost by the payload's
 	// length.
-	mostLoops = 3
+	maxLoops = 3
 	// maxRegex limits the instructions in a regular expression's program. Each may be tried at every character.
-	mostRegex = 500
+	maxRegex = 500
 	// maxSteps limits one evaluation. It corresponds to about 50 ms at worst and is enough to iterate over 20,000 list
 	// elements.
-	mostSteps = 100_000
+	maxSteps = 100_000
 	// maxScopeSteps and maxScopeBytes bound the work and the output of all values that are computed from one event.
-	maxScopeSteps = 20 * mostSteps
+	maxScopeSteps = 20 * maxSteps
 	maxScopeBytes = 128 << 20
 	// itemSteps is added to maxScopeSteps for each item of an event that is split.
 	itemSteps = 200
@@ -38,7 +38,7 @@ const (
 	maxRegexParseSteps = 200_000
 	// maxTime is a backstop for the filter of a read. It does not apply to results that are stored or delivered, which
 	// must not depend on the speed of the machine.
-	mostTime = time.Second
+	maxTime = time.Second
 )
 
 type variable struct {
@@ -73,8 +73,8 @@ func newLanguage(example string, more ...variable) *Language {
 
 func languageOf(all []variable, member, example string) *Language {
 	options := []cel.EnvOption{
-		cel.ParserExpressionSizeLimit(MostBytes), cel.ParserRecursionLimit(mostNesting), cel.ParserErrorRecoveryLimit(4),
-		cel.ExpressionNodeLimit(mostNodes), cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true),
+		cel.ParserExpressionSizeLimit(MostBytes), cel.ParserRecursionLimit(maxNesting), cel.ParserErrorRecoveryLimit(4),
+		cel.ExpressionNodeLimit(maxNodes), cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true),
 		cel.EnableMacroCallTracking(), // so that a loop inside a list or an object can be compiled on its own
 		cel.ASTValidators(cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
 	}
@@ -95,7 +95,7 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 	defer errs.Recover(&err)
 	switch {
 	case strings.TrimSpace(text) == "":
-		return nil, refuse("the expression is empty; omit it to match all events")
+		return nil, invalid("the expression is empty; omit it to match all events")
 	case len(text) > MostBytes:
 		return nil, tooLong(text)
 	}
@@ -104,13 +104,13 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 		return nil, err
 	}
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
-		return nil, refuse(fmt.Sprintf("the expression returns type %s, but must return a boolean, for example %s", out, `data.total > 100`))
+		return nil, invalid(fmt.Sprintf("the expression returns type %s, but must return a boolean, for example %s", out, `data.total > 100`))
 	}
-	program, err := l.env.Program(checked, planned()...)
+	program, err := l.env.Program(checked, programOptions()...)
 	if err != nil {
-		return nil, refuse(err.Error())
+		return nil, invalid(err.Error())
 	}
-	return &Expression{text: text, program: program, loops: loops(checked.NativeRep())}, nil
+	return &Expression{text: text, program: program, loops: hasLoops(checked.NativeRep())}, nil
 }
 
 func tooLong(text string) error {
@@ -140,22 +140,22 @@ func (l *Language) check(text string) (*cel.Ast, error) {
 	return checked, nil
 }
 
-func refuse(why string) *errs.Error {
+func invalid(why string) *errs.Error {
 	return errs.New(errs.Invalid, "%s", why).With("field", "where")
 }
 
 // maxMessageBytes limits the length of a compiler message, in which the parser may list every expected token.
-const mostTold = 400
+const maxMessageBytes = 400
 
 // explain converts the first compiler issue into an error with its location and a remedy.
 func (l *Language) explain(issues *cel.Issues) error {
 	first := issues.Errors()[0]
 	message := strings.ReplaceAll(strings.ToValidUTF8(first.Message, "\uFFFD"), " (in container '')", "")
-	if len(message) > mostTold {
-		message = strings.ToValidUTF8(message[:mostTold], "") + "…"
+	if len(message) > maxMessageBytes {
+		message = strings.ToValidUTF8(message[:maxMessageBytes], "") + "…"
 	}
 	line, column := max(first.Location.Line(), 1), first.Location.Column()+1
-	e := refuse(fmt.Sprintf("line %d, column %d of the expression: %s; %s", line, max(column, 1), strings.TrimSuffix(message, "."), l.advice(message)))
+	e := invalid(fmt.Sprintf("line %d, column %d of the expression: %s; %s", line, max(column, 1), strings.TrimSuffix(message, "."), l.advice(message)))
 	return e.With("line", fmt.Sprint(line)).With("column", fmt.Sprint(max(column, 1)))
 }
 
@@ -172,7 +172,7 @@ func (l *Language) advice(message string) string {
 }
 
 // hasLoops reports whether an expression contains a comprehension.
-func loops(a *ast.AST) (found bool) {
+func hasLoops(a *ast.AST) (found bool) {
 	ast.PostOrderVisit(a.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
 		found = found || e.Kind() == ast.ComprehensionKind
 	}))

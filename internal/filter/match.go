@@ -29,7 +29,7 @@ func (x *Expression) String() string { return x.text }
 // Match reports whether the expression is true for an event. It does not retain its arguments. The error is too_large
 // if the evaluation exceeded a limit, and corrupt if the event cannot be decoded.
 func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
-	ok, err := x.answer(v, x.loops)
+	ok, err := x.eval(v, x.loops)
 	if failed(err) {
 		return false, nil
 	}
@@ -38,9 +38,9 @@ func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 
 // Answer is like Match, but it also returns an error if the expression fails, for example on a missing field. It has no
 // time limit, because its callers act on the result permanently.
-func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.answer(v, false) }
+func (x *Expression) Answer(_ []byte, v *eventwire.View) (bool, error) { return x.eval(v, false) }
 
-func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
+func (x *Expression) eval(v *eventwire.View, timed bool) (bool, error) {
 	x.vars = vars{view: v}
 	defer x.vars.forget()
 	result, _, err := evaluate(x.program, &x.vars, timed)
@@ -52,10 +52,10 @@ func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 			return false, errNoBool
 		}
 		return result == types.True, nil
-	case stopped(err) && x.vars.oversized:
+	case exceededLimit(err) && x.vars.oversized:
 		return false, errOversized(v)
-	case stopped(err):
-		return false, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it, or filter by type, tag or key prefix", mostSteps, v.Offset).
+	case exceededLimit(err):
+		return false, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it, or filter by type, tag or key prefix", maxSteps, v.Offset).
 			With("field", "where").With("limit", "where_steps")
 	case failed(err):
 		return false, err
@@ -66,20 +66,20 @@ func (x *Expression) answer(v *eventwire.View, timed bool) (bool, error) {
 // evaluate runs a program, within maxTime if timed is set. If the evaluation panics, the error wraps an *errs.Panic.
 func evaluate(program cel.Program, vars any, timed bool) (result ref.Val, details *cel.EvalDetails, err error) {
 	if timed {
-		ctx, cancel := context.WithTimeout(context.Background(), mostTime)
+		ctx, cancel := context.WithTimeout(context.Background(), maxTime)
 		defer cancel()
 		result, details, err = program.ContextEval(ctx, vars)
 	} else {
 		result, details, err = program.Eval(vars)
 	}
-	if err != nil && !failed(err) && !stopped(err) {
+	if err != nil && !failed(err) && !exceededLimit(err) {
 		err = errs.New(errs.Internal, "%w", &errs.Panic{Value: err}) // the library has recovered it
 	}
 	return result, details, err
 }
 
 // exceededLimit reports whether an evaluation was stopped by a limit.
-func stopped(err error) bool {
+func exceededLimit(err error) bool {
 	var cancelled interpreter.EvalCancelledError
 	return errors.As(err, &cancelled) || errors.Is(err, interpreter.InterruptError{})
 }
@@ -96,13 +96,13 @@ func failed(err error) bool {
 
 // vars resolves the variables of one event lazily.
 type vars struct {
-	view    *eventwire.View
-	event   eventwire.Event
-	decoded bool
-	data    any
-	parsed  bool
-	instead []byte // JSON that replaces the event's payload, if not nil
-	err     error
+	view     *eventwire.View
+	event    eventwire.Event
+	decoded  bool
+	data     any
+	parsed   bool
+	override []byte // JSON that replaces the event's payload, if not nil
+	err      error
 	// oversized is set once the payload has turned out to be too large to convert to JSON.
 	oversized bool
 }
@@ -185,8 +185,8 @@ func (a *vars) payload(e *eventwire.Event) any {
 // translated returns a non-JSON payload converted to JSON. It returns nil if the payload is already JSON or cannot be
 // converted.
 func (a *vars) translated(e *eventwire.Event) []byte {
-	if a.instead != nil {
-		return a.instead
+	if a.override != nil {
+		return a.override
 	}
 	if a.oversized || a.view.JSON == nil || jsondata.IsType(e.ContentType) {
 		return nil

@@ -23,7 +23,7 @@ type path struct {
 // step selects an object member by name or a list element by index.
 type step struct {
 	name  string
-	place int // -1 to select by name
+	index int // -1 to select by name
 }
 
 func pathOf(e ast.Expr) (p path, ok bool) {
@@ -42,7 +42,7 @@ func pathOf(e ast.Expr) (p path, ok bool) {
 			case types.String:
 				p.steps = append(p.steps, step{string(at), -1})
 			case types.Int:
-				p.steps = append(p.steps, step{place: int(at)})
+				p.steps = append(p.steps, step{index: int(at)})
 				ok = ok && at >= 0
 			default:
 				return p, false
@@ -62,7 +62,7 @@ func isVariable(name string) bool {
 	return name == "state" || name == "item" || name == "claims"
 }
 
-func (p path) of(s *Scope) (Result, error) {
+func (p path) eval(s *Scope) (Result, error) {
 	switch p.variable {
 	case "data":
 		doc := s.payload()
@@ -79,12 +79,12 @@ func (p path) of(s *Scope) (Result, error) {
 		return walk(s.item.doc, p.steps), nil
 	case "metadata":
 		if len(p.steps) == 1 {
-			text, there := s.vars.decode().Metadata[p.steps[0].name]
-			return optional(text, there && p.steps[0].place < 0), nil
+			text, present := s.vars.decode().Metadata[p.steps[0].name]
+			return optional(text, present && p.steps[0].index < 0), nil
 		}
 	case "tags":
 		if tags := s.vars.decode().Tags; len(p.steps) == 1 {
-			at := p.steps[0].place
+			at := p.steps[0].index
 			if at < 0 || at >= len(tags) {
 				return Result{}, nil
 			}
@@ -98,8 +98,8 @@ func (p path) of(s *Scope) (Result, error) {
 	return resultOf(v.(ref.Val), maxScopeBytes) // every variable except data, state and item is a ref.Val
 }
 
-func optional(text string, there bool) Result {
-	if !there {
+func optional(text string, present bool) Result {
+	if !present {
 		return Result{}
 	}
 	return Result{Text, strings.Clone(text)}
@@ -108,8 +108,8 @@ func optional(text string, there bool) Result {
 // walk follows steps through a JSON document. If doc is nil, any step yields no value.
 func walk(doc []byte, steps []step) Result {
 	for _, to := range steps {
-		if to.place >= 0 {
-			doc = element(doc, to.place)
+		if to.index >= 0 {
+			doc = element(doc, to.index)
 		} else {
 			doc = member(doc, to.name)
 		}
@@ -134,16 +134,16 @@ func member(doc []byte, name string) (found []byte) {
 	return found
 }
 
-func element(doc []byte, place int) []byte {
+func element(doc []byte, index int) []byte {
 	w, ok := jsonwalk.List(doc)
 	if !ok {
 		return nil
 	}
 	for value, more := w.Next(); more; value, more = w.Next() {
-		if place == 0 {
+		if index == 0 {
 			return value
 		}
-		place--
+		index--
 	}
 	return nil
 }

@@ -49,11 +49,11 @@ func checkRegex(pattern string) error {
 	if err != nil {
 		return err
 	}
-	if n <= 10*mostRegex { // small enough to compile for an exact count
+	if n <= 10*maxRegex { // small enough to compile for an exact count
 		n = instructions(pattern)
 	}
-	if n > mostRegex {
-		return fmt.Errorf("the regular expression exceeds the limit: its program has %d instructions, it may have %d", n, mostRegex)
+	if n > maxRegex {
+		return fmt.Errorf("the regular expression exceeds the limit: its program has %d instructions, it may have %d", n, maxRegex)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ var regexFirst = &interpreter.RegexOptimization{
 			if !ok {
 				return types.NoSuchOverloadErr()
 			}
-			if regexSteps(len(text), size) > mostSteps {
+			if regexSteps(len(text), size) > maxSteps {
 				abort("a string is too long for its regular expression")
 			}
 			return types.Bool(compiled.MatchString(string(text)))
@@ -82,23 +82,23 @@ var regexFirst = &interpreter.RegexOptimization{
 }
 
 // charsPerStep is the number of characters that a small regular expression scans in one step.
-const lettersPerStep = 16
+const charsPerStep = 16
 
 // regexSteps returns the cost of matching a string against a program. Every ten instructions add the base cost again,
 // because each instruction may be tried at each character.
 func regexSteps(text, instructions int) uint64 {
-	return uint64(text) * uint64(1+instructions/10) / lettersPerStep
+	return uint64(text) * uint64(1+instructions/10) / charsPerStep
 }
 
 // instructions returns the size of a pattern's compiled program. An invalid pattern counts as too large.
 func instructions(pattern string) int {
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return mostRegex + 1
+		return maxRegex + 1
 	}
 	program, err := syntax.Compile(parsed.Simplify())
 	if err != nil {
-		return mostRegex + 1
+		return maxRegex + 1
 	}
 	return len(program.Inst)
 }

@@ -107,10 +107,10 @@ type object struct {
 	values []node
 }
 
-func (o object) of(s *Scope) (Result, error) {
+func (o object) eval(s *Scope) (Result, error) {
 	doc := []byte{'{'}
 	for i, value := range o.values {
-		r, err := value.of(s)
+		r, err := value.eval(s)
 		if err != nil {
 			return r, err
 		}
@@ -131,10 +131,10 @@ func (o object) of(s *Scope) (Result, error) {
 // the others.
 type list []node
 
-func (l list) of(s *Scope) (Result, error) {
+func (l list) eval(s *Scope) (Result, error) {
 	doc := []byte{'['}
 	for i, value := range l {
-		r, err := value.of(s)
+		r, err := value.eval(s)
 		if err != nil || r.Kind == None {
 			return Result{}, err
 		}
@@ -158,41 +158,41 @@ func appendPart(doc []byte, r Result, s *Scope) ([]byte, error) {
 // choice is a conditional expression: its nodes are the condition and the two branches.
 type choice []node
 
-func (c choice) of(s *Scope) (Result, error) {
-	r, err := c[0].of(s)
+func (c choice) eval(s *Scope) (Result, error) {
+	r, err := c[0].eval(s)
 	switch {
 	case err != nil, r.Kind == None:
 		return Result{}, err
 	case r.Kind != Bool:
 		return Result{}, errs.New(errs.Invalid, "the condition before ? is not a boolean")
 	case r.Text == "true":
-		return c[1].of(s)
+		return c[1].eval(s)
 	}
-	return c[2].of(s)
+	return c[2].eval(s)
 }
 
 // stringEquality compares a path with a string literal. Most conditions have this form, and it needs no CEL program.
-type same struct {
+type stringEquality struct {
 	path path
 	text string
 	not  bool
 }
 
-func comparison(call ast.CallExpr) (same, bool) {
+func comparison(call ast.CallExpr) (stringEquality, bool) {
 	name := call.FunctionName()
 	if name != operators.Equals && name != operators.NotEquals {
-		return same{}, false
+		return stringEquality{}, false
 	}
 	at, isPath := pathOf(call.Args()[0])
 	if !isPath || call.Args()[1].Kind() != ast.LiteralKind {
-		return same{}, false
+		return stringEquality{}, false
 	}
 	text, isText := call.Args()[1].AsLiteral().(types.String)
-	return same{at, string(text), name == operators.NotEquals}, isText
+	return stringEquality{at, string(text), name == operators.NotEquals}, isText
 }
 
-func (c same) of(s *Scope) (Result, error) {
-	r, err := c.path.of(s)
+func (c stringEquality) eval(s *Scope) (Result, error) {
+	r, err := c.path.eval(s)
 	if err != nil || r.Kind == None {
 		return Result{}, err
 	}
@@ -204,13 +204,13 @@ type computed struct {
 	program cel.Program
 }
 
-func (c *computed) of(s *Scope) (Result, error) {
+func (c *computed) eval(s *Scope) (Result, error) {
 	if err := s.checkSteps(); err != nil {
 		return Result{}, err
 	}
 	v, details, err := evaluate(c.program, s, false)
-	if stopped(err) {
-		s.steps += mostSteps // an aborted evaluation does not report all of its work
+	if exceededLimit(err) {
+		s.steps += maxSteps // an aborted evaluation does not report all of its work
 	} else if steps := details.ActualCost(); steps != nil {
 		s.steps += *steps
 	}
@@ -221,10 +221,10 @@ func (c *computed) of(s *Scope) (Result, error) {
 		return Result{}, exhausted
 	case err == nil:
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
-	case stopped(err) && s.oversized:
+	case exceededLimit(err) && s.oversized:
 		return Result{}, errOversized(s.view)
-	case stopped(err):
-		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", mostSteps, s.view.Offset).
+	case exceededLimit(err):
+		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", maxSteps, s.view.Offset).
 			With("limit", "where_steps")
 	case missing(err):
 		return Result{}, nil

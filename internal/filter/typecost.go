@@ -77,7 +77,7 @@ func checkTypeCost(root ast.Expr) (ast.Expr, error) {
 	}
 	switch {
 	case t.tooDeep != nil:
-		return t.tooDeep, fmt.Errorf("comprehension exceeds nesting limit of %d", mostLoops)
+		return t.tooDeep, fmt.Errorf("comprehension exceeds nesting limit of %d", maxLoops)
 	case t.work*t.growth > maxTypeWork:
 		return root, fmt.Errorf("the types of its lists and maps exceed the complexity limit of %d", maxTypeWork)
 	}
@@ -159,7 +159,7 @@ func (t *typeEstimate) mapLiteral(m ast.MapExpr, s loopScope) typeBound {
 // loop estimates a macro. Its accumulator starts with a constant and takes the type of the step.
 func (t *typeEstimate) loop(e ast.Expr, s loopScope) typeBound {
 	c := e.AsComprehension()
-	if s.loops++; s.loops > mostLoops && t.tooDeep == nil {
+	if s.loops++; s.loops > maxLoops && t.tooDeep == nil {
 		t.tooDeep = e
 	}
 	rangeScope := s

@@ -26,7 +26,7 @@ type Value struct {
 
 // node is a subexpression. A result of kind None means that a field is missing.
 type node interface {
-	of(s *Scope) (Result, error)
+	eval(s *Scope) (Result, error)
 }
 
 // NewValues returns the language for value expressions. It has the variables of filters, plus state if withState is
@@ -100,7 +100,7 @@ func (l *Language) Condition(text, field string) (_ *Value, err error) {
 		return nil, err
 	}
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
-		return nil, inField(refuse("the expression returns type "+out.String()+`, but must return a boolean, for example type == "OrderDeleted"`), field)
+		return nil, inField(invalid("the expression returns type "+out.String()+`, but must return a boolean, for example type == "OrderDeleted"`), field)
 	}
 	return l.Value(text, field)
 }
@@ -108,7 +108,7 @@ func (l *Language) Condition(text, field string) (_ *Value, err error) {
 // checked parses and type-checks an expression, and attributes any error to field.
 func (l *Language) checked(text, field string) (*cel.Ast, error) {
 	if strings.TrimSpace(text) == "" {
-		return nil, inField(refuse("the expression is empty; example: "+l.example), field)
+		return nil, inField(invalid("the expression is empty; example: "+l.example), field)
 	}
 	if err := tooLong(text); err != nil {
 		return nil, inField(err, field)
@@ -175,7 +175,7 @@ func (x *Value) Of(s *Scope) (Result, error) {
 
 func (x *Value) evaluate(s *Scope) (result Result, err error) {
 	defer errs.Recover(&err)
-	if result, err = x.root.of(s); err == nil {
+	if result, err = x.root.eval(s); err == nil {
 		err = s.produce(len(result.Text))
 	}
 	return result, err
@@ -255,15 +255,15 @@ func (l *Language) computed(whole *cel.Ast, e ast.Expr, top bool) (node, error) 
 	if !top {
 		text, err := cel.ExprToString(e, whole.NativeRep().SourceInfo())
 		if err != nil {
-			return nil, refuse(err.Error())
+			return nil, invalid(err.Error())
 		}
 		if whole, err = l.check(text); err != nil {
 			return nil, err
 		}
 	}
-	program, err := l.env.Program(whole, planned()...)
+	program, err := l.env.Program(whole, programOptions()...)
 	if err != nil {
-		return nil, refuse(err.Error())
+		return nil, invalid(err.Error())
 	}
 	return &computed{program}, nil
 }

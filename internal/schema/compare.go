@@ -24,10 +24,10 @@ type Change struct {
 
 // comparison compares a JSON Schema with its replacement.
 type comparison struct {
-	was, now documents
-	changes  []Change
-	seen     map[string]bool // pairs already visited, because schemas may be recursive
-	plain    bool            // do not report renamed fields as changes
+	was, now      documents
+	changes       []Change
+	seen          map[string]bool // pairs already visited, because schemas may be recursive
+	ignoreRenames bool            // do not report renamed fields as changes
 	meter
 	// identical reports whether the documents of both schemas are equal.
 	identical bool
@@ -41,7 +41,7 @@ const maxCompareSteps = 20_000_000
 var tooComplexToCompare = Change{Field: root, Was: "a schema", Now: "too complex to compare, so it may be incompatible"}
 
 // pairSteps is the cost of comparing a pair of subschemas. Its path stays in memory meanwhile, so each byte counts.
-func pairSteps(place string) int { return 50 + len(place) }
+func pairSteps(path string) int { return 50 + len(path) }
 
 // documents holds a schema and the documents that it references.
 type documents struct {
@@ -63,8 +63,8 @@ func (s *JSON) Fields() []string {
 	return slices.Sorted(maps.Keys(properties(object)))
 }
 
-func compareJSON(was, now *JSON, plain bool) []Change {
-	c := comparison{was: was.documents, now: now.documents, seen: map[string]bool{}, plain: plain}
+func compareJSON(was, now *JSON, ignoreRenames bool) []Change {
+	c := comparison{was: was.documents, now: now.documents, seen: map[string]bool{}, ignoreRenames: ignoreRenames}
 	c.remaining, c.identical = maxCompareSteps, reflect.DeepEqual(c.was, c.now)
 	if draftOf(was.doc) != draftOf(now.doc) && !reflect.DeepEqual(was.doc, now.doc) {
 		c.add(root, "draft "+fmt.Sprint(draftOf(was.doc)), "draft "+fmt.Sprint(draftOf(now.doc)))
@@ -76,15 +76,15 @@ func compareJSON(was, now *JSON, plain bool) []Change {
 	return c.changes
 }
 
-func (c *comparison) add(place, was, now string) {
-	if c.spend(len(place) + len(was) + len(now)) {
-		c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+func (c *comparison) add(path, was, now string) {
+	if c.spend(len(path) + len(was) + len(now)) {
+		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
 	}
 }
 
 // follow resolves a schema that consists only of a $ref. It returns v itself if the target cannot be found.
 func (d documents) follow(v any) any {
-	for range mostFollowed {
+	for range maxRefChain {
 		object, _ := v.(map[string]any)
 		to, refers := object["$ref"].(string)
 		if !refers || len(object) > 1 {
@@ -110,10 +110,10 @@ func (d documents) follow(v any) any {
 }
 
 // maxRefChain limits the length of a chain of references.
-const mostFollowed = 32
+const maxRefChain = 32
 
-func (c *comparison) schemas(place string, was, now any) {
-	if !c.spend(pairSteps(place)) {
+func (c *comparison) schemas(path string, was, now any) {
+	if !c.spend(pairSteps(path)) {
 		return
 	}
 	pair := fmt.Sprintf("%p %p", was, now)
@@ -130,15 +130,15 @@ func (c *comparison) schemas(place string, was, now any) {
 	a, _ := was.(map[string]any) // the schema true has no constraints
 	b, is := now.(map[string]any)
 	if !is && now != nil {
-		c.add(place, takes(a), "not allowed")
+		c.add(path, summarize(a), "not allowed")
 		return
 	}
 	if !c.spend(breadth(a) + breadth(b)) {
 		return
 	}
-	c.values(place, a, b)
-	c.fields(place, a, b)
-	c.rest(place, a, b)
+	c.values(path, a, b)
+	c.fields(path, a, b)
+	c.otherKeywords(path, a, b)
 }
 
 // breadth counts the keywords of a subschema and their immediate elements.
@@ -153,32 +153,32 @@ func breadth(s map[string]any) int {
 }
 
 // values compares the constraints on the value itself.
-func (c *comparison) values(place string, a, b map[string]any) {
+func (c *comparison) values(path string, a, b map[string]any) {
 	if was, now := typesOf(a), typesOf(b); !covers(now, was) {
-		c.add(place, textOf(was), textOf(now))
+		c.add(path, textOf(was), textOf(now))
 		return
 	}
 	if was, now := valuesOf(a), valuesOf(b); now != nil && (was == nil || !covers(now, was)) {
-		c.add(place, textOf(was), "one of "+textOf(now))
+		c.add(path, textOf(was), "one of "+textOf(now))
 	}
 	for _, name := range []string{"minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties"} {
-		c.limit(place, name, a, b, -1)
+		c.limit(path, name, a, b, -1)
 	}
 	for _, name := range []string{"maximum", "exclusiveMaximum", "maxLength", "maxItems", "maxProperties"} {
-		c.limit(place, name, a, b, 1)
+		c.limit(path, name, a, b, 1)
 	}
 }
 
 // limit compares a numeric bound. The new bound may be looser, which is in the direction of outwards.
-func (c *comparison) limit(place, name string, a, b map[string]any, outwards int) {
-	now, there := b[name]
-	if !there || reflect.DeepEqual(a[name], now) {
+func (c *comparison) limit(path, name string, a, b map[string]any, outwards int) {
+	now, present := b[name]
+	if !present || reflect.DeepEqual(a[name], now) {
 		return
 	}
 	was, is := numberOf(a[name])
 	next, isNext := numberOf(now)
 	if !is || !isNext || next.Cmp(was)*outwards < 0 {
-		c.add(place, name+" "+shown(a[name]), name+" "+shown(now))
+		c.add(path, name+" "+formatValue(a[name]), name+" "+formatValue(now))
 	}
 }
 
@@ -190,11 +190,11 @@ func numberOf(v any) (*big.Rat, bool) {
 	return new(big.Rat).SetString(n.String())
 }
 
-func shown(v any) string {
+func formatValue(v any) string {
 	if v == nil {
 		return "none"
 	}
-	return texts([]any{v})
+	return formatValues([]any{v})
 }
 
 // typesOf returns the types that a schema allows, or nil for all. "number" implies "integer".
@@ -217,11 +217,11 @@ func typesOf(s map[string]any) (all []string) {
 // valuesOf returns the values of enum or const, or nil if the schema has neither.
 func valuesOf(s map[string]any) (all []string) {
 	list, _ := s["enum"].([]any)
-	if v, there := s["const"]; there {
+	if v, present := s["const"]; present {
 		list = []any{v}
 	}
 	for _, v := range list {
-		all = append(all, texts([]any{v}))
+		all = append(all, formatValues([]any{v}))
 	}
 	return all
 }
@@ -259,7 +259,7 @@ func requires(s map[string]any, name string) bool {
 }
 
 // summarize briefly describes the values that a schema allows.
-func takes(s map[string]any) string {
+func summarize(s map[string]any) string {
 	if values := valuesOf(s); values != nil {
 		return "one of " + textOf(values)
 	}
@@ -268,52 +268,52 @@ func takes(s map[string]any) string {
 
 func describeField(s any, required bool) string {
 	object, _ := s.(map[string]any)
-	if text := takes(object); required {
+	if text := summarize(object); required {
 		return text + ", required"
 	} else {
 		return text
 	}
 }
 
-func (c *comparison) fields(place string, a, b map[string]any) {
+func (c *comparison) fields(path string, a, b map[string]any) {
 	was, now := properties(a), properties(b)
 	other, closed := b["additionalProperties"]
 	for _, name := range slices.Sorted(maps.Keys(was)) {
-		if next, there := now[name]; there {
-			c.schemas(below(place, name), was[name], next)
+		if next, present := now[name]; present {
+			c.schemas(memberPath(path, name), was[name], next)
 			continue
 		}
-		if !c.spend(len(place) + 10*(len(was)+len(now))) { // looking for a new name goes through all properties
+		if !c.spend(len(path) + 10*(len(was)+len(now))) { // looking for a new name goes through all properties
 			return
 		}
 		text := describeField(c.was.follow(was[name]), requires(a, name))
-		if as := c.renamed(name, a, b); as != "" && !c.plain {
-			change := Change{Field: below(place, name), Was: text, Now: "removed; " + below(place, as) +
+		if as := c.renamed(name, a, b); as != "" && !c.ignoreRenames {
+			change := Change{Field: memberPath(path, name), Was: text, Now: "removed; " + memberPath(path, as) +
 				" is new and of the same type", Renamed: true}
-			if c.only(name, as, a, b) {
-				change.As = below(place, as)
+			if c.unambiguous(name, as, a, b) {
+				change.As = memberPath(path, as)
 			}
 			c.changes = append(c.changes, change)
 		} else if closed && other == false {
-			c.add(below(place, name), text, "removed, and additional fields are not allowed")
+			c.add(memberPath(path, name), text, "removed, and additional fields are not allowed")
 		} else if closed {
-			c.schemas(below(place, name), was[name], other)
+			c.schemas(memberPath(path, name), was[name], other)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		if c.exhausted() {
 			return
 		}
-		if requires(b, name) && !requires(a, name) && c.spend(len(c.changes)) && !c.named(below(place, name)) {
-			c.add(below(place, name), "optional", "required")
+		if requires(b, name) && !requires(a, name) && c.spend(len(c.changes)) && !c.isRenameTarget(memberPath(path, name)) {
+			c.add(memberPath(path, name), "optional", "required")
 		}
 		if _, known := was[name]; !known && a["additionalProperties"] != nil {
-			c.schemas(below(place, name), a["additionalProperties"], now[name])
+			c.schemas(memberPath(path, name), a["additionalProperties"], now[name])
 		}
 	}
-	for _, name := range textsIn(b["required"]) {
+	for _, name := range stringsIn(b["required"]) {
 		if _, listed := now[name]; !listed && !requires(a, name) {
-			c.add(below(place, name), "optional", "required")
+			c.add(memberPath(path, name), "optional", "required")
 		}
 	}
 	if closed {
@@ -321,11 +321,11 @@ func (c *comparison) fields(place string, a, b map[string]any) {
 		if rest == nil {
 			rest = true
 		}
-		c.schemas(place+".*", rest, other)
+		c.schemas(path+".*", rest, other)
 	}
 }
 
-func textsIn(v any) (all []string) {
+func stringsIn(v any) (all []string) {
 	list, _ := v.([]any)
 	for _, one := range list {
 		if text, is := one.(string); is {
@@ -336,10 +336,10 @@ func textsIn(v any) (all []string) {
 }
 
 // isRenameTarget reports whether a field has already been reported as the new name of a removed field.
-func (c *comparison) named(place string) bool {
+func (c *comparison) isRenameTarget(path string) bool {
 	return slices.ContainsFunc(c.changes, func(one Change) bool {
 		return one.Renamed &&
-			strings.Contains(one.Now, " "+place+" ")
+			strings.Contains(one.Now, " "+path+" ")
 	})
 }
 
@@ -362,7 +362,7 @@ func (c *comparison) renamed(name string, a, b map[string]any) (found string) {
 
 // unambiguous reports whether a removed field and a new field are the only such fields with their type and required
 // status.
-func (c *comparison) only(name, as string, a, b map[string]any) bool {
+func (c *comparison) unambiguous(name, as string, a, b map[string]any) bool {
 	was, now := properties(a), properties(b)
 	alike := func(all, others map[string]any, in *documents, of map[string]any, one string) (n int) {
 		for other := range all {
@@ -386,39 +386,39 @@ func typesAt(in *documents, v any) []string {
 var compared = append([]string{
 	"type", "enum", "const", "minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties", "maximum", "exclusiveMaximum", "maxLength", "maxItems",
 	"maxProperties", "properties", "required", "additionalProperties", "items", "anyOf",
-}, slices.DeleteFunc(slices.Clone(aside), func(name string) bool { return name == "$ref" })...)
+}, slices.DeleteFunc(slices.Clone(annotations), func(name string) bool { return name == "$ref" })...)
 
 // otherKeywords compares items and anyOf, and reports any other keyword that differs as a change.
-func (c *comparison) rest(place string, a, b map[string]any) {
-	if now, there := b["items"]; there {
+func (c *comparison) otherKeywords(path string, a, b map[string]any) {
+	if now, present := b["items"]; present {
 		was := a["items"]
 		if was == nil {
 			was = true
 		}
 		if _, list := now.([]any); !list {
-			c.schemas(place+"[]", was, now)
+			c.schemas(path+"[]", was, now)
 		} else if !reflect.DeepEqual(was, now) {
-			c.add(place, "items "+shown(was), "items "+shown(now))
+			c.add(path, "items "+formatValue(was), "items "+formatValue(now))
 		}
 	}
-	if now, there := b["anyOf"].([]any); there && !c.hasForms(now, a["anyOf"]) {
-		c.add(place, "anyOf "+shown(a["anyOf"]), "anyOf "+shown(now))
+	if now, present := b["anyOf"].([]any); present && !c.keepsAlternatives(now, a["anyOf"]) {
+		c.add(path, "anyOf "+formatValue(a["anyOf"]), "anyOf "+formatValue(now))
 	}
 	for _, name := range slices.Sorted(maps.Keys(b)) {
 		if !slices.Contains(compared, name) && !strings.HasPrefix(name, "x-") && !c.same(a[name], b[name]) {
-			c.add(place, name+" "+shown(a[name]), name+" "+shown(b[name]))
+			c.add(path, name+" "+formatValue(a[name]), name+" "+formatValue(b[name]))
 		}
 	}
 	for _, name := range []string{"patternProperties", "prefixItems", "then", "else",
 		"contains"} { // these affect the meaning of other keywords
-		if _, there := a[name]; there && b[name] == nil {
-			c.add(place, name+" "+shown(a[name]), "none")
+		if _, present := a[name]; present && b[name] == nil {
+			c.add(path, name+" "+formatValue(a[name]), "none")
 		}
 	}
 }
 
 // keepsAlternatives reports whether every alternative of was is still in now.
-func (c *comparison) hasForms(now []any, was any) bool {
+func (c *comparison) keepsAlternatives(now []any, was any) bool {
 	list, is := was.([]any)
 	return is && !slices.ContainsFunc(list, func(one any) bool {
 		return !slices.ContainsFunc(now, func(other any) bool { return c.same(one, other) })

@@ -97,16 +97,16 @@ func TestAnAcceptedEditTakesWhatWasTaken(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
 		text, _ := json.Marshal(anySchema(2, names).Draw(t, "was"))
-		was, wrong := ParseJSON(text, nil)
-		if len(wrong) > 0 {
+		was, problem := ParseJSON(text, nil)
+		if len(problem) > 0 {
 			t.Skip("no schema")
 		}
 		var edited any
 		_ = json.Unmarshal(text, &edited)
 		mutate(t, edited, names)
 		next, _ := json.Marshal(edited)
-		now, wrong := ParseJSON(next, nil)
-		if len(wrong) > 0 || len(was.Breaks(now)) > 0 {
+		now, problem := ParseJSON(next, nil)
+		if len(problem) > 0 || len(was.Breaks(now)) > 0 {
 			return
 		}
 		doc, _ := json.Marshal(anyValue(2).Draw(t, "data"))
@@ -120,8 +120,8 @@ func TestAnAcceptedEditTakesWhatWasTaken(t *testing.T) {
 }
 
 // newField reports whether a place lies in a field that only the new text describes.
-func newField(was, now any, place string) bool {
-	for _, part := range strings.FieldsFunc(strings.TrimPrefix(place, root),
+func newField(was, now any, path string) bool {
+	for _, part := range strings.FieldsFunc(strings.TrimPrefix(path, root),
 		func(r rune) bool { return r == '.' || r == ']' }) {
 		a, _ := was.(map[string]any)
 		b, _ := now.(map[string]any)
@@ -145,7 +145,7 @@ func mutate(t *rapid.T, v any, names []string) {
 	}
 	if fields := properties(s); len(fields) > 0 && rapid.Bool().Draw(t, "deeper") {
 		for _, name := range names {
-			if f, there := fields[name]; there {
+			if f, present := fields[name]; present {
 				mutate(t, f, names)
 				return
 			}

@@ -39,28 +39,28 @@ func (m *Message) Renamed(next *Message) []string {
 	if r.collect(root, m.kind, next.kind); r.exhausted() {
 		return []string{root}
 	}
-	return r.places
+	return r.paths
 }
 
 // renames collects the paths of renamed fields. The number of paths can be exponential in the number of messages.
 type renames struct {
 	meter
-	above  map[protoreflect.FullName]bool // the messages on the current path
-	places []string
+	above map[protoreflect.FullName]bool // the messages on the current path
+	paths []string
 }
 
-func (r *renames) collect(place string, was, now protoreflect.MessageDescriptor) {
+func (r *renames) collect(path string, was, now protoreflect.MessageDescriptor) {
 	if r.above[was.FullName()] || !r.reachable(was, now, map[messagePair]bool{}) {
 		return
 	}
 	r.above[was.FullName()] = true
 	defer delete(r.above, was.FullName())
 	for f, next := range commonFields(was, now) {
-		switch at := below(place, f.JSONName()); {
+		switch at := memberPath(path, f.JSONName()); {
 		case !r.spend(pairSteps(at)):
 			return
 		case next.JSONName() != f.JSONName():
-			r.places = append(r.places, at)
+			r.paths = append(r.paths, at)
 		case singularMessages(f, next):
 			r.collect(at, f.Message(), next.Message())
 		}
@@ -105,22 +105,22 @@ type messageComparison struct {
 	values bool // report only enum values that one side lacks
 }
 
-func (c *messageComparison) add(place, was, now string) {
-	if c.spend(pairSteps(place)) {
-		c.changes = append(c.changes, Change{Field: place, Was: was, Now: now})
+func (c *messageComparison) add(path, was, now string) {
+	if c.spend(pairSteps(path)) {
+		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
 	}
 }
 
-func (c *messageComparison) messages(place string, was, now protoreflect.MessageDescriptor) {
+func (c *messageComparison) messages(path string, was, now protoreflect.MessageDescriptor) {
 	pair := messagePair{was.FullName(), now.FullName()}
-	if c.seen[pair] || !c.spend(pairSteps(place)*(1+was.Fields().Len()+now.Fields().Len())) {
+	if c.seen[pair] || !c.spend(pairSteps(path)*(1+was.Fields().Len()+now.Fields().Len())) {
 		return
 	}
 	c.seen[pair] = true
 	for i := range was.Fields().Len() {
 		f := was.Fields().Get(i)
 		next := now.Fields().ByNumber(f.Number())
-		at := below(place, string(f.Name()))
+		at := memberPath(path, string(f.Name()))
 		switch {
 		case next != nil:
 			c.fields(at, f, next)
@@ -131,7 +131,7 @@ func (c *messageComparison) messages(place string, was, now protoreflect.Message
 	}
 	for i := range now.Fields().Len() {
 		f := now.Fields().Get(i)
-		at := below(place, string(f.Name()))
+		at := memberPath(path, string(f.Name()))
 		switch {
 		case c.values || was.Fields().ByNumber(f.Number()) != nil:
 		case was.ReservedRanges().Has(f.Number()):
@@ -142,19 +142,19 @@ func (c *messageComparison) messages(place string, was, now protoreflect.Message
 	}
 }
 
-func (c *messageComparison) fields(place string, was, now protoreflect.FieldDescriptor) {
+func (c *messageComparison) fields(path string, was, now protoreflect.FieldDescriptor) {
 	if kindOf(was) != kindOf(now) && !c.values {
-		c.add(place, kindOf(was), kindOf(now))
+		c.add(path, kindOf(was), kindOf(now))
 		return
 	}
 	switch {
 	case was.Message() != nil && now.Message() != nil:
-		c.messages(place, was.Message(), now.Message())
+		c.messages(path, was.Message(), now.Message())
 	case was.Enum() != nil && now.Enum() != nil:
 		for i := range was.Enum().Values().Len() {
 			v := was.Enum().Values().Get(i)
 			if now.Enum().Values().ByNumber(v.Number()) == nil && !now.Enum().ReservedRanges().Has(v.Number()) {
-				c.add(place, "has "+string(v.Name()), "has no value with number "+fmt.Sprint(v.Number()))
+				c.add(path, "has "+string(v.Name()), "has no value with number "+fmt.Sprint(v.Number()))
 			}
 		}
 	}

@@ -99,8 +99,8 @@ func TestMessagesThatAreExpensiveToConvert(t *testing.T) {
 		nested = inAny(nested)
 	}
 	for name, data := range map[string][]byte{"empty messages": empty, "inside Any": inAny(empty), "nested Any": nested} {
-		if wrong := m.Check(data); wrong == nil || wrong.Code() != errs.TooLarge {
-			t.Errorf("%s: got %v, want too_large", name, wrong)
+		if problem := m.Check(data); problem == nil || problem.Code() != errs.TooLarge {
+			t.Errorf("%s: got %v, want too_large", name, problem)
 		}
 		if _, ok := m.JSON(data, false); ok {
 			t.Errorf("%s: converted to JSON", name)

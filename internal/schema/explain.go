@@ -52,7 +52,7 @@ func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError)
 func explain(e *jsonschema.ValidationError) *Misfit {
 	var first *Misfit
 	for _, leaf := range leaves(e) {
-		m := misfit(locate(leaf.InstanceLocation), leaf.ErrorKind)
+		m := newViolation(locate(leaf.InstanceLocation), leaf.ErrorKind)
 		if first == nil || m.Error() < first.Error() {
 			first = m
 		}
@@ -61,29 +61,29 @@ func explain(e *jsonschema.ValidationError) *Misfit {
 }
 
 // locate formats a location in a schema document. Numbers are taken for array indexes.
-func locate(tokens []string) (place string) {
+func locate(tokens []string) (path string) {
 	for _, token := range tokens {
 		if i, err := strconv.Atoi(token); err == nil {
-			place = item(place, i)
+			path = itemPath(path, i)
 		} else {
-			place = below(place, token)
+			path = memberPath(path, token)
 		}
 	}
-	return place
+	return path
 }
 
-func misfit(place string, k jsonschema.ErrorKind) *Misfit {
+func newViolation(path string, k jsonschema.ErrorKind) *Misfit {
 	switch k := k.(type) {
 	case *kind.Required:
-		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is missing"}
+		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is missing"}
 	case *kind.Dependency:
-		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
+		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.DependentRequired:
-		return &Misfit{Field: below(place, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
+		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.AdditionalProperties:
-		return &Misfit{Field: below(place, slices.Min(k.Properties)), Rule: "is not a field in the schema"}
+		return &Misfit{Field: memberPath(path, slices.Min(k.Properties)), Rule: "is not a field in the schema"}
 	}
-	return &Misfit{Field: place, Rule: rule(k)}
+	return &Misfit{Field: path, Rule: rule(k)}
 }
 
 // rule describes the constraint that a value violates. It reveals at most the value's type.
@@ -94,9 +94,9 @@ func rule(k jsonschema.ErrorKind) string {
 	case *kind.FalseSchema:
 		return "is not allowed"
 	case *kind.Enum:
-		return "must be one of " + texts(k.Want)
+		return "must be one of " + formatValues(k.Want)
 	case *kind.Const:
-		return "must be " + texts([]any{k.Want})
+		return "must be " + formatValues([]any{k.Want})
 	case *kind.Format:
 		return "is not a valid " + k.Want
 	case *kind.Minimum:
@@ -173,17 +173,17 @@ func number(n *big.Rat) string {
 }
 
 // maxShown limits the length of the schema excerpt in a rule.
-const mostShown = 200
+const maxShown = 200
 
-func texts(values []any) string {
+func formatValues(values []any) string {
 	var all []string
 	for _, v := range values {
 		b, _ := json.Marshal(v)
 		all = append(all, string(b))
 	}
 	text := strings.Join(all, ", ")
-	if len(text) > mostShown {
-		text = strings.ToValidUTF8(text[:mostShown], "") + fmt.Sprintf("… (%d total)", len(values))
+	if len(text) > maxShown {
+		text = strings.ToValidUTF8(text[:maxShown], "") + fmt.Sprintf("… (%d total)", len(values))
 	}
 	return text
 }

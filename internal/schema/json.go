@@ -40,27 +40,27 @@ var formats = []string{
 
 // ParseJSON compiles a JSON Schema. refs holds the documents that it references, by name; nothing is ever loaded from a
 // file or URL. Keywords that would have no effect are reported as problems too, in a deterministic order.
-func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, wrong []Misfit) {
-	if err := errs.Guard(func() error { s, wrong = parseJSON(text, refs); return nil }); err != nil {
+func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, problems []Misfit) {
+	if err := errs.Guard(func() error { s, problems = parseJSON(text, refs); return nil }); err != nil {
 		return nil, []Misfit{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
 	}
-	return s, wrong
+	return s, problems
 }
 
 func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
-	c.UseLoader(nowhere{})
+	c.UseLoader(noLoader{})
 	s := &JSON{documents: documents{refs: map[string]any{}}}
-	all := reading{formats: formats}
+	all := linter{formats: formats}
 	for _, name := range append([]string{itself}, slices.Sorted(maps.Keys(refs))...) {
-		body, place := text, ""
+		body, path := text, ""
 		if name != itself {
-			body, place = refs[name], name
+			body, path = refs[name], name
 		}
-		doc, wrong := document(place, body)
-		if wrong != nil {
-			return nil, []Misfit{*wrong}
+		doc, problem := document(path, body)
+		if problem != nil {
+			return nil, []Misfit{*problem}
 		}
 		if name == itself {
 			s.doc = doc
@@ -68,20 +68,20 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 			s.refs[name] = doc
 		}
 		all.draft = draftOf(doc)
-		all.schema(place, doc)
+		all.schema(path, doc)
 		if err := c.AddResource(addressOf(name), doc); err != nil {
-			return nil, []Misfit{{Field: place, Rule: "is not a valid document name"}}
+			return nil, []Misfit{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
-	if len(all.wrong) > 0 {
-		return nil, all.wrong
+	if len(all.problems) > 0 {
+		return nil, all.problems
 	}
 	compiled, err := c.Compile(addressOf(itself))
 	if err != nil {
 		return nil, []Misfit{all.explain(err)}
 	}
 	s.graph = newGraph(compiled)
-	if m := s.endless(); m != nil {
+	if m := s.findCycle(); m != nil {
 		return nil, []Misfit{*m}
 	}
 	s.table = s.quickOf()
@@ -89,10 +89,10 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 }
 
 // noLoader is a loader that rejects every URL.
-type nowhere struct{}
+type noLoader struct{}
 
 // Load always fails.
-func (nowhere) Load(string) (any, error) {
+func (noLoader) Load(string) (any, error) {
 	return nil, errors.New("loading schemas from URLs is not supported")
 }
 
@@ -103,20 +103,20 @@ func addressOf(name string) string {
 	return base + (&url.URL{Path: strings.TrimPrefix(name, "./")}).EscapedPath()
 }
 
-func document(place string, text []byte) (any, *Misfit) {
+func document(path string, text []byte) (any, *Misfit) {
 	if i := longNumber(text); i >= 0 {
-		return nil, &Misfit{Field: place, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",
-			mostDigits)}
+		return nil, &Misfit{Field: path, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",
+			maxDigits)}
 	}
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {
-		return nil, &Misfit{Field: place, Rule: "is not valid JSON: " + err.Error()}
+		return nil, &Misfit{Field: path, Rule: "is not valid JSON: " + err.Error()}
 	}
 	return doc, nil
 }
 
 // findCycle reports a reference cycle that does not descend into the data.
-func (s *JSON) endless() *Misfit {
+func (s *JSON) findCycle() *Misfit {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
 		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
 			return &Misfit{Rule: "has a reference cycle that does not descend into the data"}
@@ -126,7 +126,7 @@ func (s *JSON) endless() *Misfit {
 }
 
 // explain converts a compile error of the library into a Violation that locates it in the schema.
-func (r *reading) explain(err error) Misfit {
+func (r *linter) explain(err error) Misfit {
 	var (
 		shape *jsonschema.SchemaValidationError
 		regex *jsonschema.InvalidRegexError
@@ -136,74 +136,74 @@ func (r *reading) explain(err error) Misfit {
 	switch {
 	case errors.As(err, &shape) && errors.As(shape.Err, &e):
 		m := explain(e)
-		m.Field = strings.TrimPrefix(placeAt(shape.URL)+"."+m.Field, ".")
+		m.Field = strings.TrimPrefix(pathAt(shape.URL)+"."+m.Field, ".")
 		if strings.HasSuffix(m.Rule, " regex") {
-			m.Rule = "cannot be used as a pattern" + ofGo
+			m.Rule = "cannot be used as a pattern" + re2Hint
 		}
 		return *m
 	case errors.As(err, &regex):
-		return Misfit{Field: placeAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + ofGo}
+		return Misfit{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + re2Hint}
 	case errors.As(err, &load):
-		return Misfit{Field: r.placeOf(load.URL),
+		return Misfit{Field: r.pathOf(load.URL),
 			Rule: "has an unresolved reference; the server does not load files or URLs, but `gesta apply` uploads files referenced by relative path"}
 	}
 	text := err.Error()
 	for _, ref := range r.refs {
 		if _, fragment, _ := strings.Cut(ref.to, "#"); fragment != "" && strings.Contains(text, fragment) {
-			return Misfit{Field: ref.place, Rule: "refers to a location that does not exist"}
+			return Misfit{Field: ref.path, Rule: "refers to a location that does not exist"}
 		}
 	}
 	return Misfit{Rule: strings.ReplaceAll(text, base, "")}
 }
 
 // re2Hint explains the supported pattern syntax.
-const ofGo = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
+const re2Hint = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
 
 // pathOf returns the path of the $ref that points to a URL.
-func (r *reading) placeOf(address string) string {
+func (r *linter) pathOf(address string) string {
 	for _, ref := range r.refs {
 		to, _, _ := strings.Cut(ref.to, "#")
 		if to != "" && (to == address || strings.HasSuffix(address, strings.TrimLeft(to, "./"))) {
-			return ref.place
+			return ref.path
 		}
 	}
 	return "$schema"
 }
 
 // pathAt converts one of the library's URLs into a path in the schema.
-func placeAt(address string) (place string) {
+func pathAt(address string) (path string) {
 	document, fragment, _ := strings.Cut(address, "#")
-	if place = strings.TrimPrefix(document, base); place == "main" || place == document {
-		place = ""
+	if path = strings.TrimPrefix(document, base); path == "main" || path == document {
+		path = ""
 	}
 	for _, part := range strings.Split(strings.Trim(fragment, "/"), "/") {
 		if name, err := url.PathUnescape(part); err == nil && part != "" {
-			place = below(place, strings.NewReplacer("~1", "/", "~0", "~").Replace(name))
+			path = memberPath(path, strings.NewReplacer("~1", "/", "~0", "~").Replace(name))
 		}
 	}
-	return place
+	return path
 }
 
 // Check validates data and returns the violation, or nil if it is valid. The data may have a byte-order mark or be in
 // UTF-16.
 func (s *JSON) Check(data []byte) *Misfit {
 	return Guard(func() *Misfit {
-		if s.table.sure(data) {
+		if s.table.certainlyValid(data) {
 			return nil
 		}
-		return s.ask(jsondata.Value(data))
+		return s.validateFully(jsondata.Value(data))
 	})
 }
 
 // validateFully decodes the data and runs the full validator.
-func (s *JSON) ask(data []byte) *Misfit {
+func (s *JSON) validateFully(data []byte) *Misfit {
 	if err := cost.CheckJSON(data, cost.MaxPayload, ""); err != nil {
 		return overLimit(err)
 	}
 	if i := longNumber(data); i >= 0 {
-		return &Misfit{Field: placeBehind(data[:i]),
+		return &Misfit{Field: pathAfter(data[:i]),
 			Rule: fmt.Sprintf("is a number whose length or exponent exceeds %d digits, which is not supported",
-				mostDigits)}
+				maxDigits)}
 	}
 	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {

@@ -12,9 +12,9 @@ func parsed(t *testing.T, text string, refs ...string) *JSON {
 	for i := 0; i+1 < len(refs); i += 2 {
 		all[refs[i]] = []byte(refs[i+1])
 	}
-	s, wrong := ParseJSON([]byte(text), all)
-	if len(wrong) > 0 {
-		t.Fatalf("%s: %v", text, wrong[0].Error())
+	s, problem := ParseJSON([]byte(text), all)
+	if len(problem) > 0 {
+		t.Fatalf("%s: %v", text, problem[0].Error())
 	}
 	return s
 }
@@ -114,9 +114,9 @@ func TestWhatWouldCheckNothingIsRefused(t *testing.T) {
 		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "type": "object", "definitions": {"a": {}}}`: "type is ignored next to $ref",
 		`{"a": `: "is not valid JSON",
 	} {
-		s, wrong := ParseJSON([]byte(text), nil)
-		if len(wrong) == 0 || s != nil || !strings.Contains(wrong[0].Error(), want) {
-			t.Errorf("%s\n got %v\nwant %s", text, wrong, want)
+		s, problem := ParseJSON([]byte(text), nil)
+		if len(problem) == 0 || s != nil || !strings.Contains(problem[0].Error(), want) {
+			t.Errorf("%s\n got %v\nwant %s", text, problem, want)
 		}
 	}
 	parsed(t, `{"x-owner": {"minim": 1}, "properties": {"requried": {"x-note": true}}}`)

@@ -51,7 +51,7 @@ var keywords = map[string]keyword{
 }
 
 // annotations lists the keywords that do not constrain data themselves.
-var aside = []string{"$schema", "$id", "id", "$ref", "$comment", "$defs", "definitions", "title", "description",
+var annotations = []string{"$schema", "$id", "id", "$ref", "$comment", "$defs", "definitions", "title", "description",
 	"default", "examples", "readOnly", "writeOnly", "deprecated"}
 
 func (k keyword) in(draft int) bool { return draft >= k.from && (k.until == 0 || draft <= k.until) }
@@ -69,80 +69,80 @@ func draftOf(doc any) int {
 }
 
 // linter finds the parts of a schema that validation would silently ignore.
-type reading struct {
-	draft   int
-	formats []string
-	wrong   []Misfit
-	refs    []reference
+type linter struct {
+	draft    int
+	formats  []string
+	problems []Misfit
+	refs     []reference
 }
 
 // reference is a $ref and its path in the schema.
-type reference struct{ place, to string }
+type reference struct{ path, to string }
 
-func (r *reading) refuse(place, format string, args ...any) *Misfit {
-	r.wrong = append(r.wrong, Misfit{Field: place, Rule: fmt.Sprintf(format, args...)})
-	return &r.wrong[len(r.wrong)-1]
+func (r *linter) refuse(path, format string, args ...any) *Misfit {
+	r.problems = append(r.problems, Misfit{Field: path, Rule: fmt.Sprintf(format, args...)})
+	return &r.problems[len(r.problems)-1]
 }
 
-func (r *reading) schema(place string, v any) {
+func (r *linter) schema(path string, v any) {
 	object, is := v.(map[string]any)
 	if !is {
 		return // true and false are valid schemas, and the metaschema rejects anything else
 	}
 	for _, name := range slices.Sorted(maps.Keys(object)) {
 		k, known := keywords[name]
-		switch at := below(place, name); {
+		switch at := memberPath(path, name); {
 		case strings.HasPrefix(name, "x-"):
 		case !known:
 			r.refuse(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
 		case !k.in(r.draft):
 			r.refuse(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
 		default:
-			r.below(at, k.has, object[name])
+			r.descend(at, k.has, object[name])
 		}
 	}
-	r.ineffective(place, object)
+	r.ineffective(path, object)
 	if to, is := object["$ref"].(string); is {
-		r.refs = append(r.refs, reference{below(place, "$ref"), to})
+		r.refs = append(r.refs, reference{memberPath(path, "$ref"), to})
 	}
 }
 
 // ineffective reports keywords that have no effect in their context.
-func (r *reading) ineffective(place string, object map[string]any) {
+func (r *linter) ineffective(path string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {
-			if _, there := object[name]; there {
-				r.refuse(below(place, name), "has no effect without if")
+			if _, present := object[name]; present {
+				r.refuse(memberPath(path, name), "has no effect without if")
 			}
 		}
 	}
 	if format, is := object["format"].(string); is && !slices.Contains(r.formats, format) {
-		r.refuse(below(place, "format"), "is %.60q, which is an unknown format and would have no effect",
+		r.refuse(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
 			format).Known = r.formats
 	}
 	if _, refers := object["$ref"]; !refers || r.draft >= 2019 {
 		return
 	}
 	for name := range object {
-		if !slices.Contains(aside, name) && !strings.HasPrefix(name, "x-") {
-			r.refuse(below(place, name), "is ignored next to $ref in this draft; put both in allOf")
+		if !slices.Contains(annotations, name) && !strings.HasPrefix(name, "x-") {
+			r.refuse(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
 		}
 	}
 }
 
-func (r *reading) below(place string, has content, v any) {
+func (r *linter) descend(path string, has content, v any) {
 	object, isObject := v.(map[string]any)
 	items, isList := v.([]any)
 	switch {
 	case has == oneSchema, has == oneOrSeveral && !isList:
-		r.schema(place, v)
+		r.schema(path, v)
 	case (has == schemaList || has == oneOrSeveral) && isList:
 		for i := range items {
-			r.schema(item(place, i), items[i])
+			r.schema(itemPath(path, i), items[i])
 		}
 	case (has == namedSchemas || has == namedOrNames) && isObject:
 		for _, name := range slices.Sorted(maps.Keys(object)) {
-			r.schema(below(place, name), object[name])
+			r.schema(memberPath(path, name), object[name])
 		}
 	}
 }

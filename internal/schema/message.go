@@ -57,11 +57,11 @@ func (s *Set) Message(name string) (*Message, bool) {
 	}
 	known := map[protoreflect.FullName]*layout{}
 	made := &Message{set: s, name: name, kind: m.Descriptor(), safeSize: math.MaxInt}
-	made.layout = made.lay(made.kind, known)
+	made.layout = made.buildLayout(made.kind, known)
 	return made, true
 }
 
-func (m *Message) lay(d protoreflect.MessageDescriptor, known map[protoreflect.FullName]*layout) *layout {
+func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protoreflect.FullName]*layout) *layout {
 	if l := known[d.FullName()]; l != nil {
 		return l
 	}
@@ -75,7 +75,7 @@ func (m *Message) lay(d protoreflect.MessageDescriptor, known map[protoreflect.F
 			text: f.Kind() == protoreflect.StringKind && utf8Only(f)}
 		s.packed = f.IsList() && s.wire != protowire.BytesType && s.wire != protowire.StartGroupType
 		if f.Message() != nil {
-			s.in = m.lay(f.Message(), known)
+			s.in = m.buildLayout(f.Message(), known)
 		}
 		if l.fields[f.Number()] = s; int(f.Number()) < len(l.first) {
 			l.first[f.Number()] = s
@@ -107,7 +107,7 @@ func utf8Only(f protoreflect.FieldDescriptor) bool {
 }
 
 // maxMessageDepth limits the nesting of messages.
-const deepestMessage = 1000
+const maxMessageDepth = 1000
 
 // Check validates encoded data and returns the violation, or nil if it is valid. Unknown fields are allowed, because a
 // later version may define them.
@@ -116,9 +116,9 @@ func (m *Message) Check(data []byte) *Misfit {
 }
 
 func (m *Message) validate(data []byte) *Misfit {
-	if wrong := m.check(data, deepestMessage); wrong != nil {
-		wrong.Field = strings.TrimSuffix(root+"."+wrong.Field, ".")
-		return wrong
+	if problem := m.check(data, maxMessageDepth); problem != nil {
+		problem.Field = strings.TrimSuffix(root+"."+problem.Field, ".")
+		return problem
 	}
 	if len(data) > m.safeSize {
 		if err := m.set.checkSize(data, m.kind); err != nil {
@@ -135,7 +135,7 @@ func (m *Message) validate(data []byte) *Misfit {
 	return nil
 }
 
-var errCut = &Misfit{Rule: "is not a valid Protobuf message: a field is truncated"}
+var errTruncated = &Misfit{Rule: "is not a valid Protobuf message: a field is truncated"}
 
 // Unknown returns the encoded top-level fields of data that the message does not define.
 func (m *Message) Unknown(data []byte) (fields []byte) {
@@ -154,22 +154,22 @@ func (m *Message) Unknown(data []byte) (fields []byte) {
 
 func (l *layout) check(b []byte, deep int) *Misfit {
 	if deep == 0 {
-		return &Misfit{Rule: fmt.Sprintf("has more than %d levels of nested messages", deepestMessage)}
+		return &Misfit{Rule: fmt.Sprintf("has more than %d levels of nested messages", maxMessageDepth)}
 	}
 	for len(b) > 0 {
 		number, wire, n := protowire.ConsumeTag(b)
 		if n < 0 {
-			return cut()
+			return truncated()
 		}
 		b = b[n:]
 		size := protowire.ConsumeFieldValue(number, wire, b)
 		if size < 0 {
-			return cut()
+			return truncated()
 		}
 		if s := l.slot(number); s != nil {
-			if wrong := s.check(number, wire, b[:size], deep); wrong != nil {
-				wrong.Field = strings.TrimSuffix(s.name+"."+wrong.Field, ".")
-				return wrong
+			if problem := s.check(number, wire, b[:size], deep); problem != nil {
+				problem.Field = strings.TrimSuffix(s.name+"."+problem.Field, ".")
+				return problem
 			}
 		}
 		b = b[size:]
@@ -177,13 +177,13 @@ func (l *layout) check(b []byte, deep int) *Misfit {
 	return nil
 }
 
-func cut() *Misfit { m := *errCut; return &m }
+func truncated() *Misfit { m := *errTruncated; return &m }
 
 func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, deep int) *Misfit {
 	switch {
 	case s.packed && wire == protowire.BytesType:
 		value, _ = protowire.ConsumeBytes(value)
-		return s.pack(value)
+		return s.checkPacked(value)
 	case wire != s.wire:
 		return &Misfit{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
 	case wire == protowire.StartGroupType:
@@ -203,7 +203,7 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 }
 
 // checkPacked checks that no value of a packed field is truncated.
-func (s *slot) pack(b []byte) *Misfit {
+func (s *slot) checkPacked(b []byte) *Misfit {
 	for len(b) > 0 {
 		n := protowire.ConsumeFieldValue(1, s.wire, b)
 		if n < 0 {
@@ -224,7 +224,7 @@ func (s *Set) Only(name string) ([]byte, error) {
 }
 
 // maxListed limits the number of messages listed in an error.
-const mostNamed = 20
+const maxListed = 20
 
 // messages returns the sorted names of the set's top-level messages, up to maxListed.
 func (s *Set) messages() (all []string) {
@@ -235,5 +235,5 @@ func (s *Set) messages() (all []string) {
 		return true
 	})
 	slices.Sort(all)
-	return all[:min(len(all), mostNamed)]
+	return all[:min(len(all), maxListed)]
 }

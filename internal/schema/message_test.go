@@ -54,12 +54,12 @@ func TestMessageMisfits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if wrong := m.Check(data); wrong != nil {
-		t.Errorf("a message of its own: %s", wrong.Error())
+	if problem := m.Check(data); problem != nil {
+		t.Errorf("a message of its own: %s", problem.Error())
 	}
 	later := protowire.AppendVarint(protowire.AppendTag(bytes.Clone(data), 99, protowire.VarintType), 5)
-	if wrong := m.Check(later); wrong != nil {
-		t.Errorf("a field of a later version: %s", wrong.Error())
+	if problem := m.Check(later); problem != nil {
+		t.Errorf("a field of a later version: %s", problem.Error())
 	}
 	text := func(number protowire.Number, value string) []byte {
 		return protowire.AppendString(protowire.AppendTag(nil, number, protowire.BytesType), value)
@@ -85,7 +85,7 @@ func TestTheWalkRefusesWhatTheLibraryDoes(t *testing.T) {
 		data := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 2, 4, 8, 10, 18, 26, 34, 50, 57, 11, 12, 0x80, 0xff,
 			'a'}), 0, 12).Draw(t, "data")
 		err := proto.Unmarshal(data, dynamicpb.NewMessage(m.kind))
-		if wrong := m.Check(data); err != nil && wrong == nil {
+		if problem := m.Check(data); err != nil && problem == nil {
 			t.Fatalf("%x fits, and the library says: %s", data, err)
 		}
 	})
@@ -125,7 +125,7 @@ func TestRequiredFields(t *testing.T) {
 		t.Fatal(err)
 	}
 	m, _ := s.Message("A")
-	if wrong := m.Check(nil); wrong == nil {
+	if problem := m.Check(nil); problem == nil {
 		t.Error("a required field may be missing")
 	}
 }

@@ -7,16 +7,16 @@ import (
 
 // maxDigits limits the number of digits of a number and the magnitude of its exponent. Larger numbers take too long to
 // compare.
-const mostDigits = 400
+const maxDigits = 400
 
 // longNumber returns the index of the first number in a JSON document that exceeds maxDigits, or -1 if there is none.
 func longNumber(doc []byte) int {
 	for i := 0; i < len(doc); {
 		switch c := doc[i]; {
 		case c == '"':
-			i = behindText(doc, i)
+			i = skipString(doc, i)
 		case c == '-' || '0' <= c && c <= '9':
-			end, long := behindNumber(doc, i)
+			end, long := skipNumber(doc, i)
 			if long {
 				return i
 			}
@@ -29,7 +29,7 @@ func longNumber(doc []byte) int {
 }
 
 // skipString returns the index after the JSON string that starts at i.
-func behindText(doc []byte, i int) int {
+func skipString(doc []byte, i int) int {
 	for i++; i < len(doc); i++ {
 		switch doc[i] {
 		case '"':
@@ -42,22 +42,22 @@ func behindText(doc []byte, i int) int {
 }
 
 // skipNumber returns the index after the number that starts at i, and whether the number is too long.
-func behindNumber(doc []byte, i int) (end int, long bool) {
-	digits, exponent, behind := 0, 0, false
+func skipNumber(doc []byte, i int) (end int, long bool) {
+	digits, exponent, inExponent := 0, 0, false
 	for ; i < len(doc); i++ {
 		switch c := doc[i]; {
-		case '0' <= c && c <= '9' && behind:
-			exponent = min(exponent*10+int(c-'0'), mostDigits+1)
+		case '0' <= c && c <= '9' && inExponent:
+			exponent = min(exponent*10+int(c-'0'), maxDigits+1)
 		case '0' <= c && c <= '9':
 			digits++
 		case c == 'e' || c == 'E':
-			behind = true
+			inExponent = true
 		case c == '.' || c == '+' || c == '-':
 		default:
-			return i, digits > mostDigits || exponent > mostDigits
+			return i, digits > maxDigits || exponent > maxDigits
 		}
 	}
-	return i, digits > mostDigits || exponent > mostDigits
+	return i, digits > maxDigits || exponent > maxDigits
 }
 
 // frame is an object or list that encloses the current position.
@@ -69,14 +69,14 @@ type frame struct {
 }
 
 // pathAfter returns the path of the value that follows the given prefix of a document.
-func placeBehind(beginning []byte) string {
+func pathAfter(beginning []byte) string {
 	d := json.NewDecoder(bytes.NewReader(beginning))
 	d.UseNumber()
 	var in []frame
 	for {
 		token, err := d.Token()
 		if err != nil {
-			return placeOf(in)
+			return pathOf(in)
 		}
 		switch token {
 		case json.Delim('{'), json.Delim('['):
@@ -100,14 +100,14 @@ func placeBehind(beginning []byte) string {
 	}
 }
 
-func placeOf(in []frame) string {
-	place := root
+func pathOf(in []frame) string {
+	path := root
 	for _, f := range in {
 		if f.list {
-			place = item(place, f.index)
+			path = itemPath(path, f.index)
 		} else {
-			place = below(place, f.name)
+			path = memberPath(path, f.name)
 		}
 	}
-	return place
+	return path
 }

@@ -43,7 +43,7 @@ func withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	members, _ := v.(map[string]any)
 	for i := range d.Fields().Len() {
 		f := d.Fields().Get(i)
-		if value, there := members[f.JSONName()]; there {
+		if value, present := members[f.JSONName()]; present {
 			members[f.JSONName()] = fieldWithNumbers(f, value)
 		}
 	}
@@ -89,7 +89,7 @@ func asNumber(v any) any {
 }
 
 // FromJSON converts JSON to an encoded message, or returns the violation that prevents it.
-func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
+func (m *Message) FromJSON(text []byte) (data []byte, problem *Misfit) {
 	data, _, err := m.set.Encode(m.name, text)
 	if err == nil {
 		return data, nil
@@ -101,12 +101,12 @@ func (m *Message) FromJSON(text []byte) (data []byte, wrong *Misfit) {
 	case errs.Internal:
 		return nil, &Misfit{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
 	}
-	wrong = &Misfit{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
+	problem = &Misfit{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
 	if strings.Contains(e.Message, "unknown field") { // the library's message may quote values, so it is not passed on
-		wrong.Rule = "is not a field of " + m.name
-		wrong.Known = m.Fields()
+		problem.Rule = "is not a field of " + m.name
+		problem.Known = m.Fields()
 	}
-	return nil, wrong
+	return nil, problem
 }
 
 // TooLarge reports whether data exceeds the limits on a decoded message, in which case JSON does not convert it.

@@ -36,9 +36,9 @@ func paidMessage(t *testing.T) *Message {
 
 func TestAMessageAsJSON(t *testing.T) {
 	m := paidMessage(t)
-	data, wrong := m.FromJSON([]byte(`{"buyer": "A<b", "cents": 9007199254740993, "parts": ["1"], "taxes": {"de": "19"}, "before": {"cents": "2"}, "tip": "5"}`))
-	if wrong != nil {
-		t.Fatal(wrong)
+	data, problem := m.FromJSON([]byte(`{"buyer": "A<b", "cents": 9007199254740993, "parts": ["1"], "taxes": {"de": "19"}, "before": {"cents": "2"}, "tip": "5"}`))
+	if problem != nil {
+		t.Fatal(problem)
 	}
 	for numbers, want := range map[bool]string{
 		false: `{"buyer":"A<b","cents":"9007199254740993","parts":["1"],"taxes":{"de":"19"},"before":{"buyer":"","cents":"2","parts":[],"taxes":{}},"tip":"5"}`,
@@ -59,9 +59,9 @@ func TestJSONThatIsNoMessage(t *testing.T) {
 		`{"buyr": "4111"}`:                 "data.buyr is not a field of shop.Paid",
 		`{"buyer": "a", "cents": "4111x"}`: "data.cents has a value that is invalid for shop.Paid",
 	} {
-		_, wrong := m.FromJSON([]byte(text))
-		if wrong == nil || wrong.Field+" "+wrong.Rule != want || strings.Contains(wrong.Rule, "4111") {
-			t.Errorf("%s: %+v; want %s", text, wrong, want)
+		_, problem := m.FromJSON([]byte(text))
+		if problem == nil || problem.Field+" "+problem.Rule != want || strings.Contains(problem.Rule, "4111") {
+			t.Errorf("%s: %+v; want %s", text, problem, want)
 		}
 	}
 }

@@ -154,18 +154,18 @@ func (d documents) keyword(q *quick, name string, v any, known map[string]*quick
 // keyword that causes it.
 func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*quick]bool{}) }
 
-func (q *quick) slowAt(place string, seen map[*quick]bool) (all []string) {
+func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
 	if q == nil || seen[q] {
 		return nil
 	}
 	seen[q] = true
 	if q.slow != "" {
-		return []string{q.slow + " of " + place}
+		return []string{q.slow + " of " + path}
 	}
 	for _, name := range slices.Sorted(maps.Keys(q.fields)) {
-		all = append(all, q.fields[name].is.slowAt(below(place, name), seen)...)
+		all = append(all, q.fields[name].is.slowAt(memberPath(path, name), seen)...)
 	}
-	return append(append(all, q.items.slowAt(place+"[]", seen)...), q.others.slowAt(place+".*", seen)...)
+	return append(append(all, q.items.slowAt(path+"[]", seen)...), q.others.slowAt(path+".*", seen)...)
 }
 
 func (q *quick) only(v any) bool {
@@ -189,7 +189,7 @@ func (q *quick) limit(name string, v any) bool {
 		return false
 	}
 	around := 0.0
-	if len(n) > mostExact || strings.ContainsAny(n.String(), "eE") {
+	if len(n) > maxExactDigits || strings.ContainsAny(n.String(), "eE") {
 		around = margin(f)
 	}
 	switch name {
@@ -213,7 +213,7 @@ func (q *quick) limit(name string, v any) bool {
 
 // require assigns a bit to each required field.
 func (d documents) require(q *quick, s map[string]any) {
-	for i, name := range textsIn(s["required"]) {
+	for i, name := range stringsIn(s["required"]) {
 		if i >= 64 {
 			q.unsure, q.slow = true, "required"
 			return

@@ -16,8 +16,8 @@ func TestTheQuickCheckIsNeverWrong(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
 		text, _ := json.Marshal(anySchema(2, names).Draw(t, "schema"))
-		s, wrong := ParseJSON(text, nil)
-		if len(wrong) > 0 {
+		s, problem := ParseJSON(text, nil)
+		if len(problem) > 0 {
 			t.Skip("no schema")
 		}
 		for range 5 {
@@ -28,8 +28,8 @@ func TestTheQuickCheckIsNeverWrong(t *testing.T) {
 }
 
 func neverWrong(t rapid.TB, s *JSON, doc []byte) {
-	if s.table.sure(doc) {
-		if m := s.ask(jsondata.Value(doc)); m != nil {
+	if s.table.certainlyValid(doc) {
+		if m := s.validateFully(jsondata.Value(doc)); m != nil {
 			t.Fatalf("%q\nit is sure, and the library says: %s", doc, m.Error())
 		}
 	}
@@ -87,7 +87,7 @@ func TestTheQuickCheckOfFormats(t *testing.T) {
 			text += part
 		}
 		for name, s := range formats {
-			if doc := []byte(`"` + text + `"`); s.table.sure(doc) && s.ask(doc) != nil {
+			if doc := []byte(`"` + text + `"`); s.table.certainlyValid(doc) && s.validateFully(doc) != nil {
 				t.Fatalf("%s is taken for a %s", text, name)
 			}
 		}
@@ -99,9 +99,9 @@ func TestTheQuickCheckOfNumbers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := numbers.Draw(t, "limit")
 		for _, name := range []string{"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum"} {
-			s, wrong := ParseJSON([]byte(`{"`+name+`": `+limit+`}`), nil)
-			if wrong != nil {
-				t.Fatal(wrong[0].Error())
+			s, problem := ParseJSON([]byte(`{"`+name+`": `+limit+`}`), nil)
+			if problem != nil {
+				t.Fatal(problem[0].Error())
 			}
 			for _, doc := range []string{limit, limit + "0", limit + ".0", limit + "1", limit[:len(limit)-1], "0", numbers.Draw(t, "number")} {
 				neverWrong(t, s, []byte(doc))
@@ -110,11 +110,11 @@ func TestTheQuickCheckOfNumbers(t *testing.T) {
 	})
 	s := parsed(t, `{"minimum": 0, "exclusiveMaximum": 100.5}`)
 	for _, doc := range []string{"0", "0.00", "100.4999", "100.49999999999"} {
-		if !s.table.sure([]byte(doc)) {
+		if !s.table.certainlyValid([]byte(doc)) {
 			t.Errorf("it asks the library about %s", doc)
 		}
 	}
-	if parsed(t, `{}`).table.sure([]byte("0." + strings.Repeat("0", mostDigits) + "1")) {
+	if parsed(t, `{}`).table.certainlyValid([]byte("0." + strings.Repeat("0", maxDigits) + "1")) {
 		t.Error("it is sure of a number that is too long")
 	}
 }
@@ -122,7 +122,7 @@ func TestTheQuickCheckOfNumbers(t *testing.T) {
 func TestTheQuickCheckCountsCharacters(t *testing.T) {
 	s := parsed(t, `{"minLength": 4, "maxLength": 4}`)
 	for doc, want := range map[string]bool{`"Jörg"`: true, `"J\u00f6rg"`: true, `"öäü"`: false, `"\n\n"`: false, `"12345"`: false} {
-		if got := s.table.sure([]byte(doc)); got != want {
+		if got := s.table.certainlyValid([]byte(doc)); got != want {
 			t.Errorf("%s: %v", doc, got)
 		}
 	}
@@ -138,13 +138,13 @@ const order = `{"buyer": "Ann Example", "total": 1234.5, "state": "open", "at": 
 
 func TestTheQuickCheckIsSureOfTheUsual(t *testing.T) {
 	s := parsed(t, usual)
-	if !s.table.sure([]byte(order)) {
+	if !s.table.certainlyValid([]byte(order)) {
 		t.Error("it asks the library about a usual event")
 	}
 	for _, doc := range []string{
 		`{"buyer": "Jörg", "total": 0.30000000000000004}`, `{"buyer": "J\u00f6rg \"J\"", "total": 0, "größe": 1}`, ` { "buyer":"" , "total":1.0,"a\/b":[ ] , "b":[-0.5,{ }]}` + "\n",
 	} {
-		if !s.table.sure([]byte(doc)) {
+		if !s.table.certainlyValid([]byte(doc)) {
 			t.Errorf("it asks the library about %s", doc)
 		}
 	}
@@ -159,7 +159,7 @@ func TestWhatIsSlowIsNamed(t *testing.T) {
 	}
 	named := parsed(t, `{"$id": "https://shop.example/order", "properties": {"id": {"type": "string"}, "anchor": true, "of": {"$ref": "#/$defs/id"}},
 		"$defs": {"id": {"type": "integer"}}}`)
-	if slow := named.Slow(); slow != nil || !named.table.sure([]byte(`{"id": "a", "of": 1}`)) || named.table.sure([]byte(`{"id": "a", "of": "b"}`)) {
+	if slow := named.Slow(); slow != nil || !named.table.certainlyValid([]byte(`{"id": "a", "of": 1}`)) || named.table.certainlyValid([]byte(`{"id": "a", "of": "b"}`)) {
 		t.Errorf("fields that are named like keywords: %q", slow)
 	}
 	if slow := parsed(t, `{"properties": {"a": {"$id": "https://shop.example/a", "$ref": "#"}}}`).Slow(); slow == nil {
@@ -182,7 +182,7 @@ func BenchmarkCheck(b *testing.B) {
 	})
 	b.Run("library", func(b *testing.B) {
 		for b.Loop() {
-			_ = s.ask(data)
+			_ = s.validateFully(data)
 		}
 	})
 }

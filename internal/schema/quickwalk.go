@@ -10,13 +10,13 @@ import (
 )
 
 // certainlyValid reports whether data is known to be valid. A false result is inconclusive.
-func (q *quick) sure(data []byte) bool {
+func (q *quick) certainlyValid(data []byte) bool {
 	w := walk{b: data}
-	return w.value(q, deepestWalk) && w.next() == 0 && w.i == len(data)
+	return w.value(q, maxWalkDepth) && w.next() == 0 && w.i == len(data)
 }
 
 // maxWalkDepth limits the nesting that the fast path handles.
-const deepestWalk = 200
+const maxWalkDepth = 200
 
 // walk scans a document in a single pass. Each method reports whether the input that it consumed is certainly valid.
 type walk struct {
@@ -35,10 +35,10 @@ func (w *walk) next() byte {
 }
 
 // take consumes c, after optional whitespace.
-func (w *walk) take(c byte) bool { return w.next() == c && w.pass(c) }
+func (w *walk) take(c byte) bool { return w.next() == c && w.consume(c) }
 
 // consume consumes c if it is the next byte.
-func (w *walk) pass(c byte) bool {
+func (w *walk) consume(c byte) bool {
 	if w.i == len(w.b) || w.b[w.i] != c {
 		return false
 	}
@@ -63,7 +63,7 @@ func (w *walk) value(q *quick, deep int) bool {
 		return q.kinds&isList != 0 && w.list(q, deep)
 	case '"':
 		text, ok := w.text()
-		return ok && q.kinds&isText != 0 && q.takes(text)
+		return ok && q.kinds&isText != 0 && q.acceptsString(text)
 	case 't':
 		return q.kinds&isBool != 0 && w.word("true")
 	case 'f':
@@ -154,7 +154,7 @@ func escape(b []byte) int {
 	return 0
 }
 
-func (q *quick) takes(text []byte) bool {
+func (q *quick) acceptsString(text []byte) bool {
 	if q.shortest > 0 || q.longest < math.MaxInt {
 		if n := utf8.RuneCount(text); n < q.shortest || n > q.longest {
 			return false
@@ -165,10 +165,10 @@ func (q *quick) takes(text []byte) bool {
 
 const (
 	// maxExactDigits is the number of digits up to which numbers compare exactly as floats.
-	mostExact = 15
+	maxExactDigits = 15
 	// maxApproxDigits is the number of digits before or after the decimal point up to which a float is accurate to
 	// within margin.
-	mostSure = 50
+	maxApproxDigits = 50
 )
 
 // margin returns an upper bound on the rounding error of a parsed float.
@@ -176,27 +176,27 @@ func margin(f float64) float64 { return max(math.Abs(f), 1) * 1e-9 }
 
 // number consumes a number without an exponent.
 func (w *walk) number(q *quick) bool {
-	negative := w.pass('-')
-	zero := w.pass('0')
+	negative := w.consume('-')
+	zero := w.consume('0')
 	value, whole := w.digits(0)
-	behind := 0
+	fraction := 0
 	if zero == (whole > 0) || q.kinds&isWhole == 0 {
 		return false
 	}
-	if w.pass('.') {
-		if value, behind = w.digits(value); behind == 0 || q.kinds&isNumber == 0 {
+	if w.consume('.') {
+		if value, fraction = w.digits(value); fraction == 0 || q.kinds&isNumber == 0 {
 			return false
 		}
-		value /= math.Pow10(behind)
+		value /= math.Pow10(fraction)
 	}
 	if negative {
 		value = -value
 	}
-	if whole+behind <= mostExact {
+	if whole+fraction <= maxExactDigits {
 		return value >= q.low && value <= q.high
 	}
 	around := margin(value)
-	return max(whole, behind) <= mostSure && value-around >= q.low && value+around <= q.high
+	return max(whole, fraction) <= maxApproxDigits && value-around >= q.low && value+around <= q.high
 }
 
 // digits consumes a run of digits. It returns before with those digits appended, and their count.

@@ -88,14 +88,14 @@ func longestMessageName(messages []*descriptorpb.DescriptorProto) (longest int) 
 }
 
 // maxImportDepth limits the length of an import chain, which also catches import cycles.
-const deepest = 64
+const maxImportDepth = 64
 
 // add registers a file after its imports, regardless of their order in the set.
 func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descriptorpb.FileDescriptorProto, depth int) error {
 	if _, err := s.files.FindFileByPath(f.GetName()); err == nil {
 		return nil
 	}
-	if depth > deepest {
+	if depth > maxImportDepth {
 		return errs.New(errs.Invalid, "has an import cycle involving %q", f.GetName())
 	}
 	for _, name := range f.GetDependency() {
@@ -171,11 +171,11 @@ func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error)
 	if len(bytes.TrimSpace(text)) > 0 {
 		options := protojson.UnmarshalOptions{Resolver: s.types, RecursionLimit: cost.MaxProtoDepth}
 		if err := options.Unmarshal(text, m); err != nil {
-			return nil, true, notParsed(name, err)
+			return nil, true, parseError(name, err)
 		}
 	}
 	if data, err = (proto.MarshalOptions{Deterministic: true}).Marshal(m); err != nil {
-		return nil, true, notParsed(name, err)
+		return nil, true, parseError(name, err)
 	}
 	return data, true, nil
 }
@@ -214,7 +214,7 @@ func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
 var named = regexp.MustCompile(`field "?([\w.]+)"?`)
 
 // parseError converts a protojson error into one that names the field.
-func notParsed(name string, err error) error {
+func parseError(name string, err error) error {
 	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
 	e := errs.New(errs.Invalid, "the data is not a valid %s: %s", name, text)
 	if field := named.FindStringSubmatch(text); field != nil {

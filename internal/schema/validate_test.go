@@ -144,8 +144,8 @@ func TestValidatorAgreesWithLibrary(t *testing.T) {
 				agreesWithLibrary(t, meta, []byte(metaText), text)
 				agreesWithLibrary(t, meta, []byte(metaText), []byte(`{"items": {"not": {"minLength": "x"}}}`))
 			}
-			s, wrong := ParseJSON(text, nil)
-			if wrong != nil {
+			s, problem := ParseJSON(text, nil)
+			if problem != nil {
 				continue
 			}
 			for range 25 {
@@ -249,8 +249,8 @@ func FuzzValidator(f *testing.F) {
 		if new(Complexity).Add(text) != nil {
 			return
 		}
-		s, wrong := ParseJSON(text, nil)
-		if wrong != nil {
+		s, problem := ParseJSON(text, nil)
+		if problem != nil {
 			return
 		}
 		if m := s.Check(data); m != nil && m.Panic != nil {

@@ -31,20 +31,20 @@ func (a *violation) before(b *violation) bool {
 // describe reports the violation without revealing any value of the data.
 func (a *violation) describe() *Misfit {
 	const maxPlace = 1024
-	place := root
+	path := root
 	for ; a.inner != nil; a = a.inner {
 		switch {
-		case len(place) > maxPlace:
+		case len(path) > maxPlace:
 		case a.index >= 0:
-			place = item(place, a.index)
+			path = itemPath(path, a.index)
 		default:
-			place = below(place, a.name)
+			path = memberPath(path, a.name)
 		}
 	}
-	if len(place) > maxPlace {
-		place += "…"
+	if len(path) > maxPlace {
+		path += "…"
 	}
-	return misfit(place, a.kind)
+	return newViolation(path, a.kind)
 }
 
 // outcome is the result of applying a subschema to a value. It summarizes the violations in constant space.

@@ -29,12 +29,12 @@ type Fault struct {
 
 // Check validates a commit against schemas that are at least as new as resource version minVersion. It returns an error
 // only if this node cannot load that version yet; a violation is reported in the result.
-func (b *Book) Check(c *event.Commit, least uint64) (event.Checked, error) {
-	e, err := b.atLeast(least)
+func (b *Book) Check(c *event.Commit, minVersion uint64) (event.Checked, error) {
+	e, err := b.atLeast(minVersion)
 	if err != nil {
 		return event.Checked{}, err
 	}
-	checked := event.Checked{By: max(e.change, least)}
+	checked := event.Checked{By: max(e.change, minVersion)}
 	if len(e.topics) == 0 {
 		return checked, nil
 	}
@@ -49,7 +49,7 @@ func (b *Book) Check(c *event.Commit, least uint64) (event.Checked, error) {
 			continue
 		}
 		for j := range s.Events {
-			f := t.fault(string(s.Topic), &s.Events[j])
+			f := t.validateEvent(string(s.Topic), &s.Events[j])
 			if f == nil {
 				continue
 			}
@@ -73,10 +73,10 @@ func (b *Book) refuse(checked event.Checked, f counted) event.Checked {
 }
 
 // validateEvent returns the violation of an event, or nil if it is valid.
-func (t *topic) fault(name string, p *event.Prepared) *Fault {
+func (t *topic) validateEvent(name string, p *event.Prepared) *Fault {
 	c := t.types[string(p.Type)]
 	if c == nil {
-		if !t.required || strings.HasPrefix(string(p.Type), ownTypes) {
+		if !t.required || strings.HasPrefix(string(p.Type), systemTypePrefix) {
 			return nil
 		}
 		f := &Fault{Topic: name, Type: string(p.Type), Enforced: true}
@@ -86,22 +86,22 @@ func (t *topic) fault(name string, p *event.Prepared) *Fault {
 		return f
 	}
 	version, contentType, data := eventwire.ViewPayload(p.Bytes)
-	m := c.misfit(version, string(contentType), data)
+	m := c.validate(version, string(contentType), data)
 	if m == nil {
 		return nil
 	}
 	f := &Fault{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
 		Enforced: c.Spec.Mode == resource.Enforce, Misfit: *m}
 	if m.Code() == errs.Invalid {
-		f.advice = c.other(version, string(contentType), data)
+		f.advice = c.suggestVersion(version, string(contentType), data)
 	}
 	return f
 }
 
 // systemTypePrefix is the prefix of the event types that the server writes itself.
-const ownTypes = "gesta."
+const systemTypePrefix = "gesta."
 
-func (c *Contract) misfit(version uint32, contentType string, data []byte) *schema.Misfit {
+func (c *Contract) validate(version uint32, contentType string, data []byte) *schema.Misfit {
 	if c.panicked != nil {
 		return c.panicked
 	}
@@ -110,17 +110,17 @@ func (c *Contract) misfit(version uint32, contentType string, data []byte) *sche
 		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
 			numbers(c.Versions()))}
 	}
-	return misfit(form, contentType, data)
+	return checkForm(form, contentType, data)
 }
 
 func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
 // suggestVersion returns a hint that names another version which accepts the data, or "".
-func (c *Contract) other(than uint32, contentType string, data []byte) string {
+func (c *Contract) suggestVersion(than uint32, contentType string, data []byte) string {
 	const maxTried = 8 // each costs a full validation
 	versions := c.Versions()
 	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
-		if number != than && misfit(c.versions[number], contentType, data) == nil {
+		if number != than && checkForm(c.versions[number], contentType, data) == nil {
 			return fmt.Sprintf("; the data matches version %d: send schema_version %[1]d", number)
 		}
 	}
@@ -130,7 +130,7 @@ func (c *Contract) other(than uint32, contentType string, data []byte) string {
 // refusal returns the error for the appender, which identifies the event by its indexes in the commit.
 func (f *Fault) refusal(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
-	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.last(), f.Known), f.by(),
+	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.lastName(), f.Known), f.schemaSuffix(),
 		f.advice).With("field", field)
 	return f.withCause(e.With("schema", f.Schema))
 }
@@ -144,14 +144,14 @@ func (f *Fault) withCause(e *errs.Error) error {
 }
 
 // lastName returns the last name in the field's path, or the event type if it has no schema.
-func (f *Fault) last() string {
+func (f *Fault) lastName() string {
 	if f.Schema == "" {
 		return f.Type
 	}
 	return f.Field[strings.LastIndexByte(f.Field, '.')+1:]
 }
 
-func (f *Fault) by() string {
+func (f *Fault) schemaSuffix() string {
 	if f.Schema == "" {
 		return ""
 	}
@@ -166,9 +166,9 @@ func (b *Book) Fits(topic, typ string, version uint32, contentType string, data 
 		return nil
 	}
 	made := eventwire.Event{ID: "-", Type: typ, SchemaVersion: version, ContentType: contentType, Data: data}
-	f := t.fault(topic, &event.Prepared{Type: []byte(typ), Bytes: eventwire.AppendEvent(nil, &made)})
+	f := t.validateEvent(topic, &event.Prepared{Type: []byte(typ), Bytes: eventwire.AppendEvent(nil, &made)})
 	if f == nil || !f.Enforced {
 		return nil
 	}
-	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.by()))
+	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.schemaSuffix()))
 }

@@ -25,7 +25,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	if !is {
 		return d, nil
 	}
-	c := completion{ctx: ctx, of: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), sent: sent}
+	c := completion{ctx: ctx, decl: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), sent: sent}
 	full := *spec
 	full.Versions = maps.Clone(spec.Versions)
 	size := 0
@@ -85,14 +85,14 @@ func (c *completion) checkComplexity(spec *resource.EventSchema) {
 
 type completion struct {
 	ctx      context.Context
-	of       *resource.Declaration
+	decl     *resource.Declaration
 	dir      string
 	sent     map[string][]byte
 	problems resource.Problems
 }
 
 func (c *completion) refuse(field, format string, args ...any) {
-	c.problems.Add(c.of.Problem(field, format, args...))
+	c.problems.Add(c.decl.Problem(field, format, args...))
 }
 
 // file returns an uploaded file by its name relative to the resource's file.
@@ -195,7 +195,7 @@ func (c *completion) proto(field string, v *resource.SchemaVersion) {
 		return
 	}
 	v.Proto = ""
-	c.keep(field, set, v)
+	c.storeDescriptors(field, set, v)
 }
 
 func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
@@ -209,11 +209,11 @@ func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
 		c.refuse(field, "is not valid base64; use @ followed by the file name")
 		return
 	}
-	c.keep(field, set, v)
+	c.storeDescriptors(field, set, v)
 }
 
 // storeDescriptors stores in v only the descriptors that its message needs.
-func (c *completion) keep(field string, description []byte, v *resource.SchemaVersion) {
+func (c *completion) storeDescriptors(field string, description []byte, v *resource.SchemaVersion) {
 	set, err := schema.Parse(description)
 	if err != nil {
 		c.refuse(field, "%s", errs.As(err).Message)

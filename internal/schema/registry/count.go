@@ -11,7 +11,7 @@ import (
 )
 
 // maxCounted limits the number of fields that are counted separately. Further violations are counted without a field.
-const mostCounted = 1000
+const maxCounted = 1000
 
 // Tally counts the violations of one field in one schema version.
 type Tally struct {
@@ -25,7 +25,7 @@ type Tally struct {
 	Time time.Time
 }
 
-type tallied struct {
+type tallyKey struct {
 	schema, topic, kind string
 	version             uint32
 	field               string
@@ -34,7 +34,7 @@ type tallied struct {
 // counts holds the violations seen on the shards that this node leads or has led.
 type counts struct {
 	mu  sync.Mutex
-	all map[tallied]*Tally
+	all map[tallyKey]*Tally
 }
 
 // counted is a violation together with the event's indexes in its commit.
@@ -69,17 +69,17 @@ func (c *counts) written(call *event.Call, all []counted) {
 func (c *counts) tally(f counted, count func(*Tally)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := tallied{f.Schema, f.Topic, f.Type, f.Version, withoutIndexes(f.Field)}
+	key := tallyKey{f.Schema, f.Topic, f.Type, f.Version, withoutIndexes(f.Field)}
 	if f.Schema == "" {
 		key.kind = "" // the appender chooses the type, so its cardinality is unbounded
 	}
-	if c.all[key] == nil && len(c.all) >= mostCounted {
-		key = tallied{schema: f.Schema, topic: f.Topic}
+	if c.all[key] == nil && len(c.all) >= maxCounted {
+		key = tallyKey{schema: f.Schema, topic: f.Topic}
 	}
 	t := c.all[key]
 	if t == nil {
 		if c.all == nil {
-			c.all = map[tallied]*Tally{}
+			c.all = map[tallyKey]*Tally{}
 		}
 		t = &Tally{Schema: key.schema, Topic: key.topic, Type: key.kind, Version: key.version, Field: key.field}
 		c.all[key] = t

@@ -28,7 +28,7 @@ type edits []*edit
 var errTwice = errors.New("is listed twice, or is nested in another listed field")
 
 // insert adds and returns an empty edit for a path. The path must neither contain nor be inside that of another edit.
-func (all *edits) at(names []string) (*edit, error) {
+func (all *edits) insert(names []string) (*edit, error) {
 	i, there := all.find(names[0])
 	switch {
 	case there && (len(names) == 1 || (*all)[i].within == nil):
@@ -39,7 +39,7 @@ func (all *edits) at(names []string) (*edit, error) {
 	if len(names) == 1 {
 		return (*all)[i], nil
 	}
-	return (*all)[i].within.at(names[1:])
+	return (*all)[i].within.insert(names[1:])
 }
 
 func (all edits) find(name string) (int, bool) {
@@ -74,7 +74,7 @@ func (all edits) apply(object []byte, s *filter.Scope) ([]byte, error) {
 		case all[i].drop, written[i] && next[i] != nil:
 			continue
 		case all[i].within != nil:
-			if value, err = all[i].inside(value, s); err != nil {
+			if value, err = all[i].applyNested(value, s); err != nil {
 				return nil, err
 			}
 		case next[i] != nil:
@@ -87,7 +87,7 @@ func (all edits) apply(object []byte, s *filter.Scope) ([]byte, error) {
 	}
 	for i, e := range all {
 		if e.within != nil && !written[i] {
-			if next[i], err = e.within.made(s); err != nil {
+			if next[i], err = e.within.newObject(s); err != nil {
 				return nil, err
 			}
 		}
@@ -117,7 +117,7 @@ func (all edits) values(s *filter.Scope) ([][]byte, error) {
 }
 
 // newObject returns an object with the fields that the edits set, or nil if they set none.
-func (all edits) made(s *filter.Scope) ([]byte, error) {
+func (all edits) newObject(s *filter.Scope) ([]byte, error) {
 	object, err := all.apply([]byte("{}"), s)
 	if err != nil || len(object) == len("{}") {
 		return nil, err
@@ -126,11 +126,11 @@ func (all edits) made(s *filter.Scope) ([]byte, error) {
 }
 
 // applyNested applies the nested edits to a member's value.
-func (e *edit) inside(value []byte, s *filter.Scope) ([]byte, error) {
+func (e *edit) applyNested(value []byte, s *filter.Scope) ([]byte, error) {
 	if value[0] == '{' {
 		return e.within.apply(value, s)
 	}
-	object, err := e.within.made(s)
+	object, err := e.within.newObject(s)
 	switch {
 	case err != nil:
 		return nil, err
@@ -158,7 +158,7 @@ func nameOf(name string) []byte {
 
 // splitPath splits a field path such as buyer, address.city or address["a.b"] into its names. The syntax is the same as
 // in error messages.
-func namesIn(place string) (names []string, err error) {
+func splitPath(place string) (names []string, err error) {
 	for rest := place; ; {
 		name, after := rest, ""
 		if i := strings.IndexAny(rest, ".["); i >= 0 {

@@ -24,10 +24,10 @@ type Events interface {
 // Findings summarizes the result of validating stored events against a schema.
 type Findings struct {
 	Events, Unfit uint64
-	all           map[place]*Finding
+	all           map[findingKey]*Finding
 }
 
-type place struct {
+type findingKey struct {
 	version uint32
 	field   string
 }
@@ -46,22 +46,22 @@ type Finding struct {
 func (f *Findings) add(c *Contract, v *eventwire.View) {
 	f.Events++
 	version, contentType, data := eventwire.ViewPayload(v.Event)
-	m := c.misfit(version, string(contentType), data)
+	m := c.validate(version, string(contentType), data)
 	if m == nil {
-		m = c.misfitLater(version, v)
+		m = c.validateMigrated(version, v)
 	}
 	if m == nil {
 		return
 	}
 	f.Unfit++
-	at := place{version, withoutIndexes(m.Field)}
-	if f.all[at] == nil && len(f.all) >= mostCounted {
+	at := findingKey{version, withoutIndexes(m.Field)}
+	if f.all[at] == nil && len(f.all) >= maxCounted {
 		at.field = ""
 	}
 	one := f.all[at]
 	if one == nil {
 		if f.all == nil {
-			f.all = map[place]*Finding{}
+			f.all = map[findingKey]*Finding{}
 		}
 		one = &Finding{Version: version, Field: at.field, Rule: m.Rule, Key: string(v.Key), Revision: v.Revision}
 		f.all[at] = one
@@ -70,7 +70,7 @@ func (f *Findings) add(c *Contract, v *eventwire.View) {
 }
 
 // validateMigrated migrates an event through each later version and returns the first violation, or nil.
-func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit {
+func (c *Contract) validateMigrated(version uint32, v *eventwire.View) *schema.Misfit {
 	for {
 		next, more := c.steps[version]
 		if !more {
@@ -83,10 +83,10 @@ func (c *Contract) misfitLater(version uint32, v *eventwire.View) *schema.Misfit
 			err = c.migrate(&e, v, version)
 		}
 		if err != nil {
-			return &schema.Misfit{Field: placeOf(version) + ".migrate", Rule: "cannot be applied: " +
-				strings.TrimPrefix(err.Error(), placeOf(version)+".migrate: ")}
+			return &schema.Misfit{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " +
+				strings.TrimPrefix(err.Error(), versionPath(version)+".migrate: ")}
 		}
-		if m := misfit(c.versions[version], e.ContentType, e.Data); m != nil {
+		if m := checkForm(c.versions[version], e.ContentType, e.Data); m != nil {
 			return &schema.Misfit{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
 				version)}
 		}
@@ -102,32 +102,32 @@ func (f *Findings) Sorted() []*Finding {
 
 const (
 	// maxSampled is the number of oldest events, and also of newest events, that are sampled for each version.
-	mostTried = 1000
+	maxSampled = 1000
 	// sampleTimeout limits the duration of sampling, because events of a version may be rare.
-	trialFor = 3 * time.Second
+	sampleTimeout = 3 * time.Second
 )
 
 // versionIs is a predicate that matches the events of one version.
-type versioned uint32
+type versionIs uint32
 
 // Match implements event.Predicate.
-func (n versioned) Match(_ []byte, v *eventwire.View) (bool, error) {
+func (n versionIs) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return eventwire.ViewVersion(v.Event) == uint32(n), nil
 }
 
 // String returns the equivalent expression, for evaluation on another node.
-func (n versioned) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
+func (n versionIs) String() string { return fmt.Sprintf("schema_version == %d", uint32(n)) }
 
 // Try validates the oldest and newest events of each version against a schema. The oldest are the most likely to
 // differ.
 func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	f := &Findings{}
 	for _, version := range c.Versions() {
 		seen := map[string]bool{}
 		for _, last := range []bool{false, true} {
-			if err := f.some(ctx, log, c, version, last, seen); err != nil && ctx.Err() == nil {
+			if err := f.sample(ctx, log, c, version, last, seen); err != nil && ctx.Err() == nil {
 				return f, err
 			}
 		}
@@ -136,10 +136,10 @@ func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
 }
 
 // sample validates the oldest or newest events of a version, skipping those already seen.
-func (f *Findings) some(
+func (f *Findings) sample(
 	ctx context.Context, log Events, c *Contract, version uint32, last bool, seen map[string]bool,
 ) error {
-	return some(ctx, log, c, version, last, func(v *eventwire.View) {
+	return sampleVersion(ctx, log, c, version, last, func(v *eventwire.View) {
 		if at := fmt.Sprintf("%d %s", v.Revision, v.Key); !seen[at] {
 			seen[at] = true
 			f.add(c, v)
@@ -168,7 +168,7 @@ func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
 }
 
 // maxNoted limits the number of fields listed in the output of an apply.
-const mostNoted = 5
+const maxNoted = 5
 
 // Notes summarizes the findings for the operator.
 func (f *Findings) Notes(c *Contract) []string {
@@ -181,7 +181,7 @@ func (f *Findings) Notes(c *Contract) []string {
 	notes := []string{fmt.Sprintf("of %d sampled events, %d violate the schema; check all events with `gesta schemas check %s`",
 		f.Events, f.Unfit, c.Name)}
 	for i, one := range f.Sorted() {
-		if i == mostNoted {
+		if i == maxNoted {
 			break
 		}
 		notes = append(notes, one.note(c))
@@ -192,17 +192,17 @@ func (f *Findings) Notes(c *Contract) []string {
 // Costs returns a note for each version whose validation cannot use the fast path.
 func (c *Contract) Costs() (notes []string) {
 	for _, version := range c.Versions() {
-		form, _ := c.versions[version].(asJSON)
+		form, _ := c.versions[version].(jsonForm)
 		if form.JSON == nil {
 			continue
 		}
 		if slow := form.Slow(); len(slow) > 0 {
 			more := ""
-			if len(slow) > mostNoted {
-				more = fmt.Sprintf(" and %d more", len(slow)-mostNoted)
+			if len(slow) > maxNoted {
+				more = fmt.Sprintf(" and %d more", len(slow)-maxNoted)
 			}
 			notes = append(notes, fmt.Sprintf("version %d: validation is about 20 times slower because of %s%s", version,
-				strings.Join(slow[:min(len(slow), mostNoted)], ", "), more))
+				strings.Join(slow[:min(len(slow), maxNoted)], ", "), more))
 		}
 	}
 	return notes

@@ -10,22 +10,22 @@ import (
 
 // jsonForm and messageForm implement Form for JSON Schemas and Protobuf messages.
 type (
-	asJSON    struct{ *schema.JSON }
-	asMessage struct{ *schema.Message }
+	jsonForm    struct{ *schema.JSON }
+	messageForm struct{ *schema.Message }
 )
 
 // checkForm validates data and its content type against a form.
-func misfit(f Form, contentType string, data []byte) *schema.Misfit {
+func checkForm(f Form, contentType string, data []byte) *schema.Misfit {
 	return schema.Guard(func() *schema.Misfit { return validate(f, contentType, data) })
 }
 
 func validate(f Form, contentType string, data []byte) *schema.Misfit {
-	switch _, text := f.(asJSON); {
+	switch _, text := f.(jsonForm); {
 	case contentType == "":
 	case text && !jsondata.IsType(contentType):
 		return &schema.Misfit{Field: "content_type", Rule: "must be a JSON media type, because the schema is a JSON Schema"}
 	case !text && isObject(contentType, data):
-		if _, wrong := f.(asMessage).FromJSON(data); wrong != nil {
+		if _, wrong := f.(messageForm).FromJSON(data); wrong != nil {
 			return wrong
 		}
 		return &schema.Misfit{Field: "data", Rule: "is JSON, but the schema describes a Protobuf message; send it as " +
@@ -47,7 +47,7 @@ func isProtobuf(contentType string) bool {
 }
 
 // versionPath returns the path of a version in a schema resource.
-func placeOf(version uint32) string { return "versions." + strconv.FormatUint(uint64(version), 10) }
+func versionPath(version uint32) string { return "versions." + strconv.FormatUint(uint64(version), 10) }
 
 func join(place, more string) string {
 	if more == "" {

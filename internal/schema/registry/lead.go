@@ -26,10 +26,10 @@ type Loader interface {
 // Lead records each schema change in the log of a shard that this node leads, until ctx is done. The change is in
 // effect from that position on, under any leader.
 func (b *Book) Lead(ctx context.Context, log Log) {
-	var in entered
+	var in recordedChange
 	for wait := shortWait; ctx.Err() == nil; {
 		all, _, changed := b.store.Declared("")
-		if err := b.enter(ctx, log, newest(all), &in); err != nil {
+		if err := b.record(ctx, log, latestChange(all), &in); err != nil {
 			sleep(ctx, wait)
 			wait = min(2*wait, longWait)
 			continue
@@ -54,7 +54,7 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (b *Book) enter(ctx context.Context, log Log, change uint64, in *entered) error {
+func (b *Book) record(ctx context.Context, log Log, change uint64, in *recordedChange) error {
 	if change == 0 {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (b *Book) enter(ctx context.Context, log Log, change uint64, in *entered) e
 }
 
 // latestChange returns the latest resource version that can cause events to be rejected.
-func newest(all []resource.Resource) (change uint64) {
+func latestChange(all []resource.Resource) (change uint64) {
 	for i := range all {
 		switch r := &all[i]; r.Kind {
 		case resource.KindSchema:
@@ -82,7 +82,7 @@ func newest(all []resource.Resource) (change uint64) {
 }
 
 // recordedChange tracks the latest schema change found in a shard's log, and how far the log has been read.
-type entered struct {
+type recordedChange struct {
 	change   uint64
 	revision uint64
 	at       position.Position
@@ -91,7 +91,7 @@ type entered struct {
 // loadBytes limits the size of one read.
 const loadBytes = 64 << 10
 
-func (in *entered) read(ctx context.Context, log Loader) error {
+func (in *recordedChange) read(ctx context.Context, log Loader) error {
 	topic, key := event.SchemasStream()
 	for more := true; more; {
 		l, err := log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, After: in.revision, Bytes: loadBytes,
@@ -123,7 +123,7 @@ func (in *entered) read(ctx context.Context, log Loader) error {
 func Await(ctx context.Context, change uint64, shards []uint32,
 	log func(shard uint32) (Loader, error)) (from position.List, left []uint32) {
 	for _, shard := range shards {
-		var in entered
+		var in recordedChange
 		for wait := shortWait; in.change < change; wait = min(2*wait, longWait/4) {
 			l, err := log(shard)
 			if err == nil {

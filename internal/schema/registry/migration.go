@@ -59,15 +59,15 @@ func migrationOf(spec *resource.Migration) (*migration, []schema.Misfit) {
 }
 
 func (m *migration) edit(place string) (*edit, error) {
-	names, err := namesIn(place)
+	names, err := splitPath(place)
 	if err != nil {
 		return nil, err
 	}
-	return m.edits.at(names)
+	return m.edits.insert(names)
 }
 
 // maxMigratedBytes limits the size of a migrated payload. Without it, each of many versions could double the size.
-const mostMigrated = 2 * limits.GroupBytes
+const maxMigratedBytes = 2 * limits.GroupBytes
 
 // apply returns the payload for the next version. The scope holds the payload of the previous one.
 func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
@@ -86,8 +86,8 @@ func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 		}
 		doc, err = m.edits.apply([]byte(r.Text), s)
 	}
-	if err == nil && len(doc) > mostMigrated {
-		err = errs.New(errs.TooLarge, "the migrated data would have %d bytes; the fixed limit is %d", len(doc), mostMigrated)
+	if err == nil && len(doc) > maxMigratedBytes {
+		err = errs.New(errs.TooLarge, "the migrated data would have %d bytes; the fixed limit is %d", len(doc), maxMigratedBytes)
 	}
 	return doc, err
 }

@@ -166,7 +166,7 @@ func TestWhatFitsIsMigratedOrReported(t *testing.T) {
 		}
 		text, _ := json.Marshal(anyObject(1).Draw(t, "data"))
 		event := stored("X", 0, typeJSON, string(text))
-		reading := Reading{&edition{topics: map[string]*topic{"orders": {types: map[string]*Contract{"X": c}, migrates: true}}}}
+		reading := Reading{&snapshot{topics: map[string]*topic{"orders": {types: map[string]*Contract{"X": c}, migrates: true}}}}
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(event, &v); err != nil {
 			t.Fatal(err)
@@ -194,7 +194,7 @@ func TestPlacesOfFields(t *testing.T) {
 		"buyer": {"buyer"}, "address.city": {"address", "city"}, `["a.b"]`: {"a.b"}, `a["b c"].d`: {"a", "b c", "d"},
 		"": nil, "a.": nil, ".a": nil, "a..b": nil, "items[0]": nil, "items[]": nil, `a.["b"]`: nil, `a["b"`: nil,
 	} {
-		if got, err := namesIn(place); !slices.Equal(got, want) && want != nil || (err == nil) != (want != nil) {
+		if got, err := splitPath(place); !slices.Equal(got, want) && want != nil || (err == nil) != (want != nil) {
 			t.Errorf("%s: %q, %v", place, got, err)
 		}
 	}

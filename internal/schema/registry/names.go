@@ -31,21 +31,21 @@ func ReadingBy(all []resource.Resource) Reading {
 }
 
 // versionBelow is a predicate that matches the events older than a version.
-type below uint32
+type versionBelow uint32
 
 // Match implements event.Predicate.
-func (n below) Match(_ []byte, v *eventwire.View) (bool, error) {
+func (n versionBelow) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return eventwire.ViewVersion(v.Event) < uint32(n), nil
 }
 
 // String returns the equivalent expression, for evaluation on another node.
-func (n below) String() string { return fmt.Sprintf("schema_version < %d", uint32(n)) }
+func (n versionBelow) String() string { return fmt.Sprintf("schema_version < %d", uint32(n)) }
 
 // Below reports whether a schema has stored events older than the given version.
 func Below(ctx context.Context, log Events, c *Contract, version uint32) (found bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	err = search(ctx, log, c, below(version), false, 1, func(*eventwire.View) { found = true })
+	err = search(ctx, log, c, versionBelow(version), false, 1, func(*eventwire.View) { found = true })
 	if ctx.Err() != nil {
 		return true, nil // the search timed out, so assume that they exist
 	}
@@ -54,21 +54,21 @@ func Below(ctx context.Context, log Events, c *Contract, version uint32) (found 
 
 // storedTypeIs is a predicate that matches events by their stored type and by where, if it is not nil. It is needed
 // because the log's own type filter also matches aliases.
-type typed struct {
+type storedTypeIs struct {
 	types [][]byte
 	where event.Predicate
 }
 
 // Match implements event.Predicate.
-func (p typed) Match(recorded []byte, v *eventwire.View) (bool, error) {
-	if !among(p.types, v.Type) || p.where == nil {
-		return among(p.types, v.Type), nil
+func (p storedTypeIs) Match(recorded []byte, v *eventwire.View) (bool, error) {
+	if !containsName(p.types, v.Type) || p.where == nil {
+		return containsName(p.types, v.Type), nil
 	}
 	return p.where.Match(recorded, v)
 }
 
 // String returns the equivalent expression, for evaluation on another node.
-func (p typed) String() string {
+func (p storedTypeIs) String() string {
 	names := make([]string, len(p.types))
 	for i, name := range p.types {
 		names[i] = strconv.Quote(string(name))
@@ -82,10 +82,10 @@ func (p typed) String() string {
 
 // Named describes an event whose stored type is exactly typ, ignoring aliases. It returns "" if there is none.
 func Named(ctx context.Context, log Events, topic, typ string) (place string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	c := &Contract{Spec: &resource.EventSchema{Topic: topic, Type: typ}}
-	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { place = placeIn(c, v) })
+	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { place = describeEvent(c, v) })
 	if ctx.Err() != nil {
 		return place, nil // the search timed out among aliased events, so there are few or none
 	}
@@ -93,12 +93,12 @@ func Named(ctx context.Context, log Events, topic, typ string) (place string, er
 }
 
 // Change returns the resource version that the reading is based on.
-func (r Reading) Change() uint64 { return r.by.change }
+func (r Reading) Change() uint64 { return r.snapshot.change }
 
 // Mark returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
 // events are read as stored.
 func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
-	for c := range r.by.forming(topics) {
+	for c := range r.snapshot.transforming(topics) {
 		h := fnv.New64a()
 		_, _ = h.Write(strconv.AppendUint([]byte(c.id+" "), c.change, 10))
 		mark += h.Sum64() // addition makes the order irrelevant
@@ -109,7 +109,7 @@ func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
 // Since reports whether a schema that transforms the events of the selected topics has changed after the given resource
 // version.
 func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
-	for c := range r.by.forming(topics) {
+	for c := range r.snapshot.transforming(topics) {
 		if c.change > change {
 			return true
 		}
@@ -121,7 +121,7 @@ func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
 func (c *Contract) Forms() bool { return len(c.steps)+len(c.Spec.Aliases) > 0 || c.hasMessages() }
 
 // transforming iterates over the schemas that change the events of the selected topics on read.
-func (e *edition) forming(topics func(topic string) bool) iter.Seq[*Contract] {
+func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Contract] {
 	return func(yield func(*Contract) bool) {
 		for name, t := range e.topics {
 			if !topics(name) {
@@ -138,14 +138,14 @@ func (e *edition) forming(topics func(topic string) bool) iter.Seq[*Contract] {
 
 // Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
 // has no schema.
-func (r Reading) Data(v *eventwire.View) []byte { return r.by.text(v, true) }
+func (r Reading) Data(v *eventwire.View) []byte { return r.snapshot.text(v, true) }
 
 // Is reports whether an event has one of the given types or an alias of one.
 func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
-	if among(types, v.Type) {
+	if containsName(types, v.Type) {
 		return true
 	}
-	t := r.by.topics[string(v.Topic)]
+	t := r.snapshot.topics[string(v.Topic)]
 	if t == nil || !t.migrates {
 		return false
 	}
@@ -156,7 +156,7 @@ func (r Reading) Is(v *eventwire.View, types [][]byte) bool {
 // Leads reports whether events of a type and version are migrated for a reader that accepts only the versions for which
 // reads is true.
 func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool {
-	t := r.by.topics[string(topic)]
+	t := r.snapshot.topics[string(topic)]
 	if t == nil || !t.migrates || t.types[string(typ)] == nil {
 		return false
 	}
@@ -167,10 +167,10 @@ func (r Reading) Leads(topic, typ []byte, version uint32, reads func(typ []byte,
 // Names returns types together with their aliases in a topic, or in all topics if topic is empty.
 func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
 	if len(topic) > 0 {
-		return r.by.topics[string(topic)].names(types, types)
+		return r.snapshot.topics[string(topic)].names(types, types)
 	}
 	all := types
-	for _, t := range r.by.topics {
+	for _, t := range r.snapshot.topics {
 		all = t.names(types, all)
 	}
 	return all
@@ -190,7 +190,7 @@ func (t *topic) names(types, others [][]byte) [][]byte {
 			continue
 		}
 		for _, name := range c.names() {
-			if !among(others, name) {
+			if !containsName(others, name) {
 				others = append(slices.Clip(others), name)
 			}
 		}
@@ -198,6 +198,6 @@ func (t *topic) names(types, others [][]byte) [][]byte {
 	return others
 }
 
-func among(all [][]byte, one []byte) bool {
+func containsName(all [][]byte, one []byte) bool {
 	return slices.ContainsFunc(all, func(other []byte) bool { return bytes.Equal(one, other) })
 }

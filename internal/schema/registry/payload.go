@@ -16,10 +16,10 @@ const (
 )
 
 // message returns the Protobuf message type for an event type and version, or nil if no schema defines one.
-func (e *edition) message(topic, typ []byte, version uint32) *schema.Message {
+func (e *snapshot) message(topic, typ []byte, version uint32) *schema.Message {
 	if t := e.topics[string(topic)]; t != nil {
 		if c := t.types[string(typ)]; c != nil {
-			f, _ := c.versions[version].(asMessage)
+			f, _ := c.versions[version].(messageForm)
 			return f.Message
 		}
 	}
@@ -30,7 +30,7 @@ func (e *edition) message(topic, typ []byte, version uint32) *schema.Message {
 // has no schema. The result is empty but not nil if the message is too large to convert.
 func (b *Book) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
 
-func (e *edition) text(v *eventwire.View, numbers bool) []byte {
+func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 	if !e.messages {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // Reading migrates events on read, using the schemas of one resource version. It is immutable and safe for concurrent
 // use.
-type Reading struct{ by *edition }
+type Reading struct{ snapshot *snapshot }
 
 // Reading returns the Reading for the current schemas.
 func (b *Book) Reading() Reading { return Reading{b.current()} }
@@ -33,7 +33,7 @@ func (r Reading) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 func (r Reading) For(
 	recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool,
 ) ([]byte, error) {
-	t := r.by.topics[string(v.Topic)]
+	t := r.snapshot.topics[string(v.Topic)]
 	if t == nil || !t.migrates {
 		return recorded, nil
 	}
@@ -63,8 +63,8 @@ func (r Reading) For(
 
 // step is a migration and the version that it produces.
 type step struct {
-	to uint32
-	by *migration
+	to        uint32
+	migration *migration
 }
 
 // target returns the version that a reader receives. found is false if the event is left unchanged.
@@ -95,7 +95,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 	var s filter.Scope
 	s.Set(v, nil)
 	changed := isMessage(c.versions[from]) != isMessage(c.versions[to])
-	if f, is := c.versions[from].(asMessage); is && !jsondata.IsType(e.ContentType) {
+	if f, is := c.versions[from].(messageForm); is && !jsondata.IsType(e.ContentType) {
 		doc, ok := f.JSON(e.Data, true)
 		if !ok && f.TooLarge(e.Data) {
 			return errs.New(errs.TooLarge, "the Protobuf payload exceeds the fixed limit on decoded size").With("limit", "decoded_bytes")
@@ -107,7 +107,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 		unknown = f.Unknown(e.Data)
 	}
 	for at := from; at != to; at = c.steps[at].to {
-		by := c.steps[at].by
+		by := c.steps[at].migration
 		if by.data == nil && by.edits == nil {
 			continue
 		}
@@ -115,7 +115,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 		if errs.AsPanic(err) != nil {
 			return err
 		} else if err != nil {
-			return errs.New(errs.CodeOf(err), "%s.migrate: %s", placeOf(c.steps[at].to), withoutValues(err))
+			return errs.New(errs.CodeOf(err), "%s.migrate: %s", versionPath(c.steps[at].to), withoutValues(err))
 		}
 		s.SetData(doc)
 		changed = true
@@ -129,7 +129,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 // encode sets the event's payload from a JSON document, in the format of the event's version. A Protobuf message keeps
 // its unknown fields, but the document's fields take precedence.
 func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
-	if f, is := c.versions[e.SchemaVersion].(asMessage); is {
+	if f, is := c.versions[e.SchemaVersion].(messageForm); is {
 		data, wrong := f.FromJSON(doc)
 		if wrong != nil {
 			return errs.New(wrong.Code(), "the migration result is not a valid Protobuf message for version %d: %w",
@@ -145,7 +145,7 @@ func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
 }
 
 func isMessage(f Form) bool {
-	_, is := f.(asMessage)
+	_, is := f.(messageForm)
 	return is
 }
 

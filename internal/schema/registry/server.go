@@ -17,16 +17,16 @@ import (
 // for the rest.
 type Server struct {
 	gestav1.UnimplementedSchemasServer
-	book   *Book
-	log    Events
-	others func(ctx context.Context, method string, body []byte) [][]byte
+	registry *Book
+	log      Events
+	others   func(ctx context.Context, method string, body []byte) [][]byte
 	// Described returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
 	Described func(topic string) []*gestav1.DescribedEvent
 }
 
 // NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
 func NewServer(b *Book, log Events, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
-	return &Server{book: b, log: log, others: others}
+	return &Server{registry: b, log: log, others: others}
 }
 
 // AnswerPeer handles another node's request for this node's violation counts or event descriptions. handled is false
@@ -34,7 +34,7 @@ func NewServer(b *Book, log Events, others func(ctx context.Context, method stri
 func (s *Server) AnswerPeer(_ context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
 	case gestav1.Schemas_ListSchemas_FullMethodName:
-		answer, err = proto.Marshal(&gestav1.ListSchemasResponse{Schemas: s.book.status()})
+		answer, err = proto.Marshal(&gestav1.ListSchemasResponse{Schemas: s.registry.status()})
 		return answer, true, err
 	case gestav1.Schemas_DescribeEvents_FullMethodName:
 		var q gestav1.DescribeEventsRequest
@@ -94,18 +94,18 @@ func (b *Book) status() (all []*gestav1.SchemaStatus) {
 
 // ListSchemas lists the registered schemas with the violation counts of all nodes.
 func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest) (*gestav1.ListSchemasResponse, error) {
-	if err := s.book.store.Refresh(ctx); err != nil {
+	if err := s.registry.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
 	list := &gestav1.ListSchemasResponse{}
-	counted := s.book.status()
+	counted := s.registry.status()
 	for _, body := range s.others(ctx, gestav1.Schemas_ListSchemas_FullMethodName, nil) {
 		var there gestav1.ListSchemasResponse
 		if proto.Unmarshal(body, &there) == nil {
 			counted = append(counted, there.GetSchemas()...)
 		}
 	}
-	for _, c := range s.book.Contracts() {
+	for _, c := range s.registry.Contracts() {
 		if q.GetName() == "" || q.GetName() == c.Name {
 			list.Schemas = append(list.Schemas, &gestav1.SchemaStatus{Name: c.Name, Topic: c.Spec.Topic,
 				Type: c.Spec.Type, Mode: c.Spec.Mode, Versions: c.Versions()})

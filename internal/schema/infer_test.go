@@ -19,9 +19,9 @@ func draftOfAll(t interface{ Fatal(...any) }, all []string) *JSON {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, wrong := ParseJSON(text, nil)
-	if len(wrong) > 0 {
-		t.Fatal(string(text), wrong)
+	s, problem := ParseJSON(text, nil)
+	if len(problem) > 0 {
+		t.Fatal(string(text), problem)
 	}
 	return s
 }

@@ -29,11 +29,11 @@ type Edit struct {
 // migrated to the latest version. A version may be edited as long as it accepts everything that it accepted before. A
 // version without events may change freely.
 func (e *Edit) Judge(ctx context.Context, log Events) error {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	for _, version := range e.Was.Versions() {
 		changes := e.changes(version)
-		have, example, err := e.events(ctx, log, version, &changes)
+		have, example, err := e.sampleEvents(ctx, log, version, &changes)
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
@@ -41,11 +41,11 @@ func (e *Edit) Judge(ctx context.Context, log Events) error {
 			return e.refuse(version, changes, example)
 		}
 	}
-	return e.judgeSteps(ctx, log)
+	return e.checkMigrations(ctx, log)
 }
 
 // checkMigrations rejects an edit that removes a migration which stored events still need.
-func (e *Edit) judgeSteps(ctx context.Context, log Events) error {
+func (e *Edit) checkMigrations(ctx context.Context, log Events) error {
 	all := e.Now.Versions()
 	for i, from := range all[:len(all)-1] {
 		was, led := e.Was.steps[from]
@@ -53,7 +53,7 @@ func (e *Edit) judgeSteps(ctx context.Context, log Events) error {
 			continue
 		}
 		example := ""
-		err := search(ctx, log, e.Was, below(from+1), false, 1, func(v *eventwire.View) { example = placeIn(e.Was, v) })
+		err := search(ctx, log, e.Was, versionBelow(from+1), false, 1, func(v *eventwire.View) { example = describeEvent(e.Was, v) })
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
@@ -71,11 +71,11 @@ func (e *Edit) refuseGap(from, next, was uint32, example string) error {
 	}
 	return errs.New(errs.Invalid, "schema %s: version %d has no migrate, so older events would stay at version %d, for example %s\n"+
 		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.Now.Name, next, from,
-		example, text).With("schema", e.Now.Name).With("field", join(placeOf(next), "migrate"))
+		example, text).With("schema", e.Now.Name).With("field", join(versionPath(next), "migrate"))
 }
 
 // describeEvent returns an event's stream and revision for use in messages.
-func placeIn(c *Contract, v *eventwire.View) string {
+func describeEvent(c *Contract, v *eventwire.View) string {
 	return fmt.Sprintf("%s/%s revision %d", c.Spec.Topic, v.Key, v.Revision)
 }
 
@@ -88,16 +88,16 @@ func (e *Edit) changes(version uint32) []schema.Change {
 	}
 	full := e.Now.Spec.Compatibility == resource.Full
 	switch was := was.(type) {
-	case asJSON:
-		if now, same := now.(asJSON); same {
+	case jsonForm:
+		if now, same := now.(jsonForm); same {
 			changes := was.Breaks(now.JSON)
 			if full {
 				changes = append(changes, was.Surprises(now.JSON)...)
 			}
 			return changes
 		}
-	case asMessage:
-		if now, same := now.(asMessage); same {
+	case messageForm:
+		if now, same := now.(messageForm); same {
 			changes := was.Breaks(now.Message)
 			if full {
 				changes = append(changes, was.Surprises(now.Message)...)
@@ -109,7 +109,7 @@ func (e *Edit) changes(version uint32) []schema.Change {
 }
 
 func describe(f Form) string {
-	if _, text := f.(asJSON); text {
+	if _, text := f.(jsonForm); text {
 		return "JSON"
 	}
 	return "a Protobuf message"
@@ -117,25 +117,25 @@ func describe(f Form) string {
 
 // sampleEvents reports whether events of a version exist. It also validates the oldest and newest of them, and adds a
 // change if only the new definition rejects one.
-func (e *Edit) events(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
+func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
 	example string, err error) {
 	was, now := e.Was.versions[version], e.Now.versions[version]
 	look := func(v *eventwire.View) {
 		if !have {
-			have, example = true, placeIn(e.Was, v)
+			have, example = true, describeEvent(e.Was, v)
 		}
 		if len(*changes) > 0 {
 			return
 		}
 		_, contentType, data := eventwire.ViewPayload(v.Event)
-		if m := misfit(now, string(contentType), data); m != nil && misfit(was, string(contentType), data) == nil {
+		if m := checkForm(now, string(contentType), data); m != nil && checkForm(was, string(contentType), data) == nil {
 			*changes = append(*changes, schema.Change{Field: m.Field, Was: "anything",
 				Now: "a different type, and in existing events it " + m.Rule})
-			example = placeIn(e.Was, v)
+			example = describeEvent(e.Was, v)
 		}
 	}
 	for _, last := range []bool{false, true} {
-		if err := some(ctx, log, e.Was, version, last, look); err != nil || !have || len(*changes) > 0 {
+		if err := sampleVersion(ctx, log, e.Was, version, last, look); err != nil || !have || len(*changes) > 0 {
 			return have, example, err
 		}
 	}
@@ -149,7 +149,7 @@ func (e *Edit) refuse(version uint32, changes []schema.Change, example string) e
 		lines[0] += ", and events of this version exist, for example " + example
 	}
 	for i, c := range changes {
-		if i == mostNoted {
+		if i == maxNoted {
 			lines = append(lines, fmt.Sprintf("  and %d more", len(changes)-i))
 			break
 		}
@@ -167,14 +167,14 @@ func (e *Edit) refuse(version uint32, changes []schema.Change, example string) e
 }
 
 // maxSnippetBytes limits the size of a version definition that is shown for copying.
-const mostPasted = 4 << 10
+const maxSnippetBytes = 4 << 10
 
 // advice returns the lines that show how to add the new definition as a separate version.
 func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	name := strconv.FormatUint(uint64(version), 10)
 	was, _ := e.Was.Spec.Version(version)
 	old, err := json.Marshal(was)
-	if err != nil || len(old) > mostPasted {
+	if err != nil || len(old) > maxSnippetBytes {
 		old = []byte("as shown by `gesta get schema " + e.Was.Name + "`")
 	}
 	written, there := e.Written[name]
@@ -187,7 +187,7 @@ func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 		written.Migrate, more = renames(changes)
 	}
 	text, err := json.Marshal(written)
-	if err != nil || len(text) > mostPasted {
+	if err != nil || len(text) > maxSnippetBytes {
 		text = []byte("the new definition")
 	}
 	return append([]string{
@@ -205,8 +205,8 @@ func renames(changes []schema.Change) (m *resource.Migration, more []string) {
 			continue
 		}
 		from, to := inData(c.Field), inData(c.As)
-		names, err := namesIn(from)
-		if _, wrong := namesIn(to); err != nil || wrong != nil {
+		names, err := splitPath(from)
+		if _, wrong := splitPath(to); err != nil || wrong != nil {
 			more = []string{"for a renamed field, add a migration such as migrate: {set: {NEW: data.OLD}, drop: [OLD]}"}
 			continue
 		}
@@ -238,18 +238,18 @@ func pathTo(names []string) resource.Expression {
 }
 
 // sampleVersion calls do for the oldest events of a version, or for the newest if last is true.
-func some(ctx context.Context, log Events, c *Contract, version uint32, last bool, do func(*eventwire.View)) error {
-	return search(ctx, log, c, versioned(version), last, mostTried, do)
+func sampleVersion(ctx context.Context, log Events, c *Contract, version uint32, last bool, do func(*eventwire.View)) error {
+	return search(ctx, log, c, versionIs(version), last, maxSampled, do)
 }
 
 // search calls do for up to limit of a schema's events that match where, starting with the oldest, or with the newest
 // if last is true.
 func search(
-	ctx context.Context, log Events, c *Contract, where event.Predicate, last bool, most uint64, do func(*eventwire.View),
+	ctx context.Context, log Events, c *Contract, where event.Predicate, last bool, limit uint64, do func(*eventwire.View),
 ) error {
 	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(c.Spec.Topic), Types: c.names(), Where: typed{c.names(), where},
-		Limit: most,
+		Scope: event.ScopeTopic, Topic: []byte(c.Spec.Topic), Types: c.names(), Where: storedTypeIs{c.names(), where},
+		Limit: limit,
 	}
 	if last {
 		spec.From, spec.Backwards = event.Point{Kind: event.End}, true

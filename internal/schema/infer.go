@@ -11,25 +11,25 @@ import (
 const (
 	// maxFields is the number of distinct property names above which an object is treated as a map, such as one keyed
 	// by customer.
-	mostFields = 100
+	maxFields = 100
 	// maxShapes limits the number of locations that a Draft tracks.
-	mostLearnt = 5000
+	maxShapes = 5000
 )
 
 // Draft infers a JSON Schema from sample documents.
 type Draft struct {
-	all    learnt
-	places int
+	root   shape
+	shapes int
 }
 
 // shape summarizes the values seen at one location.
-type learnt struct {
+type shape struct {
 	kinds   map[string]int // number of values of each type
 	objects int            // number of objects; a field present in all of them is required
 	seen    int            // number of parent objects that had this field
-	fields  map[string]*learnt
-	items   *learnt
-	open    bool // the object is a map, and fields holds all its values under anyName
+	fields  map[string]*shape
+	items   *shape
+	isMap   bool // the object is a map, and fields holds all its values under anyName
 }
 
 // Add adds a sample document. It returns the document's top-level field names, or its type if it is not an object. ok
@@ -41,7 +41,7 @@ func (d *Draft) Add(data []byte) (form string, ok bool) {
 	if longNumber(data) >= 0 || decoder.Decode(&v) != nil {
 		return "", false
 	}
-	d.learn(&d.all, v)
+	d.learn(&d.root, v)
 	object, is := v.(map[string]any)
 	if !is {
 		return typeOf(v), true
@@ -69,7 +69,7 @@ func typeOf(v any) string {
 	return "number"
 }
 
-func (d *Draft) learn(l *learnt, v any) {
+func (d *Draft) learn(l *shape, v any) {
 	if l.kinds == nil {
 		l.kinds = map[string]int{}
 	}
@@ -77,7 +77,7 @@ func (d *Draft) learn(l *learnt, v any) {
 	switch v := v.(type) {
 	case []any:
 		if l.items == nil {
-			l.items = d.place()
+			l.items = d.newShape()
 		}
 		for i := range v {
 			if l.items != nil {
@@ -96,48 +96,48 @@ func (d *Draft) learn(l *learnt, v any) {
 }
 
 // newShape returns a shape for another location, or nil if maxShapes has been reached.
-func (d *Draft) place() *learnt {
-	if d.places++; d.places > mostLearnt {
+func (d *Draft) newShape() *shape {
+	if d.shapes++; d.shapes > maxShapes {
 		return nil
 	}
-	return &learnt{}
+	return &shape{}
 }
 
 // anyName represents all keys of an object that is treated as a map.
 const anyName = ""
 
-func (d *Draft) field(l *learnt, name string) *learnt {
-	if l.open {
+func (d *Draft) field(l *shape, name string) *shape {
+	if l.isMap {
 		name = anyName
 	}
 	if f := l.fields[name]; f != nil {
 		return f
 	}
-	if len(l.fields) == mostFields {
-		l.close()
+	if len(l.fields) == maxFields {
+		l.collapse()
 		return l.fields[anyName]
 	}
-	f := d.place()
+	f := d.newShape()
 	if f == nil {
 		return nil
 	}
 	if l.fields == nil {
-		l.fields = map[string]*learnt{}
+		l.fields = map[string]*shape{}
 	}
 	l.fields[name] = f
 	return f
 }
 
 // collapse merges all fields and treats the object as a map from now on.
-func (l *learnt) close() {
-	one := &learnt{}
+func (l *shape) collapse() {
+	one := &shape{}
 	for _, f := range l.fields {
 		one.merge(f)
 	}
-	l.fields, l.open = map[string]*learnt{anyName: one}, true
+	l.fields, l.isMap = map[string]*shape{anyName: one}, true
 }
 
-func (l *learnt) merge(other *learnt) {
+func (l *shape) merge(other *shape) {
 	if l.kinds == nil {
 		l.kinds = map[string]int{}
 	}
@@ -145,23 +145,23 @@ func (l *learnt) merge(other *learnt) {
 		l.kinds[kind] += n
 	}
 	l.objects += other.objects
-	l.open = l.open || other.open
+	l.isMap = l.isMap || other.isMap
 	for name, f := range other.fields {
 		if l.fields == nil {
-			l.fields = map[string]*learnt{}
+			l.fields = map[string]*shape{}
 		}
 		if l.fields[name] == nil {
-			l.fields[name] = &learnt{}
+			l.fields[name] = &shape{}
 		}
 		l.fields[name].seen += f.seen
 		l.fields[name].merge(f)
 	}
-	if l.open && (len(l.fields) > 1 || l.fields[anyName] == nil) {
-		l.close()
+	if l.isMap && (len(l.fields) > 1 || l.fields[anyName] == nil) {
+		l.collapse()
 	}
 	if other.items != nil {
 		if l.items == nil {
-			l.items = &learnt{}
+			l.items = &shape{}
 		}
 		l.items.merge(other.items)
 	}
@@ -169,9 +169,9 @@ func (l *learnt) merge(other *learnt) {
 
 // Schema returns a JSON Schema that accepts all samples. It lists their types and requires the fields that every sample
 // had.
-func (d *Draft) Schema() map[string]any { return d.all.schema() }
+func (d *Draft) Schema() map[string]any { return d.root.schema() }
 
-func (l *learnt) schema() map[string]any {
+func (l *shape) schema() map[string]any {
 	s := map[string]any{}
 	if l.kinds["number"] > 0 {
 		delete(l.kinds, "integer") // "number" includes integers
@@ -187,7 +187,7 @@ func (l *learnt) schema() map[string]any {
 	if l.items != nil && len(l.items.kinds) > 0 {
 		s["items"] = l.items.schema()
 	}
-	if l.open {
+	if l.isMap {
 		s["additionalProperties"] = l.fields[anyName].schema()
 		return s
 	}

@@ -58,15 +58,15 @@ func (m *Misfit) Error() string { return strings.TrimSpace(m.Field + " " + m.Rul
 var plainName = regexp.MustCompile(`^[\pL_$][\pL\pN_$-]{0,59}$`)
 
 // memberPath returns the path of an object's member.
-func below(place, name string) string {
+func memberPath(path, name string) string {
 	if !plainName.MatchString(name) {
-		return fmt.Sprintf("%s[%.60q]", place, name)
+		return fmt.Sprintf("%s[%.60q]", path, name)
 	}
-	if place == "" {
+	if path == "" {
 		return name
 	}
-	return place + "." + name
+	return path + "." + name
 }
 
 // itemPath returns the path of a list's item.
-func item(place string, i int) string { return fmt.Sprintf("%s[%d]", place, i) }
+func itemPath(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }

@@ -10,8 +10,8 @@ import (
 // the fields that c's migrations drop, and those that the migrations of the previous schema set but c no longer
 // provides.
 func (c *Contract) Gone(was *Contract) []string {
-	gone, given := c.led()
-	_, before := was.led()
+	gone, given := c.migratedFields()
+	_, before := was.migratedFields()
 	for field := range before {
 		if !given[field] && !c.declares(field) {
 			gone[field] = true
@@ -21,7 +21,7 @@ func (c *Contract) Gone(was *Contract) []string {
 }
 
 // migratedFields returns the fields that the migrations remove from older events, and those that they add.
-func (c *Contract) led() (gone, given map[string]bool) {
+func (c *Contract) migratedFields() (gone, given map[string]bool) {
 	gone, given = map[string]bool{}, map[string]bool{}
 	move := func(to, from map[string]bool, field string) {
 		to[field] = true
@@ -66,7 +66,7 @@ func (c *Contract) declares(field string) bool {
 
 // readAs converts a field path from a migration into the expression that reads the field.
 func readAs(place string) string {
-	names, _ := namesIn(place) // already validated by Complete
+	names, _ := splitPath(place) // already validated by Complete
 	return string(pathTo(names))
 }
 
@@ -74,8 +74,8 @@ func readAs(place string) string {
 // because names are not encoded.
 func (c *Contract) Renamed(next *Contract) (fields []string) {
 	for _, number := range c.Versions() {
-		was, is := c.versions[number].(asMessage)
-		if now, same := next.versions[number].(asMessage); is && same {
+		was, is := c.versions[number].(messageForm)
+		if now, same := next.versions[number].(messageForm); is && same {
 			fields = append(fields, was.Renamed(now.Message)...)
 		}
 	}

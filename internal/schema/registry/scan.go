@@ -13,14 +13,14 @@ import (
 )
 
 // checkTimeSlice limits the duration of one CheckSchema call. The client continues from the returned position.
-const askedFor = 5 * time.Second
+const checkTimeSlice = 5 * time.Second
 
 // CheckSchema validates stored events against their schema, starting at a position, for up to checkTimeSlice.
 func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest) (*gestav1.CheckSchemaResponse, error) {
-	if err := s.book.store.Refresh(ctx); err != nil {
+	if err := s.registry.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	c, err := s.book.contract(q.GetName())
+	c, err := s.registry.schemaByName(q.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 	}
 	defer r.Close()
 	var f Findings
-	next, err := f.until(ctx, time.Now().Add(askedFor), r, c)
+	next, err := f.scanUntil(ctx, time.Now().Add(checkTimeSlice), r, c)
 	answer := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
 	for _, one := range f.Sorted() {
 		answer.Misfits = append(answer.Misfits, &gestav1.SchemaMisfit{
@@ -51,7 +51,7 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 
 // scanUntil validates the events of r until the given time. It returns the position at which it stopped, or "" if it
 // reached the end.
-func (f *Findings) until(ctx context.Context, end time.Time, r event.Reader, c *Contract) (next string, err error) {
+func (f *Findings) scanUntil(ctx context.Context, end time.Time, r event.Reader, c *Contract) (next string, err error) {
 	for {
 		batch, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
@@ -74,7 +74,7 @@ func (f *Findings) until(ctx context.Context, end time.Time, r event.Reader, c *
 }
 
 // schemaByName returns the schema with the given resource name.
-func (b *Book) contract(name string) (*Contract, error) {
+func (b *Book) schemaByName(name string) (*Contract, error) {
 	for _, c := range b.Contracts() {
 		if c.Name == name {
 			return c, nil

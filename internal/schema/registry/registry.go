@@ -28,22 +28,22 @@ type Store interface {
 
 // Registry holds the compiled form of all registered schemas. It is safe for concurrent use.
 type Book struct {
-	store  Store
-	logger *slog.Logger
-	now    atomic.Pointer[edition]
-	making sync.Mutex
-	counts counts
+	store     Store
+	logger    *slog.Logger
+	cached    atomic.Pointer[snapshot]
+	rebuildMu sync.Mutex
+	counts    counts
 }
 
 // New returns a Registry that reads its schemas from s.
 func New(s Store, l *slog.Logger) *Book {
 	b := &Book{store: s, logger: l}
-	b.now.Store(&edition{})
+	b.cached.Store(&snapshot{})
 	return b
 }
 
 // snapshot is the immutable set of schemas at one resource version.
-type edition struct {
+type snapshot struct {
 	change uint64
 	topics map[string]*topic
 	// messages is set if any schema describes a Protobuf message.
@@ -81,25 +81,25 @@ type Form interface {
 }
 
 // current returns the snapshot for the latest resource version, building it if necessary.
-func (b *Book) current() *edition {
-	if e := b.now.Load(); e.change == b.store.Change() {
+func (b *Book) current() *snapshot {
+	if e := b.cached.Load(); e.change == b.store.Change() {
 		return e
 	}
-	b.making.Lock()
-	defer b.making.Unlock()
-	was := b.now.Load()
+	b.rebuildMu.Lock()
+	defer b.rebuildMu.Unlock()
+	was := b.cached.Load()
 	if was.change == b.store.Change() {
 		return was
 	}
-	e := b.edit(was)
-	b.now.Store(e)
+	e := b.rebuild(was)
+	b.cached.Store(e)
 	return e
 }
 
 // rebuild builds a new snapshot, reusing the unchanged schemas of the previous one.
-func (b *Book) edit(was *edition) *edition {
+func (b *Book) rebuild(was *snapshot) *snapshot {
 	all, change, _ := b.store.Declared("")
-	e := &edition{change: change, topics: map[string]*topic{}}
+	e := &snapshot{change: change, topics: map[string]*topic{}}
 	known := map[string]*Contract{}
 	for _, t := range was.topics {
 		for _, c := range t.types {
@@ -117,7 +117,7 @@ func (b *Book) edit(was *edition) *edition {
 			c := known[r.ID]
 			if c == nil || c.change != r.Version().Change || c.Name != r.Name {
 				var err error
-				if c, err = of(r); err != nil {
+				if c, err = compileResource(r); err != nil {
 					b.logger.Error("ignoring a schema that this version does not support; upgrade the node",
 						"schema", r.Name, "error", err)
 					continue
@@ -130,7 +130,7 @@ func (b *Book) edit(was *edition) *edition {
 	return e
 }
 
-func (e *edition) topic(name string) *topic {
+func (e *snapshot) topic(name string) *topic {
 	t := e.topics[name]
 	if t == nil {
 		t = &topic{types: map[string]*Contract{}}
@@ -147,7 +147,7 @@ func (t *topic) add(c *Contract) {
 	t.migrates = t.migrates || len(c.steps)+len(c.Spec.Aliases) > 0
 }
 
-func of(r *resource.Resource) (*Contract, error) {
+func compileResource(r *resource.Resource) (*Contract, error) {
 	spec, err := r.Schema()
 	if err != nil {
 		return nil, err
@@ -171,14 +171,14 @@ func Compile(name string, spec *resource.EventSchema) (*Contract, []schema.Misfi
 		v, _ := spec.Version(number)
 		form, wrong := formOf(&v)
 		for _, m := range wrong {
-			m.Field = join(placeOf(number), m.Field)
+			m.Field = join(versionPath(number), m.Field)
 			problems = append(problems, m)
 		}
 		c.versions[number] = form
 		if v.Migrate != nil {
 			by, wrong := migrationOf(v.Migrate)
 			for _, m := range wrong {
-				m.Field = join(placeOf(number)+".migrate", m.Field)
+				m.Field = join(versionPath(number)+".migrate", m.Field)
 				problems = append(problems, m)
 			}
 			c.steps[before] = step{number, by}
@@ -198,7 +198,7 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 		for i := range wrong {
 			wrong[i].Field = join("json", wrong[i].Field)
 		}
-		return asJSON{s}, wrong
+		return jsonForm{s}, wrong
 	}
 	wrong := func(field string, err error) []schema.Misfit {
 		return []schema.Misfit{{Field: field, Rule: errs.As(err).Message, Panic: panicIn(err)}}
@@ -216,7 +216,7 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 		_, err := set.Only(v.Message)
 		return nil, wrong("message", err)
 	}
-	return asMessage{m}, nil
+	return messageForm{m}, nil
 }
 
 // panicIn returns err if it is a recovered panic, and nil otherwise.
@@ -238,7 +238,7 @@ func (c *Contract) names() [][]byte {
 
 func (c *Contract) hasMessages() bool {
 	for _, form := range c.versions {
-		if _, is := form.(asMessage); is {
+		if _, is := form.(messageForm); is {
 			return true
 		}
 	}
@@ -250,16 +250,16 @@ func (c *Contract) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versio
 
 // refreshTimeout limits how long a commit waits for schemas that the shard's log refers to but that this node has not
 // loaded yet.
-const waitFor = 5 * time.Second
+const refreshTimeout = 5 * time.Second
 
 // atLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
 // version, it was lost together with the resources, and the latest available schemas apply.
-func (b *Book) atLeast(change uint64) (*edition, error) {
+func (b *Book) atLeast(change uint64) (*snapshot, error) {
 	e := b.current()
 	if e.change >= change {
 		return e, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), waitFor)
+	ctx, cancel := context.WithTimeout(context.Background(), refreshTimeout)
 	defer cancel()
 	if err := b.store.Refresh(ctx); err != nil {
 		return nil, errs.New(errs.NoLeader,
