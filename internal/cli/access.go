@@ -23,7 +23,7 @@ type accessCmd struct {
 	Open  accessDisableCmd `cmd:"" name:"open" hidden:"" help:"Former name of gesta access disable."`
 }
 
-// since is how far back refusals count.
+// sinceFlag selects how far back to look for denied requests.
 type since struct {
 	Since string `name:"since" placeholder:"DURATION" help:"How far back to look for denied requests, for example 10m (default 1d)."`
 }
@@ -55,7 +55,7 @@ type accessEnableCmd struct {
 	Force  bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails."`
 }
 
-// Help is the long form of gesta access enable --help.
+// Help returns the detailed help for gesta access enable.
 func (accessEnableCmd) Help() string {
 	return `Switches the cluster to enforced mode. As a safety check, the command fails and lists the reasons if recent clients would be denied, if
 the only admins are users who can read a node's data directory, or if a node is unreachable or cannot authenticate to its peers.

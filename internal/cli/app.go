@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// commands is the grammar of the command line.
+// commands is the root of the command-line grammar.
 type commands struct {
 	Serve   serveCmd   `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
 	As      asCmd      `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe or BKES."`
@@ -75,27 +75,27 @@ const description = `Gesta is an event-sourcing database in a single binary.
 
 Run "gesta serve" to start a server, or "gesta demo" for a guided tour.`
 
-// groups are the headings of the help.
+// groups maps command groups to their headings in the help.
 var groups = kong.Groups{
 	"server": "Server and cluster:", "events": "Events:", "resources": "Resources:", "access": "Access control:",
 	"entities": "Entities:", "other": "Other:", "limits": "Limits:",
 }
 
-// app is one run of the command line.
+// app holds the state of one invocation of the CLI.
 type app struct {
 	World
 	ctx     context.Context
 	parser  *kong.Kong
-	limited bool                   // the user has said how long an outage may take
-	lost    func(why string)       // each time that a command which waits for a server has not reached it; may be nil
-	hidden  atomic.Pointer[string] // the file of an admin's token that the user cannot read; nil: none was met
+	limited bool                   // --timeout was given explicitly
+	lost    func(why string)       // called after each failed attempt to reach a server; may be nil
+	hidden  atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
 }
 
-// exited carries an exit code out of the parser, which would otherwise end the process itself.
+// exitPanic carries an exit code out of the parser as a panic value. The parser would otherwise exit the process.
 type exited int
 
-// Main runs one command line and returns the exit code. The first interrupt asks the command to end; a second one ends the
-// process as if nothing caught it.
+// Main runs one command line and returns the exit code. The first SIGINT or SIGTERM cancels the command, and a second
+// one terminates the process.
 func Main(args []string, w World) int {
 	ctx, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer release()
@@ -103,7 +103,7 @@ func Main(args []string, w World) int {
 	return Run(ctx, args, w)
 }
 
-// Run is Main under a context of the caller's, whose end is the interrupt.
+// Run is like Main, but cancels the command when ctx is done instead of on a signal.
 func Run(ctx context.Context, args []string, w World) (code int) {
 	a := &app{World: w, ctx: ctx}
 	defer func() {
@@ -152,8 +152,9 @@ func (a *app) run(args []string) error {
 	return parsed.Run(a)
 }
 
-// checkGiven refuses flags with an empty value, which mostly comes from a shell variable that is not set: an append with --id "" would
-// be written again by every retry. The settings of a server may be empty. It notes whether --timeout is among them.
+// checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
+// append with --id "" would be written again on every retry. Server settings may be empty. It also records whether
+// --timeout was given.
 func (a *app) checkGiven(parsed *kong.Context) error {
 	serve := runsServer(parsed.Selected())
 	for _, p := range parsed.Path {
@@ -177,7 +178,7 @@ func isEmpty(v reflect.Value) bool {
 	return false
 }
 
-// checkText refuses what is not UTF-8 before the parser mends it unasked.
+// checkUTF8 rejects arguments that are not valid UTF-8, which the parser would otherwise alter silently.
 func checkText(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
@@ -187,7 +188,7 @@ func checkText(args []string) error {
 	return nil
 }
 
-// usualWords lets "gesta --version" and "gesta help COMMAND" be written as with other programs.
+// rewriteConventionalArgs translates the conventional forms "gesta --version" and "gesta help COMMAND".
 func usualWords(args []string) []string {
 	switch args[0] {
 	case "--version":
@@ -198,7 +199,8 @@ func usualWords(args []string) []string {
 	return args
 }
 
-// joinAgo lets --from -2h, and --at -2h, be written so: elsewhere a word with a dash after a flag is far more often a forgotten value.
+// joinRelativeTimes rewrites "--from -2h" and "--at -2h" with an equals sign, so that the parser accepts them. After
+// any other flag, an argument that starts with a dash most likely means that the value was omitted.
 func joinAgo(args []string) []string {
 	var joined []string
 	for i := 0; i < len(args); i++ {
@@ -217,7 +219,7 @@ func joinAgo(args []string) []string {
 
 func isAgo(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >= '0' && s[1] <= '9' }
 
-// showHelp answers a command line without a command: it cannot be right, but what would be is the useful answer.
+// showHelp handles a command line without a command. It prints the help to standard error and exits with code 2.
 func (a *app) showHelp() error {
 	var text bytes.Buffer
 	a.parser.Stdout = &text
@@ -229,7 +231,7 @@ func (a *app) showHelp() error {
 	panic(exited(2))
 }
 
-// note prints one line beside the data. Users' text in it cannot begin another one.
+// note prints one line to standard error. Control characters are escaped, so user data cannot inject more lines.
 func (a *app) note(format string, values ...any) {
 	fmt.Fprintln(a.Err, visible(fmt.Sprintf(format, values...)))
 }

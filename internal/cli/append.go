@@ -22,7 +22,7 @@ type appendCmd struct {
 	NoCreate    bool     `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 
-// Help is the long form of gesta append --help.
+// Help returns the detailed help for gesta append.
 func (appendCmd) Help() string {
 	return `Examples:
 
@@ -31,7 +31,7 @@ func (appendCmd) Help() string {
     gesta append orders/42 OrderPaid @payment.json --expect 2 --id payment-981`
 }
 
-// appended is what -o json prints.
+// appendJSON is the JSON output of gesta append.
 type appended struct {
 	Topic    string `json:"topic"`
 	Key      string `json:"key"`
@@ -41,7 +41,7 @@ type appended struct {
 	Offset   uint64 `json:"offset"`
 	Position string `json:"position"`
 	Repeated bool   `json:"repeated"`
-	// Overtaken is client.Result's.
+	// Overtaken is copied from client.Result.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
@@ -100,7 +100,7 @@ func (c *appendCmd) event(a *app) (client.Event, error) {
 	return e, err
 }
 
-// parseExpect reads the words of --expect, and names the one that was probably meant.
+// parseExpect parses the value of --expect, and suggests a correction for a misspelled keyword.
 func parseExpect(s string) (client.Expect, error) {
 	e, err := client.ParseExpect(s)
 	if err == nil {
@@ -113,7 +113,7 @@ func parseExpect(s string) (client.Expect, error) {
 	return e, refused
 }
 
-// appendFailed adds what helps to go on from where the append stopped.
+// addHint adds recovery advice to the error of a failed append.
 func (c *appendCmd) failed(a *app, server *client.Client, to target, id string, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:

@@ -8,13 +8,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// target is what TOPIC[/KEY] names.
+// target is a parsed TOPIC[/KEY] argument.
 type target struct {
 	topic, key string
-	stream     bool // a key was given, perhaps an empty one
+	stream     bool // a key was given, even if it is empty
 }
 
-// parseTarget splits at the first slash; the others belong to the key.
+// parseTarget splits s at the first slash. Any later slashes belong to the key.
 func parseTarget(s string) (target, error) {
 	topic, key, stream := strings.Cut(s, "/")
 	if topic == "" {
@@ -30,10 +30,10 @@ func (t target) String() string {
 	return t.topic + "/" + t.key
 }
 
-// amount is how many are wanted, from 1; it is 0 when nobody says.
+// positiveCount is a flag value that must be at least 1. It is 0 if the flag is not given.
 type amount uint64
 
-// UnmarshalText reads it from the command line.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (a *amount) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil || n == 0 {
@@ -43,7 +43,7 @@ func (a *amount) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// parseMetadata reads NAME=VALUE pairs.
+// parseMetadata parses NAME=VALUE pairs.
 func parseMetadata(pairs []string) (map[string]string, error) {
 	if len(pairs) == 0 {
 		return nil, nil

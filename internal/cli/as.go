@@ -29,14 +29,14 @@ type chiefOfStateCmd struct {
 	serveCmd
 }
 
-// Help is the long form of gesta as chief-of-state --help.
+// Help returns the detailed help for gesta as chief-of-state.
 func (chiefOfStateCmd) Help() string {
 	return `Reads the Chief of State environment variables (COS_*), so existing handlers, clients and read sides work unchanged.
 All "gesta serve" settings are also available, with different defaults: higher limits and no TLS.
 See docs/migration/chief-of-state.md.`
 }
 
-// Run is a server in the place of Chief of State.
+// Run starts a server that replaces Chief of State.
 func (c *chiefOfStateCmd) Run(a *app) error {
 	s, ignored, err := chiefofstate.ParseSettings(a.Environ)
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 		return err
 	}
 	if !s.Telemetry {
-		_ = os.Setenv("OTEL_SDK_DISABLED", "true") // which is where all that pushes looks
+		_ = os.Setenv("OTEL_SDK_DISABLED", "true") // disables all OTLP exporters
 	}
 	log := config.NewLogger(a.Err)
 	log.Warn("serving Chief of State clients and handlers without TLS; anyone who can reach the port can read and write all data", "grpc", s.GRPC, "http", s.HTTP)
@@ -64,11 +64,13 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 	return a.serve(config, log, doors...)
 }
 
-// settings are those of the node: its own where they are given, else what the variables of Chief of State mean for it.
+// settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Chief of
+// State environment variables.
 func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Config, error) {
 	defaults := map[string]string{
 		"insecure": "true",
-		// 4 MiB passed before, of an event as of a state. With fewer events in a commit, segments stay as large as they are.
+		// Chief of State accepts events and states of 4 MiB. Allowing fewer events per commit keeps the segment size
+		// unchanged.
 		"limits.event_bytes": "4352KiB", "limits.state_bytes": "4352KiB", "limits.commit_bytes": "14MiB", "limits.commit_events": "1024",
 	}
 	for name, value := range map[string]string{"log.level": s.LogLevel, "log.format": s.LogFormat} {
@@ -88,7 +90,7 @@ func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Confi
 	return c.load(a, defaults)
 }
 
-// doors are what the node has beside its own.
+// nodeOptions returns the options that add the Chief of State listeners, sink and readiness check to the node.
 func (c *chiefOfStateCmd) doors(s *chiefofstate.Settings, log *slog.Logger) ([]node.Option, error) {
 	side, err := writeside.New(s, log)
 	if err != nil {
@@ -113,7 +115,7 @@ func (c *chiefOfStateCmd) doors(s *chiefofstate.Settings, log *slog.Logger) ([]n
 		}
 		doors = append(doors, node.WithDoor(node.OwnDoor{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Door {
 			plain := *p
-			plain.TLS = nil // whatever Gesta's own doors have
+			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return events.Hold(door(&plain))
 		}}))
 	}

@@ -11,13 +11,13 @@ type bkesCmd struct {
 	serveCmd
 }
 
-// Help is the long form of gesta as bkes --help.
+// Help returns the detailed help for gesta as bkes.
 func (bkesCmd) Help() string {
 	return `Reads the BKES environment variables, so existing clients work unchanged: KAFKA_TOPIC and KAFKA_BROKERS (both required),
 API_PORT, DATA_PATH and RUST_LOG. All "gesta serve" settings are also available. See docs/migration/bkes.md.`
 }
 
-// Run is a server in the place of BKES.
+// Run starts a server that replaces BKES.
 func (c *bkesCmd) Run(a *app) error {
 	s, err := bkes.ParseSettings(a.Environ)
 	if err != nil {
@@ -34,14 +34,15 @@ func (c *bkesCmd) Run(a *app) error {
 	return a.serve(config, log, node.WithCheck(topic.Check),
 		node.WithDoor(node.OwnDoor{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Door {
 			plain := p.RPC()
-			plain.TLS = nil // whatever Gesta's own doors have
+			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return topic.Door(plain)
 		}}))
 }
 
-// settings are those of the node: its own where they are given, else what the variables of BKES mean for it.
+// settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the BKES
+// environment variables.
 func (c *bkesCmd) settings(a *app, s *bkes.Settings) (node.Config, error) {
-	// Kafka takes records of 1 MiB, and more where somebody has said so.
+	// Kafka accepts records of 1 MiB by default, and can be configured to accept more.
 	defaults := map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB", "data": "./data"}
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// peerPort is where the nodes of a deployment listen for each other.
+	// peerPort is the port of the peer listener in a Chief of State deployment.
 	peerPort = "7090"
-	// lookUpWithin bounds the question whether the deployment has a name.
+	// lookupTimeout limits the DNS lookup of the deployment's service name.
 	lookUpWithin = 2 * time.Second
 )
 
-// findEachOther gives the settings with which nodes find each other as those of Chief of State do: as pods with a label, or by a name. It
-// gives none for a node that is to stay alone.
+// discoverySettings returns the settings that make nodes discover each other as Chief of State nodes do: by a
+// Kubernetes pod label or by a DNS name. It returns nil for a standalone node.
 func findEachOther(ctx context.Context, s *chiefofstate.Settings) (map[string]string, error) {
 	own, how := s.PodIP, "kubernetes:app="+s.AppLabel+",port="+peerPort
 	switch {
@@ -40,11 +40,11 @@ func findEachOther(ctx context.Context, s *chiefofstate.Settings) (map[string]st
 	}, nil
 }
 
-// ownAddressOf is the one of this machine's that a name has; empty: the name is not the deployment's, or there is none.
+// ownAddressOf returns the local IP address to which name resolves, or "" if there is none.
 func ownAddressOf(ctx context.Context, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, lookUpWithin)
 	defer cancel()
-	found, _ := net.DefaultResolver.LookupHost(ctx, name) // there may be no such name, and no name server
+	found, _ := net.DefaultResolver.LookupHost(ctx, name) // the name, or a DNS server, may not exist
 	for _, own := range ownAddresses() {
 		if slices.Contains(found, own.String()) {
 			return own.String()
@@ -53,7 +53,7 @@ func ownAddressOf(ctx context.Context, name string) string {
 	return ""
 }
 
-// ownAddress is the machine's first one that others can reach.
+// ownAddress returns this machine's first global unicast address.
 func ownAddress() string {
 	for _, own := range ownAddresses() {
 		if own.IsGlobalUnicast() {

@@ -11,13 +11,13 @@ type goetheCmd struct {
 	serveCmd
 }
 
-// Help is the long form of gesta as goethe --help.
+// Help returns the detailed help for gesta as goethe.
 func (goetheCmd) Help() string {
 	return `Reads the Goethe environment variables, so existing clients work unchanged: PORT, PROMETHEUS_PORT, STORAGE_FILE and LOG_LEVEL,
 with or without the GOETHE_ prefix. All "gesta serve" settings are also available. See docs/migration/goethe.md.`
 }
 
-// Run is a server in the place of Goethe.
+// Run starts a server that replaces Goethe.
 func (c *goetheCmd) Run(a *app) error {
 	s, err := goethe.ParseSettings(a.Environ)
 	if err != nil {
@@ -33,15 +33,16 @@ func (c *goetheCmd) Run(a *app) error {
 	return a.serve(config, log,
 		node.WithDoor(node.OwnDoor{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Door {
 			plain := p.RPC()
-			plain.TLS = nil // whatever Gesta's own doors have
+			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return goethe.New(plain, m)
 		}}),
 		node.WithDoor(node.OwnDoor{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Parts) node.Door { return m }}))
 }
 
-// settings are those of the node: its own where they are given, else what the variables of Goethe mean for it.
+// settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Goethe
+// environment variables.
 func (c *goetheCmd) settings(a *app, s *goethe.Settings) (node.Config, error) {
-	// A message has up to 4 MiB.
+	// A Goethe message can be up to 4 MiB.
 	defaults := map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB"}
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel

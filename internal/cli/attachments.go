@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// attachments are the files that declarations name with an @, and those that these refer to.
+// attachments collects the files that resources reference with @, and the files that those reference in turn.
 type attachments struct {
 	files []client.Declarations
 	known map[string]bool
 }
 
-// attach reads the files that declarations name. Declarations that cannot be read name none: the server says what is
-// wrong with them.
+// collectAttachments reads the files that the given resource files reference. It skips resource files that cannot be
+// parsed, because the server reports those errors.
 func attach(texts []client.Declarations) (attachments, error) {
 	a := attachments{known: map[string]bool{}}
 	for _, t := range texts {
@@ -57,7 +57,8 @@ func (a *attachments) of(d *resource.Declaration, dir string) error {
 	return nil
 }
 
-// add reads a file, and sends it under a name; nothing is given back for one that is there already.
+// add reads a file, attaches it under the name as, and returns its contents. It returns nil if that name is already
+// attached.
 func (a *attachments) add(d *resource.Declaration, file, as string) ([]byte, error) {
 	as = filepath.ToSlash(as)
 	if a.known[as] {
@@ -72,7 +73,7 @@ func (a *attachments) add(d *resource.Declaration, file, as string) ([]byte, err
 	return text, nil
 }
 
-// document adds a JSON Schema, and those that it refers to by names relative to its own.
+// addJSONSchema attaches a JSON Schema and, recursively, the schemas that it references by relative paths.
 func (a *attachments) document(d *resource.Declaration, file string) error {
 	text, err := a.add(d, file, file)
 	if err != nil {
@@ -86,8 +87,8 @@ func (a *attachments) document(d *resource.Declaration, file string) error {
 	return nil
 }
 
-// proto adds a .proto file and its imports. They are looked for from the declaration's folder on, and then beside the
-// file that imports them.
+// addProto attaches a .proto file and, recursively, its imports. Imports are resolved first against the resource file's
+// directory, and then against the directory of the importing file.
 func (a *attachments) proto(d *resource.Declaration, dir, name, file string) error {
 	text, err := a.add(d, file, filepath.Join(dir, name))
 	if err != nil {
@@ -105,7 +106,8 @@ func (a *attachments) proto(d *resource.Declaration, dir, name, file string) err
 	return nil
 }
 
-// without leaves out the files of a folder that others name: they are no declarations.
+// excludeFrom removes the attached files from texts. They may share a directory with resource files, but are not
+// resources.
 func (a *attachments) without(texts []client.Declarations) []client.Declarations {
 	return slices.DeleteFunc(texts,
 		func(t client.Declarations) bool { return a.known[path.Clean(filepath.ToSlash(t.Name))] })

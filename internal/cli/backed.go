@@ -6,12 +6,12 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// backedTopic is what -o json prints of a topic that has its truth in Kafka.
+// backedTopic is the JSON output for a Kafka-backed topic.
 type backedTopic struct {
 	client.Topic
-	// Promises says what holds there instead of what holds for other topics.
+	// Promises describes how the topic's guarantees differ from those of an ordinary topic.
 	Promises promises `json:"promises"`
-	// Source is how the topic comes in.
+	// Source is the status of the ingestion from Kafka.
 	Source client.SourceStatus `json:"source"`
 }
 
@@ -29,14 +29,14 @@ var ofKafka = promises{
 	Appends:    "one event per append, acknowledged after it is read back from Kafka",
 }
 
-// printBacked shows a topic that has its truth in Kafka, and how far it has come in.
+// printBacked prints a Kafka-backed topic and its ingestion status.
 func (a *app) printBacked(o output, server *client.Client, t client.Topic) error {
 	all, err := server.Sources(a.ctx, t.Name)
 	if err != nil {
 		return err
 	}
 	shown := backedTopic{Topic: t, Promises: ofKafka}
-	if len(all) > 0 { // one, since it lies on one shard
+	if len(all) > 0 { // at most one, because the topic has a single shard
 		shown.Source = all[0]
 	}
 	if o.json() {

@@ -22,7 +22,7 @@ type benchCmd struct {
 	Disk     benchDiskCmd     `cmd:"" name:"disk" help:"Measure a disk's fsync rate and write throughput."`
 }
 
-// Help is the long form of gesta bench --help.
+// Help returns the detailed help for gesta bench.
 func (benchCmd) Help() string {
 	return `Benchmarks write to topics whose names start with "bench" and do not delete them afterward. The exit code is 1 if the result
 fails verification.`
@@ -140,7 +140,7 @@ func verifiedCommands(r bench.ExecuteResult) string {
 	return text
 }
 
-// warmup: 0 asks for none, which the bench writes as a negative time.
+// warmup converts the --warmup flag for package bench, where 0 selects the default and a negative value disables it.
 func warmup(d time.Duration) time.Duration {
 	if d == 0 {
 		return -1
@@ -215,7 +215,7 @@ func (c *benchDiskCmd) Run(a *app) error {
 		append(latencies("syncs", r.Latency), "verified", yesNo(r.Verified)+": read back")...))
 }
 
-// bench runs a measurement against a server, with a progress line while it lasts.
+// bench runs a benchmark against a server, shows its progress, and prints the result.
 func (a *app) bench(r remote, o output, run func(bench.Target) (result any, verified bool, facts []string, err error)) error {
 	options, err := a.clientOptions(r)
 	if err != nil {
@@ -258,7 +258,7 @@ func yesNo(b bool) string {
 	return "NO"
 }
 
-// notNegative checks pairs of a flag's name and its value.
+// notNegative takes alternating flag names and int values, and returns an error for the first negative value.
 func notNegative(pairs ...any) error {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		if pairs[i+1].(int) < 0 {

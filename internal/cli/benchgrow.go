@@ -65,7 +65,7 @@ func times(ratios []float64, what string) string {
 	return fmt.Sprintf(", %.2f × %s", middle(ratios), what)
 }
 
-// middle is the median; 0 of nothing.
+// median returns the median of v, or 0 if v is empty.
 func middle(v []float64) float64 {
 	if len(v) == 0 {
 		return 0

@@ -16,7 +16,7 @@ type benchKeepCmd struct {
 	Dir    string `name:"dir" placeholder:"DIR" help:"Start an embedded server in this directory and measure segment rewrites instead."`
 }
 
-// Help is the long form of gesta bench keep --help.
+// Help returns the detailed help for gesta bench keep.
 func (benchKeepCmd) Help() string {
 	return `With --dir, the server runs in this process, in a temporary directory that is removed afterward. The command then measures
 segment rewrite throughput compared with a file copy, the effect of rewrites on concurrent appends, the number of segments rewritten
@@ -40,7 +40,7 @@ func (c *benchKeepCmd) Run(a *app) error {
 	})
 }
 
-// disk measures with a server of its own.
+// runEmbedded runs the segment rewrite benchmark on an embedded server.
 func (c *benchKeepCmd) disk(a *app) error {
 	r, err := bench.KeepDisk(a.ctx, bench.KeepDiskConfig{Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
 	if err != nil {
@@ -58,7 +58,7 @@ func (c *benchKeepCmd) disk(a *app) error {
 		"verified", yesNo(r.Verified)))
 }
 
-// ratio is 0 where there is nothing to compare with.
+// ratio returns v/to, or 0 if to is 0.
 func ratio(v, to float64) float64 {
 	if to == 0 {
 		return 0

@@ -15,7 +15,7 @@ type checkCmd struct {
 	Dir string `arg:"" name:"dir" help:"Data directory of a stopped server, or a backup of one."`
 }
 
-// Help is the long form of gesta check --help.
+// Help returns the detailed help for gesta check.
 func (checkCmd) Help() string {
 	return `Verifies every checksum, offset and revision, and the index, without modifying anything. Corruption is reported by file and offset,
 and the exit code is 1. A final batch that was torn by a power failure is also reported, but is not corruption: the server truncates
@@ -25,7 +25,7 @@ it at the next start.`
 func (c *checkCmd) Run(a *app) error {
 	unknown := node.CheckIdentity(vfs.OS(), c.Dir)
 	if errs.CodeOf(unknown) == errs.Unsupported {
-		return unknown // what a newer version wrote is not damage
+		return unknown // a newer format is not corruption
 	}
 	p := startProgress(a.World, "checking", "MiB")
 	read := map[uint32]int64{}

@@ -19,7 +19,7 @@ type clusterCmd struct {
 	Transfer clusterTransferCmd `cmd:"" name:"transfer" help:"Transfer the leadership of a shard to a node (manual failover)."`
 }
 
-// Help is the long form of gesta cluster --help.
+// Help returns the detailed help for gesta cluster.
 func (clusterCmd) Help() string {
 	return `These commands work through any node of the cluster. A change is recorded immediately, and the command then waits for it to complete.
 Ctrl-C stops the wait but does not cancel the change; use "gesta cluster status" to follow its progress.
@@ -27,7 +27,7 @@ Ctrl-C stops the wait but does not cancel the change; use "gesta cluster status"
 A node started with --join joins automatically. With --join-wait as well, it waits for "gesta cluster add".`
 }
 
-// waiting is for changes that are carried out by and by.
+// waitFlag provides --no-wait for changes that complete asynchronously.
 type waiting struct {
 	NoWait bool `name:"no-wait" help:"Return as soon as the change is recorded, without waiting for it to complete."`
 }
@@ -113,7 +113,7 @@ func (c *clusterStatusCmd) Run(a *app) error {
 	return nil
 }
 
-// weakest are the groups that bear no more than the whole cluster.
+// weakest returns the Raft groups whose fault tolerance is as low as that of the whole cluster.
 func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
 	for _, g := range s.Groups {
 		if g.Tolerates == s.Tolerates {
@@ -123,8 +123,8 @@ func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
 	return groups
 }
 
-// standing tells what the cluster bears, and which shards are the reason when others bear more; and its feature level, with who holds
-// it back.
+// clusterSummary returns lines that describe the cluster's fault tolerance, the shards that limit it, and the feature
+// level with any nodes that prevent raising it.
 func standing(s client.ClusterStatus) []string {
 	told := []string{"tolerates: " + bears(s.Tolerates)}
 	if least := weakest(s); len(least) < len(s.Groups) {
@@ -147,7 +147,7 @@ func standing(s client.ClusterStatus) []string {
 	return append(told, "feature level: "+number(uint64(s.Feature))+behind(s))
 }
 
-// members names who votes and who does not.
+// membersText lists a group's voters and learners.
 func members(g client.ClusterGroup) string {
 	text := "voters " + strings.Join(g.Voters, ", ")
 	if len(g.Learners) > 0 {
@@ -163,7 +163,8 @@ func bears(nodes int) string {
 	return count(uint64(nodes), "node")
 }
 
-// behind names the nodes of an older release than the newest.
+// olderNodesText lists the nodes that support a lower feature level than the newest node. It returns "" if there are
+// none.
 func behind(s client.ClusterStatus) string {
 	newest, lower := s.Feature, []string(nil)
 	for _, n := range s.Nodes {
@@ -180,7 +181,7 @@ func behind(s client.ClusterStatus) string {
 	return " (latest supported: " + number(uint64(newest)) + "; nodes on an older release: " + strings.Join(lower, ", ") + ")"
 }
 
-// nodeRow is a node as the one that answers knows it. What it does not know is a dash.
+// nodeRow returns the table row for a node, as seen by the node that responded. Unknown values are shown as a dash.
 func nodeRow(n client.ClusterNode, s client.ClusterStatus) []string {
 	heard, clock := "never", "-"
 	switch {
@@ -203,7 +204,7 @@ func milliseconds(d time.Duration) string {
 	return d.Round(time.Millisecond).String()
 }
 
-// farthest is how many entries the replica is behind that is farthest behind.
+// maxLag returns the largest lag among replicas, in Raft entries.
 func farthest(replicas []client.ClusterReplica) (lag uint64) {
 	for _, r := range replicas {
 		lag = max(lag, r.Lag)
@@ -211,7 +212,8 @@ func farthest(replicas []client.ClusterReplica) (lag uint64) {
 	return lag
 }
 
-// leads names the groups that a node leads. What a node last said of itself may be old news: it may be dead.
+// ledGroups lists the groups that a node leads. It uses the groups' status, because the node's own last report is stale
+// if the node is down.
 func leads(node string, groups []client.ClusterGroup) string {
 	var names []string
 	for _, g := range groups {

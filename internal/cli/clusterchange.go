@@ -10,14 +10,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// clusterChange is what -o json prints.
+// clusterChange is the JSON output of the commands that change the cluster.
 type clusterChange struct {
 	NodeID string  `json:"node_id"`
 	Done   string  `json:"done"`
 	Shard  *uint32 `json:"shard,omitempty"`
 }
 
-// change makes one change and says so; until, which may be nil, tells whether it is carried out, and what it waits for.
+// change makes a cluster change by calling do, and reports it. If until is not nil, change then polls the cluster
+// status until that function reports completion. Its second result describes what is still pending.
 func (a *app) change(r remote, o output, told clusterChange, says string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
 	server, err := a.connect(r)
 	if err != nil {
@@ -33,7 +34,8 @@ func (a *app) change(r remote, o output, told clusterChange, says string, do fun
 	if until != nil {
 		last, err := a.await(server, o, until)
 		switch removed := told.Done == "removed" && last == told.NodeID; {
-		case err != nil && removed && client.CodeOf(err) == client.CodeUnavailable && a.ctx.Err() == nil: // it did as it was told
+		// the node stopped because it was removed
+		case err != nil && removed && client.CodeOf(err) == client.CodeUnavailable && a.ctx.Err() == nil:
 			a.note("node %s has stopped and no other node is reachable. The change continues in the background; to check its progress, run: gesta cluster status --addr HOST:PORT", last)
 		case err != nil:
 			return err
@@ -45,10 +47,11 @@ func (a *app) change(r remote, o output, told clusterChange, says string, do fun
 	return nil
 }
 
-// awaitEvery is how often a change is looked at: nodes tell of themselves once a second.
+// awaitInterval is how often the cluster status is polled. Nodes report their health once a second.
 const awaitEvery = 200 * time.Millisecond
 
-// await waits until a change is carried out, and says what for whenever that changes. It gives the node that answered last.
+// await polls until a change is complete, and prints the pending condition whenever it changes. It returns the ID of
+// the node that responded last.
 func (a *app) await(server *client.Client, o output, until func(client.ClusterStatus) (bool, string)) (last string, err error) {
 	tick := time.NewTicker(awaitEvery)
 	defer tick.Stop()
@@ -77,10 +80,11 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 	}
 }
 
-// hearsWithin is how long a removal waits until every voter that is left is heard of: a new one has just begun to answer. Others may be down.
+// voterContactTimeout is how long a removal waits for all remaining voters to report. A new voter has only just started
+// responding, but the wait is limited because other voters may be down.
 const hearsWithin = 5 * time.Second
 
-// replaced tells that no group has a replica on a node, and that all have what they are to have.
+// replicasReplaced returns a condition that is met when node has no replicas and every group's membership has settled.
 func replaced(node string) func(client.ClusterStatus) (bool, string) {
 	began := time.Now()
 	return func(s client.ClusterStatus) (bool, string) {
@@ -102,7 +106,7 @@ func settling(g client.ClusterGroup) string {
 	return groupText(g.Shard) + ": " + members(g)
 }
 
-// leadsNothing tells that a node leads no group that another could lead.
+// leadsNothing returns a condition that is met when node leads no group that another node could lead.
 func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 	return func(s client.ClusterStatus) (bool, string) {
 		for _, g := range s.Groups {
@@ -114,7 +118,8 @@ func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 	}
 }
 
-// noHeir tells why no other node can lead a group, and how to go on; empty when one can, or when nobody leads it.
+// noSuccessorReason explains why no other node can lead a group, and how to fix that. It returns "" if another node
+// can, or if the group has no leader.
 func noHeir(g client.ClusterGroup, nodes []client.ClusterNode) string {
 	var why []string
 	draining := ""
@@ -138,7 +143,7 @@ func noHeir(g client.ClusterGroup, nodes []client.ClusterNode) string {
 	return ", and no other node can take over: " + strings.Join(why, ", ") + "; restart one of these nodes"
 }
 
-// unless gives nil where nothing is to be waited for.
+// condition returns until, or nil if --no-wait was given.
 func (w waiting) unless(until func(client.ClusterStatus) (bool, string)) func(client.ClusterStatus) (bool, string) {
 	if w.NoWait {
 		return nil
@@ -179,7 +184,8 @@ func (c *clusterRemoveCmd) Run(a *app) error {
 	return err
 }
 
-// missedBy tells what a cluster lacks without one of its members; empty when the others can take over its replicas, or nothing is known.
+// removalWarning describes the fault tolerance that the cluster loses without node. It returns "" if the other nodes
+// can take over its replicas, or if the status is unavailable.
 func (a *app) missedBy(server *client.Client, node string) string {
 	s, err := server.Cluster(a.ctx)
 	if err != nil || !slices.ContainsFunc(s.Nodes, func(n client.ClusterNode) bool { return n.NodeID == node }) {
@@ -192,7 +198,8 @@ func (a *app) missedBy(server *client.Client, node string) string {
 	return tooFew(len(s.Nodes)-1, shards)
 }
 
-// tooFew tells which shards want more replicas than there are nodes left, and what that means; empty for none.
+// underReplicationWarning describes the shards whose replication factor exceeds the number of remaining nodes. It
+// returns "" if there are none.
 func tooFew(left int, shards []client.Shard) string {
 	var short []string
 	for _, s := range shards {
@@ -225,7 +232,7 @@ func (c *clusterTransferCmd) Run(a *app) error {
 		func(s *client.Client) error { return s.TransferShard(a.ctx, c.Shard, c.Node) }, c.unless(ledBy(c.Shard, c.Node)))
 }
 
-// ledBy tells that a node leads a group.
+// ledBy returns a condition that is met when node leads shard.
 func ledBy(shard uint32, node string) func(client.ClusterStatus) (bool, string) {
 	return func(s client.ClusterStatus) (bool, string) {
 		for _, g := range s.Groups {

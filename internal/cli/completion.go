@@ -11,7 +11,7 @@ type completionCmd struct {
 	Shell string `arg:"" name:"shell" enum:"bash,zsh,fish" help:"Shell to generate the script for: bash, zsh or fish."`
 }
 
-// Help is the long form of gesta completion --help.
+// Help returns the detailed help for gesta completion.
 func (completionCmd) Help() string {
 	return `Examples:
 
@@ -31,7 +31,7 @@ func (c *completionCmd) Run(a *app) error {
 	return err
 }
 
-// walk visits every command with the words that lead to it.
+// walk calls visit for n and each visible command below it, with the command's path.
 func walk(n *kong.Node, path []string, visit func(path []string, n *kong.Node)) {
 	visit(path, n)
 	for _, child := range n.Children {
@@ -41,7 +41,7 @@ func walk(n *kong.Node, path []string, visit func(path []string, n *kong.Node)) 
 	}
 }
 
-// words are what may follow a command: its commands and its flags.
+// completions returns the subcommands and flags that can follow a command.
 func words(n *kong.Node) (commands, flags []string) {
 	for _, child := range n.Children {
 		if !child.Hidden {
@@ -56,7 +56,8 @@ func words(n *kong.Node) (commands, flags []string) {
 	return commands, append(flags, "--help")
 }
 
-// bashCompletion looks the command line's commands up in a list of cases; anything else is a file's name.
+// bashCompletion returns a script that completes subcommands and flags from a case statement, and otherwise completes
+// file names.
 func bashCompletion(root *kong.Node) string {
 	var cases strings.Builder
 	walk(root, nil, func(path []string, n *kong.Node) {

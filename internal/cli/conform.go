@@ -19,7 +19,7 @@ type conformCmd struct {
 	Command []string      `arg:"" name:"command" passthrough:"" help:"Handler executable and its arguments."`
 }
 
-// Help is the long form of gesta conform --help.
+// Help returns the detailed help for gesta conform.
 func (conformCmd) Help() string {
 	return `Starts a handler written in any language, sends it recorded gesta.v1.Runtime protocol messages, and checks its responses. The handler
 must connect to the address in GESTA_ADDR and reconnect whenever the connection closes. The built-in scripts use the account entity
@@ -72,7 +72,8 @@ func (c *conformCmd) scripts() ([]conformance.Script, error) {
 	return all, nil
 }
 
-// start runs the handler until ctx ends; ended is closed when it has.
+// start starts the handler process, which is interrupted when ctx is done. The returned channel is closed when the
+// process exits.
 func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan struct{}, err error) {
 	words := c.Command
 	if len(words) > 0 && words[0] == "--" {
@@ -92,7 +93,7 @@ func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan
 	ended = make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = cmd.Wait() // what it said is on the screen
+		_ = cmd.Wait() // the handler's own output explains any failure
 	}()
 	return ended, nil
 }

@@ -17,7 +17,7 @@ type topicsCountsCmd struct {
 	Buckets uint32 `name:"buckets" placeholder:"N" default:"24" help:"Number of intervals to divide the range into, up to 10,000 (default 24)."`
 }
 
-// Help is the long form of gesta topics counts --help.
+// Help returns the detailed help for gesta topics counts.
 func (topicsCountsCmd) Help() string {
 	return `Examples:
 
@@ -26,7 +26,7 @@ func (topicsCountsCmd) Help() string {
     gesta topics counts orders --from 2026-01-01 --to 2026-02-01 --buckets 31 -o json`
 }
 
-// bucket is what -o json prints.
+// bucket is the JSON output for one interval of gesta topics counts.
 type bucket struct {
 	From   time.Time `json:"from"`
 	To     time.Time `json:"to"`
@@ -59,10 +59,10 @@ func (a *app) printBuckets(c client.Counts) error {
 	return nil
 }
 
-// barCells is how long the longest bar is: with the time and the count before it, a line fits on a narrow terminal.
+// barCells is the width of the longest bar. With the time and count columns, a line still fits a narrow terminal.
 const barCells = 40
 
-// chart prints a line for each part of the time, as long as its events are many.
+// chart prints a histogram with one line per interval.
 func (a *app) chart(o output, c client.Counts) error {
 	t := newTable(a.Out, o.width(a.World), column{title: "from"}, column{title: "events", right: true}, column{min: 8})
 	layout := time.RFC3339
@@ -86,7 +86,7 @@ func (a *app) chart(o output, c client.Counts) error {
 	return nil
 }
 
-// chartBar draws n as a part of most, to an eighth of a cell; what is not nothing is seen.
+// chartBar draws n relative to peak, with a resolution of an eighth of a cell. A nonzero count is always visible.
 func chartBar(n, most uint64) string {
 	if n == 0 {
 		return ""

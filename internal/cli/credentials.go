@@ -11,12 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// credentials are what gesta login keeps: a token for each address of a server, so that no other server gets it.
+// credentials holds the tokens saved by gesta login. They are keyed by server address, so that a token is never sent to
+// another server.
 type credentials struct {
 	Tokens map[string]string `json:"tokens"`
 }
 
-// credentialsFile is where they are; empty when the user has no folder for settings.
+// credentialsFile returns the path of the credentials file, or "" if the user has no configuration directory.
 func (a *app) credentialsFile() string {
 	if file := a.variable("GESTA_CREDENTIALS", ""); file != "" {
 		return file
@@ -46,13 +47,13 @@ func readCredentials(file string) (credentials, error) {
 	if err != nil {
 		return c, errs.New(errs.Invalid, "cannot read the credentials saved by gesta login: %w", err)
 	}
-	if json.Unmarshal(text, &c) != nil { // its error would show a part of the text
+	if json.Unmarshal(text, &c) != nil { // the JSON error could reveal part of a token
 		return c, errs.New(errs.Invalid, "%s is not a valid credentials file; delete it and run gesta login again", file)
 	}
 	return c, nil
 }
 
-// of gives the token for a server, which has these addresses.
+// tokenFor returns the token saved for any of a server's addresses, or "" if there is none.
 func (c credentials) of(addrs []string) string {
 	for _, addr := range addrs {
 		if token := c.Tokens[addr]; token != "" {
@@ -62,7 +63,7 @@ func (c credentials) of(addrs []string) string {
 	return ""
 }
 
-// write puts the file in the place of the old one, for this user alone.
+// write atomically replaces the credentials file. Only the current user can read it.
 func (c credentials) write(file string) error {
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
@@ -71,7 +72,7 @@ func (c credentials) write(file string) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
-	next, err := os.CreateTemp(filepath.Dir(file), "credentials-*") // has mode 0600
+	next, err := os.CreateTemp(filepath.Dir(file), "credentials-*") // created with mode 0600
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (c *cursorsListCmd) Run(a *app) error {
 	return l.end(c.Prefix, "no cursors found; create one with \"gesta read TOPIC --cursor NAME\"")
 }
 
-// cursorOffset is where a cursor is in its shard, or SHARD:OFFSET in each of several.
+// cursorOffset formats a cursor's offset, or a list of SHARD:OFFSET pairs if it covers several shards.
 func cursorOffset(c client.Cursor) string {
 	list, err := position.ParseList(c.Position)
 	switch {
@@ -126,23 +126,23 @@ func (c *cursorsDeleteCmd) Run(a *app) error {
 	return nil
 }
 
-// bookmark keeps a cursor behind a reader: it is moved after what was read has been printed, so that an event is printed again
-// rather than lost. Readers that share a cursor never move it back.
+// cursorTracker advances a named cursor as a read progresses. The cursor is moved only after events have been printed,
+// so a crash repeats events instead of losing them. Readers that share a cursor never move it backward.
 type bookmark struct {
 	server *client.Client
 	name   string
-	at     string // where the cursor is known to be; empty: nowhere
+	at     string // last known position; empty if the cursor does not exist
 	moved  time.Time
 }
 
-// moveEvery bounds how much is printed again after a crash, and how often a cursor is written; lastMove how long an interrupted
-// reader waits for its last one.
+// cursorSaveInterval is how often the cursor is saved, which bounds the output that is repeated after a crash.
+// cursorSaveTimeout limits each save, including the final one after an interrupt.
 const (
 	moveEvery = time.Second
 	lastMove  = 5 * time.Second
 )
 
-// openBookmark finds the cursor; it does not have to be there yet.
+// openCursorTracker loads a cursor's position. The cursor need not exist yet.
 func openBookmark(a *app, server *client.Client, name string) (*bookmark, error) {
 	b := &bookmark{server: server, name: name, moved: time.Now()}
 	c, err := server.Cursor(a.ctx, name)
@@ -153,16 +153,16 @@ func openBookmark(a *app, server *client.Client, name string) (*bookmark, error)
 	return b, nil
 }
 
-// due tells that the cursor was not moved for a while.
+// due reports whether it is time to save the cursor. b may be nil.
 func (b *bookmark) due() bool { return b != nil && time.Since(b.moved) >= moveEvery }
 
-// move moves the cursor to a position, unless another reader is beyond it.
+// move sets the cursor to a position, unless another reader has already moved it further. b may be nil.
 func (b *bookmark) move(a *app, to string) error {
 	if b == nil || to == "" || to == b.at {
 		return nil
 	}
 	b.moved = time.Now()
-	// The cursor is moved for what was printed before an interrupt, too.
+	// Ignore cancellation, so that the cursor covers the events printed before an interrupt.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), lastMove)
 	defer cancel()
 	for {
@@ -183,7 +183,7 @@ func (b *bookmark) move(a *app, to string) error {
 	}
 }
 
-// beyond tells whether a is at or after b in every shard.
+// atOrAfter reports whether position a is at or after position b in every shard.
 func beyond(a, b string) bool {
 	p, errA := position.ParseList(a)
 	q, errB := position.ParseList(b)

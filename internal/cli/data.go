@@ -13,21 +13,22 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// maxData bounds what is read from a file or standard input for one event: the greatest payload a server can be set to
-// take, and one byte, so that the server says what its limit is.
+// maxData limits how much is read from a file or standard input for one event. It is one byte more than the largest
+// payload that a server can be configured to accept, so that oversized input is detected.
 const maxData = 16<<20 + 1
 
 const standardInput = "standard input"
 
-// readData gives what DATA, @FILE or - stands for as it is to be stored, and its content type. The one that was
-// declared decides, then the file's name, then the data: what is meant as JSON must be JSON.
+// readData resolves a DATA, @FILE or - argument to a payload and its content type. The type is the declared one if
+// given, and is otherwise inferred from the file extension and then from the data. Data that is meant to be JSON must
+// be valid JSON.
 func (a *app) readData(argument, declared string) (data []byte, contentType string, err error) {
 	name := "the data"
 	switch {
 	case argument == "-" || argument == "@-":
 		name = standardInput
 		data, err = readAll(a.In, name)
-	case strings.HasPrefix(argument, "@@"): // a text that begins with @
+	case strings.HasPrefix(argument, "@@"): // @@ escapes a leading @
 		data = []byte(argument[1:])
 	case strings.HasPrefix(argument, "@"):
 		name = argument[1:]
@@ -48,14 +49,15 @@ func (a *app) readData(argument, declared string) (data []byte, contentType stri
 	return kept, contentType, nil
 }
 
-// isQuoted reports whether JSON came with quotes around it: from a variable, or a shell that does not know them.
+// isQuoted reports whether JSON is enclosed in literal single quotes, as left by a variable or by a shell that does not
+// interpret them.
 func isQuoted(argument string) bool {
 	inner, begins := strings.CutPrefix(argument, "'")
 	inner, ends := strings.CutSuffix(inner, "'")
 	return begins && ends && (strings.HasPrefix(inner, "{") || strings.HasPrefix(inner, "["))
 }
 
-// classify is jsondata's, which knows no names of files.
+// classify is like jsondata.Classify, but also considers the file extension.
 func classify(data []byte, declared, name string) ([]byte, string, error) {
 	extension := strings.ToLower(filepath.Ext(name))
 	if declared == "" && (extension == ".json" || extension == ".geojson" || extension == ".jsonld") {
@@ -68,7 +70,8 @@ func classify(data []byte, declared, name string) ([]byte, string, error) {
 	return kept, contentType, err
 }
 
-// dataHint says how data is passed that was not meant as JSON, or did not get here whole.
+// dataHint returns advice for data that was rejected as invalid JSON: it may not be meant as JSON, or the shell may
+// have altered it.
 func dataHint(argument, declared string, text bool) []string {
 	switch {
 	case !text:
@@ -90,7 +93,7 @@ func readFile(name string) ([]byte, error) {
 	return readAll(f, name)
 }
 
-// openFile opens a file that the command line names; ~ is the home folder, also behind the @ where shells leave it.
+// openFile opens a file named on the command line. It expands a leading ~, which shells do not expand after @.
 func openFile(name string) (*os.File, error) {
 	path, err := node.PathOf(name)
 	if err != nil {
@@ -103,8 +106,7 @@ func openFile(name string) (*os.File, error) {
 	return f, nil
 }
 
-// fileError gives a file's error its code: a missing file is not_found, anything else about it is the caller's to mend
-// too.
+// fileError assigns an error code to a file error: not_found for a missing file, and otherwise invalid.
 func fileError(err error) error {
 	if os.IsNotExist(err) {
 		return errs.New(errs.NotFound, "%w", err)

@@ -25,7 +25,7 @@ type applyCmd struct {
 	Files  []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 
-// Help is the long form of gesta apply --help.
+// Help returns the detailed help for gesta apply.
 func (applyCmd) Help() string {
 	return `Resources describe the desired state of topics (including retention and compaction), subscriptions, change data capture (CDC) sources,
 schemas (including migrations for upcasting), access rules (RBAC) and OIDC issuers.
@@ -115,20 +115,20 @@ func (c *applyCmd) Run(a *app) error {
 	return a.printEffects(c.output, c.DryRun, effects, change)
 }
 
-// eachProblem puts the problems that an error lists on lines of their own.
+// splitProblems formats a multi-line validation error so that each problem is printed on its own line.
 func eachProblem(err error) error {
 	_, message := codeOf(err)
 	problems := strings.Split(message, "\n")
 	if client.CodeOf(err) != client.CodeInvalid || len(problems) == 1 {
 		return err
 	}
-	if strings.HasPrefix(problems[1], " ") { // the lines are of one
+	if strings.HasPrefix(problems[1], " ") { // indented lines continue a single problem
 		return withHint(errs.New(errs.Invalid, "%s", problems[0]), problems[1:]...)
 	}
 	return withHint(errs.New(errs.Invalid, "nothing was applied; found %d problems:", len(problems)), problems...)
 }
 
-// declarations reads what the command line names.
+// readResourceFiles reads the files, directories and standard input named on the command line.
 func (a *app) declarations(names []string) (texts []client.Declarations, err error) {
 	for _, name := range names {
 		if name == "-" {
@@ -154,11 +154,11 @@ func (a *app) declarations(names []string) (texts []client.Declarations, err err
 	return texts, nil
 }
 
-// filesIn lists the declarations in a folder, in the order of their names; a file is itself.
+// filesIn returns the resource files in a directory, sorted by name. If name is not a directory, it returns just name.
 func filesIn(name string) ([]string, error) {
 	entries, err := os.ReadDir(name)
 	if err != nil {
-		return []string{name}, nil // no folder; opening it says what is wrong
+		return []string{name}, nil // not a directory; opening it reports any error
 	}
 	var files []string
 	for _, e := range entries {
@@ -175,7 +175,7 @@ func filesIn(name string) ([]string, error) {
 	return files, nil
 }
 
-// applied is what -o json prints.
+// applyJSON is the JSON output of the commands that change resources.
 type applied struct {
 	DryRun  bool                    `json:"dry_run,omitempty"`
 	Change  uint64                  `json:"change"`
@@ -269,7 +269,7 @@ func (c *getCmd) Run(a *app) error {
 	return l.end("", "no resources found; create them with \"gesta apply FILE\"")
 }
 
-// printDeclaration writes a resource as a file that can be applied.
+// printResource prints a resource as YAML that gesta apply accepts.
 func (a *app) printDeclaration(kind, name string, spec json.RawMessage) error {
 	var fields yaml.Node
 	if err := yaml.Unmarshal(spec, &fields); err != nil {
@@ -285,7 +285,7 @@ func (a *app) printDeclaration(kind, name string, spec json.RawMessage) error {
 	return e.Encode(body)
 }
 
-// plainStyle lets YAML write what was JSON as people do.
+// plainStyle clears the styles of YAML nodes parsed from JSON, so that they are encoded in block style.
 func plainStyle(n *yaml.Node) {
 	n.Style = 0
 	for _, child := range n.Content {

@@ -25,7 +25,7 @@ type demoCmd struct {
 	Exit bool `name:"exit" help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
 }
 
-// Help is the long form of gesta demo --help.
+// Help returns the detailed help for gesta demo.
 func (demoCmd) Help() string {
 	return `Starts a server in a temporary directory, on the default ports if they are free, and shows three features:
 
@@ -41,14 +41,14 @@ The directory is removed on exit.`
 
 const demoTopic = "files"
 
-// demoShow is one run of the demo.
+// demoRun holds the state of one run of gesta demo.
 type demoShow struct {
 	*app
 	server *client.Client
 	addr   string
-	tables string // the folder of SQLite files
+	tables string // directory of the SQLite files
 	files  map[string]demo.File
-	detach func() // ends the handler of the second act; nil before it
+	detach func() // stops the command handler; nil until it is attached
 }
 
 func (c *demoCmd) Run(a *app) error {
@@ -81,35 +81,35 @@ func (c *demoCmd) Run(a *app) error {
 	d.stay()
 	select {
 	case <-a.ctx.Done():
-		return nil // the usual end
+		return nil // Ctrl-C is the normal way to exit
 	case err := <-running.Failed():
 		return err
 	}
 }
 
-// closeSoon does not wait for calls that take long: the node's folder goes with it.
+// closeQuickly closes a node with a short drain timeout, because its data is about to be deleted.
 func closeSoon(n *node.Node) {
 	soon, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = n.Close(soon)
 }
 
-// endWith has the demo end when nobody reads its output any more, as with "| head", and a second interrupt remove the folder before it ends
-// the process.
+// handleDemoSignals cancels the demo when its output pipe is closed, as with "| head". It also makes a second interrupt
+// remove the data directory before the process exits. The returned function undoes both.
 func (a *app) endWith(folder string) context.CancelFunc {
 	ctx, release := signal.NotifyContext(a.ctx, syscall.SIGPIPE)
 	stop := context.AfterFunc(a.ctx, func() {
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
 		<-again
-		_ = os.RemoveAll(folder) // there is nobody left to tell
+		_ = os.RemoveAll(folder) // best effort; the process is exiting
 		os.Exit(exitInterrupted)
 	})
 	a.ctx = ctx
 	return func() { stop(); release() }
 }
 
-// startDemoNode runs a server with the usual settings; of its log only what is wrong is shown.
+// startDemoNode starts a server with default settings that logs only warnings and errors.
 func startDemoNode(a *app, folder, tables string) (*node.Node, error) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.LogLevel = folder, usualPort(c.GRPC), usualPort(c.HTTP), "warn"
@@ -118,21 +118,21 @@ func startDemoNode(a *app, folder, tables string) (*node.Node, error) {
 	return node.Start(a.ctx, c, with...)
 }
 
-// demoTimeout is longer than usual: the first machine somebody tries this on may be a slow one.
+// demoTimeout is longer than the default request timeout, because the demo may run on a slow machine.
 const demoTimeout = 60 * time.Second
 
-// usualPort gives the usual address when it is free, else one that lets the system choose.
+// addrOrFreePort returns addr if it is available, and otherwise the same host with port 0.
 func usualPort(addr string) string {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		host, _, _ := net.SplitHostPort(addr) // a constant of ours
+		host, _, _ := net.SplitHostPort(addr) // addr is a built-in default
 		return net.JoinHostPort(host, "0")
 	}
 	l.Close()
 	return addr
 }
 
-// tell goes through the chapters; it stops at the first that fails.
+// runSteps runs the steps of the demo in order, and stops at the first error.
 func (d *demoShow) tell() error {
 	for _, chapter := range []func() error{d.load, d.fold, d.askThePast, d.check, d.attach, d.command, d.follow} {
 		if err := chapter(); err != nil {
@@ -142,7 +142,7 @@ func (d *demoShow) tell() error {
 	return nil
 }
 
-// leave ends the handler, if there is one.
+// stopHandler stops the command handler if it was attached.
 func (d *demoShow) leave() {
 	if d.detach != nil {
 		d.detach()
@@ -172,7 +172,7 @@ func (d *demoShow) load() error {
 	return nil
 }
 
-// fold reads every stream on its own, as an application would load an entity.
+// fold replays each stream separately, as an application would to load an entity.
 func (d *demoShow) fold() error {
 	started := time.Now()
 	keys, err := d.streams()
@@ -203,7 +203,7 @@ func (d *demoShow) streams() ([]string, error) {
 	return keys, nil
 }
 
-// readers is how many streams are read at a time.
+// demoReaders is the number of streams that are read concurrently.
 const readers = 16
 
 func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
@@ -237,7 +237,8 @@ func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
 	return files, context.Cause(ctx)
 }
 
-// foldStream folds a stream's first events, all of them when limit is 0, and gives the newest one's time.
+// foldStream folds the first limit events of a stream, or all of them if limit is 0. It also returns the time of the
+// last event folded.
 func (d *demoShow) foldStream(ctx context.Context, key string, limit uint64) (demo.File, time.Time, error) {
 	reader := d.server.Read(ctx, client.StreamScope(demoTopic, key), client.ReadOptions{Limit: limit})
 	defer reader.Close()
@@ -279,10 +280,10 @@ func (d *demoShow) screenWidth() int {
 	return 0
 }
 
-// pastRevision is where the question about the past stands.
+// pastRevision is the revision used to demonstrate a point-in-time query.
 const pastRevision = 100
 
-// askThePast takes the busiest file whose name says code: what was it then, and what is it now?
+// queryPastState compares the past and current states of a frequently changed source file.
 func (d *demoShow) askThePast() error {
 	path := "store/store.go"
 	then, at, err := d.foldStream(d.ctx, path, pastRevision)
@@ -314,7 +315,7 @@ func (d *demoShow) check() error {
 	return errs.New(errs.Internal, "%s of %d did not match Git", count(uint64(len(found)), "stream"), len(want))
 }
 
-// stay shows what to do with a server that is full of history.
+// printNextSteps suggests commands to try against the running server.
 func (d *demoShow) stay() {
 	addr := ""
 	if d.addr != client.DefaultAddr {

@@ -11,14 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The demo's second act: so many callers send so many commands each to so many accounts.
+// In the entities part of the demo, each of demoCallers clients sends demoCommands commands to demoAccounts accounts.
 const (
 	demoCallers  = 16
 	demoCommands = 250
 	demoAccounts = 4
 )
 
-// attach lets this process decide about accounts until the demo ends.
+// attach attaches the account handler, which runs in this process until the demo ends.
 func (d *demoShow) attach() error {
 	ctx, stop := context.WithCancel(context.Background())
 	attached, served := make(chan struct{}, 1), make(chan error, 1)
@@ -26,7 +26,7 @@ func (d *demoShow) attach() error {
 		served <- d.server.Serve(ctx, client.Service{Name: "demo", Kinds: []client.Kind{demo.Accounts}, OnAttach: func(string) {
 			select {
 			case attached <- struct{}{}:
-			default: // once more
+			default: // the handler reattached
 			}
 		}})
 	}()
@@ -46,7 +46,7 @@ func (d *demoShow) attach() error {
 	return nil
 }
 
-// tally is what came of commands.
+// commandTally counts the outcomes of commands.
 type tally struct {
 	mu                sync.Mutex
 	accepted, refused int
@@ -66,7 +66,7 @@ func (t *tally) add(err error) {
 	}
 }
 
-// command sends commands from many callers at once: an account decides one after another.
+// sendCommands sends commands from many clients concurrently. Each account processes its commands one at a time.
 func (d *demoShow) command() error {
 	started := time.Now()
 	var came tally
@@ -91,7 +91,8 @@ func (d *demoShow) command() error {
 	return d.balance(came.accepted)
 }
 
-// balance holds the accounts, now and then, against their events.
+// checkAccounts verifies that each accepted command produced one event, and shows an account's current and past
+// balance.
 func (d *demoShow) balance(accepted int) error {
 	events := 0
 	for i := range demoAccounts {

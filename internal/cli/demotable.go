@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// The demo's third act: a table that the server keeps up to date.
+// The projection part of the demo: a SQLite table that a subscription keeps up to date.
 const (
 	demoFile  = "changes.db"
 	demoTable = `kind: subscription
@@ -23,11 +23,11 @@ to:
     upsert: {path: key, revision: revision}
     columns: {type: type, at: time, added: data.added, removed: data.removed}
 `
-	// demoEvery is how often the table is asked for a row that is on its way.
+	// demoPollInterval is how often the table is polled for a new row.
 	demoEvery = time.Millisecond
 )
 
-// follow declares a table, waits until it has the history, and holds it against the streams.
+// project creates the projection, waits for it to catch up, and verifies it against the replayed streams.
 func (d *demoShow) follow() error {
 	started := time.Now()
 	if _, _, err := d.server.Apply(d.ctx, []client.Declarations{{Text: []byte(demoTable)}}); err != nil {
@@ -57,7 +57,7 @@ func (d *demoShow) follow() error {
 	return d.question(db)
 }
 
-// filesOf folds the table by SQL.
+// filesOf computes the state of each file from the table, using SQL.
 func (d *demoShow) filesOf(db *sql.DB) (map[string]demo.File, error) {
 	rows, err := db.QueryContext(d.ctx, `select path, sum(added - removed), count(*), type <> 'FileDeleted', max(revision) from changes group by path`)
 	if err != nil {
@@ -68,7 +68,7 @@ func (d *demoShow) filesOf(db *sql.DB) (map[string]demo.File, error) {
 	for rows.Next() {
 		var path string
 		var f demo.File
-		var last int64 // SQLite takes the type from the row that has it
+		var last int64 // selecting max(revision) makes SQLite take type from that row
 		if err := rows.Scan(&path, &f.Lines, &f.Changes, &f.Exists, &last); err != nil {
 			return nil, err
 		}
@@ -77,7 +77,7 @@ func (d *demoShow) filesOf(db *sql.DB) (map[string]demo.File, error) {
 	return files, rows.Err()
 }
 
-// live appends an event and looks when the table has it.
+// measureLatency appends an event and measures how long its row takes to appear.
 func (d *demoShow) live(db *sql.DB) error {
 	hello := client.Append{Topic: demoTopic, Key: "hello.md", Events: []client.Event{{Type: "FileCreated", Data: []byte(`{"added":1,"removed":0}`)}}}
 	started := time.Now()
@@ -96,19 +96,19 @@ func (d *demoShow) live(db *sql.DB) error {
 	return nil
 }
 
-// demoYears is the question's SQL: lines added by year.
+// demoYears queries the lines of Go code and of tests that were added in each year.
 const demoYears = `select substr(at, 1, 4),
 	coalesce(sum(added) filter (where path not like '%\_test.go' escape '\'), 0),
 	coalesce(sum(added) filter (where path like '%\_test.go' escape '\'), 0)
 	from changes where path like '%.go' and at is not null group by 1 order by 1`
 
-// year is what was written in one.
+// yearTotals is one row of the result of demoYears.
 type year struct {
 	name        string
 	code, tests uint64
 }
 
-// question asks the table what no single stream knows.
+// queryProjection runs a query that spans many streams.
 func (d *demoShow) question(db *sql.DB) error {
 	years, err := d.years(db)
 	if err != nil {

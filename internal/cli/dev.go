@@ -27,7 +27,7 @@ type devCmd struct {
 	Logs  bool   `name:"logs" help:"Also print the nodes' logs to the terminal."`
 }
 
-// Help is the long form of gesta dev --help.
+// Help returns the detailed help for gesta dev.
 func (devCmd) Help() string {
 	return `Runs each node as a separate process and reads these commands from the terminal:
 
@@ -41,16 +41,16 @@ Each node logs to a file in the data directory. Commands can also be piped to st
 until it receives a signal.`
 }
 
-// readyPatience is how long nodes may take to be ready: a folder that was not closed well is read first.
+// readyTimeout is how long nodes may take to become ready. It allows for log recovery after an unclean shutdown.
 const readyPatience = time.Minute
 
-// devShow is one run of gesta dev.
+// devSession holds the state of one run of gesta dev.
 type devShow struct {
 	*app
 	fleet *localcluster.Fleet
 
-	mu     sync.Mutex // held for each line
-	asking bool       // the prompt stands in the last line
+	mu     sync.Mutex // serializes output lines
+	asking bool       // the prompt is currently displayed
 }
 
 func (c *devCmd) Run(a *app) error {
@@ -79,7 +79,7 @@ func (c *devCmd) Run(a *app) error {
 	return d.obey()
 }
 
-// devError says what to do when a port is taken, which is what goes wrong most.
+// devError wraps a startup error, and adds advice for the most common one: a port that is already in use.
 func devError(err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return withHint(errs.New(errs.Unavailable, "%w", err),
@@ -88,7 +88,7 @@ func devError(err error) error {
 	return errs.New(errs.Unavailable, "%w", err)
 }
 
-// close stops the nodes; another signal kills them.
+// close stops the nodes gracefully, or kills them if another signal arrives.
 func (d *devShow) close() {
 	hurry, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer release()
@@ -114,10 +114,10 @@ func (d *devShow) startAll() error {
 	return nil
 }
 
-// leadersEvery is how often the nodes are asked who leads.
+// leaderPollInterval is how often the cluster is polled for leadership changes.
 const leadersEvery = 250 * time.Millisecond
 
-// watchLeaders says which node leads each shard, and when that changes.
+// watchLeaders prints the leader of each shard whenever it changes.
 func (d *devShow) watchLeaders(ctx context.Context) {
 	server, err := d.connect(remote{Addr: d.fleet.Addrs(), Timeout: time.Second})
 	if err != nil {
@@ -128,7 +128,7 @@ func (d *devShow) watchLeaders(ctx context.Context) {
 	defer tick.Stop()
 	leaders := map[uint32]string{}
 	for ctx.Err() == nil {
-		s, _ := server.Cluster(ctx) // while nobody answers, nobody leads
+		s, _ := server.Cluster(ctx) // on error there are no groups to report
 		for _, g := range s.Groups {
 			if g.Shard > 0 && g.Leader != "" && g.Leader != leaders[g.Shard] {
 				leaders[g.Shard] = g.Leader
@@ -142,7 +142,7 @@ func (d *devShow) watchLeaders(ctx context.Context) {
 	}
 }
 
-// obey does what is typed, until quit, the end of what was piped in, or a signal.
+// commandLoop executes commands from standard input until quit, the end of the input, or a signal.
 func (d *devShow) obey() error {
 	typed := make(chan string)
 	go func() {
@@ -165,7 +165,7 @@ func (d *devShow) obey() error {
 		case line, more := <-typed:
 			d.answered()
 			if !more && !any {
-				typed = nil // nobody is there to type: a signal ends it
+				typed = nil // no input at all; run until a signal arrives
 				continue
 			}
 			if any = true; !more || strings.TrimSpace(line) == "quit" {
@@ -219,7 +219,7 @@ func (d *devShow) start(n *localcluster.Node) error {
 	ctx, cancel := context.WithTimeout(d.ctx, readyPatience)
 	defer cancel()
 	if err := d.fleet.Ready(ctx, n); err != nil && !d.fleet.Running(n) {
-		return nil // why it ended was said when it did
+		return nil // the exit has already been reported
 	} else if err != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ func (d *devShow) running() (n int) {
 	return n
 }
 
-// statusPatience is how long the nodes may take to tell how they are.
+// statusTimeout limits the request made by the status command.
 const statusPatience = 5 * time.Second
 
 func (d *devShow) status() error {
@@ -256,10 +256,10 @@ func (d *devShow) status() error {
 	return c.Run(d.app)
 }
 
-// prompt stands where somebody may type, on a terminal.
+// prompt is displayed when the output is a terminal.
 const prompt = "dev> "
 
-// ask shows the prompt.
+// showPrompt displays the prompt.
 func (d *devShow) ask() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -268,14 +268,14 @@ func (d *devShow) ask() {
 	}
 }
 
-// answered tells that a line was typed: its end is on the terminal too.
+// promptConsumed records that the user has entered a line, so the prompt is no longer on the current line.
 func (d *devShow) answered() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.asking = false
 }
 
-// say prints one line, above the prompt.
+// printf prints one line above the prompt.
 func (d *devShow) say(format string, values ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -290,7 +290,7 @@ func (d *devShow) above(out io.Writer, text string) {
 	fmt.Fprintln(out, visible(text))
 }
 
-// prefixed writes whole lines with a prefix: nodes write at the same time.
+// prefixWriter prefixes each line and writes only whole lines, because several nodes log concurrently.
 type prefixed struct {
 	show   *devShow
 	prefix string

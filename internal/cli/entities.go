@@ -20,7 +20,7 @@ type entitiesVerifyCmd struct {
 	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of entities to verify."`
 }
 
-// Help is the long form of gesta entities verify --help.
+// Help returns the detailed help for gesta entities verify.
 func (entitiesVerifyCmd) Help() string {
 	return `Some commits include a snapshot of the entity's state, so that loading the entity does not replay every event. This command has the
 attached handler rebuild the state from all events and compares it with the snapshot. Run it before you enable snapshot-based retention
@@ -40,7 +40,7 @@ Examples:
     gesta entities verify account/ann`
 }
 
-// What comes of comparing an entity's state.
+// The possible results of verifying an entity's snapshot.
 const (
 	stateSame    = "same"
 	stateDiffers = "differs"
@@ -49,7 +49,7 @@ const (
 	stateAlone   = "events are gone"
 )
 
-// verified is what -o json prints.
+// verifyJSON is the JSON output for one entity of gesta entities verify.
 type verified struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
@@ -57,7 +57,7 @@ type verified struct {
 	Result   string `json:"result"`
 }
 
-// Run compares one entity, or all of a kind.
+// Run verifies one entity, or all entities of a kind.
 func (c *entitiesVerifyCmd) Run(a *app) error {
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -126,7 +126,7 @@ func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key stri
 	return v, nil
 }
 
-// newestKept is the newest event of an entity whose commit carried the state after it; nil: there is none.
+// latestSnapshot returns an entity's latest event that has a snapshot, or nil if there is none.
 func newestKept(a *app, server *client.Client, kind, key string) (*client.Recorded, error) {
 	r := server.Read(a.ctx, client.StreamScope(kind, key), client.ReadOptions{Backwards: true, WithStates: true})
 	defer r.Close()

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// entityLog is the topic of Chief of State's entities on a server, as an import of its journal writes it.
+// entityLog implements journal.Log on the server's topic for Chief of State entities.
 type entityLog struct{ server *client.Client }
 
 // Newest implements journal.Log.

@@ -20,7 +20,7 @@ type eraseCmd struct {
 	Stream []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
-// Help is the long form of gesta erase --help.
+// Help returns the detailed help for gesta erase.
 func (eraseCmd) Help() string {
 	return `Permanently deletes the streams' events, replies, snapshots, command IDs and tags, for example to honor a data subject's right to be
 forgotten. The data is unreadable as soon as the command returns. The log files are rewritten once the event IDs have left the
@@ -50,7 +50,7 @@ type streamsDeleteCmd struct {
 	Stream string `arg:"" name:"stream" help:"Stream as TOPIC/KEY, for example customers/ann."`
 }
 
-// Help is the long form of gesta streams delete --help.
+// Help returns the detailed help for gesta streams delete.
 func (streamsDeleteCmd) Help() string {
 	return `Deletion is permanent. You can append to the stream again: the new events follow a tombstone event of type gesta.deleted, and revision
 numbers continue. To guarantee that the events are removed from every disk by a deadline, use "gesta erase".`
@@ -87,7 +87,7 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 	return nil
 }
 
-// going says what would go.
+// deletionPreview describes the events that would be deleted.
 func going(e *client.Erasure) string {
 	if e.Events == 0 {
 		return "0 events of " + visible(e.Topic+"/"+e.Key)
@@ -95,7 +95,7 @@ func going(e *client.Erasure) string {
 	return count(e.Events, "event") + " of " + visible(e.Topic+"/"+e.Key) + ", recorded since " + timeText(e.Since) + ","
 }
 
-// gone says what has gone.
+// deletionResult describes the events that were deleted.
 func gone(e *client.Erasure) string {
 	if e.State == "requested" {
 		return count(e.Events, "event") + " pending removal"
@@ -139,7 +139,8 @@ func (c *eraseCmd) Run(a *app) error {
 	return nil
 }
 
-// say says what has gone, or would go, and by when.
+// printSummary reports how many events were erased, and when the log files will be rewritten. Without --yes, it returns
+// an error that describes what would be erased.
 func (c *eraseCmd) say(a *app, all []client.Erasure) error {
 	n, due := uint64(0), time.Time{}
 	for _, e := range all {
@@ -160,7 +161,8 @@ func (c *eraseCmd) say(a *app, all []client.Erasure) error {
 	return nil
 }
 
-// streamsOf counts them. Single events are erased of one.
+// streamCount returns the number of streams that the erasures cover. Erasures of individual events all belong to one
+// stream.
 func streamsOf(all []client.Erasure) uint64 {
 	if all[0].EventID != "" {
 		return 1
@@ -168,7 +170,7 @@ func streamsOf(all []client.Erasure) uint64 {
 	return uint64(len(all))
 }
 
-// noteMissing says which streams have nothing to erase: their names may be wrong.
+// noteMissing warns about streams that had nothing to erase, because their names may be misspelled.
 func (a *app) noteMissing(all []client.Erasure) {
 	missing := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return e.Events > 0 })
 	if len(missing) > 0 {
@@ -176,7 +178,7 @@ func (a *app) noteMissing(all []client.Erasure) {
 	}
 }
 
-// streams are those of the arguments and of the file.
+// streams returns the sorted, deduplicated streams named by the arguments and the file.
 func (c *eraseCmd) streams(a *app) (all []target, err error) {
 	for _, name := range c.Stream {
 		t, err := parseTarget(name)
@@ -205,7 +207,7 @@ func (c *eraseCmd) streams(a *app) (all []target, err error) {
 	return slices.Compact(all), nil
 }
 
-// mostAtOnce is how many streams one call erases.
+// eraseBatchSize is the maximum number of streams per erase request.
 const mostAtOnce = 1_000
 
 func (c *eraseCmd) erase(a *app, server *client.Client, streams []target, dry bool) (all []client.Erasure, err error) {
@@ -253,7 +255,7 @@ func erasureRow(e *client.Erasure) []string {
 	return []string{name, thousands(e.Events), timeText(e.Since), e.State, timeText(e.Due)}
 }
 
-// waitForFiles is how long the command rests before it looks again.
+// erasurePollInterval is how often gesta erasures --wait checks progress.
 const waitForFiles = time.Second
 
 func (c *erasuresCmd) Run(a *app) error {
@@ -309,7 +311,7 @@ func (c *erasuresCmd) receipts(a *app, server *client.Client) (all []client.Eras
 	return all, nil
 }
 
-// print shows receipts, and below them who may still hold what.
+// print prints the erasure receipts, followed by the places where copies of the data may remain.
 func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 	if len(all) == 0 {
 		a.note("no erasures or deletions found")

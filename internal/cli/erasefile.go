@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// mostStreams bounds the streams of one file: all are in memory.
+	// maxStreamsPerFile limits the number of streams in a file, because all of them are held in memory.
 	mostStreams = 1_000_000
-	// longestName is more than a topic and a key may have.
+	// maxStreamNameLength exceeds the combined length of any valid topic and key.
 	longestName = 64 << 10
 )
 
-// readStreams reads names of streams, one a line. Blank lines are left out, and those that begin with #. A name may stand in double quotes, as
-// spreadsheets write it; a quote within is then doubled.
+// readStreams reads stream names from a file, one per line. It skips blank lines and lines that start with #. A name
+// may be enclosed in double quotes, with inner quotes doubled, as in CSV exports.
 func (a *app) readStreams(file string) (all []target, err error) {
 	s, err := a.openSource(file)
 	if err != nil {
@@ -48,7 +48,7 @@ func (a *app) readStreams(file string) (all []target, err error) {
 	return all, lines.Err()
 }
 
-// anyLine splits at every end of a line that systems write: \n, \r\n and \r.
+// scanAnyLine is a bufio.SplitFunc that accepts \n, \r\n and \r as line endings.
 func anyLine(data []byte, end bool) (advance int, token []byte, err error) {
 	i := bytes.IndexAny(data, "\r\n")
 	switch {
@@ -65,10 +65,10 @@ func anyLine(data []byte, end bool) (advance int, token []byte, err error) {
 	case end:
 		return i + 1, data[:i], nil
 	}
-	return 0, nil, nil // whether \n follows is not known yet
+	return 0, nil, nil // need more data to see whether \n follows
 }
 
-// streamIn reads a line; ok is false where there is no name.
+// parseStreamLine parses one line. ok is false for a blank line or a comment.
 func streamIn(line string, first bool) (t target, ok bool, err error) {
 	if first {
 		line = strings.TrimPrefix(line, string(byteOrderMark))

@@ -13,12 +13,12 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// eventSink prints events as rows or as lines.
+// eventPrinter prints events as table rows or JSON lines.
 type eventSink struct {
 	lines  *lines
 	table  *table
-	topics bool        // the topic has a column of its own
-	spread func() bool // whether the shard has; asked when there is something to print
+	topics bool        // show a topic column
+	spread func() bool // reports whether to show a shard column; called before the first row
 	shards bool
 }
 
@@ -29,7 +29,7 @@ func newEventSink(w World, o output, topics bool, spread func() bool) *eventSink
 	return &eventSink{table: newTable(w.Out, o.width(w)), topics: topics, spread: spread}
 }
 
-// write prints an event that a shard holds.
+// write prints an event that was read from the given shard.
 func (s *eventSink) write(e *client.Recorded, shard uint32) error {
 	if s.lines != nil {
 		return writeEvent(s.lines, e)
@@ -70,7 +70,7 @@ func (s *eventSink) flush() error {
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// timeText writes a time as --from time:… takes it.
+// timeText formats a time in the form that --from time:… accepts.
 func timeText(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -78,7 +78,8 @@ func timeText(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// dataText is an event's data in one line: JSON without blanks, text as it is, and of anything else what it is.
+// dataText formats an event's payload on one line: JSON is compacted, text is unchanged, and binary data is summarized
+// by its size and content type.
 func dataText(e *client.Event) string {
 	switch {
 	case len(e.Data) == 0:
@@ -91,7 +92,7 @@ func dataText(e *client.Event) string {
 	return fmt.Sprintf("(%s of %s)", count(uint64(len(e.Data)), "byte"), cmp.Or(e.ContentType, "binary data"))
 }
 
-// compact drops the blanks of JSON; what only claims to be JSON stays as it is.
+// compact removes insignificant whitespace from JSON. Invalid JSON is returned unchanged.
 func compact(data []byte) string {
 	var b bytes.Buffer
 	if err := json.Compact(&b, jsondata.Value(data)); err != nil {

@@ -18,7 +18,7 @@ type exportCmd struct {
 	filterFlags `embed:""`
 }
 
-// Help is the long form of gesta export --help.
+// Help returns the detailed help for gesta export.
 func (exportCmd) Help() string {
 	return `Writes one CloudEvent per line, in the format that "gesta import" reads. The stream key becomes the CloudEvents subject. An entity
 snapshot is included in the line of the event that it follows.
@@ -41,7 +41,7 @@ func (c *exportCmd) Run(a *app) error {
 	expected := topic.Events
 	filter := c.filterFlags.String()
 	if c.From != "" || filter != "" {
-		expected = 0 // nobody has counted those
+		expected = 0 // the number of matching events is unknown
 	}
 	read := func(states bool) (int64, time.Duration, error) {
 		reader := server.Read(a.ctx, client.TopicScope(c.Topic), c.narrow(client.ReadOptions{From: c.From, WithStates: states}))
@@ -50,7 +50,7 @@ func (c *exportCmd) Run(a *app) error {
 		return a.export(reader, expected)
 	}
 	n, elapsed, err := read(true)
-	if client.CodeOf(err) == client.CodeUnsupported && n == 0 { // an older server
+	if client.CodeOf(err) == client.CodeUnsupported && n == 0 { // older servers cannot return snapshots
 		n, elapsed, err = read(false)
 	}
 	a.note("%s: %s exported; %s, %s", c.Topic, count(uint64(n), "event"), secondsText(elapsed), rate(n, elapsed))
@@ -60,7 +60,7 @@ func (c *exportCmd) Run(a *app) error {
 	return err
 }
 
-// export writes what reader gives. The bar is drawn when the events go elsewhere than to the same terminal.
+// export writes the events from reader as JSON lines. It shows a progress bar unless the events go to a terminal.
 func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed time.Duration, err error) {
 	w := a.World
 	w.ErrTerminal = w.ErrTerminal && !w.OutTerminal

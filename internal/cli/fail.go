@@ -13,10 +13,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// exitInterrupted is what shells give a process that Ctrl-C ended.
+// exitInterrupted is the conventional exit code of a process that was terminated by Ctrl-C.
 const exitInterrupted = 130
 
-// hinted is an error with advice for the person at the keyboard.
+// hinted is an error with advice for the user.
 type hinted struct {
 	error
 	lines []string
@@ -32,7 +32,7 @@ func withHint(err error, lines ...string) error {
 	return hinted{err, lines}
 }
 
-// usageError is a command line that cannot be understood.
+// usageError wraps a parser error with the invalid code and usage hints.
 func usageError(err error) error {
 	coded := errs.New(errs.Invalid, "%w", err)
 	parse := parsing(err)
@@ -52,7 +52,7 @@ func commandPath(n *kong.Node) string {
 	return commandPath(n.Parent) + " " + n.Name
 }
 
-// ofFlag lets a server's error about a field of the request name the flag, or the argument, that the field came from.
+// withFlagName rewrites a server error about a request field so that it names the corresponding flag or argument.
 func ofFlag(err error, field, flag string) error {
 	var remote *client.Error
 	if !errors.As(err, &remote) || remote.Details["field"] != field {
@@ -63,7 +63,7 @@ func ofFlag(err error, field, flag string) error {
 	return &e
 }
 
-// fail says what went wrong and gives the exit code of the error table.
+// fail prints an error with its hints, and returns the exit code for its error code.
 func (a *app) fail(err error) int {
 	if errors.Is(err, context.Canceled) && a.ctx.Err() != nil {
 		return a.interrupted(err)
@@ -84,7 +84,8 @@ func (a *app) fail(err error) int {
 	return errs.RowOf(code).Exit
 }
 
-// interrupted ends without noise: the user knows. What a command has to say about how far it came, it said already.
+// interrupted returns the exit code for an interrupted command. It prints only the error's hints, because the user
+// caused the interruption and the command has already reported its progress.
 func (a *app) interrupted(err error) int {
 	var h hinted
 	if errors.As(err, &h) {
@@ -95,7 +96,7 @@ func (a *app) interrupted(err error) int {
 	return exitInterrupted
 }
 
-// both is the error of two things that failed, in one line.
+// joinErrors combines two errors into a single-line error. Either may be nil.
 func both(first, second error) error {
 	if first == nil || second == nil {
 		return cmp.Or(first, second)
@@ -103,7 +104,8 @@ func both(first, second error) error {
 	return fmt.Errorf("%w; %w", first, second)
 }
 
-// codeOf gives an error's code and its sentence without the code in front. A failure that was reported already has no sentence.
+// codeOf returns an error's code and its message without the code prefix. The message is empty for an error that has
+// already been reported.
 func codeOf(err error) (errs.Code, string) {
 	var told reported
 	if errors.As(err, &told) {
@@ -117,7 +119,7 @@ func codeOf(err error) (errs.Code, string) {
 	return e.Code, e.Message
 }
 
-// reported is a failure whose sentences were printed while it happened.
+// reported is an error whose details have already been printed.
 type reported struct{ code errs.Code }
 
 func (r reported) Error() string { return string(r.code) }

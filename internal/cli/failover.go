@@ -17,7 +17,7 @@ type benchFailoverCmd struct {
 	Dir   string `name:"dir" placeholder:"DIR" help:"Directory for the servers' data, kept after the run (default: a temporary directory that is removed)."`
 }
 
-// benchNodes lets a run kill and start the servers of a fleet.
+// benchNodes lets the failover benchmark kill and restart the nodes of a local cluster.
 type benchNodes struct{ *localcluster.Fleet }
 
 func (b benchNodes) Kill(node string) error {

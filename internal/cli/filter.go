@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// filterFlags choose events.
+// filterFlags holds the flags that select events.
 type filterFlags struct {
 	Type      []string `name:"type" sep:"none" placeholder:"TYPE" help:"Select events of this type. Repeatable; also accepts a comma-separated list."`
 	Tag       []string `name:"tag" sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
@@ -19,21 +19,21 @@ type filterFlags struct {
 	Schema    string   `name:"schema" enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as stored, or upcast to the latest schema version by applying migrations. Also affects --where (default stored)."`
 }
 
-// narrow adds the filter to what is read.
+// applyTo returns o with the filter applied.
 func (f *filterFlags) narrow(o client.ReadOptions) client.ReadOptions {
 	o.Types, o.Tags, o.KeyPrefix, o.Where = typesOf(f.Type), f.Tag, f.KeyPrefix, f.Where
 	o.Latest = f.Schema == "latest"
 	return o
 }
 
-// noteUnmigrated says how many events of a read could not be given their latest form.
+// noteUnmigrated reports how many events of a read could not be upcast to the latest schema version.
 func (a *app) noteUnmigrated(events *client.Reader) {
 	if n, first := events.Unmigrated(); n > 0 {
 		a.note("could not migrate %s, returned as stored; first error: %s", count(n, "event"), first)
 	}
 }
 
-// typesOf takes A,B for the types A and B, and for the type that is called A,B.
+// typesOf expands the values of --type. Type names may contain commas, so "A,B" selects the types A, B and "A,B".
 func typesOf(values []string) (types []string) {
 	longest := limits.Default().TypeBytes
 	for _, value := range values {
@@ -47,7 +47,7 @@ func typesOf(values []string) (types []string) {
 	return slices.Compact(types)
 }
 
-// String is the filter as it was given; empty: there is none.
+// String returns the filter as command-line flags, or "" if there is no filter.
 func (f *filterFlags) String() string {
 	var words []string
 	for _, flag := range []struct {

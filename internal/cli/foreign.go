@@ -9,14 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// foreign is how another system writes its events.
+// foreignFormat describes the JSON event format of another system.
 type foreign struct {
 	name    string
-	members []string // that such a line has
-	jq      string   // a program that makes a CloudEvent of it
+	members []string // JSON members that identify the format
+	jq      string   // jq program that converts an event to a CloudEvent
 }
 
-// foreigners are told apart by their members; the first that fits counts.
+// foreignFormats lists the formats that import recognizes. The first match wins.
 var foreigners = []foreign{
 	{"KurrentDB (EventStoreDB)", []string{"eventId", "eventType", "data"},
 		`{specversion:"1.0",id:.eventId,source:"/kurrentdb",type:.eventType,subject:(.streamId // .eventStreamId),data}`},
@@ -38,11 +38,11 @@ var foreigners = []foreign{
 		`{specversion:"1.0",id,source:(.source // "urn:gesta:unstated"),type,subject:.key,time,data}`},
 }
 
-// fromDebezium takes the key from the row, whose primary key is mostly called id.
+// fromDebezium converts a Debezium change event. It assumes that the primary key column is named id.
 const fromDebezium = `{specversion:"1.0",source:"/debezium/\(.source.table)",type:{c:"Created",u:"Updated",d:"Deleted",r:"Read"}[.op],subject:((.after // .before).id|tostring),data:.}`
 
-// explainForeign says of a line that is no CloudEvent whose event it is, and what makes a CloudEvent of it. Any other
-// error stays.
+// explainForeign improves the error for a line that is not a CloudEvent, by naming its likely format and suggesting a
+// conversion. Other errors are returned unchanged.
 func (m *importer) explainForeign(text []byte, err error) error {
 	var object map[string]json.RawMessage
 	switch {
@@ -70,7 +70,7 @@ func (m *importer) explainForeign(text []byte, err error) error {
 	return withHint(err, "if the lines are plain JSON data, add --type TYPE to set the event type and --key-from data.FIELD to set the key")
 }
 
-// explainTable says what makes JSON of a table's rows, when the first line looks like the names of its columns.
+// explainCSV suggests a conversion to JSON if the first line looks like a CSV header.
 func (m *importer) explainTable(text []byte, err error) error {
 	delimiter, most := "", 0
 	for _, d := range []string{",", ";", "\t"} {
@@ -99,13 +99,13 @@ func (f foreign) fits(object map[string]json.RawMessage) bool {
 	return true
 }
 
-// jqName writes a member's name for jq.
+// jqName quotes a member name for jq.
 func jqName(name string) string {
-	quoted, _ := json.Marshal(name) // text has no error
+	quoted, _ := json.Marshal(name) // marshaling a string cannot fail
 	return string(quoted)
 }
 
-// throughJQ is a command that imports what a program of jq makes of the source.
+// jqPipeline returns a shell command that converts the input with a jq program and imports the result.
 func (m *importer) throughJQ(program string) string {
 	command := "jq -c " + shellWord(program)
 	switch name := m.source.name; {

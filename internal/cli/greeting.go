@@ -8,7 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// greeting has a server that somebody starts in a terminal say first where it listens, and what to try. Elsewhere the log alone is read.
+// greeting returns the option that prints a welcome message when a server is started in a terminal. It returns nil if
+// standard error is not a terminal or the log format is JSON.
 func (a *app) greeting(config *node.Config) []node.Option {
 	if !a.ErrTerminal || config.LogFormat == "json" {
 		return nil
@@ -16,7 +17,8 @@ func (a *app) greeting(config *node.Config) []node.Option {
 	return []node.Option{node.WithGreeting(func(n *node.Node) { fmt.Fprint(a.Err, welcome(a.Called, config, n.Addr(), n.HTTPAddr())) })}
 }
 
-// welcome is what it says. Its commands call the binary as the server was called, which works without one on the PATH.
+// welcome returns the welcome message. Its example commands invoke the binary the way it was started, so they work even
+// if it is not on the PATH.
 func welcome(called string, config *node.Config, grpc, http string) string {
 	called = shellWord(called)
 	flags, scheme := "", "http"
@@ -41,7 +43,7 @@ HTTP API reference: %s/docs
 `, grpc, web, visible(config.Data), called, flags, called, flags, web)
 }
 
-// reachable is an address at which this machine reaches what listens there.
+// reachable replaces a wildcard host in a listen address with 127.0.0.1.
 func reachable(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err == nil && (host == "" || ip != nil && ip.IsUnspecified()) {

@@ -20,7 +20,7 @@ type importCmd struct {
 	NoCreate bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 
-// Help is the long form of gesta import --help.
+// Help returns the detailed help for gesta import.
 func (importCmd) Help() string {
 	return `Imports are idempotent. An event is identified by its ID within its stream, so importing the same file again adds nothing, no matter
 how much later. To guarantee this, the import checks existing streams first, which makes it slower. A line without an ID gets one
@@ -35,7 +35,7 @@ Examples:
     gesta export --topic orders | gesta import - --topic orders --addr other:7070`
 }
 
-// forever is how long an import waits for its server when nobody says otherwise.
+// forever is the timeout of an import when --timeout is not given.
 const forever = 100 * 365 * 24 * time.Hour
 
 func (c *importCmd) Run(a *app) error {
@@ -78,7 +78,7 @@ func (c *importCmd) Run(a *app) error {
 	return err
 }
 
-// hasEvents tells whether a topic is there and not empty.
+// hasEvents reports whether a topic exists and is not empty.
 func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, error) {
 	t, err := server.Topic(ctx, topic)
 	if client.CodeOf(err) == client.CodeNotFound {
@@ -87,7 +87,7 @@ func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, 
 	return t.Events > 0, err
 }
 
-// noteImported is the last word on an import.
+// noteImported prints the summary of an import.
 func (a *app) noteImported(t imported) {
 	elapsed := time.Duration(t.Seconds * float64(time.Second))
 	skipped := ""

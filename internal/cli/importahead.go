@@ -11,30 +11,31 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// lookedUp is how many lines may be read, and looked up, before those in front of them are sent: enough to hide what one look takes.
+// lookahead is how many lines may be parsed and looked up ahead of the line being sent. It is enough to hide the
+// latency of a lookup.
 const lookedUp = 64
 
-// parsedLine is a line on its way from the source to the server.
+// parsedLine is an input line that has been parsed but not yet sent.
 type parsedLine struct {
 	number int
-	share  float64 // of the source that was read up to it
+	share  float64 // fraction of the input read up to this line
 	key    string
 	event  client.Event
-	begins uint64           // the revision at which the stream begins with it; 0: it does not, or at 1
-	state  *eventwire.State // after it; nil: the line has none
-	bad    error            // there is no event, because the line is wrong
-	broken error            // there is no line, because the source cannot be read
-	place  chan whereItWas  // nil: not looked up
+	begins uint64           // revision at which the event starts its stream; 0 if it does not, or starts at 1
+	state  *eventwire.State // snapshot after the event; may be nil
+	bad    error            // the line is invalid
+	broken error            // the input could not be read
+	place  chan whereItWas  // receives the lookup result; nil if there is no lookup
 }
 
-// whereItWas is what an earlier import left of an event.
+// lookupResult is the location of an event that an earlier import wrote.
 type whereItWas struct {
 	key      string
-	revision uint64 // 0: nothing
+	revision uint64 // 0 if the event was not found
 	err      error
 }
 
-// read reads lines ahead of the sending, until the source ends or the import stops.
+// read parses lines ahead of the sender and starts their lookups, until the input ends or the import stops.
 func (m *importer) read() {
 	defer close(m.ahead)
 	for m.going.Err() == nil {
@@ -65,7 +66,8 @@ func (m *importer) read() {
 	}
 }
 
-// find looks for an event in the whole stream. Appending would recognise it within the id window only.
+// find searches the event's whole stream for it. An append would detect a duplicate only within the deduplication
+// window.
 func (m *importer) find(key string, e *client.Event) whereItWas {
 	at := m.findIn(key, e)
 	if spelled, ok := m.spelledKey(e); at.revision == 0 && at.err == nil && ok && spelled != key {
@@ -74,8 +76,8 @@ func (m *importer) find(key string, e *client.Event) whereItWas {
 	return at
 }
 
-// spelledKey is the key that a number in the data gave to an event as long as numbers were taken as they are written,
-// with 1001.0 and 1001 apart.
+// legacyNumericKey returns the key that earlier versions derived from a number in the payload. They used the number as
+// written, so 1001.0 and 1001 were different keys.
 func (m *importer) spelledKey(e *client.Event) (string, bool) {
 	if m.keyPath == nil {
 		return "", false
@@ -84,7 +86,8 @@ func (m *importer) spelledKey(e *client.Event) (string, bool) {
 	return string(value), err == nil && value[0] != '"'
 }
 
-// findIn looks for an event by its id, and by its source: what two sources call by one id are two events.
+// findIn searches a stream for an event by ID and source. Events from different sources are distinct even if they have
+// the same ID.
 func (m *importer) findIn(key string, event *client.Event) whereItWas {
 	if revision, sure, err := m.streams.find(m.going, key, event); sure || err != nil {
 		return whereItWas{key: key, revision: revision, err: err}
@@ -110,8 +113,9 @@ func (m *importer) first(key string, options client.ReadOptions) (*client.Record
 	return r.Next()
 }
 
-// expectation has the server compare an event with the one that is at its place already, which it does whatever the id window has
-// forgotten. One that is new goes behind what is there.
+// expectation returns the expected revision for a line's append. For an event that already exists, it is the revision
+// just before that event, which makes the server compare the two even outside the deduplication window. A new event is
+// appended at the end of its stream.
 func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expect, error) {
 	if l.place == nil {
 		return client.Any(), nil
@@ -130,7 +134,7 @@ func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expec
 	}
 }
 
-// otherContent says what a conflict means at a place that was found by the event's id.
+// contentMismatchError explains a conflict at a revision that was found by looking up the event's ID.
 func otherContent(id string) error {
 	return errs.New(errs.Invalid, "the stream already has an event with ID %q and different content; use a new ID for a new event", id).With("field", "id")
 }

@@ -16,66 +16,67 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// importer sends the lines of a source to a topic, in their order and without waiting for each: client.Start keeps the order of
-// every stream, also across retries. Three goroutines work for it: read reads ahead, feed sends, collect counts the outcomes in order.
+// importer appends the lines of an input to a topic. It sends them in order without waiting for each result, because
+// client.Start preserves the order within each stream, even across retries. It runs as a pipeline of three goroutines:
+// read parses ahead, feed sends, and collect counts the results in order.
 type importer struct {
 	app      *app
 	server   *client.Client
 	source   *lineSource
 	topic    string
 	key      keyFrom
-	keyPath  []string // in the data, if the key comes from there
-	typ      string   // of the events whose data the lines are; empty: they are CloudEvents
-	skip     bool     // go on after a bad line
+	keyPath  []string // path of the key in the payload, if the key comes from there
+	typ      string   // event type for plain JSON lines; empty for CloudEvents
+	skip     bool     // continue after an invalid line
 	noCreate bool
-	grown    bool // the topic had events before, which may be older than the id window
-	silent   bool // says nothing of new topics
+	grown    bool // the topic had events, possibly outside the deduplication window
+	silent   bool // do not report created topics
 
-	usual    limits.Limits // those of a server by default
+	usual    limits.Limits // a server's default limits
 	progress *progress
 	window   *window
 	ahead    chan parsedLine
-	streams  *streams // of the topic, where it had events before
+	streams  *streams // existing events of short streams
 	sent     chan sentLine
 	deleted  deletions
-	sending  sync.Mutex      // held from the look at going to the line's place in sent
-	going    context.Context // ends at an interrupt, and at the first error that stops the import
+	sending  sync.Mutex      // held from the check of ctx until the line is queued on sent
+	going    context.Context // canceled by an interrupt or the first fatal error
 	halt     context.CancelCauseFunc
-	answers  context.Context // of what is under way: outlives going, so that it can end well
+	answers  context.Context // outlives ctx, so that in-flight appends can complete
 
-	looking atomic.Bool // at what the topic has of the next event
+	looking atomic.Bool // feed is waiting for the lookup of the next event
 
 	mu    sync.Mutex
 	total imported
 }
 
-// sentLine is an event on its way.
+// sentLine is a line whose append is in flight.
 type sentLine struct {
 	number  int
 	share   float64
-	known   string // the event's id, when an event with it was found
+	known   string // the event's ID if the lookup found it
 	pending *client.Pending
 }
 
-// imported is what came of the lines.
+// importTotals holds the results of an import. It is also the JSON output.
 type imported struct {
 	Topic   string  `json:"topic"`
-	Lines   int     `json:"lines"`   // that held an event, or should have
-	New     int64   `json:"new"`     // events written now
-	Known   int64   `json:"known"`   // events that had been written before
-	Skipped int64   `json:"skipped"` // bad lines
+	Lines   int     `json:"lines"`   // valid and invalid lines, excluding blank ones
+	New     int64   `json:"new"`     // events written by this import
+	Known   int64   `json:"known"`   // events that already existed
+	Skipped int64   `json:"skipped"` // invalid lines
 	Seconds float64 `json:"seconds"`
 }
 
 const (
-	// sentMost is how many events may be under way: enough to fill the server's batches, few enough for their bookkeeping
-	// to be small. The client bounds their bytes.
+	// maxInFlight limits the number of in-flight events. It is large enough to fill the server's batches and small
+	// enough to keep the bookkeeping cheap. The client limits their total size.
 	sentMost = 4096
-	// afterInterrupt is how long an interrupted import waits for the answers that are still out.
+	// interruptGracePeriod is how long an interrupted import waits for outstanding responses.
 	afterInterrupt = 5 * time.Second
 )
 
-// run imports everything. What it counts is right also beside an error.
+// run imports the whole input. The totals are accurate even if it returns an error.
 func (m *importer) run() (imported, error) {
 	m.total.Topic, m.usual = m.topic, limits.Default()
 	m.window, m.ahead, m.sent = newWindow(sentMost), make(chan parsedLine, lookedUp), make(chan sentLine, sentMost)
@@ -90,7 +91,7 @@ func (m *importer) run() (imported, error) {
 	defer release()
 
 	go m.watch()
-	go m.read() // apart, because a pipe may block the reading for ever
+	go m.read() // in its own goroutine, because reading a pipe may block forever
 	go func() {
 		if err := m.feed(); err != nil {
 			m.halt(err)
@@ -105,10 +106,11 @@ func (m *importer) run() (imported, error) {
 	return m.total, context.Cause(m.going)
 }
 
-// silentFor is how long nothing has come back from the server when the user is told.
+// stallNoticeDelay is how long the server must be unresponsive before the user is notified.
 const silentFor = 3 * time.Second
 
-// watch says once in each outage that the import waits for a look at what the topic has. Of appends that wait the client tells.
+// watchStalls prints one notice per outage while the import is blocked on a lookup. The client itself reports blocked
+// appends.
 func (m *importer) watch() {
 	tick := time.NewTicker(silentFor / 4)
 	defer tick.Stop()
@@ -132,7 +134,7 @@ func (m *importer) watch() {
 	}
 }
 
-// feed sends the lines' events, until the source ends or the import stops.
+// feed sends the parsed lines until the input ends or the import stops.
 func (m *importer) feed() error {
 	for {
 		select {
@@ -149,14 +151,14 @@ func (m *importer) feed() error {
 	}
 }
 
-// line sends one line's event, or handles what is wrong with it.
+// handleLine sends one line's event, or handles its parse error.
 func (m *importer) line(l *parsedLine) error {
 	m.count(func(t *imported) { t.Lines++ })
 	if l.bad != nil {
 		return m.bad(l.number, l.bad)
 	}
-	// The first one, and one that is over a default limit and so may be refused, goes alone: what comes after a refused line is then not
-	// recorded.
+	// Send the first event, and any event that exceeds a default limit, with nothing else in flight. These are likely
+	// to be rejected, and later lines must then not be written.
 	alone := m.total.Lines == 1 || isGreat(l.key, &l.event, &m.usual)
 	if alone {
 		if err := m.window.idle(m.going); err != nil {
@@ -169,7 +171,8 @@ func (m *importer) line(l *parsedLine) error {
 	return m.window.idle(m.going)
 }
 
-// parse reads a line's event and its key. What it says of its stream's history holds for a stream of the same key.
+// parse extracts the event and key from a line. The line's revision and snapshot are kept only if the key is unchanged,
+// because they describe the original stream.
 func (m *importer) parse(text []byte, into *parsedLine) error {
 	r, err := m.event(text)
 	if err != nil {
@@ -184,7 +187,7 @@ func (m *importer) parse(text []byte, into *parsedLine) error {
 	return err
 }
 
-// event reads a line: a CloudEvent, or the data of an event.
+// event decodes a line as a CloudEvent or, with --type, as a plain JSON payload.
 func (m *importer) event(text []byte) (eventwire.Recorded, error) {
 	if m.typ == "" {
 		return cloudevents.ParseRecorded(text)
@@ -196,7 +199,8 @@ func (m *importer) event(text []byte) (eventwire.Recorded, error) {
 	return eventwire.Recorded{Event: client.Event{Type: m.typ, ContentType: jsondata.TypeJSON, Data: data}}, err
 }
 
-// append is what a line adds to its stream. A stream begins once: where the event was found, it has.
+// append builds the append for a line. It sets the first revision only for a new event; if the event was found, its
+// stream has already started.
 func (l *parsedLine) append(topic string, expect client.Expect) client.Append {
 	a := client.Append{Topic: topic, Key: l.key, Expect: expect, Events: []client.Event{l.event}}
 	if expect == client.Any() {
@@ -208,7 +212,7 @@ func (l *parsedLine) append(topic string, expect client.Expect) client.Append {
 	return a
 }
 
-// isGreat tells whether an event is over a limit that servers have by default.
+// exceedsLimits reports whether an event exceeds any of the given limits.
 func isGreat(key string, e *client.Event, l *limits.Limits) bool {
 	metadata := 0
 	for name, value := range e.Metadata {
@@ -218,7 +222,7 @@ func isGreat(key string, e *client.Event, l *limits.Limits) bool {
 		metadata > l.MetadataBytes || len(e.Metadata) > l.MetadataEntries || len(e.Tags) > l.Tags
 }
 
-// send puts an event on its way, unless the import has stopped.
+// send starts the append for a line, unless the import has stopped.
 func (m *importer) send(l *parsedLine) error {
 	expect, err := m.expectation(m.going, l)
 	if err != nil {
@@ -254,7 +258,7 @@ func (m *importer) options(newLife bool) (options []client.AppendOption) {
 	return options
 }
 
-// collect takes in the outcomes. When the import stops, it still waits for what is under way.
+// collect processes the results in order. If the import stops, it still waits for the in-flight appends.
 func (m *importer) collect() {
 	for {
 		select {
@@ -264,7 +268,7 @@ func (m *importer) collect() {
 			}
 			m.outcome(line)
 		case <-m.going.Done():
-			m.sending.Lock() // whoever comes later sees that the import has stopped
+			m.sending.Lock() // any later send sees that the import has stopped
 			defer m.sending.Unlock()
 			m.collectRest()
 			return
@@ -311,11 +315,11 @@ func (m *importer) outcome(line sentLine) {
 	})
 }
 
-// refused handles the server's no. What is wrong with one event may be skipped; anything else stops the import. Only the first
-// such error is told: those after it follow from it.
+// handleRejection handles a failed append. An error that is specific to the event may be skipped, and any other error
+// stops the import. Only the first fatal error is reported, because later ones are its consequences.
 func (m *importer) refused(number int, err error) {
 	switch code, _ := codeOf(err); code {
-	case errs.Invalid, errs.TooLarge, errs.Rejected, errs.Conflict, errs.Gone: // the last stands behind a deletion
+	case errs.Invalid, errs.TooLarge, errs.Rejected, errs.Conflict, errs.Gone: // Gone means that the stream was deleted
 		err = m.bad(number, err)
 	default:
 		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
@@ -325,7 +329,8 @@ func (m *importer) refused(number int, err error) {
 	}
 }
 
-// bad reports a bad line, or gives the error that stops the import.
+// handleBadLine reports and skips an invalid line if --on-error is skip. Otherwise it returns the error that stops the
+// import.
 func (m *importer) bad(number int, err error) error {
 	if !m.skip {
 		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
@@ -346,7 +351,7 @@ func (m *importer) count(change func(*imported)) {
 	change(&m.total)
 }
 
-// noteAbove is note while a progress line may stand on the terminal.
+// noteAbove is like note, but first clears the progress line.
 func (a *app) noteAbove(p *progress, format string, values ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -356,7 +361,7 @@ func (a *app) noteAbove(p *progress, format string, values ...any) {
 	a.note(format, values...)
 }
 
-// orInvalid gives errors without a code the one of bad input.
+// orInvalid assigns the invalid code to an error that has no code.
 func orInvalid(err error) error {
 	var coded *errs.Error
 	var remote *client.Error

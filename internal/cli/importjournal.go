@@ -33,7 +33,7 @@ type importJournalCmd struct {
 	DryRun    bool     `name:"dry-run" help:"Read the journal and report what would be imported, without writing anything."`
 }
 
-// Help is the long form of gesta import-journal --help.
+// Help returns the detailed help for gesta import-journal.
 func (importJournalCmd) Help() string {
 	return `Stop all Chief of State nodes first. The import reads their PostgreSQL database without modifying it, and writes to a running Gesta
 server that has no entities yet. It copies every event with its revision, timestamp and resulting state, and the position of each read
@@ -48,7 +48,7 @@ Examples:
     COS_DB_PASSWORD=secret gesta import-journal --db-host db.example --db-name orders --addr gesta:7070`
 }
 
-// settings are those of the environment, where no flag says otherwise.
+// settings returns the Chief of State settings from the environment, overridden by flags.
 func (c *importJournalCmd) settings(a *app) (chiefofstate.Settings, error) {
 	environ := slices.Clone(a.Environ)
 	for name, value := range map[string]string{
@@ -105,7 +105,7 @@ func (c *importJournalCmd) Run(a *app) error {
 	return nil
 }
 
-// journalImport is one run of gesta import-journal.
+// journalImport holds the state of one run of gesta import-journal.
 type journalImport struct {
 	app      *app
 	command  *importJournalCmd
@@ -116,27 +116,27 @@ type journalImport struct {
 	total    journalImported
 }
 
-// journalImported is what came of a journal.
+// journalTotals holds the results of a journal import. It is also the JSON output.
 type journalImported struct {
 	DryRun   bool  `json:"dry_run,omitempty"`
-	Events   int64 `json:"events"` // that the journal has, but for those that are left out
-	New      int64 `json:"new"`    // of these, written now
+	Events   int64 `json:"events"` // events in the journal, except omitted ones
+	New      int64 `json:"new"`    // events written by this run
 	Entities int64 `json:"entities"`
-	States   int64 `json:"states"` // that were compared with a snapshot
-	// Incomplete are entities of which an event is missing in the journal: they begin at this revision.
+	States   int64 `json:"states"` // states verified against a snapshot
+	// Incomplete maps each entity that has a gap in the journal to the revision at which its import starts.
 	Incomplete map[string]uint64 `json:"incomplete,omitempty"`
-	LeftOut    int64             `json:"left_out,omitempty"` // events before those
+	LeftOut    int64             `json:"left_out,omitempty"` // events omitted because they precede a gap
 	Without    []string          `json:"without,omitempty"`
-	// Eventless are entities that had no event left, only a snapshot: they cannot come.
+	// Eventless counts the entities that have a snapshot but no events, and therefore cannot be imported.
 	Eventless int64              `json:"eventless,omitempty"`
 	ReadSides []importedReadSide `json:"read_sides"`
 	Seconds   float64            `json:"seconds"`
 }
 
-// importedReadSide is a read side that came.
+// importedReadSide describes one imported read side.
 type importedReadSide struct {
 	Name   string `json:"name"`
-	Paused []int  `json:"paused,omitempty"` // tags
+	Paused []int  `json:"paused,omitempty"` // paused tags
 }
 
 func (i *journalImport) step(verb string) journal.Step {
@@ -168,7 +168,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err != nil {
 		return err
 	}
-	if over && next.Whole { // its read sides may have gone on since
+	if over && next.Whole { // its read sides may have advanced since, so only verify
 		return i.compare(ctx, plan)
 	}
 	if err := i.letWrite(ctx); err != nil {
@@ -195,8 +195,9 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	return i.mark(ctx, journal.Ended)
 }
 
-// letWrite has the topic take the import's events. One that takes them from the write handler alone is of a server
-// that has served before: while it does, clients would find entities without their past.
+// allowAppends makes the topic accept the import's appends. A topic that only the handler may write to belongs to a
+// server that has served clients before. The import is refused while that server is serving, because clients would see
+// entities without their history.
 func (i *journalImport) letWrite(ctx context.Context) error {
 	declared, err := i.server.Resource(ctx, "topic", chiefofstate.Topic)
 	if client.CodeOf(err) == client.CodeNotFound {
@@ -229,7 +230,7 @@ func (i *journalImport) letWrite(ctx context.Context) error {
 	return err
 }
 
-// ended reports whether an earlier import has come to its end.
+// alreadyCompleted reports whether an earlier import ran to completion.
 func (i *journalImport) ended(ctx context.Context) (bool, error) {
 	r := i.server.Read(ctx, client.TopicScope(journal.Marks), client.ReadOptions{Backwards: true, Limit: 1})
 	defer r.Close()
@@ -246,7 +247,7 @@ func (i *journalImport) compare(ctx context.Context, plan *journal.Plan) error {
 	return err
 }
 
-// mark notes that an import has begun, or ended. Until it has, Chief of State's ports stay closed.
+// mark records that an import has started or completed. The Chief of State ports stay closed until it completes.
 func (i *journalImport) mark(ctx context.Context, what string) error {
 	_, err := i.server.Append(ctx, client.Append{Topic: journal.Marks, Events: []client.Event{{ID: client.NewID(),
 		Type: what}}})
@@ -267,7 +268,7 @@ func (t *journalImported) plan(p *journal.Plan) {
 	}
 }
 
-// explain adds what to do.
+// addHint adds recovery advice to an import error.
 func (i *journalImport) explain(err error) error {
 	const again = "run the same import again to resume"
 	if i.app.ctx.Err() != nil {
@@ -282,10 +283,10 @@ func (i *journalImport) explain(err error) error {
 	return err
 }
 
-// mostNamed is how many entities are named in a summary.
+// maxListedEntities limits how many entities the summary lists by name.
 const mostNamed = 20
 
-// say tells people what came.
+// print prints the summary of the import.
 func (t *journalImported) say(a *app, elapsed time.Duration) {
 	took := secondsText(elapsed)
 	what := count(uint64(t.Events), "event") + " of " + entities(t.Entities)

@@ -13,19 +13,20 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// readSideImport declares the read sides of a journal where they were.
+// readSideImport recreates a journal's read sides as subscriptions with equivalent checkpoints.
 type readSideImport struct {
 	server  *client.Client
 	tags    int
 	defined []readside.Definition
-	places  map[journal.Place]string // as positions of the log
+	places  map[journal.Place]string // cache of positions in the Gesta log
 }
 
-// bring has a read side go on where it was. What its failure policy says is held back, since it had no effect before.
+// importOne creates the subscription for a read side and restores its checkpoints. Its failure policy is suspended,
+// because that policy had no effect in Chief of State.
 func (r *readSideImport) bring(ctx context.Context, side *journal.ReadSide) error {
 	spec := r.spec(side.Name)
 	disabled := spec.Disabled
-	spec.Disabled = true // nothing goes out until every cursor is in its place
+	spec.Disabled = true // deliver nothing until every checkpoint is set
 	if err := r.declare(ctx, side.Name, spec); err != nil {
 		return err
 	}
@@ -50,12 +51,12 @@ func (r *readSideImport) bring(ctx context.Context, side *journal.ReadSide) erro
 	return r.declare(ctx, side.Name, spec)
 }
 
-// spec is how a read side is declared. One without a definition waits for it: the server completes it when it takes
-// the place of Chief of State.
+// spec returns the subscription for a read side. A read side without a definition gets a placeholder handler, which the
+// server replaces when it starts as Chief of State.
 func (r *readSideImport) spec(name string) *resource.Subscription {
 	if i := slices.IndexFunc(r.defined, func(d readside.Definition) bool { return d.ID == name }); i >= 0 {
 		spec := r.defined[i].Spec(r.tags)
-		spec.StartPaused = false // whether it is paused has come with it
+		spec.StartPaused = false // the paused state is imported from the journal
 		return spec
 	}
 	return (&readside.Definition{ID: name, Handler: chiefofstate.Handler{Host: "undefined.invalid",
@@ -74,7 +75,7 @@ func (r *readSideImport) declare(ctx context.Context, name string, spec *resourc
 	return err
 }
 
-// place puts the cursor of a tag behind an event.
+// setCheckpoint sets the checkpoint of a tag's lane to just after an event.
 func (r *readSideImport) place(ctx context.Context, name string, tag uint32, at journal.Place) error {
 	from := "start"
 	if at.Revision > 0 {
@@ -88,7 +89,8 @@ func (r *readSideImport) place(ctx context.Context, name string, tag uint32, at 
 	return err
 }
 
-// position is that of an event. Read sides that have handled everything ask for the same ones.
+// position returns the log position of an event. Results are cached, because read sides that are caught up share the
+// same positions.
 func (r *readSideImport) position(ctx context.Context, at journal.Place) (string, error) {
 	if known := r.places[at]; known != "" {
 		return known, nil

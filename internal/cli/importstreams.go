@@ -9,33 +9,33 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// streams knows what the short streams of a topic had before an import came to them, so that none of their events has to be looked up by itself. What the
-// import writes there, the server recognises.
+// streamCache caches the events that short streams contained before the import reached them, so that those events need
+// no individual lookups. Events that the import itself writes are covered by the server's deduplication.
 type streams struct {
 	read func(ctx context.Context, key string, most int) eventReader
 
 	mu     sync.Mutex
 	known  map[string]history
-	events int // in all of them
+	events int // total number of cached events
 }
 
-// eventReader is a client.Reader.
+// eventReader is the subset of client.Reader that streamCache uses.
 type eventReader interface {
 	Next() (*client.Recorded, error)
 	Close() error
 }
 
-// history is what a stream had; nil: it is too long to be remembered.
+// streamIndex maps a stream's events to their revisions. It is nil if the stream is too long to cache.
 type history map[eventName]uint64
 
-// eventName is what tells the events of a stream apart.
+// eventIdentity identifies an event within a stream.
 type eventName struct{ id, source string }
 
 const (
-	// shortStream is how many events a stream may have, and shortBytes how much data, to be read as a whole.
+	// shortStream and shortBytes are the maximum event count and payload size of a stream that is cached.
 	shortStream = 100
 	shortBytes  = 1 << 20
-	// knownEvents bounds what is remembered of all streams together.
+	// maxCachedEvents limits the total size of the cache.
 	knownEvents = 500_000
 )
 
@@ -45,7 +45,8 @@ func newStreams(server *client.Client, topic string) *streams {
 	}}
 }
 
-// find gives the revision of an event that a stream had; 0: it had none like it. It is not sure where the stream is long.
+// find returns the revision of an existing event, or 0 if the stream does not have it. sure is false if the stream is
+// too long to cache, in which case the caller must look the event up.
 func (s *streams) find(ctx context.Context, key string, e *client.Event) (revision uint64, sure bool, err error) {
 	s.mu.Lock()
 	had, known := s.known[key]

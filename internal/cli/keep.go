@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// keepText is a topic's rule as its declaration has it: "age 30d, events 1000".
+// retentionText formats a topic's retention policy, for example "age 30d, events 1000".
 func keepText(k *client.TopicRetention) string {
 	if k == nil {
 		return ""
 	}
 	var rule resource.Keep
 	if json.Unmarshal(k.Rule, &rule) != nil {
-		return string(k.Rule) // of a newer version
+		return string(k.Rule) // written by a newer version
 	}
 	var parts []string
 	add := func(name string, value any, given bool) {
@@ -39,7 +39,7 @@ func keepText(k *client.TopicRetention) string {
 	return strings.Join(parts, ", ")
 }
 
-// keepFacts are the lines of a description that say how it stands with what a topic keeps.
+// retentionDetails returns the name and value pairs that describe a topic's retention status.
 func keepFacts(k *client.TopicRetention, now time.Time) (pairs []string) {
 	if k == nil {
 		return nil
@@ -88,7 +88,7 @@ func shardKeepText(s *client.ShardRetention) string {
 	return strings.Join(parts, "; ")
 }
 
-// clockText says what becomes of ages after the clock has jumped. An older server does not say until when.
+// clockText explains how a clock jump affects age-based deletion. Older servers do not report when the delay ends.
 func clockText(s *client.ShardRetention) string {
 	text := "the system clock jumped at " + timeText(s.ClockJumped) + ", so "
 	if s.ClockTrusted.IsZero() {

@@ -12,10 +12,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// keyFrom gives the key of an imported event.
+// keyFrom computes the stream key of an imported event.
 type keyFrom func(subject string, e *client.Event) (string, error)
 
-// dataPath is the way to a field of the data that --key-from names; nil when it names something else.
+// dataPath returns the field path of a --key-from value of the form data.FIELD, or nil for any other value.
 func dataPath(s string) []string {
 	if path, ok := strings.CutPrefix(s, "data."); ok && path != "" {
 		return strings.Split(path, ".")
@@ -23,7 +23,7 @@ func dataPath(s string) []string {
 	return nil
 }
 
-// parseKeyFrom reads --key-from: subject, none, another attribute of the event, or data.FIELD[.FIELD…].
+// parseKeyFrom parses --key-from: subject, none, another attribute of the event, or data.FIELD[.FIELD…].
 func parseKeyFrom(s string) (keyFrom, error) {
 	if path := dataPath(s); path != nil {
 		return keyFromData(s, path), nil
@@ -55,7 +55,7 @@ func keyFromExtension(name string) keyFrom {
 	}
 }
 
-// keyFromData takes a text, a number or a truth value out of JSON data.
+// keyFromData returns a keyFrom that uses a string, number or boolean in the JSON payload.
 func keyFromData(name string, path []string) keyFrom {
 	return func(_ string, e *client.Event) (string, error) {
 		value, err := valueAt(path, e)
@@ -73,7 +73,7 @@ func keyFromData(name string, path []string) keyFrom {
 
 var errNoScalar = errors.New("missing, or not a string or number")
 
-// valueAt gives a text, a number or a truth value of the data as it stands there.
+// valueAt returns the raw JSON of the string, number or boolean at path in an event's payload.
 func valueAt(path []string, e *client.Event) (json.RawMessage, error) {
 	value := json.RawMessage(e.Data)
 	for _, field := range path {
@@ -90,11 +90,11 @@ func valueAt(path []string, e *client.Event) (json.RawMessage, error) {
 	return value, nil
 }
 
-// mostExponent bounds the zeros that are written out; no key has more digits.
+// maxExponent limits the exponents that normalizeNumber expands. No realistic key has more digits.
 const mostExponent = 64
 
-// plainNumber writes a number without an exponent and needless zeros, as 1001 for 1001.0 and 1.001e3, so that it names
-// one stream however a program writes it. No digit is lost. What is no number stays.
+// normalizeNumber rewrites a number without an exponent or redundant zeros, so that 1001, 1001.0 and 1.001e3 all select
+// the same stream. It loses no precision. Input that is not a number is returned unchanged.
 func plainNumber(text string) string {
 	rest, negative := strings.CutPrefix(text, "-")
 	mantissa, power, _ := strings.Cut(strings.ToLower(rest), "e")

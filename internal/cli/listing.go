@@ -2,14 +2,14 @@ package cli
 
 import "encoding/json"
 
-// listing prints objects as rows or as lines, up to a limit, or to a page on a terminal.
+// listing prints objects as table rows or JSON lines. It stops at a limit or, in a terminal, after one page.
 type listing struct {
 	app   *app
 	lines *lines
 	table *table
 	noun  string
-	limit uint64 // 0: none
-	paged bool   // the limit is the page's, not the user's
+	limit uint64 // 0 means no limit
+	paged bool   // limit is the page size, not a user-supplied limit
 	n     uint64
 }
 
@@ -26,7 +26,7 @@ func newListing(a *app, o output, limit uint64, noun string, columns ...column) 
 	return l
 }
 
-// add prints one object; false means that no more are wanted, and everything is printed.
+// add prints one object. It returns false, after flushing the output, if the limit has already been reached.
 func (l *listing) add(object any, row ...string) (bool, error) {
 	if l.limit > 0 && l.n == l.limit {
 		err := l.flush()
@@ -46,7 +46,8 @@ func (l *listing) add(object any, row ...string) (bool, error) {
 	return true, l.lines.write(encoded)
 }
 
-// end prints what is left, and what to say when there was nothing: with a prefix that is no word on what else there is.
+// end flushes the output. If the listing is empty, it prints emptyMessage or, if a prefix was given, a message that no
+// names match the prefix.
 func (l *listing) end(prefix, nothing string) error {
 	switch {
 	case l.n == 0 && prefix != "":
@@ -64,7 +65,7 @@ func (l *listing) flush() error {
 	return l.table.flush()
 }
 
-// facts prints pairs of a name and a value, one a line.
+// printDetails prints alternating names and values as a two-column table.
 func (a *app) facts(o output, pairs ...string) error {
 	t := newTable(a.Out, o.width(a.World), column{}, column{min: 10})
 	t.bare = true

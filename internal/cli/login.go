@@ -15,7 +15,7 @@ type loginCmd struct {
 	remote `embed:""`
 }
 
-// Help is what kong shows below the summary.
+// Help returns the detailed help for gesta login.
 func (*loginCmd) Help() string {
 	return `Reads a token from standard input or --token-file, verifies it with the server, and saves it for later commands. The token is used only
 for the addresses in --addr. It is stored in gesta/credentials.json in your user configuration directory, or in the file named by
@@ -59,7 +59,7 @@ func (c *loginCmd) Run(a *app) error {
 	return nil
 }
 
-// givenToken reads the token that is to be kept.
+// readLoginToken reads the token to save from a file, a terminal prompt or standard input.
 func (a *app) givenToken(file string) (string, error) {
 	var text []byte
 	var err error
@@ -81,10 +81,10 @@ func (a *app) givenToken(file string) (string, error) {
 	return token, checkToken(token, from)
 }
 
-// longestToken bounds what is read for one; those of large directories have many groups.
+// maxTokenLength limits how much is read for a token. OIDC tokens that list many groups can be large.
 const longestToken = 64 << 10
 
-// tryToken asks a server whether it takes a token.
+// verifyToken checks that the server accepts a token.
 func (a *app) tryToken(r remote, token string) error {
 	r.TokenFile = ""
 	options, err := a.clientOptions(r)
@@ -100,7 +100,7 @@ func (a *app) tryToken(r remote, token string) error {
 	if _, err := server.Status(a.ctx); err != nil {
 		return err
 	}
-	if me, err := server.WhoAmI(a.ctx); err == nil && me.Problem != "" { // older servers do not know the call
+	if me, err := server.WhoAmI(a.ctx); err == nil && me.Problem != "" { // older servers do not support WhoAmI
 		a.note("warning: the cluster is in permissive mode; this token would be rejected in enforced mode: %s", me.Problem)
 	}
 	return nil

@@ -14,7 +14,7 @@ type manCmd struct {
 	Dir string `arg:"" name:"dir" help:"Output directory. It is created if it does not exist."`
 }
 
-// Help is the long form of gesta man --help.
+// Help returns the detailed help for gesta man.
 func (manCmd) Help() string {
 	return `Writes one man page for gesta and one for each command.
 
@@ -35,7 +35,7 @@ func (c *manCmd) Run(a *app) error {
 	return nil
 }
 
-// manual has the pages of section 1 by their names.
+// manual returns the section 1 man pages, keyed by name.
 func manual(root *kong.Node, version string) map[string]string {
 	first := manPage("gesta", "an event-sourcing database in a single binary", version)
 	first.section("SYNOPSIS")
@@ -60,7 +60,7 @@ func manual(root *kong.Node, version string) map[string]string {
 	return pages
 }
 
-// commandPage is one command's page, with all commands below it.
+// commandPage returns the man page for a command and its subcommands.
 func commandPage(top *kong.Node, version string) string {
 	p := manPage("gesta-"+top.Name, strings.TrimSuffix(top.Help, "."), version)
 	p.section("SYNOPSIS")
@@ -102,7 +102,7 @@ func commandPage(top *kong.Node, version string) string {
 	return p.String()
 }
 
-// roff is a page as man reads it.
+// roff builds a man page in roff format.
 type roff struct {
 	strings.Builder
 	heading string
@@ -116,7 +116,7 @@ func manPage(name, what, version string) *roff {
 	return p
 }
 
-// section begins a section, unless it is the one that the page is in.
+// section starts a section, unless it is already the current one.
 func (p *roff) section(heading string) {
 	if heading != p.heading {
 		fmt.Fprintf(p, ".SH %s\n", heading)
@@ -129,7 +129,7 @@ func (p *roff) seeAlso() {
 	p.line("gesta(1), https://github.com/gesta-db/gesta/tree/main/docs")
 }
 
-// item is a term with what it means.
+// item writes a term and its definition.
 func (p *roff) item(term, meaning string) {
 	p.WriteString(".TP\n.B ")
 	p.line(term)
@@ -140,7 +140,7 @@ func (p *roff) flag(f *kong.Flag) {
 	p.item(strings.ReplaceAll(flagText(f), `\|`, "|"), f.Help+strings.ReplaceAll(envText(f), "`", ""))
 }
 
-// text writes paragraphs; what is indented stays as it is.
+// text writes paragraphs. Indented lines are written as preformatted examples.
 func (p *roff) text(s string) {
 	code := false
 	for _, l := range strings.Split(s, "\n") {
@@ -170,7 +170,7 @@ func (p *roff) line(s string) {
 	p.WriteString(s + "\n")
 }
 
-// escaped keeps a hyphen one that can be copied into a shell, and characters to those that every terminal has.
+// escaped escapes text for roff, so that hyphens can be copied into a shell and the output displays in any terminal.
 func escaped(s string) string {
 	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "…", "...").Replace(s)
 }

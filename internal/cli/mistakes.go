@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// inOrder refuses the arguments of append and send when they stand in another order than they must. Of names that could be meant so nothing is said.
+// checkArgOrder rejects the arguments of append and send if they are clearly in the wrong order. It accepts names that
+// are unusual but could be intended.
 func inOrder(first, second, example string) error {
 	var wrong string
 	switch begins := strings.HasPrefix(second, "{") || strings.HasPrefix(second, "["); {
@@ -24,13 +25,13 @@ func inOrder(first, second, example string) error {
 	return withHint(errs.New(errs.Invalid, "arguments are in the wrong order: %s", wrong), "example: "+example)
 }
 
-// isTopic tells whether a name, without the key behind it, can be a topic's.
+// isTopic reports whether the part of name before any slash is a valid topic name.
 func isTopic(name string) bool {
 	topic, _, _ := strings.Cut(name, "/")
 	return topic != "" && strings.Trim(topic, "abcdefghijklmnopqrstuvwxyz0123456789._-") == ""
 }
 
-// habits are flags that other tools have, and what does the same here.
+// foreignFlags lists flags that users may know from other tools, with the Gesta equivalent of each.
 var habits = []struct{ command, flag, instead string }{
 	{"apply", "-f", "pass files as arguments, without a flag: gesta apply FILE"},
 	{"serve", "--port", "set the port in the listen address: --grpc HOST:PORT or --http HOST:PORT"},
@@ -38,7 +39,8 @@ var habits = []struct{ command, flag, instead string }{
 	{"read", "--since", "use --from to set the start position: --from time:2006-01-02 or --from=-2h"},
 }
 
-// helpful are the lines that help who has written what the parser does not know: what there is, and what the shell may have done.
+// parseHints returns advice for a parse error: the available alternatives, or how the shell may have split the
+// arguments.
 func helpful(parse *kong.ParseError) (lines []string) {
 	at := parse.Context.Selected()
 	if at == nil {
@@ -66,7 +68,7 @@ func helpful(parse *kong.ParseError) (lines []string) {
 	return lines
 }
 
-// folded breaks a line at spaces, so that it fits into a terminal.
+// wrapLine wraps text at spaces to fit a terminal.
 func folded(text string) (lines []string) {
 	const width = 76
 	for len(text) > width {
@@ -79,7 +81,7 @@ func folded(text string) (lines []string) {
 	return append(lines, text)
 }
 
-// parsing is the error of a command line that cannot be understood; nil: it is another one, or came too early.
+// asParseError returns err as a kong.ParseError. It returns nil if err is another error or has no parse context.
 func parsing(err error) *kong.ParseError {
 	var parse *kong.ParseError
 	if errors.As(err, &parse) && parse.Context != nil {

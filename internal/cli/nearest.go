@@ -2,8 +2,8 @@ package cli
 
 import "slices"
 
-// nearest gives the names that name was probably meant to be, best first: those within a third of its length in edits (at
-// least 1, at most 3), or that begin with it.
+// nearest returns up to three likely corrections for name, best first. A candidate matches if it starts with name, or
+// if its edit distance is at most a third of name's length (at least 1 and at most 3).
 func nearest(name string, names []string) []string {
 	type candidate struct {
 		name     string
@@ -25,7 +25,8 @@ func nearest(name string, names []string) []string {
 	return near
 }
 
-// distance is the number of bytes to insert, remove, replace or swap with a neighbour that make b of a.
+// editDistance returns the number of insertions, deletions, substitutions and adjacent transpositions of bytes that
+// turn a into b.
 func distance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {

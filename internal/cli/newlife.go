@@ -6,11 +6,11 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// tombstone is the type of the event that deletes its stream.
+// tombstone is the event type that marks a stream as deleted.
 const tombstone = "gesta.deleted"
 
-// deletions are the streams that a file has deleted, for the new lives that the file has behind them. Of a key it keeps
-// a hash, since most streams never begin anew and a file may delete millions.
+// deletions tracks the streams that an input file has deleted, so that its later events can recreate them. It stores
+// only hashes of keys, because a file may delete millions of streams and few are ever recreated.
 type deletions struct {
 	seed maphash.Seed
 	keys map[uint64]struct{}
@@ -20,8 +20,8 @@ func newDeletions() deletions {
 	return deletions{maphash.MakeSeed(), map[uint64]struct{}{}}
 }
 
-// follow takes in the next event of a file, and reports whether it may stand behind a deletion. Once the topic has an
-// event of the new life, a deletion that is newer than that is not the file's, and holds.
+// observe records the next event of the file, and reports whether it may recreate a deleted stream. If the topic
+// already has an event of the recreated stream, any newer deletion did not come from the file and must be respected.
 func (d *deletions) follow(key string, e *client.Event, known bool) bool {
 	hash := maphash.String(d.seed, key)
 	_, deleted := d.keys[hash]

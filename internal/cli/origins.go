@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/postgres"
 )
 
-// origins are the systems that sources can read.
+// sourceConnectors returns the source connectors, keyed by name.
 func origins(secrets redact.Store) map[string]source.Factory {
 	return map[string]source.Factory{
 		"postgres": func(at source.Place, s *resource.Source) (source.Origin, error) {
@@ -32,7 +32,7 @@ func origins(secrets redact.Store) map[string]source.Factory {
 	}
 }
 
-// secretText is what a declaration says, or the secret that it names.
+// secretText returns the literal value of t, or the value of the secret that it references.
 func secretText(secrets redact.Store, t resource.Text) (string, error) {
 	if t.Secret == "" {
 		return t.Value, nil

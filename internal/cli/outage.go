@@ -8,15 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// outages prints what the client logs while it waits for a server: one line for each outage. Each try is passed on to
-// lost.
+// outageLogger is a slog.Handler for the messages that the client logs while it waits for a server. It prints one line
+// per outage, and passes every failed attempt to onUnreachable.
 type outages struct{ *app }
 
 func (outages) Enabled(context.Context, slog.Level) bool { return true }
 func (o outages) WithAttrs([]slog.Attr) slog.Handler     { return o }
 func (o outages) WithGroup(string) slog.Handler          { return o }
 
-// Handle is slog.Handler's.
+// Handle implements slog.Handler.
 func (o outages) Handle(_ context.Context, r slog.Record) error {
 	line := r.Message
 	r.Attrs(func(a slog.Attr) bool {
@@ -32,11 +32,11 @@ func (o outages) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// patience ends a command that waits for longer than --timeout allows.
+// outageTimer cancels a command when an outage lasts longer than --timeout.
 type patience struct {
 	most   time.Duration
 	giveUp context.CancelCauseFunc
-	timer  *time.Timer // nil while all is well
+	timer  *time.Timer // nil unless an outage is in progress
 }
 
 func (p *patience) begin(why string) {

@@ -5,19 +5,19 @@ import (
 	"encoding/json"
 )
 
-// output is the choice between people and programs.
+// output provides the --output flag, which selects tables or JSON.
 type output struct {
 	Output string `name:"output" short:"o" enum:"auto,table,json" default:"auto" placeholder:"table|json" help:"Output format: table, or json for one object per line. The default is a table, which in a terminal is truncated to the window width and 100 rows."`
 }
 
 func (o output) json() bool { return o.Output == "json" }
 
-// cutting tells whether the table is made for a screen: cut to its width, and a page long.
+// truncates reports whether tables are limited to the terminal's width and to one page.
 func (o output) cutting(w World) bool {
 	return o.Output == "table" || o.Output == "auto" && w.OutTerminal
 }
 
-// width is that of the table; 0 means that nothing is cut.
+// width returns the maximum table width, or 0 for no limit.
 func (o output) width(w World) int {
 	if o.cutting(w) {
 		return w.Width
@@ -25,7 +25,7 @@ func (o output) width(w World) int {
 	return 0
 }
 
-// lines writes JSON objects, one a line.
+// jsonLines writes one JSON object per line.
 type lines struct {
 	out      *bufio.Writer
 	terminal bool
@@ -48,7 +48,7 @@ func (l *lines) write(object []byte) error {
 
 func (l *lines) flush() error { return l.out.Flush() }
 
-// printJSON writes one object and a line end.
+// printJSON prints v as one line of JSON.
 func (a *app) printJSON(v any) error {
 	object, err := json.Marshal(v)
 	if err != nil {

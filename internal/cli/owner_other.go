@@ -2,5 +2,5 @@
 
 package cli
 
-// ownerOf is the name of the user that a file belongs to; here it is not known.
+// ownerOf returns "", because file owners are not available on this platform.
 func ownerOf(string) string { return "" }

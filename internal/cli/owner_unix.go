@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// ownerOf is the name of the user that a file belongs to; empty when it is not known.
+// ownerOf returns the name of the user who owns a file, or "" if it cannot be determined.
 func ownerOf(file string) string {
 	info, err := os.Stat(file)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// progress draws one line on a terminal while something long runs: a bar, the count, the rate and the time that is left.
-// Anywhere else it draws nothing; the last word is the caller's.
+// progress draws a progress line with a bar, count, rate and estimated remaining time. It draws nothing unless standard
+// error is a terminal. The caller prints any final summary.
 type progress struct {
 	out   io.Writer
 	width int
@@ -18,17 +18,17 @@ type progress struct {
 
 	mu      sync.Mutex
 	started time.Time
-	done    int64   // units
-	share   float64 // of the whole, 0 to 1; below 0: unknown
+	done    int64   // completed units
+	share   float64 // fraction complete, from 0 to 1; negative if unknown
 	drawn   bool
 	stop    chan struct{}
 	stopped sync.WaitGroup
 }
 
-// redraw is often enough to look alive and seldom enough to cost nothing.
+// redrawInterval is short enough to look smooth and long enough to cost little.
 const redraw = 100 * time.Millisecond
 
-// startProgress begins to draw when w's standard error is a terminal.
+// startProgress starts a progress line, which is drawn only if w's standard error is a terminal.
 func startProgress(w World, verb, unit string) *progress {
 	p := &progress{out: w.Err, width: w.Width, verb: verb, unit: unit, started: time.Now(), share: -1, stop: make(chan struct{})}
 	if w.ErrTerminal {
@@ -52,14 +52,14 @@ func (p *progress) run() {
 	}
 }
 
-// set tells how many units are done and what share of the whole that is; a share below 0 means that nobody knows.
+// set updates the number of completed units and the fraction complete. A negative fraction means unknown.
 func (p *progress) set(done int64, share float64) {
 	p.mu.Lock()
 	p.done, p.share = done, share
 	p.mu.Unlock()
 }
 
-// setPhase is set for work of several kinds, of which each has its verb.
+// setPhase is like set, but also changes the verb. It is for work that has several phases.
 func (p *progress) setPhase(verb string, done int64, share float64) {
 	p.mu.Lock()
 	p.verb, p.done, p.share = verb, done, share
@@ -73,7 +73,7 @@ func (p *progress) draw(now time.Time) {
 	fmt.Fprintf(p.out, "\r\x1b[K%s", cut(p.line(now), p.width-1))
 }
 
-// line is what stands on the terminal at a moment.
+// line formats the progress line as of now.
 func (p *progress) line(now time.Time) string {
 	elapsed := now.Sub(p.started)
 	text := fmt.Sprintf("%s %s  %s", thousands(uint64(p.done)), p.unit, rate(p.done, elapsed))
@@ -89,7 +89,7 @@ func (p *progress) line(now time.Time) string {
 	return line
 }
 
-// finish wipes the line and gives how long it took.
+// finish clears the progress line and returns the elapsed time.
 func (p *progress) finish() time.Duration {
 	close(p.stop)
 	p.stopped.Wait()
@@ -111,7 +111,7 @@ func rate(n int64, elapsed time.Duration) string {
 	return thousands(uint64(float64(n)/elapsed.Seconds())) + "/s"
 }
 
-// clockTime writes minutes and seconds, and hours when there are any.
+// clockTime formats d as M:SS or H:MM:SS.
 func clockTime(d time.Duration) string {
 	s := int(d.Round(time.Second) / time.Second)
 	if s >= 3600 {
@@ -120,7 +120,7 @@ func clockTime(d time.Duration) string {
 	return fmt.Sprintf("%d:%02d", s/60, s%60)
 }
 
-// thousands writes 1234567 as 1,234,567.
+// thousands formats n with thousands separators, for example 1,234,567.
 func thousands(n uint64) string {
 	s := fmt.Sprint(n)
 	for i := len(s) - 3; i > 0; i -= 3 {
@@ -129,7 +129,7 @@ func thousands(n uint64) string {
 	return s
 }
 
-// count writes a number with its noun: 1 event, 2,000 events.
+// count formats a number with its noun, for example "1 event" or "2,000 events".
 func count(n uint64, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -137,7 +137,7 @@ func count(n uint64, noun string) string {
 	return thousands(n) + " " + noun + "s"
 }
 
-// bytesText writes a size with the unit that leaves it readable.
+// bytesText formats a size with a binary unit, for example "1.5 MiB".
 func bytesText(n uint64) string {
 	units := []string{"KiB", "MiB", "GiB", "TiB"}
 	if n < 1024 {

@@ -27,7 +27,7 @@ type readCmd struct {
 	Target string `arg:"" optional:"" name:"topic[/key]" help:"Topic or stream to read, for example orders or orders/42."`
 }
 
-// Help is the long form of gesta read --help.
+// Help returns the detailed help for gesta read.
 func (readCmd) Help() string {
 	return `Examples:
 
@@ -65,7 +65,7 @@ func (c *readCmd) Run(a *app) error {
 		err = flushed
 	}
 	if c.Follow && errors.Is(err, context.Canceled) && a.ctx.Err() != nil {
-		return nil // the usual end of following
+		return nil // Ctrl-C is the normal way to stop following
 	}
 	if client.CodeOf(err) == client.CodeNotFound && c.Target != "" {
 		return a.topicHint(server, from.topic, err)
@@ -73,7 +73,7 @@ func (c *readCmd) Run(a *app) error {
 	return err
 }
 
-// mostTail bounds --tail, because the events are turned around in memory.
+// maxTail limits --tail, because the events are reversed in memory.
 const mostTail = 100_000
 
 func (c *readCmd) scope() (target, client.Scope, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// reading is one run of gesta read.
+// readRun holds the state of one run of gesta read.
 type reading struct {
 	*app
 	cmd    *readCmd
@@ -23,7 +23,7 @@ type reading struct {
 	mark   *bookmark // nil without --cursor
 }
 
-// spread tells whether what is read is on several shards, so that an offset alone says little.
+// spansShards reports whether the read covers several shards, in which case offsets are shown with their shard.
 func (r *reading) spread() bool {
 	if r.cmd.Shard > 0 || strings.Contains(r.cmd.Target, "/") {
 		return false
@@ -55,15 +55,15 @@ func (r *reading) run() error {
 	return r.follow(o)
 }
 
-// markEnd sets the cursor before the first event comes: a follower that is ended without one goes on from here all the
-// same.
+// saveEndPosition saves the current end of the log in the cursor before following starts. A follower that exits without
+// receiving an event then still resumes from this position.
 func (r *reading) markEnd(o *client.ReadOptions) error {
 	events := r.server.Read(r.ctx, r.scope, client.ReadOptions{From: "end"})
 	defer events.Close()
 	_, err := events.Next()
 	switch {
 	case client.CodeOf(err) == client.CodeNotFound:
-		return nil // the topic will be made, and the follower gets all of it
+		return nil // the topic does not exist yet, so the follower will see all of it
 	case !errors.Is(err, io.EOF):
 		return err
 	case events.Position() != "":
@@ -72,7 +72,7 @@ func (r *reading) markEnd(o *client.ReadOptions) error {
 	return r.keep(events)
 }
 
-// page reads to the end or the limit; a table on a terminal ends after a page, and says how to go on.
+// page reads to the end or to the limit. A table in a terminal stops after one page, with a note on how to continue.
 func (r *reading) page(o client.ReadOptions) error {
 	paged := o.Limit == 0 && !r.cmd.json() && r.cmd.cutting(r.World)
 	if paged {
@@ -81,7 +81,7 @@ func (r *reading) page(o client.ReadOptions) error {
 	events := r.server.Read(r.ctx, r.scope, o)
 	defer events.Close()
 	defer r.noteUnmigrated(events)
-	var last string // where the page ends
+	var last string // position at the end of the page
 	for n := 0; ; n++ {
 		if paged && n == page {
 			last = events.Position()
@@ -112,8 +112,8 @@ func (r *reading) page(o client.ReadOptions) error {
 	}
 }
 
-// nothing says why a read gave nothing: there is nothing, or nothing behind the starting point, or nothing that the
-// filter lets through.
+// emptyMessage explains why a read returned no events: there are none at all, none after the starting point, or none
+// that match the filter.
 func (r *reading) nothing(o client.ReadOptions) string {
 	filter, newer := r.cmd.filterFlags.String(), strings.HasPrefix(o.From, "pos:") && !o.Backwards
 	switch {
@@ -131,7 +131,7 @@ func (r *reading) nothing(o client.ReadOptions) string {
 	return "no events in " + r.name
 }
 
-// any reports whether there is an event at all.
+// hasAny reports whether a read with the given options returns at least one event.
 func (r *reading) any(o client.ReadOptions) bool {
 	o.Limit, o.Stale = 1, true
 	events := r.server.Read(r.ctx, r.scope, o)
@@ -140,7 +140,7 @@ func (r *reading) any(o client.ReadOptions) bool {
 	return err == nil
 }
 
-// keep moves the cursor, if there is one, behind what was printed.
+// saveCursor flushes the output and moves the cursor, if there is one, past the printed events.
 func (r *reading) keep(events *client.Reader) error {
 	if r.mark == nil {
 		return nil
@@ -151,7 +151,7 @@ func (r *reading) keep(events *client.Reader) error {
 	return r.mark.move(r.app, events.Position())
 }
 
-// noteGap says when the read does not begin where it was asked to.
+// noteGap warns if the events at the requested start position have been deleted.
 func (r *reading) noteGap(events *client.Reader) {
 	if first := events.Resolved(); first > 0 {
 		r.note("the events at the start position have been deleted; resuming at offset %d", first)
@@ -166,7 +166,7 @@ func (r *reading) more(last string) error {
 	return nil
 }
 
-// follow hands on each event as it comes. It outlives its server, unless --timeout says how long it may be away.
+// follow prints events as they arrive. It waits through server outages, indefinitely unless --timeout was given.
 func (r *reading) follow(o client.ReadOptions) error {
 	ctx, giveUp := context.WithCancelCause(r.ctx)
 	defer giveUp(nil)
@@ -186,7 +186,7 @@ func (r *reading) follow(o client.ReadOptions) error {
 			err = cause
 		}
 		if err == nil {
-			wait.end() // the server is back, however much there is to catch up with
+			wait.end() // the outage is over, even if the read has not caught up
 		}
 		if err == nil && first {
 			r.noteGap(events)
@@ -206,11 +206,11 @@ func (r *reading) follow(o client.ReadOptions) error {
 	}
 }
 
-// tail prints the last events, oldest first, and gives the point after the newest of them.
+// tail prints the latest events, oldest first, and returns the starting point just after the last one.
 func (r *reading) tail() (string, error) {
 	newest, err := r.last(uint64(r.cmd.Tail))
 	if r.cmd.Follow && client.CodeOf(err) == client.CodeNotFound {
-		return "start", nil // the follower waits for the topic
+		return "start", nil // the follower waits for the topic to be created
 	}
 	if err != nil {
 		return "", err
@@ -230,13 +230,13 @@ func (r *reading) tail() (string, error) {
 	return newest.after, r.sink.flush()
 }
 
-// tailed are events read backwards, and the point that continues forwards after the newest.
+// tailResult holds events that were read backward, and the starting point just after the latest of them.
 type tailed struct {
 	events []placed
 	after  string
 }
 
-// placed is an event and the shard that its offset is of.
+// shardEvent is an event together with the shard to which its offset refers.
 type placed struct {
 	*client.Recorded
 	shard uint32
@@ -266,9 +266,9 @@ func (r *reading) last(n uint64) (tailed, error) {
 	}
 }
 
-// pointAfter is the point after the newest event, of the history that a token is of. A token got while reading
-// backwards is no such point itself in the event's shard: there it stands before the event. In all others it is at the
-// newest.
+// pointAfter converts a position from a backward read into the starting point just after the latest event, in the same
+// history. In the event's shard, the position lies before the event, so its offset is replaced. In the other shards, it
+// is already at the end.
 func pointAfter(token string, shard uint32, offset uint64) (string, error) {
 	list, err := position.ParseList(token)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// withReceivers gives a node what subscriptions can deliver to. SQLite files lie in a folder.
+// sinkOptions returns the node options that add the sink connectors. SQLite files are stored in dir.
 func withReceivers(secrets redact.Store, folder string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	var databases postgres.Pools

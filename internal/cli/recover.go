@@ -15,7 +15,7 @@ type recoverCmd struct {
 	Lacks  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
 }
 
-// Help is the long form of gesta recover --help.
+// Help returns the detailed help for gesta recover.
 func (recoverCmd) Help() string {
 	return `Forced recovery is the last resort for disaster recovery after a cluster has permanently lost its quorum, and the final step of
 restoring a backup. The node becomes the only member of a new cluster, with the data in its directory:

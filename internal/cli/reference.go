@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// Reference is docs/reference/cli.md: every command, argument and flag, made from the grammar that the parser uses.
+// Reference returns the contents of docs/reference/cli.md. It is generated from the parser's grammar and covers every
+// command, argument and flag.
 func Reference() (string, error) {
 	var grammar commands
 	grammar.Serve.Plugins = serveFlags()
@@ -43,10 +44,10 @@ all other messages to standard error. Separate a flag from its value with a spac
 |---|---|
 `
 
-// shared are the flags that stand once at the head of the page instead of in each command.
+// commonFlags lists the flags that are documented once, at the top of the page, instead of for each command.
 var shared = []string{"addr", "tls", "tls-ca", "token-file", "timeout", "output"}
 
-// exitCodes ends the head with the shared flags, and lists the exit codes of the error table.
+// exitCodes writes the rows of the common flags table, followed by the table of exit codes.
 func exitCodes(b *strings.Builder) {
 	var flags struct {
 		Remote remote `embed:""`
@@ -76,7 +77,7 @@ func flagRow(b *strings.Builder, f *kong.Flag) {
 	fmt.Fprintf(b, "| `%s` | %s |\n", flagText(f), cell(f.Help+envText(f)))
 }
 
-// envText names the variable that gives a flag its value.
+// envText describes the environment variables that set a flag.
 func envText(f *kong.Flag) string {
 	if len(f.Envs) == 0 {
 		return ""
@@ -95,7 +96,7 @@ func flagText(f *kong.Flag) string {
 	return text
 }
 
-// cell is text that a table's cell can hold.
+// cell escapes text for a Markdown table cell.
 func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
 
 func commandSection(b *strings.Builder, path []string, n *kong.Node) {
@@ -130,7 +131,8 @@ func arguments(b *strings.Builder, n *kong.Node) {
 	b.WriteString("\n")
 }
 
-// flagTable leaves out what stands elsewhere: the shared flags, and the settings of the node.
+// flagTable writes the table of a command's flags. It omits the common flags and server settings, which are documented
+// elsewhere.
 func flagTable(b *strings.Builder, n *kong.Node) {
 	settings := false
 	var own []*kong.Flag
@@ -155,12 +157,13 @@ func flagTable(b *strings.Builder, n *kong.Node) {
 	}
 }
 
-// ownForm tells a command's own flag from the shared one of the same name: export has one form of output only.
+// overridesCommonFlag reports whether f is a command's own variant of a common flag. For example, export supports only
+// one output format.
 func ownForm(f *kong.Flag) bool {
 	return f.Name == "output" && !strings.Contains(f.FormatPlaceHolder(), "table")
 }
 
-// runsServer reports whether a command takes the settings of a node.
+// runsServer reports whether a command accepts the server settings.
 func runsServer(n *kong.Node) bool { return n.Name == "serve" || n.Name == "chief-of-state" }
 
 func isSetting(f *kong.Flag) bool {

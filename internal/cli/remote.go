@@ -12,7 +12,7 @@ import (
 
 const defaultAddr = "127.0.0.1:7070"
 
-// remote says which server a command talks to.
+// remote provides the flags for connecting to a server.
 type remote struct {
 	Addr      []string      `name:"addr" env:"GESTA_ADDR" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"Comma-separated gRPC addresses of the servers (default 127.0.0.1:7070)."`
 	TLS       bool          `name:"tls" help:"Connect with TLS and verify the server's certificate."`
@@ -21,7 +21,7 @@ type remote struct {
 	Timeout   time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for a request, including retries (default 10s). Imports and --follow retry indefinitely unless this flag is set."`
 }
 
-// connect prepares a client; it connects when it is first used.
+// connect returns a client that connects on first use.
 func (a *app) connect(r remote) (*client.Client, error) {
 	options, err := a.clientOptions(r)
 	if err != nil {
@@ -30,7 +30,8 @@ func (a *app) connect(r remote) (*client.Client, error) {
 	return client.New(options)
 }
 
-// look prepares a client for a look at the state of things: a server that is still starting says so at once.
+// connectNoWait is like connect, but requests fail immediately if the server is still starting. It is for status
+// commands.
 func (a *app) look(r remote) (*client.Client, error) {
 	options, err := a.clientOptions(r)
 	if err != nil {

@@ -24,7 +24,7 @@ type schemasDescribeCmd struct {
 	Name   string `arg:"" name:"name" help:"Schema name."`
 }
 
-// Help is shown by --help.
+// Help returns the detailed help for gesta schemas describe.
 func (schemasDescribeCmd) Help() string {
 	return "Violations are counted in memory by each shard's leader. The counts reset when that node stops."
 }

@@ -15,7 +15,7 @@ type schemasCheckCmd struct {
 	Name   string `arg:"" name:"name" help:"Schema name."`
 }
 
-// Help is shown by --help.
+// Help returns the detailed help for gesta schemas check.
 func (schemasCheckCmd) Help() string {
 	return "Validates every stored event of the schema's event type. The command fails if any event violates the schema."
 }
@@ -42,7 +42,7 @@ func (c *schemasCheckCmd) Run(a *app) error {
 	return c.print(a, events, misfits)
 }
 
-// addMisfits adds what a later part of the events has to that of the earlier ones.
+// mergeViolations merges the violations from one page of events into the accumulated list.
 func addMisfits(all, more []client.SchemaViolation) []client.SchemaViolation {
 	for _, m := range more {
 		i := slices.IndexFunc(all, func(a client.SchemaViolation) bool {

@@ -24,7 +24,7 @@ type schemasDraftCmd struct {
 	Topic  string `arg:"" name:"topic" help:"Topic to generate schemas for."`
 }
 
-// Help is shown by --help.
+// Help returns the detailed help for gesta schemas draft.
 func (schemasDraftCmd) Help() string {
 	return `Reads all events in the topic and prints, for each event type, a schema that accepts all of its events. Comments list each distinct event
 shape with its first and last occurrence. Protobuf events use the message descriptors provided by their handlers.
@@ -35,18 +35,18 @@ Example:
     gesta apply orders.yaml`
 }
 
-// drafted is what the events of a type look like.
+// typeDraft accumulates the observed structure of the events of one type.
 type drafted struct {
 	events   uint64
-	others   uint64 // that are no JSON
+	others   uint64 // number of events that are not JSON
 	versions map[uint32]*schema.Draft
 	forms    map[string]*form
-	messages map[uint32]uint64 // how many were no JSON, by their versions
+	messages map[uint32]uint64 // number of non-JSON events by schema version
 	as       *client.DescribedEvent
-	fits     map[uint32]*schema.JSON // the versions that are declared, as long as all events fit
+	fits     map[uint32]*schema.JSON // registered versions that every event so far satisfies
 }
 
-// form is a set of fields that events have.
+// shape is a distinct set of fields that events have.
 type form struct {
 	version     uint32
 	fields      string
@@ -55,7 +55,7 @@ type form struct {
 }
 
 const (
-	// mostForms bounds the forms of a type that are told apart, shownForms those that are listed.
+	// maxShapes limits how many shapes are tracked per event type, and listedShapes how many are printed.
 	mostForms, shownForms = 1000, 8
 )
 
@@ -101,11 +101,11 @@ func (c *schemasDraftCmd) Run(a *app) error {
 	return c.write(a, types, names)
 }
 
-// describe finds the Protobuf messages that events are, as the topic's handlers say.
+// addProtobufDescriptors looks up the Protobuf message types that the topic's handlers declare for its events.
 func describe(a *app, server *client.Client, topic string, types map[string]*drafted) error {
 	described, err := server.DescribedEvents(a.ctx, topic)
 	if client.CodeOf(err) == client.CodeUnsupported {
-		return nil // an older server
+		return nil // older servers do not support the call
 	}
 	for i, e := range described {
 		d := types[e.Type]
@@ -162,29 +162,29 @@ func (d *drafted) add(e *client.Recorded) {
 
 func placeText(e *client.Recorded) string { return fmt.Sprintf("%s revision %d", e.Key, e.Revision) }
 
-// taken are the names of schemas that there are already, by what they describe.
+// existingSchemas indexes the registered schemas by name and by the event types of one topic.
 type taken struct {
 	ofType  map[string]string
 	names   map[string]bool
-	aliases map[string]string // the types that have older names, by these
+	aliases map[string]string // maps each alias to its current event type
 	as      map[string]declaredSchema
 }
 
-// declaredSchema is a schema that there is already, as far as a draft takes it over.
+// declaredSchema holds the parts of a registered schema that a draft preserves.
 type declaredSchema struct {
 	Topic, Type   string
 	Versions      map[string]map[string]any
 	schemaReading `yaml:",inline"`
 }
 
-// schemaReading is what stands beside the versions of a schema.
+// schemaSettings holds the fields of a schema other than its versions.
 type schemaReading struct {
 	Aliases       []string `yaml:",omitempty"`
 	Mode          string   `yaml:",omitempty"`
 	Compatibility string   `yaml:",omitempty"`
 }
 
-// forms gives the versions that are JSON.
+// jsonVersions returns the parsed JSON Schema versions, keyed by version number.
 func (s declaredSchema) forms() map[uint32]*schema.JSON {
 	all := map[uint32]*schema.JSON{}
 	for name, v := range s.Versions {
@@ -200,12 +200,13 @@ func (s declaredSchema) forms() map[uint32]*schema.JSON {
 	return all
 }
 
-// keep adds to drafts how they are made of the versions before, and the versions that all of their events fit.
+// mergeInto merges the registered versions into the drafted ones. A registered version is kept if it has no events or
+// all its events satisfy it. Otherwise only its migration is carried over.
 func (s declaredSchema) keep(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
 		if err != nil {
-			continue // of a newer server
+			continue // written by a newer server
 		}
 		if drafted := versions[uint32(n)]; drafted == nil || fits[uint32(n)] != nil {
 			versions[uint32(n)] = v
@@ -230,7 +231,8 @@ func namesOf(declared []client.Resource, topic string) taken {
 	return t
 }
 
-// name gives the schema of a type a name that nothing else has: order-placed for OrderPlaced.
+// name returns the name of an event type's schema. For a new schema it generates an unused name, for example
+// order-placed for OrderPlaced.
 func (t taken) name(topic, typ string) string {
 	if name := t.ofType[typ]; name != "" {
 		return name
@@ -317,5 +319,5 @@ func (d *drafted) write(out io.Writer, name, topic, typ string, was declaredSche
 	}{"schema", name, topic, typ, versions, was.schemaReading})
 }
 
-// oneLine keeps a comment one.
+// oneLine collapses whitespace so that text fits in a single-line comment.
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

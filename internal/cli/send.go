@@ -25,7 +25,7 @@ type sendCmd struct {
 	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
 }
 
-// Help is the long form of gesta send --help.
+// Help returns the detailed help for gesta send.
 func (sendCmd) Help() string {
 	return `Requires an attached handler for the entity kind. Without one, the command waits for up to --timeout and then fails with "unavailable".
 The exit code is 7 if the handler rejects the command.
@@ -36,7 +36,7 @@ Examples:
     gesta send account/ann Deposit '{"amount": 50}' --id deposit-981 --state`
 }
 
-// sent is what -o json prints.
+// sendJSON is the JSON output of gesta send.
 type sent struct {
 	Kind     string      `json:"kind"`
 	Key      string      `json:"key"`
@@ -48,11 +48,11 @@ type sent struct {
 	Repeated bool        `json:"repeated"`
 	Reply    *shownValue `json:"reply,omitempty"`
 	State    *shownValue `json:"state,omitempty"`
-	// Overtaken is client.Outcome's.
+	// Overtaken is copied from client.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
-// shownValue is a payload in JSON: as it is when it is JSON, else in base64.
+// payloadJSON represents a payload in JSON output. A JSON payload is embedded, and any other is base64-encoded.
 type shownValue struct {
 	Type        string          `json:"type,omitempty"`
 	Version     uint32          `json:"version,omitempty"`
@@ -124,7 +124,7 @@ func (c *sendCmd) command(a *app) (client.Command, error) {
 	return command, err
 }
 
-// parseEntity reads KIND/KEY.
+// parseEntity parses a KIND/KEY argument.
 func parseEntity(s string) (target, error) {
 	to, err := parseTarget(s)
 	if err != nil || !to.stream || to.key == "" {
@@ -133,7 +133,7 @@ func parseEntity(s string) (target, error) {
 	return to, nil
 }
 
-// failed adds what helps to go on.
+// addHint adds recovery advice to the error of a failed command.
 func (c *sendCmd) failed(a *app, command client.Command, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
@@ -146,7 +146,7 @@ func (c *sendCmd) failed(a *app, command client.Command, err error) error {
 	return err
 }
 
-// rejectionHint is the handler's code and details.
+// rejectionHint formats the code and details of a handler's rejection.
 func rejectionHint(no *client.Rejection) []string {
 	if no == nil || no.Code == "" {
 		return nil
@@ -190,7 +190,7 @@ func (c *sendCmd) print(a *app, o client.Outcome) error {
 	return t.flush()
 }
 
-// valueText shows a payload as an event's data are shown.
+// valueText formats a payload in the same way as an event's data.
 func valueText(contentType string, data []byte) string {
 	return dataText(&client.Event{ContentType: contentType, Data: data})
 }
@@ -203,7 +203,7 @@ type stateCmd struct {
 	At     string `name:"at" placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h (default: now)."`
 }
 
-// Help is the long form of gesta state --help.
+// Help returns the detailed help for gesta state.
 func (stateCmd) Help() string {
 	return `The attached handler computes the state from the entity's events. Nothing is written.
 
@@ -214,7 +214,7 @@ Examples:
     gesta state account/ann --at time:2026-01-31`
 }
 
-// stateShown is what -o json prints.
+// stateJSON is the JSON output of gesta state.
 type stateShown struct {
 	Kind     string      `json:"kind"`
 	Key      string      `json:"key"`

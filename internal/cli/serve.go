@@ -22,17 +22,18 @@ import (
 type serveCmd struct {
 	Config string `name:"config" env:"GESTA_CONFIG" placeholder:"FILE" help:"YAML configuration file. Environment variables and flags take precedence over it."`
 
-	kong.Plugins // a flag for each setting of the node
+	kong.Plugins // one flag for each server setting
 }
 
-// Help is the long form of gesta serve --help.
+// Help returns the detailed help for gesta serve.
 func (serveCmd) Help() string {
 	return `Each setting can be set in the configuration file, in an environment variable (GESTA_ followed by its uppercase name), or with a flag.
 On Ctrl-C or SIGTERM, the server shuts down gracefully, waiting up to --drain-timeout for in-flight requests. A second signal stops it
 immediately.`
 }
 
-// serveFlags makes a struct with one field for each setting of the node, which knows their names, defaults and help.
+// serveFlags builds a struct with one flag for each server setting, using the names, defaults and help from package
+// node.
 func serveFlags() kong.Plugins {
 	settings := node.AcceptedFields()
 	fields := make([]reflect.StructField, len(settings))
@@ -42,7 +43,8 @@ func serveFlags() kong.Plugins {
 	return kong.Plugins{reflect.New(reflect.StructOf(fields)).Interface()}
 }
 
-// flagField is a pointer, so that what was not given is told apart from what was given empty.
+// flagField returns the struct field for a setting. It has a pointer type, to distinguish an omitted flag from an empty
+// one.
 func flagField(i int, s node.Field) reflect.StructField {
 	kind := reflect.TypeFor[*string]()
 	if s.Kind == node.Bool {
@@ -58,7 +60,7 @@ func flagField(i int, s node.Field) reflect.StructField {
 	return reflect.StructField{Name: "F" + number(uint64(i)), Type: kind, Tag: reflect.StructTag(tag)}
 }
 
-// sentence begins with a capital and ends with a full stop.
+// sentence capitalizes s and adds a final period.
 func sentence(s string) string {
 	s = strings.TrimPrefix(s, "limit: ")
 	first, size := utf8.DecodeRuneInString(s)
@@ -72,12 +74,12 @@ func defaultText(s node.Field) string {
 	return " (default " + s.Default + ")"
 }
 
-// tagText quotes text for a struct tag, and keeps it from being taken for a variable.
+// tagText escapes s for a struct tag, and prevents kong from interpolating variables in it.
 func tagText(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", "$$").Replace(s)
 }
 
-// given are the flags that stand on the command line.
+// explicitFlags returns the settings that were given on the command line.
 func (c *serveCmd) given() map[string]string {
 	flags := map[string]string{}
 	v := reflect.ValueOf(c.Plugins[0]).Elem()
@@ -106,12 +108,13 @@ func (c *serveCmd) Run(a *app) error {
 	return a.serve(config, config.NewLogger(a.Err), a.greeting(&config)...)
 }
 
-// load reads the settings; defaults hold in the place of the usual ones.
+// load loads the server configuration. defaults overrides the built-in defaults.
 func (c *serveCmd) load(a *app, defaults map[string]string) (node.Config, error) {
 	return c.loadIn(a, defaults, "")
 }
 
-// loadIn is load where another product's variable says which folder has the data: an image's GESTA_DATA counts for less. Empty: none does.
+// loadWithDataDir is like load, but takes the data directory from another product's environment variable. If dir is not
+// empty, it takes precedence over GESTA_DATA, which a container image may have set.
 func (c *serveCmd) loadIn(a *app, defaults map[string]string, folder string) (node.Config, error) {
 	env := a.Environ
 	if folder != "" {
@@ -121,9 +124,9 @@ func (c *serveCmd) loadIn(a *app, defaults map[string]string, folder string) (no
 	return node.LoadConfig(node.Sources{Defaults: defaults, File: c.Config, Env: env, Flags: c.given()})
 }
 
-// serve runs a server until the command is asked to end.
+// serve runs a server until the command is interrupted.
 func (a *app) serve(config node.Config, log *slog.Logger, more ...node.Option) error {
-	signal.Ignore(syscall.SIGPIPE) // a server outlives whoever reads its log
+	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	folder := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Folder: config.Secrets, Env: os.LookupEnv}
 	with := append(withReceivers(secrets, folder),

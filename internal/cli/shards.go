@@ -25,7 +25,7 @@ type shardsMoveCmd struct {
 	To      string `arg:"" name:"to" help:"ID of the destination node."`
 }
 
-// Help is the long form of gesta shards move --help.
+// Help returns the detailed help for gesta shards move.
 func (shardsMoveCmd) Help() string {
 	return `The new replica catches up and becomes a voter before the old one is removed, so fault tolerance is never reduced. The command waits for
 the move to complete. It fails if the shard is already being reconfigured or would lose its quorum.`
@@ -36,7 +36,7 @@ func (c *shardsMoveCmd) Run(a *app) error {
 		func(s *client.Client) error { return s.MoveShard(a.ctx, c.Shard, c.From, c.To) }, c.unless(movedTo(c.Shard, c.From, c.To)))
 }
 
-// movedTo tells that a shard has its replica on one node and none on another.
+// movedTo returns a condition that is met when a shard has a replica on the destination node and none on the source.
 func movedTo(shard uint32, from, to string) func(client.ClusterStatus) (bool, string) {
 	return func(s client.ClusterStatus) (bool, string) {
 		for _, g := range s.Groups {

@@ -14,7 +14,7 @@ type shardsReplicateCmd struct {
 	Replicas uint32 `arg:"" name:"replicas" help:"Replication factor: 1, 3 or 5."`
 }
 
-// Help is the long form of gesta shards replicate --help.
+// Help returns the detailed help for gesta shards replicate.
 func (shardsReplicateCmd) Help() string {
 	return `New replicas catch up before they become voters. If there are too few nodes, the remaining replicas are added as nodes join. When the
 factor is reduced, replicas on draining nodes are removed first, then those on unreachable nodes. The command waits for the change to
@@ -48,7 +48,8 @@ func (c *shardsReplicateCmd) Run(a *app) error {
 	return nil
 }
 
-// replicatedOn tells that a shard has as many replicas as there were nodes for, or more that have joined since.
+// replicatedOn returns a condition that is met when a shard has at least the replicas assigned in s, and no more than
+// its replication factor.
 func replicatedOn(s client.Shard) func(client.ClusterStatus) (bool, string) {
 	return func(now client.ClusterStatus) (bool, string) {
 		for _, g := range now.Groups {

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// shellWord writes text as one word of a command that a person may copy. What cannot be seen stands there as an escape
-// that bash, zsh and ksh read ($'…'), so that the word stays the same text when it is copied from a screen.
+// shellWord quotes s as one word of a shell command that the user may copy. Invisible characters are written in the
+// $'…' syntax of bash, zsh and ksh, so that they survive being copied from a terminal.
 func shellWord(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-/:@,+=", r)
@@ -16,13 +16,14 @@ func shellWord(s string) string {
 	switch {
 	case !isVisible(s):
 		return escapedWord(s)
-	case s != "" && s[0] != '=' && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0: // zsh looks =NAME up
+	// zsh expands =NAME
+	case s != "" && s[0] != '=' && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0:
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// escapedWord writes each byte of what is hidden in octal, which has the same length for every shell.
+// escapedWord quotes s in $'…' syntax. It uses octal escapes, which have the same length in every shell.
 func escapedWord(s string) string {
 	var b strings.Builder
 	b.WriteString("$'")
@@ -45,7 +46,8 @@ func escapedWord(s string) string {
 	return b.String()
 }
 
-// flagWord is a flag and its value. A value with a dash in front is taken for a flag when it stands alone.
+// flagWord formats a flag and its value for a shell. A value that starts with a dash is joined with an equals sign,
+// because it would otherwise be parsed as a flag.
 func flagWord(flag, value string) string {
 	if strings.HasPrefix(value, "-") {
 		return shellWord(flag + "=" + value)
@@ -53,8 +55,8 @@ func flagWord(flag, value string) string {
 	return flag + " " + shellWord(value)
 }
 
-// flags are those that another command needs to reach the same server, with a blank in front; none when the environment
-// says it.
+// flags returns the flags that another command needs to reach the same server, each preceded by a space. It omits flags
+// that the environment already supplies.
 func (r remote) flags(a *app) string {
 	var words strings.Builder
 	if usual := a.variable("GESTA_ADDR", defaultAddr); !slices.Equal(r.Addr, strings.Split(usual, ",")) {

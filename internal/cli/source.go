@@ -13,24 +13,24 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// lineSource is a file or a pipe of lines, unzipped if it is zipped.
+// lineSource reads JSON values from a file or pipe, decompressing gzip if necessary.
 type lineSource struct {
 	name  string
-	size  int64 // bytes as stored; 0: unknown
+	size  int64 // size as stored, in bytes; 0 if unknown
 	read  atomic.Int64
 	close func() error
 
 	zipped bool
 	lines  *bufio.Reader
-	ahead  []line // read and not yet done with
-	done   int    // lines before those
+	ahead  []line // lines that are buffered but not fully consumed
+	done   int    // number of lines consumed
 
-	line   int       // where the latest value begins
-	at     int       // in the first line ahead: what stands before it was given
-	nth    int       // how many values of the first line ahead were given before the latest
-	inside bool      // in a list
-	indent []byte    // after a broken value: the next one begins so
-	prefix hash.Hash // of everything up to the end of the latest value's last line
+	line   int       // line on which the latest value starts
+	at     int       // offset of the unconsumed part of ahead[0]
+	nth    int       // number of values taken from ahead[0] so far
+	inside bool      // inside a JSON array
+	indent []byte    // after a malformed value, the prefix of the line at which to resume
+	prefix hash.Hash // hash of the input through the latest value's last line
 }
 
 // openSource opens a file, or standard input for "-".
@@ -51,7 +51,7 @@ func (a *app) openSource(name string) (*lineSource, error) {
 	return s, nil
 }
 
-// sizeOf gives the size of a plain file; a pipe has none.
+// sizeOf returns the size of a regular file, or 0 for anything else, such as a pipe.
 func sizeOf(f *os.File) int64 {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
@@ -60,7 +60,7 @@ func sizeOf(f *os.File) int64 {
 	return info.Size()
 }
 
-// readAhead is small beside most files, so that share is near the truth.
+// readAhead is the buffer size. It is small compared with most files, so that the reported progress is accurate.
 const readAhead = 64 << 10
 
 var (
@@ -68,10 +68,11 @@ var (
 	byteOrderMark = []byte{0xef, 0xbb, 0xbf}
 )
 
-// unzippers are the programs for what is not unzipped here, by its first bytes.
+// decompressors maps the magic bytes of unsupported compression formats to the commands that decompress them.
 var unzippers = map[string]string{"\x28\xb5\x2f\xfd": "zstd -dc", "BZh": "bzip2 -dc", "\xfd7zX": "xz -dc", "PK\x03\x04": "unzip -p"}
 
-// newSource looks at the first bytes, not at the name, to see what is zipped, and in which encoding. It waits for them.
+// newSource detects compression and encoding from the first bytes of r, not from its name. It blocks until those bytes
+// are available.
 func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 	s := &lineSource{name: name, size: size, prefix: sha256.New(), close: func() error { return nil }}
 	s.lines = bufio.NewReaderSize(counting{r, &s.read}, readAhead)
@@ -93,17 +94,17 @@ func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 		s.lines = bufio.NewReaderSize(&utf16Reader{in: s.lines, order: order, name: name}, readAhead)
 	}
 	if first, _ := s.lines.Peek(len(byteOrderMark)); bytes.Equal(first, byteOrderMark) {
-		_, _ = s.lines.Discard(len(byteOrderMark)) // just peeked
+		_, _ = s.lines.Discard(len(byteOrderMark)) // cannot fail after Peek
 	}
 	return s, nil
 }
 
-// throughUnzip is the command that unzips a source; what came through a pipe has no name.
+// decompressCommand returns the shell command that decompresses an input, which may be standard input.
 func throughUnzip(program, name string) string {
 	switch {
 	case name != standardInput:
 		return program + " " + shellWord(name)
-	case program == "unzip -p": // it reads no pipe
+	case program == "unzip -p": // unzip cannot read from a pipe
 		return program + " FILE"
 	}
 	return "… | " + program
@@ -120,7 +121,7 @@ func (c counting) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// share is how much of the source was read; below 0 when its size is unknown.
+// fraction returns how much of the input has been read, from 0 to 1, or -1 if its size is unknown.
 func (s *lineSource) share() float64 {
 	if s.size <= 0 {
 		return -1

@@ -35,7 +35,7 @@ type sourcesPauseCmd struct {
 	namedSource `embed:""`
 }
 
-// Help is shown by --help.
+// Help returns the detailed help for gesta sources pause.
 func (sourcesPauseCmd) Help() string {
 	return "While the source is paused, the upstream database retains its change log, which can fill its disk."
 }
@@ -73,7 +73,7 @@ func (c *sourcesListCmd) Run(a *app) error {
 	return l.end("", "no sources found; create one with \"gesta apply FILE\"")
 }
 
-// rowsRead says how much of the tables is read, while they are.
+// rowsRead formats the progress of an initial snapshot or resync. It returns "" if none is in progress.
 func rowsRead(s *client.SourceStatus) string {
 	switch {
 	case s.Phase != "reading" || s.RowsRead == 0:
@@ -102,7 +102,7 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 	for _, s := range all {
 		kept := thousands(s.HeldBytes)
 		if s.State == "paused" {
-			kept = "unknown" // nobody asks the other system
+			kept = "unknown" // a paused source does not query its upstream
 		}
 		err := a.facts(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
 			"rows read", thousands(s.RowsRead), "rows total", thousands(s.RowsTotal), "position", s.Position, "lag", sourceLag(&s),
@@ -116,7 +116,7 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 	return nil
 }
 
-// with connects for one call, and says what was done.
+// withClient connects, runs call, and prints the confirmation.
 func (c namedSource) with(a *app, done string, call func(*client.Client) error) error {
 	return namedSubscription(c).with(a, done, call)
 }

@@ -30,7 +30,7 @@ func (c *statusCmd) Run(a *app) error {
 	if c.json() {
 		return a.printJSON(statusShown{s, shardsShown(s.Shards)})
 	}
-	if s.Uptime == 0 { // a closed cluster says no more
+	if s.Uptime == 0 { // the caller lacks the observe permission
 		a.note("more details require the observe permission; see gesta whoami")
 		return a.facts(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readiness(s))
 	}
@@ -51,13 +51,14 @@ func (c *statusCmd) Run(a *app) error {
 	return a.printShards(c.output, s.Shards)
 }
 
-// statusShown is what -o json prints.
+// statusJSON is the JSON output of gesta status.
 type statusShown struct {
 	client.Status
 	Shards []shardShown `json:"shards"`
 }
 
-// shardShown has the history as HTTP gives it: in hexadecimal, because it is too large for the numbers of jq and JavaScript.
+// shardJSON encodes the history ID in hexadecimal, like the HTTP API, because it is too large for jq and JavaScript
+// numbers.
 type shardShown struct {
 	client.ShardStatus
 	History string `json:"history"`

@@ -22,12 +22,12 @@ type subscriptionsCmd struct {
 	Wait     subscriptionsWaitCmd     `cmd:"" name:"wait" help:"Wait until a subscription has processed a position (read-your-writes)."`
 }
 
-// oneLane is a part of a subscription.
+// laneFlag provides --lane, which selects one lane of a subscription.
 type oneLane struct {
 	Lane *uint32 `name:"lane" placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
 }
 
-// has reports whether a lane is meant.
+// selects reports whether the flag selects the given lane. Without the flag, every lane is selected.
 func (l oneLane) has(number uint32) bool { return l.Lane == nil || *l.Lane == number }
 
 type subscriptionsListCmd struct {
@@ -73,7 +73,7 @@ type subscriptionsRebuildCmd struct {
 	namedSubscription `embed:""`
 }
 
-// Help is shown by --help.
+// Help returns the detailed help for gesta subscriptions rebuild.
 func (subscriptionsRebuildCmd) Help() string {
 	return "Builds a new table while the current one continues to be updated. Once the new table has caught up, the differences are " +
 		"applied to the current table atomically. The rebuild continues on the server if you interrupt this command."
@@ -96,7 +96,7 @@ type subscriptionsWaitCmd struct {
 	Position          string `name:"position" placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
 }
 
-// with connects for one call, and says what was done.
+// withClient connects, runs call, and prints the confirmation unless done is empty.
 func (c namedSubscription) with(a *app, done string, call func(*client.Client) error) error {
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -159,7 +159,8 @@ func (c *subscriptionsDescribeCmd) Run(a *app) error {
 	})
 }
 
-// unanswered says on how many events the condition failed, of which types they are, and which was the last.
+// filterErrorsText describes the events for which the filter could not be evaluated: their count, their types and the
+// last error.
 func unanswered(s client.SubscriptionLane) string {
 	if s.Unanswered == 0 {
 		return "0"
@@ -167,7 +168,7 @@ func unanswered(s client.SubscriptionLane) string {
 	return fmt.Sprintf("%s (%s); last error: %s", thousands(s.Unanswered), strings.Join(s.UnansweredTypes, ", "), s.LastUnanswered)
 }
 
-// policyHeld says that the declaration's on_error does not hold.
+// suspendedPolicyText explains that the on_error policy is suspended. It returns "" if the policy is active.
 func policyHeld(s client.SubscriptionLane) string {
 	if !s.PolicyHeld {
 		return ""
@@ -264,7 +265,8 @@ func (c *subscriptionsRebuildCmd) Run(a *app) error {
 
 const rebuildInterval = 250 * time.Millisecond
 
-// waitForRebuild waits until a rebuild is gone. It says once why one cannot go on.
+// waitForRebuild waits until a rebuild's temporary subscription no longer exists. It prints each new reason why the
+// rebuild is blocked.
 func (a *app) waitForRebuild(s *client.Client, name string) error {
 	said := ""
 	for look := time.NewTicker(rebuildInterval); ; {

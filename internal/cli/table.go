@@ -9,31 +9,31 @@ import (
 // column is one column of a table.
 type column struct {
 	title string
-	right bool // numbers stand to the right
-	min   int  // when the table is too wide, the column may shrink to this; 0: never
+	right bool // right-aligned, for numbers
+	min   int  // width to which the column may shrink; 0 means it never shrinks
 }
 
-// page is how many rows a table on a terminal shows, and how many are measured before the first is printed.
+// pageRows is the number of rows shown in a terminal, and the number of rows measured before the first is printed.
 const page = 100
 
 const gap = "  "
 
-// table prints rows under a header. The widths are those of the first page of rows, so that a table of any length needs memory
-// for one page only; on a terminal a later row that is wider gets the room that there is.
+// table prints rows under a header. Column widths are computed from the first page of rows, so memory use is bounded.
+// In a terminal, columns widen for later rows as far as space allows.
 type table struct {
 	out     *bufio.Writer
 	columns []column
-	width   int  // of the terminal; 0: nothing is cut
-	bare    bool // without a header
+	width   int  // terminal width; 0 disables truncation
+	bare    bool // omit the header
 	waiting [][]string
-	widths  []int // nil until the first rows were printed
+	widths  []int // nil until the first rows are printed
 }
 
 func newTable(out io.Writer, width int, columns ...column) *table {
 	return &table{out: bufio.NewWriterSize(out, 64<<10), columns: columns, width: width}
 }
 
-// row adds a row; its cells may hold anything.
+// row adds a row. Control characters in its cells are escaped.
 func (t *table) row(values ...string) error {
 	for i := range values {
 		values[i] = visible(values[i])
@@ -49,7 +49,7 @@ func (t *table) row(values ...string) error {
 	return t.printWaiting()
 }
 
-// flush prints what waits. A table without rows prints nothing.
+// flush prints the buffered rows. A table without rows prints nothing.
 func (t *table) flush() error {
 	if err := t.printWaiting(); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (t *table) titles() []string {
 	return titles
 }
 
-// measure fixes the widths: what the waiting rows need, shrunk to the terminal.
+// measure computes the column widths from the buffered rows, and shrinks them to fit the terminal.
 func (t *table) measure() {
 	t.widths = make([]int, len(t.columns))
 	for i, c := range t.columns {
@@ -105,7 +105,8 @@ func (t *table) measure() {
 	}
 }
 
-// widen makes room for a later row on a terminal: the first rows of a reader that follows say little about those to come.
+// widen widens the columns for a later row in a terminal. When following, the first rows are a poor predictor of later
+// ones.
 func (t *table) widen(values []string) {
 	if t.width == 0 {
 		return
@@ -116,7 +117,7 @@ func (t *table) widen(values []string) {
 	t.shrink()
 }
 
-// shrink takes from the last column first: it is the one with the data.
+// shrink narrows columns until the table fits. It starts with the last column, which usually holds the payload.
 func (t *table) shrink() {
 	over := len(gap)*(len(t.widths)-1) - t.width
 	for _, w := range t.widths {

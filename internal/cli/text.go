@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// visible makes text that is safe to print in one line: what could move the cursor, ring, reorder or hide is written as an
-// escape, and so is what is not UTF-8. Text without such characters is returned as it is.
+// visible makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring
+// the bell, or reorder or hide text. Other strings are returned unchanged.
 func visible(s string) string {
 	if isVisible(s) {
 		return s
@@ -29,8 +29,8 @@ func isVisible(s string) bool {
 	return strings.IndexFunc(s, isHidden) < 0
 }
 
-// isHidden holds for control characters (C0, DEL, C1), format characters (among them those that turn the direction of writing),
-// and the separators that some terminals take for a line end.
+// isHidden reports whether r is a control character (C0, DEL or C1), a format character (including the bidirectional
+// controls), or a separator that some terminals treat as a line break.
 func isHidden(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
 }
@@ -54,7 +54,7 @@ func writeVisible(b *strings.Builder, r rune, raw string) {
 	}
 }
 
-// writeUnicodeEscape writes r as JSON and Go strings do, with a pair of surrogates beyond the first plane.
+// writeUnicodeEscape writes r as a \uXXXX escape, using a surrogate pair outside the Basic Multilingual Plane.
 func writeUnicodeEscape(b *strings.Builder, r rune) {
 	if r < 0x10000 {
 		fmt.Fprintf(b, `\u%04x`, r)
@@ -64,8 +64,8 @@ func writeUnicodeEscape(b *strings.Builder, r rune) {
 	fmt.Fprintf(b, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
 }
 
-// visibleJSON escapes what JSON allows raw inside strings but a terminal would obey. Outside strings JSON has only blanks and
-// ASCII, so the value stays the same.
+// visibleJSON escapes characters that JSON allows in strings but that a terminal would interpret. Outside strings, JSON
+// contains only whitespace and ASCII, so the value is unchanged.
 func visibleJSON(line []byte) []byte {
 	if isVisible(string(line)) {
 		return line
@@ -89,7 +89,7 @@ func visibleJSON(line []byte) []byte {
 	return []byte(b.String())
 }
 
-// cells is the number of terminal columns that visible text takes.
+// displayWidth returns the number of terminal columns that s occupies. s must not contain control characters.
 func cells(s string) int {
 	n := 0
 	for _, r := range s {
@@ -110,7 +110,7 @@ func runeCells(r rune) int {
 	return 1
 }
 
-// wide are the blocks that terminals draw two columns wide (East Asian Wide and Fullwidth, and pictures).
+// wide lists the ranges that terminals draw two columns wide: East Asian Wide and Fullwidth characters, and emoji.
 var wide = &unicode.RangeTable{
 	R16: []unicode.Range16{
 		{Lo: 0x1100, Hi: 0x115f, Stride: 1}, {Lo: 0x231a, Hi: 0x231b, Stride: 1}, {Lo: 0x23e9, Hi: 0x23ec, Stride: 1},
@@ -133,7 +133,7 @@ var wide = &unicode.RangeTable{
 
 func isWide(r rune) bool { return unicode.Is(wide, r) }
 
-// cut shortens visible text to at most n columns, and marks that it did.
+// truncate shortens s to at most n columns, ending it with an ellipsis if it was shortened.
 func cut(s string, n int) string {
 	if len(s) <= n || cells(s) <= n {
 		return s
@@ -152,7 +152,7 @@ func cut(s string, n int) string {
 	return s
 }
 
-// pad fills visible text up to n columns.
+// pad pads s with spaces to n columns.
 func pad(s string, n int, right bool) string {
 	missing := n - cells(s)
 	if missing <= 0 {

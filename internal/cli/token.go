@@ -13,8 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// prove finds what shows a server who the user is. What was given is the only thing that counts: a file, else GESTA_TOKEN, else what gesta login
-// keeps for the server. Without any, a node on this machine gets the token of its own admin, if the user can read it.
+// setCredentials configures the client's token. It uses the first source that is present, without falling back: the
+// token file, GESTA_TOKEN, or the token saved by gesta login. With none of these, a local node is sent its own admin
+// token if the user can read it.
 func (a *app) prove(o *client.Options, file string) error {
 	if file != "" {
 		return fromFile(o, file)
@@ -37,7 +38,8 @@ func (a *app) prove(o *client.Options, file string) error {
 	return nil
 }
 
-// fromFile has a client send the token in a file. What is no plain file, such as a pipe, can be read once.
+// useTokenFile makes a client send the token in a file. A regular file is read again as needed, but anything else, such
+// as a pipe, is read only once.
 func fromFile(o *client.Options, file string) error {
 	path, err := node.PathOf(file)
 	if err != nil {
@@ -60,7 +62,7 @@ func fromFile(o *client.Options, file string) error {
 	return nil
 }
 
-// checkToken refuses what cannot be a token, without printing it.
+// checkToken rejects a malformed token without revealing it.
 func checkToken(token, from string) error {
 	switch {
 	case token == "":
@@ -71,7 +73,7 @@ func checkToken(token, from string) error {
 	return nil
 }
 
-// adminToken is that of a node on this machine; empty: there is none that the user can read.
+// adminToken returns the admin token of a local node, or "" if the user cannot read one.
 func (a *app) adminToken() string {
 	for _, folder := range []string{a.variable("GESTA_DATA", ""), "gesta-data", "gesta-dev", "/var/lib/gesta"} {
 		if folder == "" {
@@ -89,7 +91,7 @@ func (a *app) adminToken() string {
 	return ""
 }
 
-// asOwner is advice for who was refused beside an admin's token that another user can read.
+// tokenOwnerHint returns advice for a denied request when there is a local admin token that only another user can read.
 func (a *app) asOwner(code errs.Code) []string {
 	file := a.hidden.Load()
 	if file == nil || code != errs.Unauthenticated && code != errs.Forbidden {

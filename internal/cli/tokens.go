@@ -21,7 +21,7 @@ type tokensCreateCmd struct {
 	Name    string `arg:"" name:"name" help:"Token name. Access rules refer to it as token:NAME."`
 }
 
-// Help is the long form of gesta tokens create --help.
+// Help returns the detailed help for gesta tokens create.
 func (tokensCreateCmd) Help() string {
 	return `Only the token is written to standard output, so you can redirect it to a file or a secret store:
 
@@ -66,7 +66,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 	return err
 }
 
-// noteSilent names nodes that have not confirmed something.
+// noteUnresponsive lists the nodes that did not confirm a change.
 func (a *app) noteSilent(nodes []string, what string) {
 	if len(nodes) > 0 {
 		a.note("these nodes did not respond: %s; they %s", strings.Join(nodes, ", "), what)

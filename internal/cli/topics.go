@@ -17,7 +17,7 @@ type topicsCmd struct {
 	Delete   topicsDeleteCmd   `cmd:"" name:"delete" help:"Delete a topic and, optionally, its events."`
 }
 
-// Help is the long form of gesta topics list --help.
+// Help returns the detailed help for gesta topics list.
 func (topicsListCmd) Help() string {
 	return `Event counts come from the node that serves the request, and may briefly be stale on a node that was disconnected.`
 }
@@ -44,7 +44,7 @@ type topicsCreateCmd struct {
 	Topic      string   `arg:"" name:"topic" help:"Topic name: lowercase letters, digits, dots, hyphens and underscores."`
 }
 
-// Help is the long form of gesta topics create --help.
+// Help returns the detailed help for gesta topics create.
 func (topicsCreateCmd) Help() string {
 	return `A topic's shards cannot be changed later. If the topic may need more throughput than one leader provides, create it with several
 partitions. To set a retention or compaction policy, use "gesta apply".
@@ -56,7 +56,7 @@ Examples:
     gesta topics create invoices --colocate orders`
 }
 
-// where says where the topic is to be.
+// placement returns the options that select the topic's shards.
 func (c *topicsCreateCmd) where() (where []client.TopicOption) {
 	if len(c.Shard) > 0 {
 		where = append(where, client.OnShards(c.Shard...))
@@ -78,7 +78,7 @@ type topicsDeleteCmd struct {
 	Topic      string `arg:"" name:"topic" help:"Topic name."`
 }
 
-// Help is the long form of gesta topics delete --help.
+// Help returns the detailed help for gesta topics delete.
 func (topicsDeleteCmd) Help() string {
 	return `With --with-events, all events in the topic are permanently deleted. Appends, including those from producers that are still running, do
 not recreate the topic; use "gesta topics create". Revisions in a recreated topic start above the deleted ones.`
@@ -128,7 +128,7 @@ func topicRow(t client.Topic) []string {
 	return []string{t.Name, thousands(t.Events), shardsText(t), timeText(t.Created), keepText(t.Keep)}
 }
 
-// shardsText lists the shards that a topic is on.
+// shardsText lists the shards that store a topic.
 func shardsText(t client.Topic) string {
 	if len(t.Partitions) == 0 {
 		return number(uint64(t.Shard))
@@ -200,16 +200,16 @@ func (c *topicsDeleteCmd) Run(a *app) error {
 	return nil
 }
 
-// deleted is what -o json prints.
+// topicDeletedJSON is the JSON output of gesta topics delete.
 type deleted struct {
 	Name    string `json:"name"`
 	Deleted bool   `json:"deleted"`
 }
 
-// mostSuggested bounds how many names are looked through for the one that was meant.
+// maxSuggestionCandidates limits how many topic names are searched for a suggestion.
 const mostSuggested = 10_000
 
-// topicHint adds the topics that were probably meant to the error about one that does not exist.
+// topicHint adds similar topic names to a not-found error for a topic.
 func (a *app) topicHint(server *client.Client, topic string, err error) error {
 	if client.CodeOf(err) != client.CodeNotFound {
 		return err
@@ -220,7 +220,7 @@ func (a *app) topicHint(server *client.Client, topic string, err error) error {
 			break
 		}
 		if t.Name == topic {
-			return err // something else is missing
+			return err // the topic exists, so the error is about something else
 		}
 		names = append(names, t.Name)
 	}
@@ -243,7 +243,7 @@ type streamsListCmd struct {
 	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of streams to list."`
 }
 
-// streamOf is what -o json prints.
+// streamJSON is the JSON output for one stream of gesta streams list.
 type streamOf struct {
 	Topic string `json:"topic"`
 	client.Stream

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/kafka"
 )
 
-// withTruths lets topics have their truth in Kafka.
+// backedTopicsOption returns the node option that enables Kafka-backed topics.
 func withTruths(secrets redact.Store) node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	write := func(at backed.Place, t *resource.KafkaTopic) (backed.Truth, error) { return writer.New(at, t, text) }

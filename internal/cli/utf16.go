@@ -12,11 +12,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// orderOf finds UTF-16 by its byte-order mark, or by how JSON begins in it: half of the first character is zero. nil:
-// it is none.
+// detectUTF16 returns the byte order of UTF-16 input, or nil if the input is not UTF-16. It checks for a byte order
+// mark, and for the zero byte in the leading ASCII character of JSON.
 func orderOf(first []byte) binary.ByteOrder {
 	switch {
-	case len(first) < 4 || bytes.Equal(first, []byte{0xff, 0xfe, 0, 0}): // the latter is UTF-32
+	case len(first) < 4 || bytes.Equal(first, []byte{0xff, 0xfe, 0, 0}): // a UTF-32 byte order mark
 		return nil
 	case first[0] == 0xff && first[1] == 0xfe, first[0] != 0 && first[1] == 0 && first[2] != 0:
 		return binary.LittleEndian
@@ -26,7 +26,7 @@ func orderOf(first []byte) binary.ByteOrder {
 	return nil
 }
 
-// utf16Reader gives UTF-16 as UTF-8.
+// utf16Reader converts UTF-16 to UTF-8.
 type utf16Reader struct {
 	in    *bufio.Reader
 	order binary.ByteOrder
@@ -34,7 +34,7 @@ type utf16Reader struct {
 	out   []byte
 }
 
-// Read gives what is there, and waits only for the first character.
+// Read returns the input that is available, blocking only for the first character.
 func (r *utf16Reader) Read(p []byte) (int, error) {
 	for len(r.out) == 0 || len(r.out) < len(p) && r.in.Buffered() >= 4 {
 		c, err := r.character()

@@ -11,27 +11,28 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// maxLine bounds a line, and a value of several: the greatest event there can be (16 MiB) in base64, with its envelope.
+// maxLine limits the size of a line or a multi-line value. It fits the largest possible event (16 MiB) in base64, with
+// its envelope.
 const maxLine = 32 << 20
 
-// errLongLine is a line over maxLine; the source stands behind it.
+// errLongLine reports a line that exceeds maxLine. The line is skipped, so reading can continue.
 var errLongLine = errs.New(errs.TooLarge, "the line exceeds the fixed limit of 32 MiB; if it is a JSON array, put each event on its own line with jq -c '.[]'").With("limit", "line")
 
-// wrongValue is what is wrong with one value alone: the source goes on behind it.
+// valueError is an error that affects only one value. Reading can continue after it.
 type wrongValue struct{ error }
 
 func (w wrongValue) Unwrap() error { return w.error }
 
-// line is one of a source, without its end.
+// inputLine is one line of input, without its line ending.
 type line struct {
 	text   []byte
-	long   bool // over maxLine, and passed over
+	long   bool // exceeded maxLine and was discarded
 	hashed bool
 }
 
-// next gives the next value that is not blank; it is the caller's to keep. A value stands on a line of its own, or on
-// several; values may follow each other on a line, with commas between, and in a list. What does not begin like an
-// object is given up to the line's end. The error is io.EOF, a wrongValue, or what ended the source.
+// next returns the next JSON value, which the caller may retain. A value may occupy one line or several. Values may
+// also share a line, be separated by commas, or be elements of an array. Input that does not start like an object is
+// returned up to the end of its line. The error is io.EOF, a valueError, or a fatal read error.
 func (s *lineSource) next() ([]byte, error) {
 	for {
 		rest, err := s.rest()
@@ -58,7 +59,7 @@ func (s *lineSource) next() ([]byte, error) {
 	}
 }
 
-// rest is what is left of the first line ahead, without blanks around it.
+// rest returns the unconsumed part of the current line, without surrounding whitespace.
 func (s *lineSource) rest() ([]byte, error) {
 	if len(s.ahead) == 0 {
 		err := s.readLine()
@@ -72,14 +73,14 @@ func (s *lineSource) rest() ([]byte, error) {
 	}
 	text := s.ahead[0].text
 	rest := bytes.TrimLeft(text[s.at:], " \t\r")
-	if joined, found := bytes.CutPrefix(rest, byteOrderMark); found { // a file that was put behind another
+	if joined, found := bytes.CutPrefix(rest, byteOrderMark); found { // from a concatenated file
 		rest = bytes.TrimLeft(joined, " \t\r")
 	}
 	s.at = len(text) - len(rest)
 	return bytes.TrimRight(rest, " \t\r"), nil
 }
 
-// beginsList reports whether a list of objects begins, rather than a text in brackets.
+// startsArray reports whether rest starts an array of objects, as opposed to other text in brackets.
 func beginsList(rest []byte) bool {
 	if rest[0] != '[' {
 		return false
@@ -88,8 +89,7 @@ func beginsList(rest []byte) bool {
 	return len(rest) == 0 || rest[0] == '{' || rest[0] == ']'
 }
 
-// value gives the value that begins at the present place. Of one on several lines only the parts stay, without the
-// blanks between them.
+// value returns the value that starts at the current position. A multi-line value is compacted.
 func (s *lineSource) value() ([]byte, error) {
 	first := s.ahead[0].text
 	if first[s.at] != '{' {
@@ -101,7 +101,7 @@ func (s *lineSource) value() ([]byte, error) {
 	}
 	if last == 0 {
 		if end == 0 || !mayFollow(first[end:]) {
-			end = len(first) // what is wrong with the line is said by who reads it
+			end = len(first) // let the caller's parser report the error
 		}
 		return s.give(0, end), nil
 	}
@@ -114,15 +114,15 @@ func (s *lineSource) value() ([]byte, error) {
 	return text.Bytes(), nil
 }
 
-// mayFollow reports whether this may stand behind a value on its line.
+// mayFollow reports whether rest can follow a value on the same line.
 func mayFollow(rest []byte) bool {
 	rest = bytes.TrimLeft(rest, " \t\r")
 	return len(rest) == 0 || bytes.IndexByte([]byte(",]{["), rest[0]) >= 0 || bytes.HasPrefix(rest, byteOrderMark)
 }
 
-// span finds the line in which the present value ends, and where in it; the end is 0 when the value is found to be
-// broken before. It reads on until then, and looks at what it has each time that this has doubled, so that a value
-// without end does not take in the rest of the file.
+// span reads ahead until the current value ends, and returns the index of its last line and the end offset within that
+// line. The offset is 0 if the value is malformed. The syntax is checked each time the buffered size doubles, so that
+// an unterminated value does not consume the rest of the file.
 func (s *lineSource) span() (last, end int, err error) {
 	var b braces
 	size, looked := 0, 0
@@ -154,19 +154,19 @@ func (s *lineSource) span() (last, end int, err error) {
 	}
 }
 
-// isBegun reports whether more text can make JSON of this.
+// isJSONPrefix reports whether text is an incomplete prefix of a valid JSON value.
 func isBegun(text []byte) bool {
 	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// braces finds the end of an object or a list that comes in parts.
+// braceScanner finds the end of a JSON object or array that is supplied in parts.
 type braces struct {
 	depth           int
 	quoted, escaped bool
 }
 
-// scan gives the place behind the end, if that is in this part; else 0.
+// scan returns the offset just past the end of the value, or 0 if the value does not end in part.
 func (b *braces) scan(part []byte) int {
 	for i, c := range part {
 		switch {
@@ -187,7 +187,7 @@ func (b *braces) scan(part []byte) int {
 	return 0
 }
 
-// joined is the text from the present place up to an end in the last line; 0: the line's.
+// joined returns the text from the current position to offset end in line last. An end of 0 includes the whole line.
 func (s *lineSource) joined(last, end int) []byte {
 	var text []byte
 	for i := range s.ahead[:last+1] {
@@ -205,13 +205,13 @@ func (s *lineSource) joined(last, end int) []byte {
 	return text
 }
 
-// broken passes over the first line of a value on several that is no JSON. The next value is looked for on the lines
-// that begin as this one did, since a line that was cut off may have taken in whole ones.
+// skipMalformed consumes the first line of a malformed multi-line value. Reading resumes at the next line that starts
+// like that one, because a truncated line may have absorbed complete values that follow it.
 func (s *lineSource) broken(text []byte) ([]byte, error) {
 	first := s.ahead[0].text
 	s.indent = append(bytes.Clone(first[:len(first)-len(bytes.TrimLeft(first, " \t"))]), '{')
 	if bytes.HasPrefix(s.ahead[1].text, s.indent) {
-		return s.give(0, len(first)), nil // it was cut off
+		return s.give(0, len(first)), nil // the line was truncated
 	}
 	s.pass()
 	err := json.Unmarshal(text, new(json.RawMessage))
@@ -223,7 +223,7 @@ func (s *lineSource) broken(text []byte) ([]byte, error) {
 	return nil, wrongValue{errs.New(errs.Invalid, "the JSON value that starts here has a syntax error on line %d: %w", s.line+bytes.Count(text[:at], []byte("\n")), err)}
 }
 
-// give takes the text up to an end in one of the lines ahead, and gives what the first line has of it.
+// consume advances to offset end in line last, and returns the part of the consumed text that is on the first line.
 func (s *lineSource) give(last, end int) []byte {
 	text := s.ahead[0].text[s.at:]
 	if last == 0 {
@@ -238,7 +238,7 @@ func (s *lineSource) give(last, end int) []byte {
 	return bytes.TrimRight(text, " \t\r")
 }
 
-// pass is done with the first line ahead.
+// dropLine finishes the current line and advances to the next.
 func (s *lineSource) pass() {
 	s.hash()
 	s.ahead = s.ahead[1:]
@@ -254,7 +254,7 @@ func (s *lineSource) hash() {
 	}
 }
 
-// readLine reads one more line: up to its end, and past it when it is too long.
+// readLine buffers one more line. The contents of an overlong line are discarded.
 func (s *lineSource) readLine() error {
 	var l line
 	for {
@@ -278,10 +278,10 @@ func (s *lineSource) readLine() error {
 	}
 }
 
-// lineID is an id for the latest value when it brings none. It is made of the line's number and of everything in the
-// source up to and including the value's last line: the same in every run, from a file or a pipe, zipped or not, also
-// when lines were added at the end since; another one for an equal line elsewhere in the file, or behind other lines in
-// another file.
+// lineID returns an event ID for the latest value, for use when it has none. The ID is derived from the line number and
+// a hash of the input through the value's last line. It is therefore the same on every run, for a file or a pipe,
+// compressed or not, and after lines are appended. It differs for an identical line elsewhere in the file, or after
+// different lines in another file.
 func (s *lineSource) lineID() string {
 	id := fmt.Sprintf("line-%d-%x", s.line, s.prefix.Sum(nil)[:16])
 	if s.nth > 1 {

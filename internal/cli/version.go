@@ -9,7 +9,7 @@ type versionCmd struct {
 	output `embed:""`
 }
 
-// versionJSON is what -o json prints.
+// versionJSON is the JSON output of gesta version.
 type versionJSON struct {
 	Version string `json:"version"`
 	Go      string `json:"go"`

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// window bounds how many things are under way at a time.
+// window limits the number of operations in flight.
 type window struct {
 	mu    sync.Mutex
 	moved sync.Cond
@@ -19,7 +19,7 @@ func newWindow(most int) *window {
 	return w
 }
 
-// enter waits for room. It gives up when ctx ends.
+// enter waits for a free slot and takes it. It returns an error if ctx is done.
 func (w *window) enter(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -30,7 +30,7 @@ func (w *window) enter(ctx context.Context) error {
 	return nil
 }
 
-// leave makes room.
+// leave releases a slot.
 func (w *window) leave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -38,21 +38,21 @@ func (w *window) leave() {
 	w.moved.Broadcast()
 }
 
-// busy reports whether something is under way.
+// busy reports whether any operation is in flight.
 func (w *window) busy() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.n > 0
 }
 
-// idle waits until nothing is under way, or ctx ends.
+// idle waits until no operation is in flight, or ctx is done.
 func (w *window) idle(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.until(ctx, func() bool { return w.n == 0 })
 }
 
-// until waits for a condition under the lock. A context that has ended goes first.
+// until waits until cond returns true. w.mu must be held. If ctx is done, it returns ctx's error even if cond is true.
 func (w *window) until(ctx context.Context, holds func() bool) error {
 	release := context.AfterFunc(ctx, func() {
 		w.mu.Lock()

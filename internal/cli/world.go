@@ -13,26 +13,26 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// World is what a command sees of the process around it.
+// World is the process environment in which a command runs. Tests supply their own.
 type World struct {
 	In  io.Reader
-	Out io.Writer // data
-	Err io.Writer // everything else
+	Out io.Writer // for data
+	Err io.Writer // for all other messages
 
 	OutTerminal bool // Out is a terminal
 	ErrTerminal bool // Err is a terminal
-	Width       int  // columns of the terminal; 80 when it does not tell
-	Plain       bool // no colours
+	Width       int  // terminal width in columns; 80 if unknown
+	Plain       bool // disable colors
 
-	Environ []string // as os.Environ
+	Environ []string // in the format of os.Environ
 	Version string
-	Program string // the file of this program, for commands that start servers
-	Called  string // how it was called, for commands that suggest others
+	Program string // path of this executable, for commands that start servers
+	Called  string // name by which it was invoked, for suggested commands
 
-	Node []node.Option // what a server is made of beside its settings; none: the machine's disk and clock
+	Node []node.Option // extra options for servers, such as a simulated disk or clock
 }
 
-// Process is the world of this process.
+// Process returns the World of the current process.
 func Process(version string) World {
 	return World{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
@@ -47,7 +47,8 @@ func Process(version string) World {
 	}
 }
 
-// program finds this program's file: as it was called, because its name may decide what it does.
+// program returns the path of this executable. It prefers the name by which it was invoked, because that name may
+// select its behavior.
 func program() string {
 	if found, err := exec.LookPath(os.Args[0]); err == nil {
 		if whole, err := filepath.Abs(found); err == nil {
@@ -61,7 +62,7 @@ func program() string {
 	return found
 }
 
-// variable gives one of the environment, or what holds without it.
+// getenv returns the value of an environment variable, or fallback if it is unset or empty.
 func (w World) variable(name, otherwise string) string {
 	for _, pair := range w.Environ {
 		if value, found := strings.CutPrefix(pair, name+"="); found && value != "" {
@@ -73,7 +74,7 @@ func (w World) variable(name, otherwise string) string {
 
 const usualWidth = 80
 
-// columns asks COLUMNS first, so that a user and a test can say it, then the terminals.
+// terminalWidth returns the terminal's width. COLUMNS takes precedence, so that users and tests can override it.
 func columns() int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
