@@ -24,35 +24,35 @@ type accessCmd struct {
 }
 
 // sinceFlag selects how far back to look for denied requests.
-type since struct {
+type sinceFlag struct {
 	Since string `name:"since" placeholder:"DURATION" help:"How far back to look for denied requests, for example 10m (default 1d)."`
 }
 
-func (s since) length() (time.Duration, error) {
+func (s sinceFlag) duration() (time.Duration, error) {
 	if s.Since == "" {
 		return 0, nil
 	}
 	d, err := resource.ParseDuration(s.Since)
 	if err != nil || d == 0 {
-		return 0, refuseFlag("since", "is %.40q; it must be a duration such as 10m or 1d", s.Since)
+		return 0, invalidFlag("since", "is %.40q; it must be a duration such as 10m or 1d", s.Since)
 	}
 	return time.Duration(d), nil
 }
 
-func refuseFlag(name, format string, args ...any) error {
+func invalidFlag(name, format string, args ...any) error {
 	return errs.New(errs.Invalid, "--"+name+" "+format, args...).With("field", name)
 }
 
 type accessStatusCmd struct {
-	remote `embed:""`
-	output `embed:""`
-	since  `embed:""`
+	remote    `embed:""`
+	output    `embed:""`
+	sinceFlag `embed:""`
 }
 
 type accessEnableCmd struct {
-	remote `embed:""`
-	since  `embed:""`
-	Force  bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails."`
+	remote    `embed:""`
+	sinceFlag `embed:""`
+	Force     bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails."`
 }
 
 // Help returns the detailed help for gesta access enable.
@@ -86,11 +86,11 @@ type accessUnblockCmd struct {
 }
 
 func (c *accessStatusCmd) Run(a *app) error {
-	length, err := c.length()
+	length, err := c.duration()
 	if err != nil {
 		return err
 	}
-	server, err := a.look(c.remote)
+	server, err := a.connectNoWait(c.remote)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (c *accessStatusCmd) Run(a *app) error {
 	if c.json() {
 		return a.printJSON(s)
 	}
-	if err := a.facts(c.output, "access", accessText(&s), "blocked", blockedText(s.Blocks)); err != nil {
+	if err := a.printDetails(c.output, "access", accessText(&s), "blocked", blockedText(s.Blocks)); err != nil {
 		return err
 	}
 	for _, w := range s.Warnings {
@@ -117,7 +117,7 @@ func (c *accessStatusCmd) Run(a *app) error {
 	for _, o := range s.Obstacles {
 		a.note("%s%s", before, o)
 	}
-	a.noteSilent(s.SilentNodes, "may have recorded more denied requests")
+	a.noteUnresponsive(s.SilentNodes, "may have recorded more denied requests")
 	return a.listRefusals(c.output, &s)
 }
 
@@ -170,7 +170,7 @@ func (a *app) listRefusals(o output, s *client.AccessStatus) error {
 }
 
 func (c *accessEnableCmd) Run(a *app) error {
-	length, err := c.length()
+	length, err := c.duration()
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (c *accessEnableCmd) Run(a *app) error {
 		return err
 	}
 	a.note("access control is enabled: requests that no rule allows are denied; run gesta access disable to undo this")
-	a.noteSilent(silent, "remain in permissive mode until they receive the update")
+	a.noteUnresponsive(silent, "remain in permissive mode until they receive the update")
 	return nil
 }
 
@@ -199,7 +199,7 @@ func (c *accessDisableCmd) Run(a *app) error {
 		return err
 	}
 	a.note("access control is disabled: access rules are no longer enforced")
-	a.noteSilent(silent, "remain in enforced mode until they receive the update")
+	a.noteUnresponsive(silent, "remain in enforced mode until they receive the update")
 	return nil
 }
 
@@ -223,7 +223,7 @@ func (c *accessCheckCmd) Run(a *app) error {
 	if !p.Closed {
 		a.note("the cluster is in permissive mode and allows all requests; this result applies once access control is enabled")
 	}
-	return a.facts(c.output, answer, p.By)
+	return a.printDetails(c.output, answer, p.By)
 }
 
 func (c *accessBlockCmd) Run(a *app) error {
@@ -237,7 +237,7 @@ func (c *accessBlockCmd) Run(a *app) error {
 		return err
 	}
 	a.note("blocked %s", c.Subject)
-	a.noteSilent(silent, "may accept the subject until they receive the update")
+	a.noteUnresponsive(silent, "may accept the subject until they receive the update")
 	return nil
 }
 

@@ -84,15 +84,15 @@ var groups = kong.Groups{
 // app holds the state of one invocation of the CLI.
 type app struct {
 	World
-	ctx     context.Context
-	parser  *kong.Kong
-	limited bool                   // --timeout was given explicitly
-	lost    func(why string)       // called after each failed attempt to reach a server; may be nil
-	hidden  atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
+	ctx             context.Context
+	parser          *kong.Kong
+	timeoutGiven    bool                   // --timeout was given explicitly
+	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
+	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
 }
 
 // exitPanic carries an exit code out of the parser as a panic value. The parser would otherwise exit the process.
-type exited int
+type exitPanic int
 
 // Main runs one command line and returns the exit code. The first SIGINT or SIGTERM cancels the command, and a second
 // one terminates the process.
@@ -107,7 +107,7 @@ func Main(args []string, w World) int {
 func Run(ctx context.Context, args []string, w World) (code int) {
 	a := &app{World: w, ctx: ctx}
 	defer func() {
-		if e, ok := recover().(exited); ok {
+		if e, ok := recover().(exitPanic); ok {
 			code = int(e)
 		}
 	}()
@@ -123,7 +123,7 @@ func (a *app) newParser() (*kong.Kong, error) {
 	grammar.Serve.Plugins, grammar.As.ChiefOfState.Plugins, grammar.As.Goethe.Plugins, grammar.As.BKES.Plugins = serveFlags(), serveFlags(), serveFlags(), serveFlags()
 	return kong.New(&grammar,
 		kong.Name("gesta"), kong.Description(description), groups, kong.Bind(a), kong.Writers(a.Out, a.Err),
-		kong.Exit(func(code int) { panic(exited(code)) }), kong.PostBuild(addFlagAliases),
+		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
@@ -136,14 +136,14 @@ func (a *app) run(args []string) error {
 	if len(args) == 0 {
 		return a.showHelp()
 	}
-	if err := checkText(args); err != nil {
+	if err := checkUTF8(args); err != nil {
 		return err
 	}
-	parsed, err := parser.Parse(joinAgo(usualWords(args)))
+	parsed, err := parser.Parse(joinRelativeTimes(rewriteConventionalArgs(args)))
 	if err != nil {
 		return usageError(err)
 	}
-	if err := a.checkGiven(parsed); err != nil {
+	if err := a.checkFlagValues(parsed); err != nil {
 		return err
 	}
 	if err := resolveFlagAliases(parsed); err != nil {
@@ -155,10 +155,10 @@ func (a *app) run(args []string) error {
 // checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
 // append with --id "" would be written again on every retry. Server settings may be empty. It also records whether
 // --timeout was given.
-func (a *app) checkGiven(parsed *kong.Context) error {
+func (a *app) checkFlagValues(parsed *kong.Context) error {
 	serve := runsServer(parsed.Selected())
 	for _, p := range parsed.Path {
-		a.limited = a.limited || p.Flag != nil && p.Flag.Name == "timeout"
+		a.timeoutGiven = a.timeoutGiven || p.Flag != nil && p.Flag.Name == "timeout"
 		if p.Flag == nil || serve && isSetting(p.Flag) || !isEmpty(p.Flag.Target) {
 			continue
 		}
@@ -179,7 +179,7 @@ func isEmpty(v reflect.Value) bool {
 }
 
 // checkUTF8 rejects arguments that are not valid UTF-8, which the parser would otherwise alter silently.
-func checkText(args []string) error {
+func checkUTF8(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
 			return withHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", visible(arg)), "pass binary data as @FILE, or as - for standard input")
@@ -189,7 +189,7 @@ func checkText(args []string) error {
 }
 
 // rewriteConventionalArgs translates the conventional forms "gesta --version" and "gesta help COMMAND".
-func usualWords(args []string) []string {
+func rewriteConventionalArgs(args []string) []string {
 	switch args[0] {
 	case "--version":
 		return append([]string{"version"}, args[1:]...)
@@ -201,13 +201,13 @@ func usualWords(args []string) []string {
 
 // joinRelativeTimes rewrites "--from -2h" and "--at -2h" with an equals sign, so that the parser accepts them. After
 // any other flag, an argument that starts with a dash most likely means that the value was omitted.
-func joinAgo(args []string) []string {
+func joinRelativeTimes(args []string) []string {
 	var joined []string
 	for i := 0; i < len(args); i++ {
 		if args[i] == "--" {
 			return append(joined, args[i:]...)
 		}
-		if (args[i] == "--from" || args[i] == "--at") && i+1 < len(args) && isAgo(args[i+1]) {
+		if (args[i] == "--from" || args[i] == "--at") && i+1 < len(args) && isRelativeTime(args[i+1]) {
 			joined = append(joined, args[i]+"="+args[i+1])
 			i++
 			continue
@@ -217,7 +217,7 @@ func joinAgo(args []string) []string {
 	return joined
 }
 
-func isAgo(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >= '0' && s[1] <= '9' }
+func isRelativeTime(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >= '0' && s[1] <= '9' }
 
 // showHelp handles a command line without a command. It prints the help to standard error and exits with code 2.
 func (a *app) showHelp() error {
@@ -228,7 +228,7 @@ func (a *app) showHelp() error {
 		_, _ = a.parser.Parse([]string{"--help"})
 	}()
 	fmt.Fprintln(a.Err, strings.TrimRight(text.String(), "\n"))
-	panic(exited(2))
+	panic(exitPanic(2))
 }
 
 // note prints one line to standard error. Control characters are escaped, so user data cannot inject more lines.

@@ -32,7 +32,7 @@ func (appendCmd) Help() string {
 }
 
 // appendJSON is the JSON output of gesta append.
-type appended struct {
+type appendJSON struct {
 	Topic    string `json:"topic"`
 	Key      string `json:"key"`
 	Type     string `json:"type"`
@@ -46,7 +46,7 @@ type appended struct {
 }
 
 func (c *appendCmd) Run(a *app) error {
-	if err := inOrder(c.Stream, c.Type, `gesta append orders/42 OrderPlaced '{"total": 12}'`); err != nil {
+	if err := checkArgOrder(c.Stream, c.Type, `gesta append orders/42 OrderPlaced '{"total": 12}'`); err != nil {
 		return err
 	}
 	to, err := parseTarget(c.Stream)
@@ -68,7 +68,7 @@ func (c *appendCmd) Run(a *app) error {
 	defer server.Close()
 	result, err := server.Append(a.ctx, client.Append{Topic: to.topic, Key: to.key, Expect: expect, Events: []client.Event{event}}, c.options()...)
 	if err != nil {
-		return c.failed(a, server, to, event.ID, err)
+		return c.addHint(a, server, to, event.ID, err)
 	}
 	a.noteCreated(result.CreatedTopics)
 	return c.print(a, to, event, result)
@@ -114,7 +114,7 @@ func parseExpect(s string) (client.Expect, error) {
 }
 
 // addHint adds recovery advice to the error of a failed append.
-func (c *appendCmd) failed(a *app, server *client.Client, to target, id string, err error) error {
+func (c *appendCmd) addHint(a *app, server *client.Client, to target, id string, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
 		return withHint(err, "the event may have been written; it is safe to retry with "+flagWord("--id", id))
@@ -144,7 +144,7 @@ func (c *appendCmd) print(a *app, to target, e client.Event, r client.Result) er
 		a.note("the event was appended without a key; to keep one stream per entity, append to %s/KEY", to.topic)
 	}
 	if c.json() {
-		return a.printJSON(appended{to.topic, to.key, e.Type, e.ID, at.LastRevision, at.LastOffset, r.Position, r.Repeated, r.Overtaken})
+		return a.printJSON(appendJSON{to.topic, to.key, e.Type, e.ID, at.LastRevision, at.LastOffset, r.Position, r.Repeated, r.Overtaken})
 	}
 	t := newTable(a.Out, c.width(a.World), column{title: "offset", right: true}, column{title: "revision", right: true},
 		column{title: "type", min: 10}, column{title: "stream", min: 10}, column{title: "id", min: 8})

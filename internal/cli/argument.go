@@ -31,15 +31,15 @@ func (t target) String() string {
 }
 
 // positiveCount is a flag value that must be at least 1. It is 0 if the flag is not given.
-type amount uint64
+type positiveCount uint64
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (a *amount) UnmarshalText(text []byte) error {
+func (a *positiveCount) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil || n == 0 {
 		return fmt.Errorf("%.40q is not a positive integer; omit the flag for no limit", text)
 	}
-	*a = amount(n)
+	*a = positiveCount(n)
 	return nil
 }
 

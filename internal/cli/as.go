@@ -57,7 +57,7 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 	if s.WriteSide.Host == "" || s.WriteSide.Port == 0 {
 		log.Warn("no write handler is configured, so every command will fail; set COS_WRITE_SIDE_HOST and COS_WRITE_SIDE_PORT")
 	}
-	doors, err := c.doors(&s, log)
+	doors, err := c.nodeOptions(&s, log)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Confi
 	if k := config.Cluster; err != nil || k.Initial != "" || k.Join != "" || k.Discover != "" {
 		return config, err
 	}
-	together, err := findEachOther(a.ctx, s)
+	together, err := discoverySettings(a.ctx, s)
 	if err != nil || together == nil {
 		return config, err
 	}
@@ -91,7 +91,7 @@ func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Confi
 }
 
 // nodeOptions returns the options that add the Chief of State listeners, sink and readiness check to the node.
-func (c *chiefOfStateCmd) doors(s *chiefofstate.Settings, log *slog.Logger) ([]node.Option, error) {
+func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger) ([]node.Option, error) {
 	side, err := writeside.New(s, log)
 	if err != nil {
 		return nil, err
@@ -105,18 +105,18 @@ func (c *chiefOfStateCmd) doors(s *chiefofstate.Settings, log *slog.Logger) ([]n
 		o.Journal = func(ctx context.Context) (bool, error) { return journal.Look(ctx, s.Journal) }
 	}
 	events := opening.New(o)
-	doors := []node.Option{
+	options := []node.Option{
 		node.WithCheck(events.Check), node.WithReceiver("chief_of_state", readside.Open(s.Keepalive)),
 		node.WithDoor(node.OwnDoor{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Door { return probes.New(p.Starting) }}),
 	}
-	add := func(name, setting, addr string, door func(*node.Parts) opening.Door) {
+	add := func(name, setting, addr string, newServer func(*node.Parts) opening.Door) {
 		if addr == "" {
 			return
 		}
-		doors = append(doors, node.WithDoor(node.OwnDoor{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Door {
+		options = append(options, node.WithDoor(node.OwnDoor{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Door {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return events.Hold(door(&plain))
+			return events.Hold(newServer(&plain))
 		}}))
 	}
 	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) opening.Door {
@@ -125,5 +125,5 @@ func (c *chiefOfStateCmd) doors(s *chiefofstate.Settings, log *slog.Logger) ([]n
 		return reads.Beside(d)
 	})
 	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) opening.Door { return reads.Beside(side.HTTP(p.RPC())) })
-	return doors, nil
+	return options, nil
 }

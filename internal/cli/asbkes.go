@@ -47,5 +47,5 @@ func (c *bkesCmd) settings(a *app, s *bkes.Settings) (node.Config, error) {
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel
 	}
-	return c.loadIn(a, defaults, s.Data)
+	return c.loadWithDataDir(a, defaults, s.Data)
 }

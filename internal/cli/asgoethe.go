@@ -50,5 +50,5 @@ func (c *goetheCmd) settings(a *app, s *goethe.Settings) (node.Config, error) {
 	if _, err := os.Stat(goethe.Folder); err == nil {
 		defaults["data"] = goethe.Folder
 	}
-	return c.loadIn(a, defaults, s.Data)
+	return c.loadWithDataDir(a, defaults, s.Data)
 }

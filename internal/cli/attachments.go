@@ -21,7 +21,7 @@ type attachments struct {
 
 // collectAttachments reads the files that the given resource files reference. It skips resource files that cannot be
 // parsed, because the server reports those errors.
-func attach(texts []client.Declarations) (attachments, error) {
+func collectAttachments(texts []client.Declarations) (attachments, error) {
 	a := attachments{known: map[string]bool{}}
 	for _, t := range texts {
 		all, err := resource.Read(resource.File{Name: t.Name, Text: t.Text})
@@ -29,7 +29,7 @@ func attach(texts []client.Declarations) (attachments, error) {
 			continue
 		}
 		for _, d := range all {
-			if err := a.of(d, filepath.Dir(t.Name)); err != nil {
+			if err := a.addReferences(d, filepath.Dir(t.Name)); err != nil {
 				return a, err
 			}
 		}
@@ -37,15 +37,15 @@ func attach(texts []client.Declarations) (attachments, error) {
 	return a, nil
 }
 
-func (a *attachments) of(d *resource.Declaration, dir string) error {
+func (a *attachments) addReferences(d *resource.Declaration, dir string) error {
 	documents, protos, others := registry.Files(d)
 	for _, name := range documents {
-		if err := a.document(d, filepath.Join(dir, name)); err != nil {
+		if err := a.addJSONSchema(d, filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
 	for _, name := range protos {
-		if err := a.proto(d, dir, name, filepath.Join(dir, name)); err != nil {
+		if err := a.addProto(d, dir, name, filepath.Join(dir, name)); err != nil {
 			return err
 		}
 	}
@@ -74,13 +74,13 @@ func (a *attachments) add(d *resource.Declaration, file, as string) ([]byte, err
 }
 
 // addJSONSchema attaches a JSON Schema and, recursively, the schemas that it references by relative paths.
-func (a *attachments) document(d *resource.Declaration, file string) error {
+func (a *attachments) addJSONSchema(d *resource.Declaration, file string) error {
 	text, err := a.add(d, file, file)
 	if err != nil {
 		return err
 	}
 	for _, to := range schema.References(text) {
-		if err := a.document(d, filepath.Join(filepath.Dir(file), to)); err != nil {
+		if err := a.addJSONSchema(d, filepath.Join(filepath.Dir(file), to)); err != nil {
 			return err
 		}
 	}
@@ -89,7 +89,7 @@ func (a *attachments) document(d *resource.Declaration, file string) error {
 
 // addProto attaches a .proto file and, recursively, its imports. Imports are resolved first against the resource file's
 // directory, and then against the directory of the importing file.
-func (a *attachments) proto(d *resource.Declaration, dir, name, file string) error {
+func (a *attachments) addProto(d *resource.Declaration, dir, name, file string) error {
 	text, err := a.add(d, file, filepath.Join(dir, name))
 	if err != nil {
 		return err
@@ -99,7 +99,7 @@ func (a *attachments) proto(d *resource.Declaration, dir, name, file string) err
 		if _, err := os.Stat(at); err != nil {
 			at = filepath.Join(filepath.Dir(file), to)
 		}
-		if err := a.proto(d, dir, to, at); err != nil {
+		if err := a.addProto(d, dir, to, at); err != nil {
 			return err
 		}
 	}
@@ -108,7 +108,7 @@ func (a *attachments) proto(d *resource.Declaration, dir, name, file string) err
 
 // excludeFrom removes the attached files from texts. They may share a directory with resource files, but are not
 // resources.
-func (a *attachments) without(texts []client.Declarations) []client.Declarations {
+func (a *attachments) excludeFrom(texts []client.Declarations) []client.Declarations {
 	return slices.DeleteFunc(texts,
 		func(t client.Declarations) bool { return a.known[path.Clean(filepath.ToSlash(t.Name))] })
 }

@@ -10,19 +10,19 @@ import (
 type backedTopic struct {
 	client.Topic
 	// Promises describes how the topic's guarantees differ from those of an ordinary topic.
-	Promises promises `json:"promises"`
+	Promises guarantees `json:"promises"`
 	// Source is the status of the ingestion from Kafka.
 	Source client.SourceStatus `json:"source"`
 }
 
-type promises struct {
+type guarantees struct {
 	Durability string `json:"durability"`
 	Order      string `json:"order"`
 	Conditions string `json:"conditions"`
 	Appends    string `json:"appends"`
 }
 
-var ofKafka = promises{
+var kafkaGuarantees = guarantees{
 	Durability: "determined by Kafka (replication factor and min.insync.replicas); events are also stored in Gesta's log",
 	Order:      "Kafka's order, per key",
 	Conditions: "checked by Gesta: a conflict writes nothing; a successful append reports interleaved writes by other producers",
@@ -35,7 +35,7 @@ func (a *app) printBacked(o output, server *client.Client, t client.Topic) error
 	if err != nil {
 		return err
 	}
-	shown := backedTopic{Topic: t, Promises: ofKafka}
+	shown := backedTopic{Topic: t, Promises: kafkaGuarantees}
 	if len(all) > 0 { // at most one, because the topic has a single shard
 		shown.Source = all[0]
 	}
@@ -43,7 +43,7 @@ func (a *app) printBacked(o output, server *client.Client, t client.Topic) error
 		return a.printJSON(shown)
 	}
 	s, p := &shown.Source, &shown.Promises
-	return a.facts(o, "topic", t.Name, "events", thousands(t.Events), "shards", shardsText(t), "created", timeText(t.Created), "backed by", "Kafka topic "+t.Kafka,
+	return a.printDetails(o, "topic", t.Name, "events", thousands(t.Events), "shards", shardsText(t), "created", timeText(t.Created), "backed by", "Kafka topic "+t.Kafka,
 		"state", s.State, "reason", s.Reason, "position", s.Position, "lag", sourceLag(s), "last error", s.LastError,
 		"warnings", strings.Join(s.Warnings, "; "),
 		"durability", p.Durability, "order", p.Order, "conditions", p.Conditions, "appends", p.Appends)

@@ -124,11 +124,11 @@ func (c *benchExecuteCmd) Run(a *app) error {
 		if c.Cold > 0 {
 			what = "loads"
 		}
-		facts := append([]string{what + "/s", perSecond(r.CommandsPerSecond)}, latencies(what, r.Latency)...)
+		details := append([]string{what + "/s", perSecond(r.CommandsPerSecond)}, latencies(what, r.Latency)...)
 		if r.Appends > 0 {
-			facts = append(facts, "plain appends/s", fmt.Sprintf("%s (commands reach %.0f %% of this rate)", perSecond(r.Appends), 100*r.Share))
+			details = append(details, "plain appends/s", fmt.Sprintf("%s (commands reach %.0f %% of this rate)", perSecond(r.Appends), 100*r.Share))
 		}
-		return r, r.Verified, append(facts, what, thousands(r.Commands)+" in "+fmt.Sprintf("%.1f s", r.Seconds), "verified", verifiedCommands(r)), err
+		return r, r.Verified, append(details, what, thousands(r.Commands)+" in "+fmt.Sprintf("%.1f s", r.Seconds), "verified", verifiedCommands(r)), err
 	})
 }
 
@@ -216,28 +216,28 @@ func (c *benchDiskCmd) Run(a *app) error {
 }
 
 // bench runs a benchmark against a server, shows its progress, and prints the result.
-func (a *app) bench(r remote, o output, run func(bench.Target) (result any, verified bool, facts []string, err error)) error {
+func (a *app) bench(r remote, o output, run func(bench.Target) (result any, verified bool, details []string, err error)) error {
 	options, err := a.clientOptions(r)
 	if err != nil {
 		return err
 	}
 	p := startProgress(a.World, "", "")
-	result, verified, facts, err := run(bench.Target{Client: options, Progress: func(phase bench.Phase, done, total uint64) {
-		p.setPhase(string(phase), int64(done), shareOf(int64(done), total))
+	result, verified, details, err := run(bench.Target{Client: options, Progress: func(phase bench.Phase, done, total uint64) {
+		p.setPhase(string(phase), int64(done), fractionOf(int64(done), total))
 	}})
 	p.finish()
 	if err != nil {
 		return err
 	}
-	return a.printBench(o, result, verified, facts)
+	return a.printBench(o, result, verified, details)
 }
 
-func (a *app) printBench(o output, result any, verified bool, facts []string) error {
+func (a *app) printBench(o output, result any, verified bool, details []string) error {
 	var err error
 	if o.json() {
 		err = a.printJSON(result)
 	} else {
-		err = a.facts(o, facts...)
+		err = a.printDetails(o, details...)
 	}
 	if err == nil && !verified {
 		err = errs.New(errs.Internal, "benchmark result failed verification")

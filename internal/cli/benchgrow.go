@@ -58,15 +58,15 @@ func (c *benchFilterCmd) Run(a *app) error {
 }
 
 func partRead(p bench.PartRead) string {
-	return fmt.Sprintf("%s in %.2f ms", count(uint64(p.Events), "event"), middle(p.Seconds)*1000)
+	return fmt.Sprintf("%s in %.2f ms", count(uint64(p.Events), "event"), median(p.Seconds)*1000)
 }
 
 func times(ratios []float64, what string) string {
-	return fmt.Sprintf(", %.2f × %s", middle(ratios), what)
+	return fmt.Sprintf(", %.2f × %s", median(ratios), what)
 }
 
 // median returns the median of v, or 0 if v is empty.
-func middle(v []float64) float64 {
+func median(v []float64) float64 {
 	if len(v) == 0 {
 		return 0
 	}

@@ -50,10 +50,10 @@ func (c *checkCmd) Run(a *app) error {
 		a.note("no corruption found in %s; %s", c.Dir, secondsText(elapsed))
 		return nil
 	}
-	return errs.New(errs.Corrupt, "%s is corrupt in %s", c.Dir, count(uint64(damages(&report)), "place"))
+	return errs.New(errs.Corrupt, "%s is corrupt in %s", c.Dir, count(uint64(corruptionCount(&report)), "place"))
 }
 
-func damages(r *inspect.Report) int {
+func corruptionCount(r *inspect.Report) int {
 	n := 0
 	for _, f := range r.Findings {
 		if !f.Doubtful {

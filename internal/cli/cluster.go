@@ -28,7 +28,7 @@ A node started with --join joins automatically. With --join-wait as well, it wai
 }
 
 // waitFlag provides --no-wait for changes that complete asynchronously.
-type waiting struct {
+type waitFlag struct {
 	NoWait bool `name:"no-wait" help:"Return as soon as the change is recorded, without waiting for it to complete."`
 }
 
@@ -44,18 +44,18 @@ type clusterAddCmd struct {
 }
 
 type clusterRemoveCmd struct {
-	remote  `embed:""`
-	output  `embed:""`
-	waiting `embed:""`
-	Node    string `arg:"" name:"node" help:"Node ID."`
-	Lossy   bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the best remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
+	remote   `embed:""`
+	output   `embed:""`
+	waitFlag `embed:""`
+	Node     string `arg:"" name:"node" help:"Node ID."`
+	Lossy    bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the best remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
 }
 
 type clusterDrainCmd struct {
-	remote  `embed:""`
-	output  `embed:""`
-	waiting `embed:""`
-	Node    string `arg:"" name:"node" help:"Node ID."`
+	remote   `embed:""`
+	output   `embed:""`
+	waitFlag `embed:""`
+	Node     string `arg:"" name:"node" help:"Node ID."`
 }
 
 type clusterUndrainCmd struct {
@@ -65,15 +65,15 @@ type clusterUndrainCmd struct {
 }
 
 type clusterTransferCmd struct {
-	remote  `embed:""`
-	output  `embed:""`
-	waiting `embed:""`
-	Shard   uint32 `arg:"" name:"shard" help:"Shard number; 0 is the meta group, which stores cluster metadata."`
-	Node    string `arg:"" name:"node" help:"ID of the node that becomes the leader."`
+	remote   `embed:""`
+	output   `embed:""`
+	waitFlag `embed:""`
+	Shard    uint32 `arg:"" name:"shard" help:"Shard number; 0 is the meta group, which stores cluster metadata."`
+	Node     string `arg:"" name:"node" help:"ID of the node that becomes the leader."`
 }
 
 func (c *clusterStatusCmd) Run(a *app) error {
-	server, err := a.look(c.remote)
+	server, err := a.connectNoWait(c.remote)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (c *clusterStatusCmd) Run(a *app) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
-	for _, line := range append([]string{""}, standing(s)...) {
+	for _, line := range append([]string{""}, clusterSummary(s)...) {
 		if _, err := fmt.Fprintln(a.Out, visible(line)); err != nil {
 			return err
 		}
@@ -125,30 +125,30 @@ func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
 
 // clusterSummary returns lines that describe the cluster's fault tolerance, the shards that limit it, and the feature
 // level with any nodes that prevent raising it.
-func standing(s client.ClusterStatus) []string {
-	told := []string{"tolerates: " + bears(s.Tolerates)}
+func clusterSummary(s client.ClusterStatus) []string {
+	lines := []string{"tolerates: " + toleranceText(s.Tolerates)}
 	if least := weakest(s); len(least) < len(s.Groups) {
 		for _, g := range least {
 			text := "  limited by " + groupText(g.Shard)
 			if g.Leader != "" {
-				text += ": " + members(g)
+				text += ": " + membersText(g)
 			}
-			told = append(told, text)
+			lines = append(lines, text)
 		}
 	}
 	for _, g := range s.Groups {
 		switch {
 		case g.Leader == "":
-			told = append(told, groupText(g.Shard)+" has no leader")
+			lines = append(lines, groupText(g.Shard)+" has no leader")
 		case !g.Settled:
-			told = append(told, groupText(g.Shard)+" is being reconfigured: "+members(g))
+			lines = append(lines, groupText(g.Shard)+" is being reconfigured: "+membersText(g))
 		}
 	}
-	return append(told, "feature level: "+number(uint64(s.Feature))+behind(s))
+	return append(lines, "feature level: "+number(uint64(s.Feature))+olderNodesText(s))
 }
 
 // membersText lists a group's voters and learners.
-func members(g client.ClusterGroup) string {
+func membersText(g client.ClusterGroup) string {
 	text := "voters " + strings.Join(g.Voters, ", ")
 	if len(g.Learners) > 0 {
 		text += "; learners " + strings.Join(g.Learners, ", ")
@@ -156,7 +156,7 @@ func members(g client.ClusterGroup) string {
 	return text
 }
 
-func bears(nodes int) string {
+func toleranceText(nodes int) string {
 	if nodes < 0 {
 		return "no failures; a shard has no known leader or has lost quorum"
 	}
@@ -165,7 +165,7 @@ func bears(nodes int) string {
 
 // olderNodesText lists the nodes that support a lower feature level than the newest node. It returns "" if there are
 // none.
-func behind(s client.ClusterStatus) string {
+func olderNodesText(s client.ClusterStatus) string {
 	newest, lower := s.Feature, []string(nil)
 	for _, n := range s.Nodes {
 		newest = max(newest, n.Feature)
@@ -193,11 +193,11 @@ func nodeRow(n client.ClusterNode, s client.ClusterStatus) []string {
 	}
 	lag, free, appends, busy := "-", "-", "-", "-"
 	if len(n.Replicas) > 0 {
-		lag = thousands(farthest(n.Replicas))
+		lag = thousands(maxLag(n.Replicas))
 		appends, busy = thousands(uint64(math.Round(n.AppendsPerSecond))), fmt.Sprintf("%.1f", n.Processors)
 		free = bytesText(n.DiskFreeBytes)
 	}
-	return []string{n.NodeID, cmp.Or(n.Zone, "-"), n.Version, n.GRPCAddress, strings.ReplaceAll(n.State, "_", " "), leads(n.NodeID, s.Groups), lag, appends, busy, free, clock, heard}
+	return []string{n.NodeID, cmp.Or(n.Zone, "-"), n.Version, n.GRPCAddress, strings.ReplaceAll(n.State, "_", " "), ledGroups(n.NodeID, s.Groups), lag, appends, busy, free, clock, heard}
 }
 
 func milliseconds(d time.Duration) string {
@@ -205,7 +205,7 @@ func milliseconds(d time.Duration) string {
 }
 
 // maxLag returns the largest lag among replicas, in Raft entries.
-func farthest(replicas []client.ClusterReplica) (lag uint64) {
+func maxLag(replicas []client.ClusterReplica) (lag uint64) {
 	for _, r := range replicas {
 		lag = max(lag, r.Lag)
 	}
@@ -214,7 +214,7 @@ func farthest(replicas []client.ClusterReplica) (lag uint64) {
 
 // ledGroups lists the groups that a node leads. It uses the groups' status, because the node's own last report is stale
 // if the node is down.
-func leads(node string, groups []client.ClusterGroup) string {
+func ledGroups(node string, groups []client.ClusterGroup) string {
 	var names []string
 	for _, g := range groups {
 		switch {

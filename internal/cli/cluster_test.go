@@ -14,17 +14,17 @@ func TestStandingNamesTheShardThatIsTheReason(t *testing.T) {
 		{Shard: 1, Leader: "n1", Voters: three, Tolerates: 1, Settled: true},
 		{Shard: 2, Leader: "n2", Voters: three[1:2], Tolerates: 0, Settled: true},
 	}}
-	if got, want := strings.Join(standing(s), "\n"), "tolerates: 0 nodes\n  limited by shard 2: voters n2\nfeature level: 2"; got != want {
+	if got, want := strings.Join(clusterSummary(s), "\n"), "tolerates: 0 nodes\n  limited by shard 2: voters n2\nfeature level: 2"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	s.Groups[2].Leader, s.Groups[2].Voters, s.Groups[2].Tolerates, s.Tolerates = "", nil, -1, -1
-	if got := strings.Join(standing(s), "\n"); !strings.Contains(got, "  limited by shard 2\n") || strings.Contains(got, "shard 1") {
+	if got := strings.Join(clusterSummary(s), "\n"); !strings.Contains(got, "  limited by shard 2\n") || strings.Contains(got, "shard 1") {
 		t.Error(got)
 	}
-	if got := leads("n1", s.Groups); got != "meta, 1" {
+	if got := ledGroups("n1", s.Groups); got != "meta, 1" {
 		t.Errorf("n1 leads %s", got)
 	}
-	if got := leads("n3", s.Groups); got != "-" {
+	if got := ledGroups("n3", s.Groups); got != "-" {
 		t.Errorf("n3 leads %s", got)
 	}
 }
@@ -57,7 +57,7 @@ func TestTooFewNodesLeft(t *testing.T) {
 		4: "4 nodes left, which is too few for all replicas of shard 3. The cluster tolerates the failure of at most 1 node until you add a node",
 		2: "2 nodes left, which is too few for all replicas of shard 1, shard 3. The cluster tolerates no failures until you add a node",
 	} {
-		if got := tooFew(left, shards); got != want {
+		if got := underReplicationWarning(left, shards); got != want {
 			t.Errorf("%d: %s", left, got)
 		}
 	}

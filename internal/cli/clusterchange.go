@@ -19,7 +19,7 @@ type clusterChange struct {
 
 // change makes a cluster change by calling do, and reports it. If until is not nil, change then polls the cluster
 // status until that function reports completion. Its second result describes what is still pending.
-func (a *app) change(r remote, o output, told clusterChange, says string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
+func (a *app) change(r remote, o output, result clusterChange, message string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
 	server, err := a.connect(r)
 	if err != nil {
 		return err
@@ -29,11 +29,11 @@ func (a *app) change(r remote, o output, told clusterChange, says string, do fun
 		return a.nodeHint(err)
 	}
 	if !o.json() {
-		a.note("%s", says)
+		a.note("%s", message)
 	}
 	if until != nil {
 		last, err := a.await(server, o, until)
-		switch removed := told.Done == "removed" && last == told.NodeID; {
+		switch removed := result.Done == "removed" && last == result.NodeID; {
 		// the node stopped because it was removed
 		case err != nil && removed && client.CodeOf(err) == client.CodeUnavailable && a.ctx.Err() == nil:
 			a.note("node %s has stopped and no other node is reachable. The change continues in the background; to check its progress, run: gesta cluster status --addr HOST:PORT", last)
@@ -42,35 +42,35 @@ func (a *app) change(r remote, o output, told clusterChange, says string, do fun
 		}
 	}
 	if o.json() {
-		return a.printJSON(told)
+		return a.printJSON(result)
 	}
 	return nil
 }
 
 // awaitInterval is how often the cluster status is polled. Nodes report their health once a second.
-const awaitEvery = 200 * time.Millisecond
+const awaitInterval = 200 * time.Millisecond
 
 // await polls until a change is complete, and prints the pending condition whenever it changes. It returns the ID of
 // the node that responded last.
 func (a *app) await(server *client.Client, o output, until func(client.ClusterStatus) (bool, string)) (last string, err error) {
-	tick := time.NewTicker(awaitEvery)
+	tick := time.NewTicker(awaitInterval)
 	defer tick.Stop()
-	for said := ""; ; {
+	for lastPending := ""; ; {
 		s, err := server.Cluster(a.ctx)
 		if err != nil {
 			return last, withHint(err, "the change is recorded and continues in the background")
 		}
 		last = s.NodeID
-		done, what := until(s)
+		done, pending := until(s)
 		if done {
 			if !o.json() {
-				a.note("done; the cluster tolerates: %s", bears(s.Tolerates))
+				a.note("done; the cluster tolerates: %s", toleranceText(s.Tolerates))
 			}
 			return last, nil
 		}
-		if what != said {
-			said = what
-			a.note("waiting: %s", what)
+		if pending != lastPending {
+			lastPending = pending
+			a.note("waiting: %s", pending)
 		}
 		select {
 		case <-a.ctx.Done():
@@ -82,28 +82,28 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 
 // voterContactTimeout is how long a removal waits for all remaining voters to report. A new voter has only just started
 // responding, but the wait is limited because other voters may be down.
-const hearsWithin = 5 * time.Second
+const voterContactTimeout = 5 * time.Second
 
 // replicasReplaced returns a condition that is met when node has no replicas and every group's membership has settled.
-func replaced(node string) func(client.ClusterStatus) (bool, string) {
+func replicasReplaced(node string) func(client.ClusterStatus) (bool, string) {
 	began := time.Now()
 	return func(s client.ClusterStatus) (bool, string) {
-		patient := time.Since(began) < hearsWithin
+		stillWaiting := time.Since(began) < voterContactTimeout
 		for _, g := range s.Groups {
 			short := g.Tolerates < (len(g.Voters)-1)/2
-			if !g.Settled || short && patient || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
-				return false, settling(g)
+			if !g.Settled || short && stillWaiting || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
+				return false, groupStateText(g)
 			}
 		}
 		return len(s.Groups) > 0, "shard status is not available yet"
 	}
 }
 
-func settling(g client.ClusterGroup) string {
+func groupStateText(g client.ClusterGroup) string {
 	if g.Leader == "" {
 		return groupText(g.Shard) + " has no leader"
 	}
-	return groupText(g.Shard) + ": " + members(g)
+	return groupText(g.Shard) + ": " + membersText(g)
 }
 
 // leadsNothing returns a condition that is met when node leads no group that another node could lead.
@@ -111,7 +111,7 @@ func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 	return func(s client.ClusterStatus) (bool, string) {
 		for _, g := range s.Groups {
 			if g.Leader == node && len(g.Voters) > 1 || g.Leader == "" {
-				return false, groupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noHeir(g, s.Nodes)
+				return false, groupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noSuccessorReason(g, s.Nodes)
 			}
 		}
 		return len(s.Groups) > 0, "shard status is not available yet"
@@ -120,7 +120,7 @@ func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
 
 // noSuccessorReason explains why no other node can lead a group, and how to fix that. It returns "" if another node
 // can, or if the group has no leader.
-func noHeir(g client.ClusterGroup, nodes []client.ClusterNode) string {
+func noSuccessorReason(g client.ClusterGroup, nodes []client.ClusterNode) string {
 	var why []string
 	draining := ""
 	for _, n := range nodes {
@@ -144,7 +144,7 @@ func noHeir(g client.ClusterGroup, nodes []client.ClusterNode) string {
 }
 
 // condition returns until, or nil if --no-wait was given.
-func (w waiting) unless(until func(client.ClusterStatus) (bool, string)) func(client.ClusterStatus) (bool, string) {
+func (w waitFlag) condition(until func(client.ClusterStatus) (bool, string)) func(client.ClusterStatus) (bool, string) {
 	if w.NoWait {
 		return nil
 	}
@@ -172,12 +172,12 @@ func (c *clusterRemoveCmd) Run(a *app) error {
 	var missing string
 	err := a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "removed"}, "removed node "+c.Node,
 		func(s *client.Client) error {
-			missing = a.missedBy(s, c.Node)
+			missing = a.removalWarning(s, c.Node)
 			if c.Lossy {
 				return s.RemoveLostNode(a.ctx, c.Node)
 			}
 			return s.RemoveNode(a.ctx, c.Node)
-		}, c.unless(replaced(c.Node)))
+		}, c.condition(replicasReplaced(c.Node)))
 	if err == nil && missing != "" {
 		a.note("warning: %s", missing)
 	}
@@ -186,7 +186,7 @@ func (c *clusterRemoveCmd) Run(a *app) error {
 
 // removalWarning describes the fault tolerance that the cluster loses without node. It returns "" if the other nodes
 // can take over its replicas, or if the status is unavailable.
-func (a *app) missedBy(server *client.Client, node string) string {
+func (a *app) removalWarning(server *client.Client, node string) string {
 	s, err := server.Cluster(a.ctx)
 	if err != nil || !slices.ContainsFunc(s.Nodes, func(n client.ClusterNode) bool { return n.NodeID == node }) {
 		return ""
@@ -195,12 +195,12 @@ func (a *app) missedBy(server *client.Client, node string) string {
 	if err != nil {
 		return ""
 	}
-	return tooFew(len(s.Nodes)-1, shards)
+	return underReplicationWarning(len(s.Nodes)-1, shards)
 }
 
 // underReplicationWarning describes the shards whose replication factor exceeds the number of remaining nodes. It
 // returns "" if there are none.
-func tooFew(left int, shards []client.Shard) string {
+func underReplicationWarning(left int, shards []client.Shard) string {
 	var short []string
 	for _, s := range shards {
 		if int(s.Factor) > left {
@@ -210,16 +210,16 @@ func tooFew(left int, shards []client.Shard) string {
 	if len(short) == 0 {
 		return ""
 	}
-	bears := "no failures"
+	tolerance := "no failures"
 	if left > 2 {
-		bears = "the failure of at most " + count(uint64(left-1)/2, "node")
+		tolerance = "the failure of at most " + count(uint64(left-1)/2, "node")
 	}
-	return count(uint64(left), "node") + " left, which is too few for all replicas of " + strings.Join(short, ", ") + ". The cluster tolerates " + bears + " until you add a node"
+	return count(uint64(left), "node") + " left, which is too few for all replicas of " + strings.Join(short, ", ") + ". The cluster tolerates " + tolerance + " until you add a node"
 }
 
 func (c *clusterDrainCmd) Run(a *app) error {
 	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
-		func(s *client.Client) error { return s.DrainNode(a.ctx, c.Node, true) }, c.unless(leadsNothing(c.Node)))
+		func(s *client.Client) error { return s.DrainNode(a.ctx, c.Node, true) }, c.condition(leadsNothing(c.Node)))
 }
 
 func (c *clusterUndrainCmd) Run(a *app) error {
@@ -229,7 +229,7 @@ func (c *clusterUndrainCmd) Run(a *app) error {
 
 func (c *clusterTransferCmd) Run(a *app) error {
 	return a.change(c.remote, c.output, clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "transferring leadership of "+groupText(c.Shard)+" to node "+c.Node,
-		func(s *client.Client) error { return s.TransferShard(a.ctx, c.Shard, c.Node) }, c.unless(ledBy(c.Shard, c.Node)))
+		func(s *client.Client) error { return s.TransferShard(a.ctx, c.Shard, c.Node) }, c.condition(ledBy(c.Shard, c.Node)))
 }
 
 // ledBy returns a condition that is met when node leads shard.

@@ -42,7 +42,7 @@ func walk(n *kong.Node, path []string, visit func(path []string, n *kong.Node)) 
 }
 
 // completions returns the subcommands and flags that can follow a command.
-func words(n *kong.Node) (commands, flags []string) {
+func completions(n *kong.Node) (commands, flags []string) {
 	for _, child := range n.Children {
 		if !child.Hidden {
 			commands = append(commands, child.Name)
@@ -61,7 +61,7 @@ func words(n *kong.Node) (commands, flags []string) {
 func bashCompletion(root *kong.Node) string {
 	var cases strings.Builder
 	walk(root, nil, func(path []string, n *kong.Node) {
-		commands, flags := words(n)
+		commands, flags := completions(n)
 		fmt.Fprintf(&cases, "    %q) words=%q ;;\n", strings.Join(path, " "), strings.Join(append(commands, flags...), " "))
 	})
 	return `_gesta() {

@@ -47,7 +47,7 @@ func (c *conformCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	err = c.play(ctx, a, server, scripts, ended)
+	err = c.runScripts(ctx, a, server, scripts, ended)
 	stop()
 	<-ended
 	return err
@@ -98,7 +98,7 @@ func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan
 	return ended, nil
 }
 
-func (c *conformCmd) play(ctx context.Context, a *app, server *conformance.Server, scripts []conformance.Script, ended <-chan struct{}) error {
+func (c *conformCmd) runScripts(ctx context.Context, a *app, server *conformance.Server, scripts []conformance.Script, ended <-chan struct{}) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {

@@ -69,13 +69,13 @@ func (a *app) chart(o output, c client.Counts) error {
 	if c.Width%time.Second != 0 {
 		layout = time.RFC3339Nano
 	}
-	var total, most uint64
+	var total, peak uint64
 	if len(c.Counts) > 0 {
-		most = slices.Max(c.Counts)
+		peak = slices.Max(c.Counts)
 	}
 	for i, n := range c.Counts {
 		total += n
-		if err := t.row(c.From.Add(time.Duration(i)*c.Width).Format(layout), thousands(n), chartBar(n, most)); err != nil {
+		if err := t.row(c.From.Add(time.Duration(i)*c.Width).Format(layout), thousands(n), chartBar(n, peak)); err != nil {
 			return err
 		}
 	}
@@ -87,11 +87,11 @@ func (a *app) chart(o output, c client.Counts) error {
 }
 
 // chartBar draws n relative to peak, with a resolution of an eighth of a cell. A nonzero count is always visible.
-func chartBar(n, most uint64) string {
+func chartBar(n, peak uint64) string {
 	if n == 0 {
 		return ""
 	}
-	eighths := max(1, int(float64(n)/float64(most)*barCells*8))
+	eighths := max(1, int(float64(n)/float64(peak)*barCells*8))
 	parts := []string{"", "▏", "▎", "▍", "▌", "▋", "▊", "▉"}
 	return strings.Repeat("█", eighths/8) + parts[eighths%8]
 }

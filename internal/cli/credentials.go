@@ -19,20 +19,20 @@ type credentials struct {
 
 // credentialsFile returns the path of the credentials file, or "" if the user has no configuration directory.
 func (a *app) credentialsFile() string {
-	if file := a.variable("GESTA_CREDENTIALS", ""); file != "" {
+	if file := a.getenv("GESTA_CREDENTIALS", ""); file != "" {
 		return file
 	}
-	folder := a.variable("XDG_CONFIG_HOME", "")
+	dir := a.getenv("XDG_CONFIG_HOME", "")
 	if runtime.GOOS == "windows" {
-		folder = a.variable("AppData", "")
+		dir = a.getenv("AppData", "")
 	}
-	if home := a.variable("HOME", ""); folder == "" && home != "" {
-		folder = filepath.Join(home, ".config")
+	if home := a.getenv("HOME", ""); dir == "" && home != "" {
+		dir = filepath.Join(home, ".config")
 	}
-	if folder == "" {
+	if dir == "" {
 		return ""
 	}
-	return filepath.Join(folder, "gesta", "credentials.json")
+	return filepath.Join(dir, "gesta", "credentials.json")
 }
 
 func readCredentials(file string) (credentials, error) {
@@ -54,7 +54,7 @@ func readCredentials(file string) (credentials, error) {
 }
 
 // tokenFor returns the token saved for any of a server's addresses, or "" if there is none.
-func (c credentials) of(addrs []string) string {
+func (c credentials) tokenFor(addrs []string) string {
 	for _, addr := range addrs {
 		if token := c.Tokens[addr]; token != "" {
 			return token

@@ -19,8 +19,8 @@ type cursorsCmd struct {
 type cursorsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only cursors whose name starts with this prefix."`
-	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of cursors to list."`
+	Prefix string        `name:"prefix" placeholder:"PREFIX" help:"List only cursors whose name starts with this prefix."`
+	Limit  positiveCount `name:"limit" placeholder:"N" help:"Maximum number of cursors to list."`
 }
 
 type cursorsGetCmd struct {
@@ -80,7 +80,7 @@ func (a *app) printCursor(o output, c client.Cursor) error {
 	if o.json() {
 		return a.printJSON(c)
 	}
-	return a.facts(o, "cursor", c.Name, "offset", cursorOffset(c), "updated", timeText(c.Updated), "position", c.Position)
+	return a.printDetails(o, "cursor", c.Name, "offset", cursorOffset(c), "updated", timeText(c.Updated), "position", c.Position)
 }
 
 func (c *cursorsGetCmd) Run(a *app) error {
@@ -128,7 +128,7 @@ func (c *cursorsDeleteCmd) Run(a *app) error {
 
 // cursorTracker advances a named cursor as a read progresses. The cursor is moved only after events have been printed,
 // so a crash repeats events instead of losing them. Readers that share a cursor never move it backward.
-type bookmark struct {
+type cursorTracker struct {
 	server *client.Client
 	name   string
 	at     string // last known position; empty if the cursor does not exist
@@ -138,13 +138,13 @@ type bookmark struct {
 // cursorSaveInterval is how often the cursor is saved, which bounds the output that is repeated after a crash.
 // cursorSaveTimeout limits each save, including the final one after an interrupt.
 const (
-	moveEvery = time.Second
-	lastMove  = 5 * time.Second
+	cursorSaveInterval = time.Second
+	cursorSaveTimeout  = 5 * time.Second
 )
 
 // openCursorTracker loads a cursor's position. The cursor need not exist yet.
-func openBookmark(a *app, server *client.Client, name string) (*bookmark, error) {
-	b := &bookmark{server: server, name: name, moved: time.Now()}
+func openCursorTracker(a *app, server *client.Client, name string) (*cursorTracker, error) {
+	b := &cursorTracker{server: server, name: name, moved: time.Now()}
 	c, err := server.Cursor(a.ctx, name)
 	if err != nil && client.CodeOf(err) != client.CodeNotFound {
 		return nil, err
@@ -154,16 +154,16 @@ func openBookmark(a *app, server *client.Client, name string) (*bookmark, error)
 }
 
 // due reports whether it is time to save the cursor. b may be nil.
-func (b *bookmark) due() bool { return b != nil && time.Since(b.moved) >= moveEvery }
+func (b *cursorTracker) due() bool { return b != nil && time.Since(b.moved) >= cursorSaveInterval }
 
 // move sets the cursor to a position, unless another reader has already moved it further. b may be nil.
-func (b *bookmark) move(a *app, to string) error {
+func (b *cursorTracker) move(a *app, to string) error {
 	if b == nil || to == "" || to == b.at {
 		return nil
 	}
 	b.moved = time.Now()
 	// Ignore cancellation, so that the cursor covers the events printed before an interrupt.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), lastMove)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), cursorSaveTimeout)
 	defer cancel()
 	for {
 		c, err := b.server.SetCursor(ctx, b.name, to, client.From(b.at))
@@ -177,14 +177,14 @@ func (b *bookmark) move(a *app, to string) error {
 		if err != nil && client.CodeOf(err) != client.CodeNotFound {
 			return err
 		}
-		if b.at = found.Position; beyond(b.at, to) {
+		if b.at = found.Position; atOrAfter(b.at, to) {
 			return nil
 		}
 	}
 }
 
 // atOrAfter reports whether position a is at or after position b in every shard.
-func beyond(a, b string) bool {
+func atOrAfter(a, b string) bool {
 	p, errA := position.ParseList(a)
 	q, errB := position.ParseList(b)
 	if errA != nil || errB != nil || len(p) != len(q) {

@@ -42,7 +42,7 @@ The directory is removed on exit.`
 const demoTopic = "files"
 
 // demoRun holds the state of one run of gesta demo.
-type demoShow struct {
+type demoRun struct {
 	*app
 	server *client.Client
 	addr   string
@@ -52,33 +52,33 @@ type demoShow struct {
 }
 
 func (c *demoCmd) Run(a *app) error {
-	folder, err := os.MkdirTemp("", "gesta-demo-")
+	dir, err := os.MkdirTemp("", "gesta-demo-")
 	if err != nil {
 		return errs.New(errs.NoSpace, "cannot create a temporary directory for the demo: %w", err)
 	}
-	defer os.RemoveAll(folder)
-	defer a.endWith(folder)()
-	d := &demoShow{app: a, tables: filepath.Join(folder, "sqlite")}
+	defer os.RemoveAll(dir)
+	defer a.handleDemoSignals(dir)()
+	d := &demoRun{app: a, tables: filepath.Join(dir, "sqlite")}
 	d.title("Gesta demo: the Git history of a public repository, %s events in %d streams, one per file", thousands(demo.Events), demo.Streams)
-	running, err := startDemoNode(a, folder, d.tables)
+	running, err := startDemoNode(a, dir, d.tables)
 	if err != nil {
 		return err
 	}
-	defer closeSoon(running)
+	defer closeQuickly(running)
 	d.addr = running.Addr()
-	d.step("Start a server", "%s, data in %s", d.addr, folder)
+	d.step("Start a server", "%s, data in %s", d.addr, dir)
 	if d.server, err = a.connect(remote{Addr: []string{d.addr}, Timeout: demoTimeout}); err != nil {
 		return err
 	}
 	defer d.server.Close()
-	defer d.leave()
-	if err := d.tell(); err != nil {
+	defer d.stopHandler()
+	if err := d.runSteps(); err != nil {
 		return err
 	}
 	if c.Exit || !a.OutTerminal {
 		return nil
 	}
-	d.stay()
+	d.printNextSteps()
 	select {
 	case <-a.ctx.Done():
 		return nil // Ctrl-C is the normal way to exit
@@ -88,7 +88,7 @@ func (c *demoCmd) Run(a *app) error {
 }
 
 // closeQuickly closes a node with a short drain timeout, because its data is about to be deleted.
-func closeSoon(n *node.Node) {
+func closeQuickly(n *node.Node) {
 	soon, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = n.Close(soon)
@@ -96,13 +96,13 @@ func closeSoon(n *node.Node) {
 
 // handleDemoSignals cancels the demo when its output pipe is closed, as with "| head". It also makes a second interrupt
 // remove the data directory before the process exits. The returned function undoes both.
-func (a *app) endWith(folder string) context.CancelFunc {
+func (a *app) handleDemoSignals(dir string) context.CancelFunc {
 	ctx, release := signal.NotifyContext(a.ctx, syscall.SIGPIPE)
 	stop := context.AfterFunc(a.ctx, func() {
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
 		<-again
-		_ = os.RemoveAll(folder) // best effort; the process is exiting
+		_ = os.RemoveAll(dir) // best effort; the process is exiting
 		os.Exit(exitInterrupted)
 	})
 	a.ctx = ctx
@@ -110,11 +110,11 @@ func (a *app) endWith(folder string) context.CancelFunc {
 }
 
 // startDemoNode starts a server with default settings that logs only warnings and errors.
-func startDemoNode(a *app, folder, tables string) (*node.Node, error) {
+func startDemoNode(a *app, dir, tables string) (*node.Node, error) {
 	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.LogLevel = folder, usualPort(c.GRPC), usualPort(c.HTTP), "warn"
+	c.Data, c.GRPC, c.HTTP, c.LogLevel = dir, addrOrFreePort(c.GRPC), addrOrFreePort(c.HTTP), "warn"
 	c.TuneMemory()
-	with := append(withReceivers(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(c.NewLogger(a.Err)))
+	with := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(c.NewLogger(a.Err)))
 	return node.Start(a.ctx, c, with...)
 }
 
@@ -122,7 +122,7 @@ func startDemoNode(a *app, folder, tables string) (*node.Node, error) {
 const demoTimeout = 60 * time.Second
 
 // addrOrFreePort returns addr if it is available, and otherwise the same host with port 0.
-func usualPort(addr string) string {
+func addrOrFreePort(addr string) string {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		host, _, _ := net.SplitHostPort(addr) // addr is a built-in default
@@ -133,9 +133,9 @@ func usualPort(addr string) string {
 }
 
 // runSteps runs the steps of the demo in order, and stops at the first error.
-func (d *demoShow) tell() error {
-	for _, chapter := range []func() error{d.load, d.fold, d.askThePast, d.check, d.attach, d.command, d.follow} {
-		if err := chapter(); err != nil {
+func (d *demoRun) runSteps() error {
+	for _, step := range []func() error{d.load, d.fold, d.queryPastState, d.check, d.attach, d.sendCommands, d.project} {
+		if err := step(); err != nil {
 			return err
 		}
 	}
@@ -143,13 +143,13 @@ func (d *demoShow) tell() error {
 }
 
 // stopHandler stops the command handler if it was attached.
-func (d *demoShow) leave() {
+func (d *demoRun) stopHandler() {
 	if d.detach != nil {
 		d.detach()
 	}
 }
 
-func (d *demoShow) load() error {
+func (d *demoRun) load() error {
 	history, size := demo.History()
 	from, err := newSource("the history", history, size)
 	if err != nil {
@@ -173,7 +173,7 @@ func (d *demoShow) load() error {
 }
 
 // fold replays each stream separately, as an application would to load an entity.
-func (d *demoShow) fold() error {
+func (d *demoRun) fold() error {
 	started := time.Now()
 	keys, err := d.streams()
 	if err != nil {
@@ -192,7 +192,7 @@ func (d *demoShow) fold() error {
 	return d.busiest()
 }
 
-func (d *demoShow) streams() ([]string, error) {
+func (d *demoRun) streams() ([]string, error) {
 	var keys []string
 	for s, err := range d.server.Streams(d.ctx, demoTopic, "") {
 		if err != nil {
@@ -204,9 +204,9 @@ func (d *demoShow) streams() ([]string, error) {
 }
 
 // demoReaders is the number of streams that are read concurrently.
-const readers = 16
+const demoReaders = 16
 
-func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
+func (d *demoRun) foldAll(keys []string) (map[string]demo.File, error) {
 	p := startProgress(d.World, "replaying  ", "streams")
 	defer p.finish()
 	ctx, cancel := context.WithCancelCause(d.ctx)
@@ -215,7 +215,7 @@ func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
 	files := make(map[string]demo.File, len(keys))
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	for range readers {
+	for range demoReaders {
 		all.Go(func() {
 			for key := range work {
 				file, _, err := d.foldStream(ctx, key, 0)
@@ -224,7 +224,7 @@ func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
 				}
 				mu.Lock()
 				files[key] = file
-				p.set(int64(len(files)), shareOf(int64(len(files)), uint64(len(keys))))
+				p.set(int64(len(files)), fractionOf(int64(len(files)), uint64(len(keys))))
 				mu.Unlock()
 			}
 		})
@@ -239,7 +239,7 @@ func (d *demoShow) foldAll(keys []string) (map[string]demo.File, error) {
 
 // foldStream folds the first limit events of a stream, or all of them if limit is 0. It also returns the time of the
 // last event folded.
-func (d *demoShow) foldStream(ctx context.Context, key string, limit uint64) (demo.File, time.Time, error) {
+func (d *demoRun) foldStream(ctx context.Context, key string, limit uint64) (demo.File, time.Time, error) {
 	reader := d.server.Read(ctx, client.StreamScope(demoTopic, key), client.ReadOptions{Limit: limit})
 	defer reader.Close()
 	var file demo.File
@@ -259,7 +259,7 @@ func (d *demoShow) foldStream(ctx context.Context, key string, limit uint64) (de
 	}
 }
 
-func (d *demoShow) busiest() error {
+func (d *demoRun) busiest() error {
 	paths := demo.Busiest(d.files, 5)
 	most := d.files[paths[0]].Changes
 	t := newTable(d.Out, d.screenWidth(), column{title: "    most changed files", min: 12}, column{title: "changes", right: true}, column{}, column{title: "lines", right: true})
@@ -273,7 +273,7 @@ func (d *demoShow) busiest() error {
 	return t.flush()
 }
 
-func (d *demoShow) screenWidth() int {
+func (d *demoRun) screenWidth() int {
 	if d.OutTerminal {
 		return d.Width
 	}
@@ -284,7 +284,7 @@ func (d *demoShow) screenWidth() int {
 const pastRevision = 100
 
 // queryPastState compares the past and current states of a frequently changed source file.
-func (d *demoShow) askThePast() error {
+func (d *demoRun) queryPastState() error {
 	path := "store/store.go"
 	then, at, err := d.foldStream(d.ctx, path, pastRevision)
 	if err != nil {
@@ -299,7 +299,7 @@ func (d *demoShow) askThePast() error {
 	return nil
 }
 
-func (d *demoShow) check() error {
+func (d *demoRun) check() error {
 	want, err := demo.Expected()
 	if err != nil {
 		return err
@@ -316,36 +316,36 @@ func (d *demoShow) check() error {
 }
 
 // printNextSteps suggests commands to try against the running server.
-func (d *demoShow) stay() {
+func (d *demoRun) printNextSteps() {
 	addr := ""
 	if d.addr != client.DefaultAddr {
 		addr = " --addr " + d.addr
 	}
 	d.title("\nThe server is still running. Try these commands in another terminal:")
 	gesta := "  " + shellWord(d.Called)
-	d.say("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
-	d.say("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
-	d.say(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
-	d.say(`%s send account/a-1 Change '{"Amount":5}' --state%s`, gesta, addr)
-	d.say("%s state account/a-1 --at 10%s", gesta, addr)
-	d.say("%s get subscription changes%s", gesta, addr)
-	d.say("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", shellWord(filepath.Join(d.tables, demoFile)))
-	d.say("\nPress Ctrl-C to stop the server and remove its data.")
+	d.printf("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
+	d.printf("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
+	d.printf(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
+	d.printf(`%s send account/a-1 Change '{"Amount":5}' --state%s`, gesta, addr)
+	d.printf("%s state account/a-1 --at 10%s", gesta, addr)
+	d.printf("%s get subscription changes%s", gesta, addr)
+	d.printf("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", shellWord(filepath.Join(d.tables, demoFile)))
+	d.printf("\nPress Ctrl-C to stop the server and remove its data.")
 }
 
-func (d *demoShow) title(format string, values ...any) {
-	d.say("%s", d.bold(fmt.Sprintf(format, values...)))
+func (d *demoRun) title(format string, values ...any) {
+	d.printf("%s", d.bold(fmt.Sprintf(format, values...)))
 }
 
-func (d *demoShow) step(name, format string, values ...any) {
-	d.say("  %s  %s", d.bold(pad(name, 26, false)), fmt.Sprintf(format, values...))
+func (d *demoRun) step(name, format string, values ...any) {
+	d.printf("  %s  %s", d.bold(pad(name, 26, false)), fmt.Sprintf(format, values...))
 }
 
-func (d *demoShow) say(format string, values ...any) {
+func (d *demoRun) printf(format string, values ...any) {
 	fmt.Fprintf(d.Out, format+"\n", values...)
 }
 
-func (d *demoShow) bold(s string) string {
+func (d *demoRun) bold(s string) string {
 	if d.Plain || !d.OutTerminal {
 		return s
 	}

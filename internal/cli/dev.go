@@ -42,28 +42,28 @@ until it receives a signal.`
 }
 
 // readyTimeout is how long nodes may take to become ready. It allows for log recovery after an unclean shutdown.
-const readyPatience = time.Minute
+const readyTimeout = time.Minute
 
 // devSession holds the state of one run of gesta dev.
-type devShow struct {
+type devSession struct {
 	*app
 	fleet *localcluster.Fleet
 
-	mu     sync.Mutex // serializes output lines
-	asking bool       // the prompt is currently displayed
+	mu        sync.Mutex // serializes output lines
+	prompting bool       // the prompt is currently displayed
 }
 
 func (c *devCmd) Run(a *app) error {
 	if c.Nodes < 1 {
 		return errs.New(errs.Invalid, "--nodes is %d; it must be at least 1", c.Nodes).With("field", "nodes")
 	}
-	d := &devShow{app: a}
+	d := &devSession{app: a}
 	o := localcluster.Options{
 		Program: a.Program, Args: []string{"--log-format", "text"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, Proved: true,
-		Ended: func(fault error) { d.say("%v", fault) },
+		Ended: func(fault error) { d.printf("%v", fault) },
 	}
 	if c.Logs {
-		o.Log = func(node string) io.Writer { return &prefixed{show: d, prefix: node + " | "} }
+		o.Log = func(node string) io.Writer { return &prefixWriter{session: d, prefix: node + " | "} }
 	}
 	var err error
 	if d.fleet, err = localcluster.New(o); err != nil {
@@ -76,7 +76,7 @@ func (c *devCmd) Run(a *app) error {
 	watching, stop := context.WithCancel(a.ctx)
 	defer stop()
 	go d.watchLeaders(watching)
-	return d.obey()
+	return d.commandLoop()
 }
 
 // devError wraps a startup error, and adds advice for the most common one: a port that is already in use.
@@ -89,19 +89,19 @@ func devError(err error) error {
 }
 
 // close stops the nodes gracefully, or kills them if another signal arrives.
-func (d *devShow) close() {
-	hurry, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+func (d *devSession) close() {
+	force, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer release()
-	d.fleet.Close(hurry)
+	d.fleet.Close(force)
 }
 
 // startAll starts every node and waits until all are ready.
-func (d *devShow) startAll() error {
+func (d *devSession) startAll() error {
 	nodes := d.fleet.Nodes()
 	for _, n := range nodes {
-		d.say("%s: gRPC %s, HTTP %s, log %s", n.ID, n.GRPC, n.HTTP, d.fleet.LogFile(n))
+		d.printf("%s: gRPC %s, HTTP %s, log %s", n.ID, n.GRPC, n.HTTP, d.fleet.LogFile(n))
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, readyPatience)
+	ctx, cancel := context.WithTimeout(d.ctx, readyTimeout)
 	defer cancel()
 	if err := d.fleet.StartAll(ctx); err != nil {
 		return err
@@ -110,21 +110,21 @@ func (d *devShow) startAll() error {
 	if len(nodes) == 1 {
 		ready = "1 node is ready"
 	}
-	d.say("%s: type kill N, stop N, start N, status or quit", ready)
+	d.printf("%s: type kill N, stop N, start N, status or quit", ready)
 	return nil
 }
 
 // leaderPollInterval is how often the cluster is polled for leadership changes.
-const leadersEvery = 250 * time.Millisecond
+const leaderPollInterval = 250 * time.Millisecond
 
 // watchLeaders prints the leader of each shard whenever it changes.
-func (d *devShow) watchLeaders(ctx context.Context) {
+func (d *devSession) watchLeaders(ctx context.Context) {
 	server, err := d.connect(remote{Addr: d.fleet.Addrs(), Timeout: time.Second})
 	if err != nil {
 		return
 	}
 	defer server.Close()
-	tick := time.NewTicker(leadersEvery)
+	tick := time.NewTicker(leaderPollInterval)
 	defer tick.Stop()
 	leaders := map[uint32]string{}
 	for ctx.Err() == nil {
@@ -132,7 +132,7 @@ func (d *devShow) watchLeaders(ctx context.Context) {
 		for _, g := range s.Groups {
 			if g.Shard > 0 && g.Leader != "" && g.Leader != leaders[g.Shard] {
 				leaders[g.Shard] = g.Leader
-				d.say("%s is led by %s", groupText(g.Shard), g.Leader)
+				d.printf("%s is led by %s", groupText(g.Shard), g.Leader)
 			}
 		}
 		select {
@@ -143,7 +143,7 @@ func (d *devShow) watchLeaders(ctx context.Context) {
 }
 
 // commandLoop executes commands from standard input until quit, the end of the input, or a signal.
-func (d *devShow) obey() error {
+func (d *devSession) commandLoop() error {
 	typed := make(chan string)
 	go func() {
 		defer close(typed)
@@ -156,29 +156,29 @@ func (d *devShow) obey() error {
 			}
 		}
 	}()
-	any := false
+	gotInput := false
 	for {
-		d.ask()
+		d.showPrompt()
 		select {
 		case <-d.ctx.Done():
 			return nil
 		case line, more := <-typed:
-			d.answered()
-			if !more && !any {
+			d.promptConsumed()
+			if !more && !gotInput {
 				typed = nil // no input at all; run until a signal arrives
 				continue
 			}
-			if any = true; !more || strings.TrimSpace(line) == "quit" {
+			if gotInput = true; !more || strings.TrimSpace(line) == "quit" {
 				return nil
 			}
 			if err := d.do(strings.Fields(line)); err != nil {
-				d.say("%v", err)
+				d.printf("%v", err)
 			}
 		}
 	}
 }
 
-func (d *devShow) do(words []string) error {
+func (d *devSession) do(words []string) error {
 	switch {
 	case len(words) == 0:
 		return nil
@@ -194,11 +194,11 @@ func (d *devShow) do(words []string) error {
 	switch words[0] {
 	case "kill":
 		if err = d.fleet.Kill(n); err == nil {
-			d.say("%s was killed", n.ID)
+			d.printf("%s was killed", n.ID)
 		}
 	case "stop":
 		if err = d.fleet.Stop(n); err == nil {
-			d.say("%s has stopped", n.ID)
+			d.printf("%s has stopped", n.ID)
 		}
 	case "start":
 		err = d.start(n)
@@ -208,15 +208,15 @@ func (d *devShow) do(words []string) error {
 	return err
 }
 
-func (d *devShow) start(n *localcluster.Node) error {
+func (d *devSession) start(n *localcluster.Node) error {
 	if err := d.fleet.Start(n); err != nil {
 		return err
 	}
 	if most := len(d.fleet.Nodes())/2 + 1; d.running() < most {
-		d.say("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, most, len(d.fleet.Nodes()))
+		d.printf("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, most, len(d.fleet.Nodes()))
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, readyPatience)
+	ctx, cancel := context.WithTimeout(d.ctx, readyTimeout)
 	defer cancel()
 	if err := d.fleet.Ready(ctx, n); err != nil && !d.fleet.Running(n) {
 		return nil // the exit has already been reported
@@ -226,11 +226,11 @@ func (d *devShow) start(n *localcluster.Node) error {
 	if err := d.fleet.Settled(ctx); err != nil {
 		return err
 	}
-	d.say("%s is ready again", n.ID)
+	d.printf("%s is ready again", n.ID)
 	return nil
 }
 
-func (d *devShow) running() (n int) {
+func (d *devSession) running() (n int) {
 	for _, node := range d.fleet.Nodes() {
 		if d.fleet.Running(node) {
 			n++
@@ -240,17 +240,17 @@ func (d *devShow) running() (n int) {
 }
 
 // statusTimeout limits the request made by the status command.
-const statusPatience = 5 * time.Second
+const statusTimeout = 5 * time.Second
 
-func (d *devShow) status() error {
+func (d *devSession) status() error {
 	for _, n := range d.fleet.Nodes() {
 		state := "is stopped"
 		if d.fleet.Running(n) {
 			state = "is running"
 		}
-		d.say("%s %s: gRPC %s, HTTP %s", n.ID, state, n.GRPC, n.HTTP)
+		d.printf("%s %s: gRPC %s, HTTP %s", n.ID, state, n.GRPC, n.HTTP)
 	}
-	c := clusterStatusCmd{remote: remote{Addr: d.fleet.Addrs(), Timeout: statusPatience}, output: output{Output: "auto"}}
+	c := clusterStatusCmd{remote: remote{Addr: d.fleet.Addrs(), Timeout: statusTimeout}, output: output{Output: "auto"}}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return c.Run(d.app)
@@ -260,30 +260,30 @@ func (d *devShow) status() error {
 const prompt = "dev> "
 
 // showPrompt displays the prompt.
-func (d *devShow) ask() {
+func (d *devSession) showPrompt() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.asking = d.OutTerminal; d.asking {
+	if d.prompting = d.OutTerminal; d.prompting {
 		fmt.Fprint(d.Out, prompt)
 	}
 }
 
 // promptConsumed records that the user has entered a line, so the prompt is no longer on the current line.
-func (d *devShow) answered() {
+func (d *devSession) promptConsumed() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.asking = false
+	d.prompting = false
 }
 
 // printf prints one line above the prompt.
-func (d *devShow) say(format string, values ...any) {
+func (d *devSession) printf(format string, values ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.above(d.Out, fmt.Sprintf(format, values...))
+	d.printAbovePrompt(d.Out, fmt.Sprintf(format, values...))
 }
 
-func (d *devShow) above(out io.Writer, text string) {
-	if d.asking {
+func (d *devSession) printAbovePrompt(out io.Writer, text string) {
+	if d.prompting {
 		fmt.Fprint(d.Out, "\r\x1b[K")
 		defer fmt.Fprint(d.Out, prompt)
 	}
@@ -291,22 +291,22 @@ func (d *devShow) above(out io.Writer, text string) {
 }
 
 // prefixWriter prefixes each line and writes only whole lines, because several nodes log concurrently.
-type prefixed struct {
-	show   *devShow
-	prefix string
-	rest   []byte
+type prefixWriter struct {
+	session *devSession
+	prefix  string
+	rest    []byte
 }
 
-func (p *prefixed) Write(b []byte) (int, error) {
+func (p *prefixWriter) Write(b []byte) (int, error) {
 	p.rest = append(p.rest, b...)
 	for {
 		line, rest, whole := bytes.Cut(p.rest, []byte{'\n'})
 		if !whole {
 			return len(b), nil
 		}
-		p.show.mu.Lock()
-		p.show.above(p.show.Err, p.prefix+string(line))
-		p.show.mu.Unlock()
+		p.session.mu.Lock()
+		p.session.printAbovePrompt(p.session.Err, p.prefix+string(line))
+		p.session.mu.Unlock()
 		p.rest = append(p.rest[:0:0], rest...)
 	}
 }

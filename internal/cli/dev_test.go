@@ -63,9 +63,9 @@ func TestDevObeys(t *testing.T) {
 
 func TestDevShowsALineAboveThePrompt(t *testing.T) {
 	var out bytes.Buffer
-	d := &devShow{app: &app{World: World{Out: &out, Err: io.Discard, OutTerminal: true}}}
-	d.ask()
-	d.say("n%d was killed", 1)
+	d := &devSession{app: &app{World: World{Out: &out, Err: io.Discard, OutTerminal: true}}}
+	d.showPrompt()
+	d.printf("n%d was killed", 1)
 	if got, want := out.String(), "dev> \r\x1b[Kn1 was killed\ndev> "; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

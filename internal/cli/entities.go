@@ -15,9 +15,9 @@ type entitiesVerifyCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Entity string `arg:"" name:"kind[/key]" help:"Entity kind or a single entity, for example account or account/ann."`
-	Prefix string `name:"prefix" placeholder:"PREFIX" help:"Verify only entities whose key starts with this prefix."`
-	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of entities to verify."`
+	Entity string        `arg:"" name:"kind[/key]" help:"Entity kind or a single entity, for example account or account/ann."`
+	Prefix string        `name:"prefix" placeholder:"PREFIX" help:"Verify only entities whose key starts with this prefix."`
+	Limit  positiveCount `name:"limit" placeholder:"N" help:"Maximum number of entities to verify."`
 }
 
 // Help returns the detailed help for gesta entities verify.
@@ -42,15 +42,15 @@ Examples:
 
 // The possible results of verifying an entity's snapshot.
 const (
-	stateSame    = "same"
-	stateDiffers = "differs"
-	stateOther   = "other version"
-	stateNone    = "no state"
-	stateAlone   = "events are gone"
+	stateSame         = "same"
+	stateDiffers      = "differs"
+	stateOther        = "other version"
+	stateNone         = "no state"
+	stateOnlySnapshot = "events are gone"
 )
 
 // verifyJSON is the JSON output for one entity of gesta entities verify.
-type verified struct {
+type verifyJSON struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
 	Revision uint64 `json:"revision,omitempty"`
@@ -103,9 +103,9 @@ func (c *entitiesVerifyCmd) all(a *app, server *client.Client, kind string, one 
 	return nil
 }
 
-func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key string) (verified, error) {
-	v := verified{Kind: kind, Key: key, Result: stateNone}
-	kept, err := newestKept(a, server, kind, key)
+func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key string) (verifyJSON, error) {
+	v := verifyJSON{Kind: kind, Key: key, Result: stateNone}
+	kept, err := latestSnapshot(a, server, kind, key)
 	if kept == nil || err != nil {
 		return v, err
 	}
@@ -113,7 +113,7 @@ func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key stri
 	made, err := server.State(a.ctx, kind, key, client.AtRevision(kept.Revision), client.FromEvents())
 	switch {
 	case client.CodeOf(err) == client.CodeTrimmed:
-		v.Result = stateAlone
+		v.Result = stateOnlySnapshot
 	case err != nil:
 		return v, err
 	case made.Type != kept.State.Type || made.Version != kept.State.Version:
@@ -127,7 +127,7 @@ func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key stri
 }
 
 // latestSnapshot returns an entity's latest event that has a snapshot, or nil if there is none.
-func newestKept(a *app, server *client.Client, kind, key string) (*client.Recorded, error) {
+func latestSnapshot(a *app, server *client.Client, kind, key string) (*client.Recorded, error) {
 	r := server.Read(a.ctx, client.StreamScope(kind, key), client.ReadOptions{Backwards: true, WithStates: true})
 	defer r.Close()
 	for e, err := range r.All() {

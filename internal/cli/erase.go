@@ -74,7 +74,7 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 		return a.topicHint(server, t.topic, err)
 	}
 	if !c.Yes && !e.Before {
-		return errs.New(errs.Invalid, "%s would be permanently deleted; add --yes to confirm", going(&e))
+		return errs.New(errs.Invalid, "%s would be permanently deleted; add --yes to confirm", deletionPreview(&e))
 	}
 	if c.json() {
 		return a.printJSON(e)
@@ -83,12 +83,12 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 		a.note("nothing to delete in %s: %s already deleted at %s", t, count(e.Events, "event"), timeText(e.Requested))
 		return nil
 	}
-	a.note("deleted %s: %s", t, gone(&e))
+	a.note("deleted %s: %s", t, deletionResult(&e))
 	return nil
 }
 
 // deletionPreview describes the events that would be deleted.
-func going(e *client.Erasure) string {
+func deletionPreview(e *client.Erasure) string {
 	if e.Events == 0 {
 		return "0 events of " + visible(e.Topic+"/"+e.Key)
 	}
@@ -96,7 +96,7 @@ func going(e *client.Erasure) string {
 }
 
 // deletionResult describes the events that were deleted.
-func gone(e *client.Erasure) string {
+func deletionResult(e *client.Erasure) string {
 	if e.State == "requested" {
 		return count(e.Events, "event") + " pending removal"
 	}
@@ -131,7 +131,7 @@ func (c *eraseCmd) Run(a *app) error {
 		a.note("%d of %d streams were already erased", before, len(all))
 	}
 	if len(asked) > 0 {
-		if err := c.say(a, asked); err != nil {
+		if err := c.printSummary(a, asked); err != nil {
 			return err
 		}
 	}
@@ -141,7 +141,7 @@ func (c *eraseCmd) Run(a *app) error {
 
 // printSummary reports how many events were erased, and when the log files will be rewritten. Without --yes, it returns
 // an error that describes what would be erased.
-func (c *eraseCmd) say(a *app, all []client.Erasure) error {
+func (c *eraseCmd) printSummary(a *app, all []client.Erasure) error {
 	n, due := uint64(0), time.Time{}
 	for _, e := range all {
 		if n += e.Events; e.Due.After(due) {
@@ -149,7 +149,7 @@ func (c *eraseCmd) say(a *app, all []client.Erasure) error {
 		}
 	}
 	if !c.Yes {
-		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm", count(n, "event"), count(streamsOf(all), "stream"))
+		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm", count(n, "event"), count(streamCount(all), "stream"))
 	}
 	a.note("erased %s; stream names are kept", count(n, "event"))
 	switch {
@@ -163,7 +163,7 @@ func (c *eraseCmd) say(a *app, all []client.Erasure) error {
 
 // streamCount returns the number of streams that the erasures cover. Erasures of individual events all belong to one
 // stream.
-func streamsOf(all []client.Erasure) uint64 {
+func streamCount(all []client.Erasure) uint64 {
 	if all[0].EventID != "" {
 		return 1
 	}
@@ -208,13 +208,13 @@ func (c *eraseCmd) streams(a *app) (all []target, err error) {
 }
 
 // eraseBatchSize is the maximum number of streams per erase request.
-const mostAtOnce = 1_000
+const eraseBatchSize = 1_000
 
 func (c *eraseCmd) erase(a *app, server *client.Client, streams []target, dry bool) (all []client.Erasure, err error) {
 	o := client.EraseOptions{Events: c.Event, Now: c.Now, DryRun: dry}
 	for len(streams) > 0 {
 		n := 1
-		for n < min(len(streams), mostAtOnce) && streams[n].topic == streams[0].topic {
+		for n < min(len(streams), eraseBatchSize) && streams[n].topic == streams[0].topic {
 			n++
 		}
 		keys := make([]string, n)
@@ -256,7 +256,7 @@ func erasureRow(e *client.Erasure) []string {
 }
 
 // erasurePollInterval is how often gesta erasures --wait checks progress.
-const waitForFiles = time.Second
+const erasurePollInterval = time.Second
 
 func (c *erasuresCmd) Run(a *app) error {
 	server, err := a.connect(c.remote)
@@ -272,13 +272,13 @@ func (c *erasuresCmd) Run(a *app) error {
 		if !c.Wait || !slices.ContainsFunc(all, func(e client.Erasure) bool { return e.State != "erased" }) {
 			return c.print(a, all)
 		}
-		if err := rest(a.ctx, waitForFiles); err != nil {
+		if err := sleep(a.ctx, erasurePollInterval); err != nil {
 			return err
 		}
 	}
 }
 
-func rest(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
 		return nil
@@ -320,11 +320,11 @@ func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 	if err := a.printErasures(c.output, all); err != nil || c.json() {
 		return err
 	}
-	told := map[client.ErasureHolder]bool{}
+	printed := map[client.ErasureHolder]bool{}
 	for _, e := range all {
 		for _, h := range e.Holders {
-			if !told[h] {
-				told[h] = true
+			if !printed[h] {
+				printed[h] = true
 				a.note("%s %s: %s", strings.ReplaceAll(h.Kind, "_", " "), visible(h.Name), visible(h.Reason))
 			}
 		}

@@ -11,9 +11,9 @@ import (
 
 const (
 	// maxStreamsPerFile limits the number of streams in a file, because all of them are held in memory.
-	mostStreams = 1_000_000
+	maxStreamsPerFile = 1_000_000
 	// maxStreamNameLength exceeds the combined length of any valid topic and key.
-	longestName = 64 << 10
+	maxStreamNameLength = 64 << 10
 )
 
 // readStreams reads stream names from a file, one per line. It skips blank lines and lines that start with #. A name
@@ -27,29 +27,29 @@ func (a *app) readStreams(file string) (all []target, err error) {
 		defer s.close()
 	}
 	lines := bufio.NewScanner(s.lines)
-	lines.Buffer(nil, longestName)
-	lines.Split(anyLine)
+	lines.Buffer(nil, maxStreamNameLength)
+	lines.Split(scanAnyLine)
 	for n := 1; lines.Scan(); n++ {
-		t, ok, err := streamIn(lines.Text(), n == 1)
+		t, ok, err := parseStreamLine(lines.Text(), n == 1)
 		if err != nil {
 			return nil, errs.New(errs.Invalid, "%s, line %d: %w", file, n, err)
 		}
 		if !ok {
 			continue
 		}
-		if len(all) == mostStreams {
-			return nil, errs.New(errs.TooLarge, "%s lists more than %d streams; split it into smaller files", file, mostStreams)
+		if len(all) == maxStreamsPerFile {
+			return nil, errs.New(errs.TooLarge, "%s lists more than %d streams; split it into smaller files", file, maxStreamsPerFile)
 		}
 		all = append(all, t)
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return nil, errs.New(errs.Invalid, "%s has a line longer than %d bytes; put one TOPIC/KEY on each line", file, longestName)
+		return nil, errs.New(errs.Invalid, "%s has a line longer than %d bytes; put one TOPIC/KEY on each line", file, maxStreamNameLength)
 	}
 	return all, lines.Err()
 }
 
 // scanAnyLine is a bufio.SplitFunc that accepts \n, \r\n and \r as line endings.
-func anyLine(data []byte, end bool) (advance int, token []byte, err error) {
+func scanAnyLine(data []byte, end bool) (advance int, token []byte, err error) {
 	i := bytes.IndexAny(data, "\r\n")
 	switch {
 	case i < 0 && !end:
@@ -69,7 +69,7 @@ func anyLine(data []byte, end bool) (advance int, token []byte, err error) {
 }
 
 // parseStreamLine parses one line. ok is false for a blank line or a comment.
-func streamIn(line string, first bool) (t target, ok bool, err error) {
+func parseStreamLine(line string, first bool) (t target, ok bool, err error) {
 	if first {
 		line = strings.TrimPrefix(line, string(byteOrderMark))
 	}

@@ -44,7 +44,7 @@ func (c *exportCmd) Run(a *app) error {
 		expected = 0 // the number of matching events is unknown
 	}
 	read := func(states bool) (int64, time.Duration, error) {
-		reader := server.Read(a.ctx, client.TopicScope(c.Topic), c.narrow(client.ReadOptions{From: c.From, WithStates: states}))
+		reader := server.Read(a.ctx, client.TopicScope(c.Topic), c.applyTo(client.ReadOptions{From: c.From, WithStates: states}))
 		defer reader.Close()
 		defer a.noteUnmigrated(reader)
 		return a.export(reader, expected)
@@ -65,7 +65,7 @@ func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed t
 	w := a.World
 	w.ErrTerminal = w.ErrTerminal && !w.OutTerminal
 	p := startProgress(w, "exporting", "events")
-	out := newLines(a.World)
+	out := newJSONLines(a.World)
 	for err == nil {
 		var e *client.Recorded
 		if e, err = reader.Next(); err != nil {
@@ -73,7 +73,7 @@ func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed t
 		}
 		if err = writeEvent(out, e); err == nil {
 			n++
-			p.set(n, shareOf(n, expected))
+			p.set(n, fractionOf(n, expected))
 		}
 	}
 	if errors.Is(err, io.EOF) {
@@ -85,7 +85,7 @@ func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed t
 	return n, p.finish(), err
 }
 
-func writeEvent(out *lines, e *client.Recorded) error {
+func writeEvent(out *jsonLines, e *client.Recorded) error {
 	line, err := cloudevents.MarshalJSON(e)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func writeEvent(out *lines, e *client.Recorded) error {
 	return out.write(line)
 }
 
-func shareOf(n int64, whole uint64) float64 {
+func fractionOf(n int64, whole uint64) float64 {
 	if whole == 0 {
 		return -1
 	}

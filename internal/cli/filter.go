@@ -20,7 +20,7 @@ type filterFlags struct {
 }
 
 // applyTo returns o with the filter applied.
-func (f *filterFlags) narrow(o client.ReadOptions) client.ReadOptions {
+func (f *filterFlags) applyTo(o client.ReadOptions) client.ReadOptions {
 	o.Types, o.Tags, o.KeyPrefix, o.Where = typesOf(f.Type), f.Tag, f.KeyPrefix, f.Where
 	o.Latest = f.Schema == "latest"
 	return o

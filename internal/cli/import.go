@@ -48,7 +48,7 @@ func (c *importCmd) Run(a *app) error {
 		return err
 	}
 	defer from.close()
-	if !a.limited {
+	if !a.timeoutGiven {
 		c.Timeout = forever
 	}
 	server, err := a.connect(c.remote)
@@ -56,11 +56,11 @@ func (c *importCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	grown, err := hasEvents(a.ctx, server, c.Topic)
+	hadEvents, err := hasEvents(a.ctx, server, c.Topic)
 	if err != nil {
 		return err
 	}
-	m := &importer{app: a, server: server, source: from, topic: c.Topic, key: key, keyPath: dataPath(c.KeyFrom), typ: c.Type, skip: c.OnError == "skip", noCreate: c.NoCreate, grown: grown}
+	m := &importer{app: a, server: server, source: from, topic: c.Topic, key: key, keyPath: dataPath(c.KeyFrom), typ: c.Type, skip: c.OnError == "skip", noCreate: c.NoCreate, hadEvents: hadEvents}
 	total, err := m.run()
 	a.noteImported(total)
 	if err == nil && c.json() {
@@ -88,7 +88,7 @@ func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, 
 }
 
 // noteImported prints the summary of an import.
-func (a *app) noteImported(t imported) {
+func (a *app) noteImported(t importTotals) {
 	elapsed := time.Duration(t.Seconds * float64(time.Second))
 	skipped := ""
 	if t.Skipped > 0 {

@@ -20,46 +20,46 @@ import (
 // client.Start preserves the order within each stream, even across retries. It runs as a pipeline of three goroutines:
 // read parses ahead, feed sends, and collect counts the results in order.
 type importer struct {
-	app      *app
-	server   *client.Client
-	source   *lineSource
-	topic    string
-	key      keyFrom
-	keyPath  []string // path of the key in the payload, if the key comes from there
-	typ      string   // event type for plain JSON lines; empty for CloudEvents
-	skip     bool     // continue after an invalid line
-	noCreate bool
-	grown    bool // the topic had events, possibly outside the deduplication window
-	silent   bool // do not report created topics
+	app       *app
+	server    *client.Client
+	source    *lineSource
+	topic     string
+	key       keyFrom
+	keyPath   []string // path of the key in the payload, if the key comes from there
+	typ       string   // event type for plain JSON lines; empty for CloudEvents
+	skip      bool     // continue after an invalid line
+	noCreate  bool
+	hadEvents bool // the topic had events, possibly outside the deduplication window
+	silent    bool // do not report created topics
 
-	usual    limits.Limits // a server's default limits
-	progress *progress
-	window   *window
-	ahead    chan parsedLine
-	streams  *streams // existing events of short streams
-	sent     chan sentLine
-	deleted  deletions
-	sending  sync.Mutex      // held from the check of ctx until the line is queued on sent
-	going    context.Context // canceled by an interrupt or the first fatal error
-	halt     context.CancelCauseFunc
-	answers  context.Context // outlives ctx, so that in-flight appends can complete
+	defaultLimits limits.Limits // a server's default limits
+	progress      *progress
+	window        *window
+	ahead         chan parsedLine
+	streams       *streamCache // existing events of short streams
+	sent          chan sentLine
+	deleted       deletions
+	sending       sync.Mutex      // held from the check of ctx until the line is queued on sent
+	ctx           context.Context // canceled by an interrupt or the first fatal error
+	halt          context.CancelCauseFunc
+	inFlightCtx   context.Context // outlives ctx, so that in-flight appends can complete
 
-	looking atomic.Bool // feed is waiting for the lookup of the next event
+	awaitingLookup atomic.Bool // feed is waiting for the lookup of the next event
 
 	mu    sync.Mutex
-	total imported
+	total importTotals
 }
 
 // sentLine is a line whose append is in flight.
 type sentLine struct {
-	number  int
-	share   float64
-	known   string // the event's ID if the lookup found it
-	pending *client.Pending
+	number   int
+	fraction float64
+	known    string // the event's ID if the lookup found it
+	pending  *client.Pending
 }
 
 // importTotals holds the results of an import. It is also the JSON output.
-type imported struct {
+type importTotals struct {
 	Topic   string  `json:"topic"`
 	Lines   int     `json:"lines"`   // valid and invalid lines, excluding blank ones
 	New     int64   `json:"new"`     // events written by this import
@@ -71,26 +71,26 @@ type imported struct {
 const (
 	// maxInFlight limits the number of in-flight events. It is large enough to fill the server's batches and small
 	// enough to keep the bookkeeping cheap. The client limits their total size.
-	sentMost = 4096
+	maxInFlight = 4096
 	// interruptGracePeriod is how long an interrupted import waits for outstanding responses.
-	afterInterrupt = 5 * time.Second
+	interruptGracePeriod = 5 * time.Second
 )
 
 // run imports the whole input. The totals are accurate even if it returns an error.
-func (m *importer) run() (imported, error) {
-	m.total.Topic, m.usual = m.topic, limits.Default()
-	m.window, m.ahead, m.sent = newWindow(sentMost), make(chan parsedLine, lookedUp), make(chan sentLine, sentMost)
+func (m *importer) run() (importTotals, error) {
+	m.total.Topic, m.defaultLimits = m.topic, limits.Default()
+	m.window, m.ahead, m.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
 	m.progress, m.deleted = startProgress(m.app.World, "importing", "events"), newDeletions()
-	m.streams = newStreams(m.server, m.topic)
-	m.going, m.halt = context.WithCancelCause(m.app.ctx)
+	m.streams = newStreamCache(m.server, m.topic)
+	m.ctx, m.halt = context.WithCancelCause(m.app.ctx)
 	defer m.halt(nil)
-	var giveUp context.CancelFunc
-	m.answers, giveUp = context.WithCancel(context.WithoutCancel(m.app.ctx))
-	defer giveUp()
-	release := context.AfterFunc(m.app.ctx, func() { time.AfterFunc(afterInterrupt, giveUp) })
+	var cancel context.CancelFunc
+	m.inFlightCtx, cancel = context.WithCancel(context.WithoutCancel(m.app.ctx))
+	defer cancel()
+	release := context.AfterFunc(m.app.ctx, func() { time.AfterFunc(interruptGracePeriod, cancel) })
 	defer release()
 
-	go m.watch()
+	go m.watchStalls()
 	go m.read() // in its own goroutine, because reading a pipe may block forever
 	go func() {
 		if err := m.feed(); err != nil {
@@ -103,32 +103,32 @@ func (m *importer) run() (imported, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.total.Seconds = elapsed.Seconds()
-	return m.total, context.Cause(m.going)
+	return m.total, context.Cause(m.ctx)
 }
 
 // stallNoticeDelay is how long the server must be unresponsive before the user is notified.
-const silentFor = 3 * time.Second
+const stallNoticeDelay = 3 * time.Second
 
 // watchStalls prints one notice per outage while the import is blocked on a lookup. The client itself reports blocked
 // appends.
-func (m *importer) watch() {
-	tick := time.NewTicker(silentFor / 4)
+func (m *importer) watchStalls() {
+	tick := time.NewTicker(stallNoticeDelay / 4)
 	defer tick.Stop()
 	var last int64
-	for since, said := time.Now(), false; ; {
+	for since, notified := time.Now(), false; ; {
 		select {
 		case <-tick.C:
-		case <-m.going.Done():
+		case <-m.ctx.Done():
 			return
 		}
 		m.mu.Lock()
 		done := m.total.New + m.total.Known + m.total.Skipped
 		m.mu.Unlock()
-		switch waits := m.looking.Load() && !m.window.busy(); {
+		switch waits := m.awaitingLookup.Load() && !m.window.busy(); {
 		case !waits || done != last:
-			since, said, last = time.Now(), false, done
-		case !said && time.Since(since) >= silentFor:
-			said = true
+			since, notified, last = time.Now(), false, done
+		case !notified && time.Since(since) >= stallNoticeDelay:
+			notified = true
 			m.app.noteAbove(m.progress, "gesta: the server is unavailable; waiting to resume the import")
 		}
 	}
@@ -139,36 +139,36 @@ func (m *importer) feed() error {
 	for {
 		select {
 		case l, more := <-m.ahead:
-			if !more || l.broken != nil {
-				return l.broken
+			if !more || l.readErr != nil {
+				return l.readErr
 			}
-			if err := m.line(&l); err != nil {
+			if err := m.handleLine(&l); err != nil {
 				return err
 			}
-		case <-m.going.Done():
+		case <-m.ctx.Done():
 			return nil
 		}
 	}
 }
 
 // handleLine sends one line's event, or handles its parse error.
-func (m *importer) line(l *parsedLine) error {
-	m.count(func(t *imported) { t.Lines++ })
-	if l.bad != nil {
-		return m.bad(l.number, l.bad)
+func (m *importer) handleLine(l *parsedLine) error {
+	m.count(func(t *importTotals) { t.Lines++ })
+	if l.parseErr != nil {
+		return m.handleBadLine(l.number, l.parseErr)
 	}
 	// Send the first event, and any event that exceeds a default limit, with nothing else in flight. These are likely
 	// to be rejected, and later lines must then not be written.
-	alone := m.total.Lines == 1 || isGreat(l.key, &l.event, &m.usual)
+	alone := m.total.Lines == 1 || exceedsLimits(l.key, &l.event, &m.defaultLimits)
 	if alone {
-		if err := m.window.idle(m.going); err != nil {
+		if err := m.window.idle(m.ctx); err != nil {
 			return err
 		}
 	}
 	if err := m.send(l); err != nil || !alone {
 		return err
 	}
-	return m.window.idle(m.going)
+	return m.window.idle(m.ctx)
 }
 
 // parse extracts the event and key from a line. The line's revision and snapshot are kept only if the key is unchanged,
@@ -182,7 +182,7 @@ func (m *importer) parse(text []byte, into *parsedLine) error {
 		into.event.ID = m.source.lineID()
 	}
 	if into.key, err = m.key(r.Key, &into.event); err == nil && into.key == r.Key {
-		into.begins, into.state = r.Revision, r.State
+		into.firstRevision, into.state = r.Revision, r.State
 	}
 	return err
 }
@@ -204,7 +204,7 @@ func (m *importer) event(text []byte) (eventwire.Recorded, error) {
 func (l *parsedLine) append(topic string, expect client.Expect) client.Append {
 	a := client.Append{Topic: topic, Key: l.key, Expect: expect, Events: []client.Event{l.event}}
 	if expect == client.Any() {
-		a.FirstRevision = l.begins
+		a.FirstRevision = l.firstRevision
 	}
 	if s := l.state; s != nil {
 		a.States = []client.EntityState{{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data}}
@@ -213,7 +213,7 @@ func (l *parsedLine) append(topic string, expect client.Expect) client.Append {
 }
 
 // exceedsLimits reports whether an event exceeds any of the given limits.
-func isGreat(key string, e *client.Event, l *limits.Limits) bool {
+func exceedsLimits(key string, e *client.Event, l *limits.Limits) bool {
 	metadata := 0
 	for name, value := range e.Metadata {
 		metadata += len(name) + len(value)
@@ -224,35 +224,35 @@ func isGreat(key string, e *client.Event, l *limits.Limits) bool {
 
 // send starts the append for a line, unless the import has stopped.
 func (m *importer) send(l *parsedLine) error {
-	expect, err := m.expectation(m.going, l)
+	expect, err := m.expectation(m.ctx, l)
 	if err != nil {
 		return err
 	}
-	if err := m.window.enter(m.going); err != nil {
+	if err := m.window.enter(m.ctx); err != nil {
 		return err
 	}
 	m.sending.Lock()
 	defer m.sending.Unlock()
-	if err := m.going.Err(); err != nil {
+	if err := m.ctx.Err(); err != nil {
 		m.window.leave()
 		return err
 	}
-	line := sentLine{number: l.number, share: l.share}
+	line := sentLine{number: l.number, fraction: l.fraction}
 	known := expect != client.Any()
 	if known {
 		line.known = l.event.ID
 	}
-	options := m.options(m.deleted.follow(l.key, &l.event, known))
-	line.pending = m.server.Start(m.answers, []client.Append{l.append(m.topic, expect)}, options...)
+	options := m.options(m.deleted.observe(l.key, &l.event, known))
+	line.pending = m.server.Start(m.inFlightCtx, []client.Append{l.append(m.topic, expect)}, options...)
 	m.sent <- line
 	return nil
 }
 
-func (m *importer) options(newLife bool) (options []client.AppendOption) {
+func (m *importer) options(recreate bool) (options []client.AppendOption) {
 	if m.noCreate {
 		options = append(options, client.NoCreate())
 	}
-	if newLife {
+	if recreate {
 		options = append(options, client.NewLife())
 	}
 	return options
@@ -267,7 +267,7 @@ func (m *importer) collect() {
 				return
 			}
 			m.outcome(line)
-		case <-m.going.Done():
+		case <-m.ctx.Done():
 			m.sending.Lock() // any later send sees that the import has stopped
 			defer m.sending.Unlock()
 			m.collectRest()
@@ -292,12 +292,12 @@ func (m *importer) collectRest() {
 
 func (m *importer) outcome(line sentLine) {
 	defer m.window.leave()
-	result, err := line.pending.Wait(m.answers)
+	result, err := line.pending.Wait(m.inFlightCtx)
 	if err != nil {
 		if client.CodeOf(err) == client.CodeConflict && line.known != "" {
-			err = otherContent(line.known)
+			err = contentMismatchError(line.known)
 		}
-		m.refused(line.number, err)
+		m.handleRejection(line.number, err)
 		return
 	}
 	if !m.silent {
@@ -305,22 +305,22 @@ func (m *importer) outcome(line sentLine) {
 			m.app.noteAbove(m.progress, "created topic %s", topic)
 		}
 	}
-	m.count(func(t *imported) {
+	m.count(func(t *importTotals) {
 		if result.Repeated {
 			t.Known++
 		} else {
 			t.New++
 		}
-		m.progress.set(t.New+t.Known, line.share)
+		m.progress.set(t.New+t.Known, line.fraction)
 	})
 }
 
 // handleRejection handles a failed append. An error that is specific to the event may be skipped, and any other error
 // stops the import. Only the first fatal error is reported, because later ones are its consequences.
-func (m *importer) refused(number int, err error) {
+func (m *importer) handleRejection(number int, err error) {
 	switch code, _ := codeOf(err); code {
 	case errs.Invalid, errs.TooLarge, errs.Rejected, errs.Conflict, errs.Gone: // Gone means that the stream was deleted
-		err = m.bad(number, err)
+		err = m.handleBadLine(number, err)
 	default:
 		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
 	}
@@ -331,7 +331,7 @@ func (m *importer) refused(number int, err error) {
 
 // handleBadLine reports and skips an invalid line if --on-error is skip. Otherwise it returns the error that stops the
 // import.
-func (m *importer) bad(number int, err error) error {
+func (m *importer) handleBadLine(number int, err error) error {
 	if !m.skip {
 		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
 		if errors.As(err, new(hinted)) {
@@ -339,13 +339,13 @@ func (m *importer) bad(number int, err error) error {
 		}
 		return withHint(err, "fix the line and run the import again (already imported events are skipped), or pass --on-error skip")
 	}
-	m.count(func(t *imported) { t.Skipped++ })
+	m.count(func(t *importTotals) { t.Skipped++ })
 	code, message := codeOf(err)
 	m.app.noteAbove(m.progress, "line %d skipped: %s: %s", number, code, message)
 	return nil
 }
 
-func (m *importer) count(change func(*imported)) {
+func (m *importer) count(change func(*importTotals)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change(&m.total)

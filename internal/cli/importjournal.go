@@ -69,7 +69,7 @@ func (c *importJournalCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if !a.limited {
+	if !a.timeoutGiven {
 		c.Timeout = forever
 	}
 	server, err := a.connect(c.remote)
@@ -96,12 +96,12 @@ func (c *importJournalCmd) Run(a *app) error {
 	elapsed := i.progress.finish()
 	i.total.Seconds = elapsed.Seconds()
 	if err != nil {
-		return i.explain(err)
+		return i.addHint(err)
 	}
 	if c.json() {
 		return a.printJSON(i.total)
 	}
-	i.total.say(a, elapsed)
+	i.total.print(a, elapsed)
 	return nil
 }
 
@@ -113,11 +113,11 @@ type journalImport struct {
 	server   *client.Client
 	to       *entityLog
 	progress *progress
-	total    journalImported
+	total    journalTotals
 }
 
 // journalTotals holds the results of a journal import. It is also the JSON output.
-type journalImported struct {
+type journalTotals struct {
 	DryRun   bool  `json:"dry_run,omitempty"`
 	Events   int64 `json:"events"` // events in the journal, except omitted ones
 	New      int64 `json:"new"`    // events written by this run
@@ -140,7 +140,7 @@ type importedReadSide struct {
 }
 
 func (i *journalImport) step(verb string) journal.Step {
-	return func(events int64, share float64) { i.progress.setPhase(verb, events, share) }
+	return func(events int64, fraction float64) { i.progress.setPhase(verb, events, fraction) }
 }
 
 func (i *journalImport) run(settings chiefofstate.Settings) error {
@@ -164,14 +164,14 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err != nil {
 		return err
 	}
-	over, err := i.ended(ctx)
+	over, err := i.alreadyCompleted(ctx)
 	if err != nil {
 		return err
 	}
 	if over && next.Whole { // its read sides may have advanced since, so only verify
 		return i.compare(ctx, plan)
 	}
-	if err := i.letWrite(ctx); err != nil {
+	if err := i.allowAppends(ctx); err != nil {
 		return err
 	}
 	if err := i.mark(ctx, journal.Began); err != nil {
@@ -188,7 +188,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	}
 	sides := readSideImport{server: i.server, tags: settings.Tags, defined: defined, places: map[journal.Place]string{}}
 	for _, side := range plan.ReadSides {
-		if err := sides.bring(ctx, side); err != nil {
+		if err := sides.importOne(ctx, side); err != nil {
 			return fmt.Errorf("read side %s: %w", side.Name, err)
 		}
 	}
@@ -198,7 +198,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 // allowAppends makes the topic accept the import's appends. A topic that only the handler may write to belongs to a
 // server that has served clients before. The import is refused while that server is serving, because clients would see
 // entities without their history.
-func (i *journalImport) letWrite(ctx context.Context) error {
+func (i *journalImport) allowAppends(ctx context.Context) error {
 	declared, err := i.server.Resource(ctx, "topic", chiefofstate.Topic)
 	if client.CodeOf(err) == client.CodeNotFound {
 		return nil
@@ -231,7 +231,7 @@ func (i *journalImport) letWrite(ctx context.Context) error {
 }
 
 // alreadyCompleted reports whether an earlier import ran to completion.
-func (i *journalImport) ended(ctx context.Context) (bool, error) {
+func (i *journalImport) alreadyCompleted(ctx context.Context) (bool, error) {
 	r := i.server.Read(ctx, client.TopicScope(journal.Marks), client.ReadOptions{Backwards: true, Limit: 1})
 	defer r.Close()
 	e, err := r.Next()
@@ -254,7 +254,7 @@ func (i *journalImport) mark(ctx context.Context, what string) error {
 	return err
 }
 
-func (t *journalImported) plan(p *journal.Plan) {
+func (t *journalTotals) plan(p *journal.Plan) {
 	t.Events, t.Entities, t.ReadSides = p.Events, p.Entities, []importedReadSide{}
 	t.Incomplete, t.LeftOut, t.Without = p.Gaps, p.LeftOut, p.Without
 	for _, s := range p.ReadSides {
@@ -269,7 +269,7 @@ func (t *journalImported) plan(p *journal.Plan) {
 }
 
 // addHint adds recovery advice to an import error.
-func (i *journalImport) explain(err error) error {
+func (i *journalImport) addHint(err error) error {
 	const again = "run the same import again to resume"
 	if i.app.ctx.Err() != nil {
 		return withHint(err, "interrupted: "+again)
@@ -284,10 +284,10 @@ func (i *journalImport) explain(err error) error {
 }
 
 // maxListedEntities limits how many entities the summary lists by name.
-const mostNamed = 20
+const maxListedEntities = 20
 
 // print prints the summary of the import.
-func (t *journalImported) say(a *app, elapsed time.Duration) {
+func (t *journalTotals) print(a *app, elapsed time.Duration) {
 	took := secondsText(elapsed)
 	what := count(uint64(t.Events), "event") + " of " + entities(t.Entities)
 	sides := count(uint64(len(t.ReadSides)), "read side")
@@ -298,7 +298,7 @@ func (t *journalImported) say(a *app, elapsed time.Duration) {
 			thousands(uint64(t.New)), count(uint64(t.States), "state"), sides, took)
 	}
 	for n, entity := range slices.Sorted(maps.Keys(t.Incomplete)) {
-		if n == mostNamed {
+		if n == maxListedEntities {
 			a.note("%s not shown also have incomplete histories; use -o json to list them all", entities(int64(len(t.Incomplete)-n)))
 			break
 		}

@@ -93,7 +93,7 @@ func TestImportJournal(t *testing.T) {
 	if got.code != 0 {
 		t.Fatalf("%+v", got)
 	}
-	var total journalImported
+	var total journalTotals
 	if err := json.Unmarshal([]byte(got.out), &total); err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +146,7 @@ func (o old) compare(t *testing.T, c *client.Client, events int64) {
 
 // inPlace runs a node in the place of Chief of State, with the journal's variables, until the test ends. It gives
 // where the node itself listens at once, and where clients of Chief of State do when they are served.
-func (o old) inPlace(t *testing.T, folder string, writeSide int) (addr string, served <-chan string) {
+func (o old) inPlace(t *testing.T, dir string, writeSide int) (addr string, served <-chan string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	log, said := io.Pipe()
@@ -156,7 +156,7 @@ func (o old) inPlace(t *testing.T, folder string, writeSide int) (addr string, s
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0",
 			"--http", "127.0.0.1:0",
-			"--data", folder}, World{Out: io.Discard, Err: said, Environ: environ})
+			"--data", dir}, World{Out: io.Discard, Err: said, Environ: environ})
 		said.Close()
 	}()
 	t.Cleanup(func() {
@@ -391,13 +391,13 @@ func TestEntitiesGoOnAfterAnImport(t *testing.T) {
 // TestImportIntoAServerThatServes is refused before anything is written. When the server starts again and knows of
 // the journal, it goes.
 func TestImportIntoAServerThatServes(t *testing.T) {
-	o, folder := oldJournal(t), t.TempDir()
+	o, dir := oldJournal(t), t.TempDir()
 	if err := o.Use(t.Context(), 2, 6); err != nil {
 		t.Fatal(err)
 	}
 	write := served(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, next{}) })
 	t.Run("it serves", func(t *testing.T) {
-		addr, opened := old{}.inPlace(t, folder, write)
+		addr, opened := old{}.inPlace(t, dir, write)
 		<-opened
 		c, err := client.New(client.Options{Addrs: []string{addr}})
 		if err != nil {
@@ -418,7 +418,7 @@ func TestImportIntoAServerThatServes(t *testing.T) {
 		}
 	})
 	t.Run("it waits", func(t *testing.T) {
-		addr, opened := o.inPlace(t, folder, write)
+		addr, opened := o.inPlace(t, dir, write)
 		if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {
 			t.Fatalf("%+v", got)
 		}

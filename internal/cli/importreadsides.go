@@ -23,18 +23,18 @@ type readSideImport struct {
 
 // importOne creates the subscription for a read side and restores its checkpoints. Its failure policy is suspended,
 // because that policy had no effect in Chief of State.
-func (r *readSideImport) bring(ctx context.Context, side *journal.ReadSide) error {
+func (r *readSideImport) importOne(ctx context.Context, side *journal.ReadSide) error {
 	spec := r.spec(side.Name)
 	disabled := spec.Disabled
 	spec.Disabled = true // deliver nothing until every checkpoint is set
-	if err := r.declare(ctx, side.Name, spec); err != nil {
+	if err := r.apply(ctx, side.Name, spec); err != nil {
 		return err
 	}
 	if err := r.server.ResumeWithoutPolicy(ctx, side.Name); err != nil {
 		return err
 	}
 	for tag, place := range side.Places {
-		if err := r.place(ctx, side.Name, uint32(tag), place); err != nil {
+		if err := r.setCheckpoint(ctx, side.Name, uint32(tag), place); err != nil {
 			return err
 		}
 		if !side.Paused[tag] {
@@ -48,7 +48,7 @@ func (r *readSideImport) bring(ctx context.Context, side *journal.ReadSide) erro
 		return nil
 	}
 	spec.Disabled = false
-	return r.declare(ctx, side.Name, spec)
+	return r.apply(ctx, side.Name, spec)
 }
 
 // spec returns the subscription for a read side. A read side without a definition gets a placeholder handler, which the
@@ -63,7 +63,7 @@ func (r *readSideImport) spec(name string) *resource.Subscription {
 		Port: 1}}).Spec(r.tags)
 }
 
-func (r *readSideImport) declare(ctx context.Context, name string, spec *resource.Subscription) error {
+func (r *readSideImport) apply(ctx context.Context, name string, spec *resource.Subscription) error {
 	text, err := json.Marshal(struct {
 		Kind string `json:"kind"`
 		Name string `json:"name"`
@@ -76,7 +76,7 @@ func (r *readSideImport) declare(ctx context.Context, name string, spec *resourc
 }
 
 // setCheckpoint sets the checkpoint of a tag's lane to just after an event.
-func (r *readSideImport) place(ctx context.Context, name string, tag uint32, at journal.Place) error {
+func (r *readSideImport) setCheckpoint(ctx context.Context, name string, tag uint32, at journal.Place) error {
 	from := "start"
 	if at.Revision > 0 {
 		position, err := r.position(ctx, at)

@@ -11,11 +11,11 @@ import (
 
 // streamCache caches the events that short streams contained before the import reached them, so that those events need
 // no individual lookups. Events that the import itself writes are covered by the server's deduplication.
-type streams struct {
+type streamCache struct {
 	read func(ctx context.Context, key string, most int) eventReader
 
 	mu     sync.Mutex
-	known  map[string]history
+	known  map[string]streamIndex
 	events int // total number of cached events
 }
 
@@ -26,28 +26,28 @@ type eventReader interface {
 }
 
 // streamIndex maps a stream's events to their revisions. It is nil if the stream is too long to cache.
-type history map[eventName]uint64
+type streamIndex map[eventIdentity]uint64
 
 // eventIdentity identifies an event within a stream.
-type eventName struct{ id, source string }
+type eventIdentity struct{ id, source string }
 
 const (
 	// shortStream and shortBytes are the maximum event count and payload size of a stream that is cached.
 	shortStream = 100
 	shortBytes  = 1 << 20
 	// maxCachedEvents limits the total size of the cache.
-	knownEvents = 500_000
+	maxCachedEvents = 500_000
 )
 
-func newStreams(server *client.Client, topic string) *streams {
-	return &streams{known: map[string]history{}, read: func(ctx context.Context, key string, most int) eventReader {
-		return server.Read(ctx, client.StreamScope(topic, key), client.ReadOptions{Limit: uint64(most)})
+func newStreamCache(server *client.Client, topic string) *streamCache {
+	return &streamCache{known: map[string]streamIndex{}, read: func(ctx context.Context, key string, limit int) eventReader {
+		return server.Read(ctx, client.StreamScope(topic, key), client.ReadOptions{Limit: uint64(limit)})
 	}}
 }
 
 // find returns the revision of an existing event, or 0 if the stream does not have it. sure is false if the stream is
 // too long to cache, in which case the caller must look the event up.
-func (s *streams) find(ctx context.Context, key string, e *client.Event) (revision uint64, sure bool, err error) {
+func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (revision uint64, sure bool, err error) {
 	s.mu.Lock()
 	had, known := s.known[key]
 	s.mu.Unlock()
@@ -57,13 +57,13 @@ func (s *streams) find(ctx context.Context, key string, e *client.Event) (revisi
 		}
 		s.remember(key, had)
 	}
-	return had[eventName{e.ID, e.Source}], had != nil, nil
+	return had[eventIdentity{e.ID, e.Source}], had != nil, nil
 }
 
-func (s *streams) readAll(ctx context.Context, key string) (history, error) {
+func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, error) {
 	r := s.read(ctx, key, shortStream+1)
 	defer r.Close()
-	had := history{}
+	had := streamIndex{}
 	for size := 0; ; {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) || client.CodeOf(err) == client.CodeNotFound {
@@ -72,17 +72,17 @@ func (s *streams) readAll(ctx context.Context, key string) (history, error) {
 		if err != nil {
 			return nil, err
 		}
-		had[eventName{e.ID, e.Source}] = e.Revision
+		had[eventIdentity{e.ID, e.Source}] = e.Revision
 		if size += len(e.Data); len(had) > shortStream || size > shortBytes {
 			return nil, nil
 		}
 	}
 }
 
-func (s *streams) remember(key string, had history) {
+func (s *streamCache) remember(key string, had streamIndex) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.events += len(had) + 1; s.events > knownEvents {
+	if s.events += len(had) + 1; s.events > maxCachedEvents {
 		clear(s.known)
 		s.events = len(had) + 1
 	}

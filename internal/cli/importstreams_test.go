@@ -30,7 +30,7 @@ func (*fromList) Close() error { return nil }
 // TestStreamsOfAnImport reads a short stream once for all its events, and leaves those of a long one to be looked up.
 func TestStreamsOfAnImport(t *testing.T) {
 	sizes, reads, broken := map[string]int{"short": 3, "full": shortStream, "long": shortStream + 1}, 0, io.EOF
-	s := &streams{known: map[string]history{}, read: func(_ context.Context, key string, most int) eventReader {
+	s := &streamCache{known: map[string]streamIndex{}, read: func(_ context.Context, key string, most int) eventReader {
 		reads++
 		l := &fromList{broken: broken}
 		for i := range min(sizes[key], most) {
@@ -58,7 +58,7 @@ func TestStreamsOfAnImport(t *testing.T) {
 	if _, _, err := s.find(t.Context(), "other", &client.Event{ID: "1"}); !errors.Is(err, broken) {
 		t.Error(err)
 	}
-	s.events, broken = knownEvents, io.EOF
+	s.events, broken = maxCachedEvents, io.EOF
 	if _, _, err := s.find(t.Context(), "other", &client.Event{ID: "1"}); err != nil || len(s.known) != 1 {
 		t.Errorf("%d streams are remembered, %v", len(s.known), err)
 	}

@@ -5,7 +5,7 @@ import "encoding/json"
 // listing prints objects as table rows or JSON lines. It stops at a limit or, in a terminal, after one page.
 type listing struct {
 	app   *app
-	lines *lines
+	lines *jsonLines
 	table *table
 	noun  string
 	limit uint64 // 0 means no limit
@@ -16,12 +16,12 @@ type listing struct {
 func newListing(a *app, o output, limit uint64, noun string, columns ...column) *listing {
 	l := &listing{app: a, noun: noun, limit: limit}
 	if o.json() {
-		l.lines = newLines(a.World)
+		l.lines = newJSONLines(a.World)
 		return l
 	}
 	l.table = newTable(a.Out, o.width(a.World), columns...)
-	if l.limit == 0 && o.cutting(a.World) {
-		l.limit, l.paged = page, true
+	if l.limit == 0 && o.truncates(a.World) {
+		l.limit, l.paged = pageRows, true
 	}
 	return l
 }
@@ -48,12 +48,12 @@ func (l *listing) add(object any, row ...string) (bool, error) {
 
 // end flushes the output. If the listing is empty, it prints emptyMessage or, if a prefix was given, a message that no
 // names match the prefix.
-func (l *listing) end(prefix, nothing string) error {
+func (l *listing) end(prefix, emptyMessage string) error {
 	switch {
 	case l.n == 0 && prefix != "":
 		l.app.note("no %s found with prefix %s", l.noun, shellWord(prefix))
 	case l.n == 0:
-		l.app.note("%s", nothing)
+		l.app.note("%s", emptyMessage)
 	}
 	return l.flush()
 }
@@ -66,7 +66,7 @@ func (l *listing) flush() error {
 }
 
 // printDetails prints alternating names and values as a two-column table.
-func (a *app) facts(o output, pairs ...string) error {
+func (a *app) printDetails(o output, pairs ...string) error {
 	t := newTable(a.Out, o.width(a.World), column{}, column{min: 10})
 	t.bare = true
 	for i := 0; i+1 < len(pairs); i += 2 {

@@ -28,7 +28,7 @@ Examples:
 }
 
 func (c *loginCmd) Run(a *app) error {
-	token, err := a.givenToken(c.TokenFile)
+	token, err := a.readLoginToken(c.TokenFile)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (c *loginCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if err := a.tryToken(c.remote, token); err != nil {
+	if err := a.verifyToken(c.remote, token); err != nil {
 		return err
 	}
 	if kept.Tokens == nil {
@@ -53,14 +53,14 @@ func (c *loginCmd) Run(a *app) error {
 		return errs.New(errs.Invalid, "cannot save the token: %w", err)
 	}
 	a.note("saved the token for %s in %s", strings.Join(c.Addr, ", "), file)
-	if a.variable("GESTA_TOKEN", "") != "" {
+	if a.getenv("GESTA_TOKEN", "") != "" {
 		a.note("GESTA_TOKEN is set and takes precedence; unset it to use the saved token")
 	}
 	return nil
 }
 
 // readLoginToken reads the token to save from a file, a terminal prompt or standard input.
-func (a *app) givenToken(file string) (string, error) {
+func (a *app) readLoginToken(file string) (string, error) {
 	var text []byte
 	var err error
 	from := "standard input"
@@ -72,7 +72,7 @@ func (a *app) givenToken(file string) (string, error) {
 		a.note("Token (input is hidden):")
 		text, err = term.ReadPassword(int(keyboard.Fd()))
 	case a.In != nil:
-		text, err = io.ReadAll(io.LimitReader(a.In, longestToken))
+		text, err = io.ReadAll(io.LimitReader(a.In, maxTokenLength))
 	}
 	if err != nil {
 		return "", err
@@ -82,10 +82,10 @@ func (a *app) givenToken(file string) (string, error) {
 }
 
 // maxTokenLength limits how much is read for a token. OIDC tokens that list many groups can be large.
-const longestToken = 64 << 10
+const maxTokenLength = 64 << 10
 
 // verifyToken checks that the server accepts a token.
-func (a *app) tryToken(r remote, token string) error {
+func (a *app) verifyToken(r remote, token string) error {
 	r.TokenFile = ""
 	options, err := a.clientOptions(r)
 	if err != nil {

@@ -53,7 +53,7 @@ func TestLoginKeepsAToken(t *testing.T) {
 func shownTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
 	t.Helper()
 	o := client.Options{Addrs: []string{addr}}
-	if err := (&app{World: World{Environ: environ}}).prove(&o, file); err != nil {
+	if err := (&app{World: World{Environ: environ}}).setCredentials(&o, file); err != nil {
 		return "", false, err
 	}
 	switch {
@@ -70,14 +70,14 @@ func shownTo(t *testing.T, environ []string, file, addr string) (token string, l
 
 // TestOneTokenCounts: what was given is the only one that is sent, in this order.
 func TestOneTokenCounts(t *testing.T) {
-	folder := t.TempDir()
-	file, kept := filepath.Join(folder, "token"), filepath.Join(folder, "kept.json")
+	dir := t.TempDir()
+	file, kept := filepath.Join(dir, "token"), filepath.Join(dir, "kept.json")
 	for name, text := range map[string]string{"token": "from-file\n", "admin.token": "from-node\n", "kept.json": `{"tokens":{"a:1":"from-login"}}`, "empty": "\n"} {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	all := []string{"GESTA_TOKEN=from-variable", "GESTA_CREDENTIALS=" + kept, "GESTA_DATA=" + folder}
+	all := []string{"GESTA_TOKEN=from-variable", "GESTA_CREDENTIALS=" + kept, "GESTA_DATA=" + dir}
 	for _, c := range []struct {
 		environ    []string
 		file, addr string
@@ -94,7 +94,7 @@ func TestOneTokenCounts(t *testing.T) {
 			t.Errorf("%+v: %q %v %v", c, token, local, err)
 		}
 	}
-	for _, missing := range []string{filepath.Join(folder, "empty"), filepath.Join(folder, "nothing")} {
+	for _, missing := range []string{filepath.Join(dir, "empty"), filepath.Join(dir, "nothing")} {
 		if _, _, err := shownTo(t, all, missing, "a:1"); err == nil {
 			t.Error(missing, "is a token")
 		}

@@ -85,14 +85,14 @@ func commandPage(top *kong.Node, version string) string {
 		for _, f := range n.Flags {
 			switch {
 			case f.Hidden || f.Name == "help":
-			case slices.Contains(shared, f.Name) && !ownForm(f):
+			case slices.Contains(commonFlags, f.Name) && !overridesCommonFlag(f):
 				common[f.Name] = f
 			default:
 				p.flag(f)
 			}
 		}
 	})
-	for _, name := range shared {
+	for _, name := range commonFlags {
 		if f := common[name]; f != nil {
 			p.section("COMMON FLAGS")
 			p.flag(f)

@@ -12,7 +12,7 @@ func nearest(name string, names []string) []string {
 	var found []candidate
 	allowed := min(max(len(name)/3, 1), 3)
 	for _, n := range names {
-		d := distance(name, n)
+		d := editDistance(name, n)
 		if d <= allowed || len(name) >= 3 && len(n) > len(name) && n[:len(name)] == name {
 			found = append(found, candidate{n, d})
 		}
@@ -27,7 +27,7 @@ func nearest(name string, names []string) []string {
 
 // editDistance returns the number of insertions, deletions, substitutions and adjacent transpositions of bytes that
 // turn a into b.
-func distance(a, b string) int {
+func editDistance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j

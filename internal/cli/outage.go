@@ -10,21 +10,21 @@ import (
 
 // outageLogger is a slog.Handler for the messages that the client logs while it waits for a server. It prints one line
 // per outage, and passes every failed attempt to onUnreachable.
-type outages struct{ *app }
+type outageLogger struct{ *app }
 
-func (outages) Enabled(context.Context, slog.Level) bool { return true }
-func (o outages) WithAttrs([]slog.Attr) slog.Handler     { return o }
-func (o outages) WithGroup(string) slog.Handler          { return o }
+func (outageLogger) Enabled(context.Context, slog.Level) bool { return true }
+func (o outageLogger) WithAttrs([]slog.Attr) slog.Handler     { return o }
+func (o outageLogger) WithGroup(string) slog.Handler          { return o }
 
 // Handle implements slog.Handler.
-func (o outages) Handle(_ context.Context, r slog.Record) error {
+func (o outageLogger) Handle(_ context.Context, r slog.Record) error {
 	line := r.Message
 	r.Attrs(func(a slog.Attr) bool {
 		line += ": " + a.Value.String()
 		return true
 	})
-	if o.lost != nil {
-		o.lost(line)
+	if o.onUnreachable != nil {
+		o.onUnreachable(line)
 	}
 	if r.Level >= slog.LevelWarn {
 		o.note("gesta: %s", line)
@@ -33,21 +33,21 @@ func (o outages) Handle(_ context.Context, r slog.Record) error {
 }
 
 // outageTimer cancels a command when an outage lasts longer than --timeout.
-type patience struct {
-	most   time.Duration
-	giveUp context.CancelCauseFunc
-	timer  *time.Timer // nil unless an outage is in progress
+type outageTimer struct {
+	timeout time.Duration
+	cancel  context.CancelCauseFunc
+	timer   *time.Timer // nil unless an outage is in progress
 }
 
-func (p *patience) begin(why string) {
+func (p *outageTimer) begin(why string) {
 	if p.timer == nil {
-		p.timer = time.AfterFunc(p.most, func() {
-			p.giveUp(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", p.most, why))
+		p.timer = time.AfterFunc(p.timeout, func() {
+			p.cancel(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", p.timeout, why))
 		})
 	}
 }
 
-func (p *patience) end() {
+func (p *outageTimer) end() {
 	if p.timer != nil {
 		p.timer.Stop()
 		p.timer = nil

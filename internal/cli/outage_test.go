@@ -143,8 +143,8 @@ func TestCursorStandsBehindWhatWasSearched(t *testing.T) {
 }
 
 func TestPatience(t *testing.T) {
-	ctx, giveUp := context.WithCancelCause(t.Context())
-	p := &patience{most: time.Nanosecond, giveUp: giveUp}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	p := &outageTimer{timeout: time.Nanosecond, cancel: cancel}
 	p.end()
 	p.begin("the reason")
 	<-ctx.Done()
@@ -153,7 +153,7 @@ func TestPatience(t *testing.T) {
 	}
 	var said bytes.Buffer
 	a := &app{World: World{Err: &said}}
-	if !(outages{a}).Enabled(ctx, 0) {
+	if !(outageLogger{a}).Enabled(ctx, 0) {
 		t.Error("it hears of nothing")
 	}
 }

@@ -13,30 +13,30 @@ type output struct {
 func (o output) json() bool { return o.Output == "json" }
 
 // truncates reports whether tables are limited to the terminal's width and to one page.
-func (o output) cutting(w World) bool {
+func (o output) truncates(w World) bool {
 	return o.Output == "table" || o.Output == "auto" && w.OutTerminal
 }
 
 // width returns the maximum table width, or 0 for no limit.
 func (o output) width(w World) int {
-	if o.cutting(w) {
+	if o.truncates(w) {
 		return w.Width
 	}
 	return 0
 }
 
 // jsonLines writes one JSON object per line.
-type lines struct {
+type jsonLines struct {
 	out      *bufio.Writer
 	terminal bool
 }
 
-func newLines(w World) *lines {
-	return &lines{out: bufio.NewWriterSize(w.Out, 64<<10), terminal: w.OutTerminal}
+func newJSONLines(w World) *jsonLines {
+	return &jsonLines{out: bufio.NewWriterSize(w.Out, 64<<10), terminal: w.OutTerminal}
 }
 
 // write writes one encoded object.
-func (l *lines) write(object []byte) error {
+func (l *jsonLines) write(object []byte) error {
 	if l.terminal {
 		object = visibleJSON(object)
 	}
@@ -46,7 +46,7 @@ func (l *lines) write(object []byte) error {
 	return l.out.WriteByte('\n')
 }
 
-func (l *lines) flush() error { return l.out.Flush() }
+func (l *jsonLines) flush() error { return l.out.Flush() }
 
 // printJSON prints v as one line of JSON.
 func (a *app) printJSON(v any) error {
@@ -54,7 +54,7 @@ func (a *app) printJSON(v any) error {
 	if err != nil {
 		return err
 	}
-	l := newLines(a.World)
+	l := newJSONLines(a.World)
 	if err := l.write(object); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func TestPagesNameCommands(t *testing.T) {
 				continue
 			}
 			found++
-			if _, err := parser.Parse(joinAgo(usualWords(args))); isTooMuch(err) {
+			if _, err := parser.Parse(joinRelativeTimes(rewriteConventionalArgs(args))); isTooMuch(err) {
 				t.Errorf("%s: gesta %s: %v", page, line, err)
 			}
 		}

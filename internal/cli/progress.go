@@ -16,21 +16,21 @@ type progress struct {
 	verb  string // "importing"
 	unit  string // "events"
 
-	mu      sync.Mutex
-	started time.Time
-	done    int64   // completed units
-	share   float64 // fraction complete, from 0 to 1; negative if unknown
-	drawn   bool
-	stop    chan struct{}
-	stopped sync.WaitGroup
+	mu       sync.Mutex
+	started  time.Time
+	done     int64   // completed units
+	fraction float64 // fraction complete, from 0 to 1; negative if unknown
+	drawn    bool
+	stop     chan struct{}
+	stopped  sync.WaitGroup
 }
 
 // redrawInterval is short enough to look smooth and long enough to cost little.
-const redraw = 100 * time.Millisecond
+const redrawInterval = 100 * time.Millisecond
 
 // startProgress starts a progress line, which is drawn only if w's standard error is a terminal.
 func startProgress(w World, verb, unit string) *progress {
-	p := &progress{out: w.Err, width: w.Width, verb: verb, unit: unit, started: time.Now(), share: -1, stop: make(chan struct{})}
+	p := &progress{out: w.Err, width: w.Width, verb: verb, unit: unit, started: time.Now(), fraction: -1, stop: make(chan struct{})}
 	if w.ErrTerminal {
 		p.stopped.Add(1)
 		go p.run()
@@ -40,7 +40,7 @@ func startProgress(w World, verb, unit string) *progress {
 
 func (p *progress) run() {
 	defer p.stopped.Done()
-	tick := time.NewTicker(redraw)
+	tick := time.NewTicker(redrawInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -53,16 +53,16 @@ func (p *progress) run() {
 }
 
 // set updates the number of completed units and the fraction complete. A negative fraction means unknown.
-func (p *progress) set(done int64, share float64) {
+func (p *progress) set(done int64, fraction float64) {
 	p.mu.Lock()
-	p.done, p.share = done, share
+	p.done, p.fraction = done, fraction
 	p.mu.Unlock()
 }
 
 // setPhase is like set, but also changes the verb. It is for work that has several phases.
-func (p *progress) setPhase(verb string, done int64, share float64) {
+func (p *progress) setPhase(verb string, done int64, fraction float64) {
 	p.mu.Lock()
-	p.verb, p.done, p.share = verb, done, share
+	p.verb, p.done, p.fraction = verb, done, fraction
 	p.mu.Unlock()
 }
 
@@ -70,20 +70,20 @@ func (p *progress) draw(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.drawn = true
-	fmt.Fprintf(p.out, "\r\x1b[K%s", cut(p.line(now), p.width-1))
+	fmt.Fprintf(p.out, "\r\x1b[K%s", truncate(p.line(now), p.width-1))
 }
 
 // line formats the progress line as of now.
 func (p *progress) line(now time.Time) string {
 	elapsed := now.Sub(p.started)
 	text := fmt.Sprintf("%s %s  %s", thousands(uint64(p.done)), p.unit, rate(p.done, elapsed))
-	if p.share < 0 {
+	if p.fraction < 0 {
 		return p.verb + "  " + text
 	}
-	share := min(p.share, 1)
-	line := fmt.Sprintf("%s  %s %3.0f %%  %s", p.verb, bar(share, 24), 100*share, text)
-	if share > 0 && share < 1 {
-		left := time.Duration(float64(elapsed) * (1 - share) / share)
+	fraction := min(p.fraction, 1)
+	line := fmt.Sprintf("%s  %s %3.0f %%  %s", p.verb, bar(fraction, 24), 100*fraction, text)
+	if fraction > 0 && fraction < 1 {
+		left := time.Duration(float64(elapsed) * (1 - fraction) / fraction)
 		line += "  " + clockTime(left) + " left"
 	}
 	return line
@@ -99,8 +99,8 @@ func (p *progress) finish() time.Duration {
 	return time.Since(p.started)
 }
 
-func bar(share float64, n int) string {
-	full := int(share * float64(n))
+func bar(fraction float64, n int) string {
+	full := int(fraction * float64(n))
 	return strings.Repeat("█", full) + strings.Repeat("░", n-full)
 }
 

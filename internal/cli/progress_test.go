@@ -8,17 +8,17 @@ import (
 
 func TestProgressLine(t *testing.T) {
 	start := time.Unix(0, 0)
-	p := &progress{verb: "importing", unit: "events", started: start, share: 0.25, done: 5000}
+	p := &progress{verb: "importing", unit: "events", started: start, fraction: 0.25, done: 5000}
 	got := p.line(start.Add(2 * time.Second))
 	if want := "importing  ██████░░░░░░░░░░░░░░░░░░  25 %  5,000 events  2,500/s  0:06 left"; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
-	p.share = -1
+	p.fraction = -1
 	if got, want := p.line(start.Add(time.Second)), "importing  5,000 events  5,000/s"; got != want {
 		t.Errorf("without a size: got %q, want %q", got, want)
 	}
-	p.share = 1.5 // a file that grew
-	if got := p.line(start.Add(time.Second)); cells(got) > 80 {
+	p.fraction = 1.5 // a file that grew
+	if got := p.line(start.Add(time.Second)); displayWidth(got) > 80 {
 		t.Errorf("past the end: %q", got)
 	}
 }

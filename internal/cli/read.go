@@ -15,14 +15,14 @@ type readCmd struct {
 
 	From        string `name:"from" xor:"start" placeholder:"POINT" help:"Start position: start, end, N (a revision, or an offset with --shard), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
 	filterFlags `embed:""`
-	ByTime      bool   `name:"by-time" xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
-	Limit       amount `name:"limit" xor:"amount" placeholder:"N" help:"Maximum number of events to print."`
-	Tail        amount `name:"tail" xor:"amount,start,direction" placeholder:"N" help:"Print the last N events, oldest first."`
-	Backwards   bool   `name:"backwards" xor:"direction,endless" help:"Read in reverse order, newest first."`
-	Follow      bool   `name:"follow" short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
-	Stale       bool   `name:"stale" help:"Allow a stale read from the local replica without contacting the leader. Works without a leader, but may miss the latest events."`
-	Cursor      string `name:"cursor" xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
-	Shard       uint32 `name:"shard" placeholder:"N" help:"Read all events in shard N instead of a topic."`
+	ByTime      bool          `name:"by-time" xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
+	Limit       positiveCount `name:"limit" xor:"amount" placeholder:"N" help:"Maximum number of events to print."`
+	Tail        positiveCount `name:"tail" xor:"amount,start,direction" placeholder:"N" help:"Print the last N events, oldest first."`
+	Backwards   bool          `name:"backwards" xor:"direction,endless" help:"Read in reverse order, newest first."`
+	Follow      bool          `name:"follow" short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
+	Stale       bool          `name:"stale" help:"Allow a stale read from the local replica without contacting the leader. Works without a leader, but may miss the latest events."`
+	Cursor      string        `name:"cursor" xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
+	Shard       uint32        `name:"shard" placeholder:"N" help:"Read all events in shard N instead of a topic."`
 
 	Target string `arg:"" optional:"" name:"topic[/key]" help:"Topic or stream to read, for example orders or orders/42."`
 }
@@ -41,8 +41,8 @@ func (readCmd) Help() string {
 }
 
 func (c *readCmd) Run(a *app) error {
-	if c.Tail > mostTail {
-		return errs.New(errs.TooLarge, "--tail %d exceeds the fixed maximum of %d; use --from to read more events", c.Tail, mostTail).With("limit", "tail")
+	if c.Tail > maxTail {
+		return errs.New(errs.TooLarge, "--tail %d exceeds the fixed maximum of %d; use --from to read more events", c.Tail, maxTail).With("limit", "tail")
 	}
 	from, scope, err := c.scope()
 	if err != nil {
@@ -53,15 +53,15 @@ func (c *readCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	r := &reading{app: a, cmd: c, server: server, scope: scope, name: from.String()}
-	r.sink = newEventSink(a.World, c.output, c.Shard > 0, r.spread)
+	r := &readRun{app: a, cmd: c, server: server, scope: scope, name: from.String()}
+	r.printer = newEventPrinter(a.World, c.output, c.Shard > 0, r.spansShards)
 	if c.Cursor != "" {
-		if r.mark, err = openBookmark(a, server, c.Cursor); err != nil {
+		if r.cursor, err = openCursorTracker(a, server, c.Cursor); err != nil {
 			return err
 		}
 	}
 	err = r.run()
-	if flushed := r.sink.flush(); err == nil {
+	if flushed := r.printer.flush(); err == nil {
 		err = flushed
 	}
 	if c.Follow && errors.Is(err, context.Canceled) && a.ctx.Err() != nil {
@@ -74,7 +74,7 @@ func (c *readCmd) Run(a *app) error {
 }
 
 // maxTail limits --tail, because the events are reversed in memory.
-const mostTail = 100_000
+const maxTail = 100_000
 
 func (c *readCmd) scope() (target, client.Scope, error) {
 	switch {
@@ -93,7 +93,7 @@ func (c *readCmd) scope() (target, client.Scope, error) {
 }
 
 func (c *readCmd) options() client.ReadOptions {
-	return c.narrow(client.ReadOptions{
+	return c.applyTo(client.ReadOptions{
 		From: c.From, Backwards: c.Backwards, Follow: c.Follow, Stale: c.Stale, ByTime: c.ByTime, Limit: uint64(c.Limit), JSON: true,
 	})
 }

@@ -45,7 +45,7 @@ all other messages to standard error. Separate a flag from its value with a spac
 `
 
 // commonFlags lists the flags that are documented once, at the top of the page, instead of for each command.
-var shared = []string{"addr", "tls", "tls-ca", "token-file", "timeout", "output"}
+var commonFlags = []string{"addr", "tls", "tls-ca", "token-file", "timeout", "output"}
 
 // exitCodes writes the rows of the common flags table, followed by the table of exit codes.
 func exitCodes(b *strings.Builder) {
@@ -109,7 +109,7 @@ func commandSection(b *strings.Builder, path []string, n *kong.Node) {
 	detail(b, n.Detail)
 	arguments(b, n)
 	flagTable(b, n)
-	if taken := sharedOf(n); len(taken) > 0 {
+	if taken := commonFlagsOf(n); len(taken) > 0 {
 		fmt.Fprintf(b, "Also accepts the [common flags](#common-flags) `%s`.\n\n", strings.Join(taken, "`, `"))
 	}
 }
@@ -138,7 +138,7 @@ func flagTable(b *strings.Builder, n *kong.Node) {
 	var own []*kong.Flag
 	for _, f := range n.Flags {
 		switch {
-		case f.Hidden || f.Name == "help" || slices.Contains(shared, f.Name) && !ownForm(f):
+		case f.Hidden || f.Name == "help" || slices.Contains(commonFlags, f.Name) && !overridesCommonFlag(f):
 		case runsServer(n) && isSetting(f):
 			settings = true
 		default:
@@ -159,7 +159,7 @@ func flagTable(b *strings.Builder, n *kong.Node) {
 
 // overridesCommonFlag reports whether f is a command's own variant of a common flag. For example, export supports only
 // one output format.
-func ownForm(f *kong.Flag) bool {
+func overridesCommonFlag(f *kong.Flag) bool {
 	return f.Name == "output" && !strings.Contains(f.FormatPlaceHolder(), "table")
 }
 
@@ -170,10 +170,10 @@ func isSetting(f *kong.Flag) bool {
 	return slices.ContainsFunc(node.AcceptedFields(), func(s node.Field) bool { return s.Flag() == f.Name })
 }
 
-func sharedOf(n *kong.Node) []string {
+func commonFlagsOf(n *kong.Node) []string {
 	var taken []string
 	for _, f := range n.Flags {
-		if !f.Hidden && slices.Contains(shared, f.Name) && !ownForm(f) {
+		if !f.Hidden && slices.Contains(commonFlags, f.Name) && !overridesCommonFlag(f) {
 			taken = append(taken, "--"+f.Name)
 		}
 	}

@@ -32,7 +32,7 @@ func (a *app) connect(r remote) (*client.Client, error) {
 
 // connectNoWait is like connect, but requests fail immediately if the server is still starting. It is for status
 // commands.
-func (a *app) look(r remote) (*client.Client, error) {
+func (a *app) connectNoWait(r remote) (*client.Client, error) {
 	options, err := a.clientOptions(r)
 	if err != nil {
 		return nil, err
@@ -49,21 +49,21 @@ func (a *app) clientOptions(r remote) (client.Options, error) {
 	if err != nil {
 		return client.Options{}, err
 	}
-	options := client.Options{Addrs: r.Addr, TLS: config, Timeout: r.Timeout, UserAgent: "gesta-cli/" + a.Version, Logger: slog.New(outages{a})}
-	return options, a.prove(&options, r.TokenFile)
+	options := client.Options{Addrs: r.Addr, TLS: config, Timeout: r.Timeout, UserAgent: "gesta-cli/" + a.Version, Logger: slog.New(outageLogger{a})}
+	return options, a.setCredentials(&options, r.TokenFile)
 }
 
 func (r remote) tls() (*tls.Config, error) {
 	switch {
 	case r.TLSCA != "":
-		return trusting(r.TLSCA)
+		return tlsConfigWithCA(r.TLSCA)
 	case r.TLS:
 		return &tls.Config{MinVersion: tls.VersionTLS12}, nil
 	}
 	return nil, nil
 }
 
-func trusting(file string) (*tls.Config, error) {
+func tlsConfigWithCA(file string) (*tls.Config, error) {
 	pem, err := readFile(file)
 	if err != nil {
 		return nil, err

@@ -70,8 +70,8 @@ func TestTerminalShowsAPage(t *testing.T) {
 	mustRun(t, false, numbered(250), "import", "-", "--topic", "t", "--addr", addr)
 
 	first := mustRun(t, true, nil, "read", "t", "--addr", addr)
-	if n := strings.Count(first.out, "\n"); n != page+1 {
-		t.Errorf("%d lines on a terminal, want a header and %d rows", n, page)
+	if n := strings.Count(first.out, "\n"); n != pageRows+1 {
+		t.Errorf("%d lines on a terminal, want a header and %d rows", n, pageRows)
 	}
 	_, token, found := strings.Cut(first.err, "--from ")
 	token, _, _ = strings.Cut(token, " ")

@@ -43,7 +43,7 @@ func (c *schemasListCmd) Run(a *app) error {
 		column{title: "type"}, column{title: "mode"},
 		column{title: "versions"}, column{title: "violations", right: true}, column{title: "rejected", right: true})
 	for _, s := range all {
-		written, refused := misfitsOf(&s)
+		written, refused := violationCounts(&s)
 		name := s.Name
 		if name == "" {
 			name = "(none)"
@@ -56,7 +56,7 @@ func (c *schemasListCmd) Run(a *app) error {
 	return l.end("", "no schemas found; create one with \"gesta apply FILE\"")
 }
 
-func misfitsOf(s *client.SchemaStatus) (written, refused uint64) {
+func violationCounts(s *client.SchemaStatus) (written, refused uint64) {
 	for _, m := range s.Misfits {
 		written, refused = written+m.Written, refused+m.Refused
 	}

@@ -27,23 +27,23 @@ func (c *schemasCheckCmd) Run(a *app) error {
 	}
 	defer server.Close()
 	p := startProgress(a.World, "checking", "events")
-	events, misfits, from := uint64(0), []client.SchemaViolation(nil), ""
+	events, violations, from := uint64(0), []client.SchemaViolation(nil), ""
 	for more := true; more && err == nil; more = from != "" {
 		var n uint64
 		var found []client.SchemaViolation
 		n, found, from, err = server.CheckSchema(a.ctx, c.Name, from)
-		events, misfits = events+n, addMisfits(misfits, found)
+		events, violations = events+n, mergeViolations(violations, found)
 		p.set(int64(events), -1)
 	}
 	p.finish()
 	if err != nil {
 		return err
 	}
-	return c.print(a, events, misfits)
+	return c.print(a, events, violations)
 }
 
 // mergeViolations merges the violations from one page of events into the accumulated list.
-func addMisfits(all, more []client.SchemaViolation) []client.SchemaViolation {
+func mergeViolations(all, more []client.SchemaViolation) []client.SchemaViolation {
 	for _, m := range more {
 		i := slices.IndexFunc(all, func(a client.SchemaViolation) bool {
 			return a.Version == m.Version &&
@@ -58,18 +58,18 @@ func addMisfits(all, more []client.SchemaViolation) []client.SchemaViolation {
 	return all
 }
 
-func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaViolation) error {
-	if len(misfits) == 0 {
+func (c *schemasCheckCmd) print(a *app, events uint64, violations []client.SchemaViolation) error {
+	if len(violations) == 0 {
 		a.note("checked %s: no schema violations", count(events, "event"))
 		return nil
 	}
-	slices.SortStableFunc(misfits, func(a, b client.SchemaViolation) int { return cmp.Compare(b.Written, a.Written) })
+	slices.SortStableFunc(violations, func(a, b client.SchemaViolation) int { return cmp.Compare(b.Written, a.Written) })
 	l := newListing(a, c.output, 0, "fields", column{title: "version", right: true}, column{title: "field", min: 12},
 		column{title: "events", right: true},
 		column{title: "first"}, column{title: "rule"})
-	unfit := uint64(0)
-	for _, m := range misfits {
-		unfit += m.Written
+	violating := uint64(0)
+	for _, m := range violations {
+		violating += m.Written
 		first := fmt.Sprintf("%s revision %d", m.FirstKey, m.FirstRevision)
 		if more, err := l.add(m, number(uint64(m.Version)), m.Field, thousands(m.Written), first, m.Rule); !more ||
 			err != nil {
@@ -79,5 +79,5 @@ func (c *schemasCheckCmd) print(a *app, events uint64, misfits []client.SchemaVi
 	if err := l.end("", ""); err != nil {
 		return err
 	}
-	return errs.New(errs.Invalid, "checked %s: %s failed validation against schema %s", count(events, "event"), thousands(unfit), c.Name)
+	return errs.New(errs.Invalid, "checked %s: %s failed validation against schema %s", count(events, "event"), thousands(violating), c.Name)
 }

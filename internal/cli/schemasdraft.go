@@ -36,18 +36,18 @@ Example:
 }
 
 // typeDraft accumulates the observed structure of the events of one type.
-type drafted struct {
-	events   uint64
-	others   uint64 // number of events that are not JSON
-	versions map[uint32]*schema.Draft
-	forms    map[string]*form
-	messages map[uint32]uint64 // number of non-JSON events by schema version
-	as       *client.DescribedEvent
-	fits     map[uint32]*schema.JSON // registered versions that every event so far satisfies
+type typeDraft struct {
+	events     uint64
+	nonJSON    uint64 // number of events that are not JSON
+	versions   map[uint32]*schema.Draft
+	shapes     map[string]*shape
+	messages   map[uint32]uint64 // number of non-JSON events by schema version
+	descriptor *client.DescribedEvent
+	satisfied  map[uint32]*schema.JSON // registered versions that every event so far satisfies
 }
 
 // shape is a distinct set of fields that events have.
-type form struct {
+type shape struct {
 	version     uint32
 	fields      string
 	events      uint64
@@ -56,7 +56,7 @@ type form struct {
 
 const (
 	// maxShapes limits how many shapes are tracked per event type, and listedShapes how many are printed.
-	mostForms, shownForms = 1000, 8
+	maxShapes, listedShapes = 1000, 8
 )
 
 func (c *schemasDraftCmd) Run(a *app) error {
@@ -73,36 +73,36 @@ func (c *schemasDraftCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	names := namesOf(declared, c.Topic)
+	names := indexSchemas(declared, c.Topic)
 	reader := server.Read(a.ctx, client.TopicScope(c.Topic), client.ReadOptions{})
 	defer reader.Close()
 	p := startProgress(a.World, "reading", "events")
-	types, n := map[string]*drafted{}, uint64(0)
+	types, n := map[string]*typeDraft{}, uint64(0)
 	for err == nil {
 		var e *client.Recorded
 		if e, err = reader.Next(); err == nil && !strings.HasPrefix(e.Type, "gesta.") {
 			typ := cmp.Or(names.aliases[e.Type], e.Type)
 			if types[typ] == nil {
-				types[typ] = &drafted{versions: map[uint32]*schema.Draft{}, forms: map[string]*form{}, messages: map[uint32]uint64{},
-					fits: names.as[typ].forms()}
+				types[typ] = &typeDraft{versions: map[uint32]*schema.Draft{}, shapes: map[string]*shape{}, messages: map[uint32]uint64{},
+					satisfied: names.specs[typ].jsonVersions()}
 			}
 			types[typ].add(e)
 		}
 		n++
-		p.set(int64(n), shareOf(int64(n), topic.Events))
+		p.set(int64(n), fractionOf(int64(n), topic.Events))
 	}
 	p.finish()
 	if !errors.Is(err, io.EOF) {
 		return err
 	}
-	if err := describe(a, server, c.Topic, types); err != nil {
+	if err := addProtobufDescriptors(a, server, c.Topic, types); err != nil {
 		return err
 	}
 	return c.write(a, types, names)
 }
 
 // addProtobufDescriptors looks up the Protobuf message types that the topic's handlers declare for its events.
-func describe(a *app, server *client.Client, topic string, types map[string]*drafted) error {
+func addProtobufDescriptors(a *app, server *client.Client, topic string, types map[string]*typeDraft) error {
 	described, err := server.DescribedEvents(a.ctx, topic)
 	if client.CodeOf(err) == client.CodeUnsupported {
 		return nil // older servers do not support the call
@@ -112,10 +112,10 @@ func describe(a *app, server *client.Client, topic string, types map[string]*dra
 		if d == nil {
 			continue
 		}
-		d.as = &described[i]
+		d.descriptor = &described[i]
 		for _, version := range e.Versions {
 			if d.versions[version] == nil {
-				d.others -= d.messages[version]
+				d.nonJSON -= d.messages[version]
 			}
 		}
 	}
@@ -123,14 +123,14 @@ func describe(a *app, server *client.Client, topic string, types map[string]*dra
 }
 
 // isMessage reports whether the events of a version are Protobuf messages that a handler has described.
-func (d *drafted) isMessage(version uint32) bool {
-	return d.as != nil && d.messages[version] > 0 && d.versions[version] == nil && slices.Contains(d.as.Versions, version)
+func (d *typeDraft) isMessage(version uint32) bool {
+	return d.descriptor != nil && d.messages[version] > 0 && d.versions[version] == nil && slices.Contains(d.descriptor.Versions, version)
 }
 
-func (d *drafted) add(e *client.Recorded) {
+func (d *typeDraft) add(e *client.Recorded) {
 	d.events++
 	if e.ContentType != "" && !jsondata.IsType(e.ContentType) {
-		d.others++
+		d.nonJSON++
 		d.messages[e.SchemaVersion]++
 		return
 	}
@@ -140,22 +140,22 @@ func (d *drafted) add(e *client.Recorded) {
 	}
 	fields, ok := draft.Add(jsondata.Value(e.Data))
 	if !ok {
-		d.others++
+		d.nonJSON++
 		d.messages[e.SchemaVersion]++
 		return
 	}
 	d.versions[e.SchemaVersion] = draft
-	if declared := d.fits[e.SchemaVersion]; declared != nil && declared.Check(e.Data) != nil {
-		delete(d.fits, e.SchemaVersion)
+	if declared := d.satisfied[e.SchemaVersion]; declared != nil && declared.Check(e.Data) != nil {
+		delete(d.satisfied, e.SchemaVersion)
 	}
 	at := fmt.Sprint(e.SchemaVersion, " ", fields)
-	f := d.forms[at]
+	f := d.shapes[at]
 	if f == nil {
-		if len(d.forms) == mostForms {
+		if len(d.shapes) == maxShapes {
 			return
 		}
-		f = &form{version: e.SchemaVersion, fields: fields, first: placeText(e)}
-		d.forms[at] = f
+		f = &shape{version: e.SchemaVersion, fields: fields, first: placeText(e)}
+		d.shapes[at] = f
 	}
 	f.events, f.last = f.events+1, placeText(e)
 }
@@ -163,29 +163,29 @@ func (d *drafted) add(e *client.Recorded) {
 func placeText(e *client.Recorded) string { return fmt.Sprintf("%s revision %d", e.Key, e.Revision) }
 
 // existingSchemas indexes the registered schemas by name and by the event types of one topic.
-type taken struct {
+type existingSchemas struct {
 	ofType  map[string]string
 	names   map[string]bool
 	aliases map[string]string // maps each alias to its current event type
-	as      map[string]declaredSchema
+	specs   map[string]declaredSchema
 }
 
 // declaredSchema holds the parts of a registered schema that a draft preserves.
 type declaredSchema struct {
-	Topic, Type   string
-	Versions      map[string]map[string]any
-	schemaReading `yaml:",inline"`
+	Topic, Type    string
+	Versions       map[string]map[string]any
+	schemaSettings `yaml:",inline"`
 }
 
 // schemaSettings holds the fields of a schema other than its versions.
-type schemaReading struct {
+type schemaSettings struct {
 	Aliases       []string `yaml:",omitempty"`
 	Mode          string   `yaml:",omitempty"`
 	Compatibility string   `yaml:",omitempty"`
 }
 
 // jsonVersions returns the parsed JSON Schema versions, keyed by version number.
-func (s declaredSchema) forms() map[uint32]*schema.JSON {
+func (s declaredSchema) jsonVersions() map[uint32]*schema.JSON {
 	all := map[uint32]*schema.JSON{}
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
@@ -202,7 +202,7 @@ func (s declaredSchema) forms() map[uint32]*schema.JSON {
 
 // mergeInto merges the registered versions into the drafted ones. A registered version is kept if it has no events or
 // all its events satisfy it. Otherwise only its migration is carried over.
-func (s declaredSchema) keep(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
+func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
 		if err != nil {
@@ -216,13 +216,13 @@ func (s declaredSchema) keep(versions map[uint32]map[string]any, fits map[uint32
 	}
 }
 
-func namesOf(declared []client.Resource, topic string) taken {
-	t := taken{map[string]string{}, map[string]bool{}, map[string]string{}, map[string]declaredSchema{}}
+func indexSchemas(declared []client.Resource, topic string) existingSchemas {
+	t := existingSchemas{map[string]string{}, map[string]bool{}, map[string]string{}, map[string]declaredSchema{}}
 	for _, r := range declared {
 		var spec declaredSchema
 		t.names[r.Name] = true
 		if yaml.Unmarshal(r.Spec, &spec) == nil && spec.Topic == topic {
-			t.ofType[spec.Type], t.as[spec.Type] = r.Name, spec
+			t.ofType[spec.Type], t.specs[spec.Type] = r.Name, spec
 			for _, name := range spec.Aliases {
 				t.aliases[name] = spec.Type
 			}
@@ -233,7 +233,7 @@ func namesOf(declared []client.Resource, topic string) taken {
 
 // name returns the name of an event type's schema. For a new schema it generates an unused name, for example
 // order-placed for OrderPlaced.
-func (t taken) name(topic, typ string) string {
+func (t existingSchemas) name(topic, typ string) string {
 	if name := t.ofType[typ]; name != "" {
 		return name
 	}
@@ -261,7 +261,7 @@ func (t taken) name(topic, typ string) string {
 	return name
 }
 
-func (c *schemasDraftCmd) write(a *app, types map[string]*drafted, names taken) error {
+func (c *schemasDraftCmd) write(a *app, types map[string]*typeDraft, names existingSchemas) error {
 	written := 0
 	for _, typ := range slices.Sorted(maps.Keys(types)) {
 		d := types[typ]
@@ -272,10 +272,10 @@ func (c *schemasDraftCmd) write(a *app, types map[string]*drafted, names taken) 
 		if written++; written > 1 {
 			fmt.Fprintln(a.Out, "---")
 		}
-		if d.others > 0 {
-			a.note("type %s: the schema does not cover %s with non-JSON data", typ, count(d.others, "event"))
+		if d.nonJSON > 0 {
+			a.note("type %s: the schema does not cover %s with non-JSON data", typ, count(d.nonJSON, "event"))
 		}
-		if err := d.write(a.Out, names.name(c.Topic, typ), c.Topic, typ, names.as[typ]); err != nil {
+		if err := d.write(a.Out, names.name(c.Topic, typ), c.Topic, typ, names.specs[typ]); err != nil {
 			return err
 		}
 	}
@@ -285,14 +285,14 @@ func (c *schemasDraftCmd) write(a *app, types map[string]*drafted, names taken) 
 	return nil
 }
 
-func (d *drafted) write(out io.Writer, name, topic, typ string, was declaredSchema) error {
-	forms := slices.SortedFunc(maps.Values(d.forms), func(a, b *form) int {
+func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSchema) error {
+	forms := slices.SortedFunc(maps.Values(d.shapes), func(a, b *shape) int {
 		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(b.events, a.events),
 			cmp.Compare(a.fields, b.fields))
 	})
 	fmt.Fprintf(out, "# %s of type %s\n", count(d.events, "event"), oneLine(typ))
 	for i, f := range forms {
-		if i == shownForms {
+		if i == listedShapes {
 			fmt.Fprintf(out, "#   and %d more shapes\n", len(forms)-i)
 			break
 		}
@@ -305,18 +305,18 @@ func (d *drafted) write(out io.Writer, name, topic, typ string, was declaredSche
 	}
 	for n := range d.messages {
 		if d.isMessage(n) {
-			versions[n] = map[string]any{"message": d.as.Message, "descriptors": base64.StdEncoding.EncodeToString(d.as.Descriptors)}
+			versions[n] = map[string]any{"message": d.descriptor.Message, "descriptors": base64.StdEncoding.EncodeToString(d.descriptor.Descriptors)}
 		}
 	}
-	was.keep(versions, d.fits)
+	was.mergeInto(versions, d.satisfied)
 	e := yaml.NewEncoder(out)
 	e.SetIndent(2)
 	defer e.Close()
 	return e.Encode(struct {
 		Kind, Name, Topic, Type string
 		Versions                map[uint32]map[string]any
-		schemaReading           `yaml:",inline"`
-	}{"schema", name, topic, typ, versions, was.schemaReading})
+		schemaSettings          `yaml:",inline"`
+	}{"schema", name, topic, typ, versions, was.schemaSettings})
 }
 
 // oneLine collapses whitespace so that text fits in a single-line comment.

@@ -11,12 +11,12 @@ import (
 
 // A draft names the message of events that a handler has described, version by version.
 func TestDraftOfMessages(t *testing.T) {
-	d := &drafted{versions: map[uint32]*schema.Draft{}, forms: map[string]*form{}, messages: map[uint32]uint64{}}
+	d := &typeDraft{versions: map[uint32]*schema.Draft{}, shapes: map[string]*shape{}, messages: map[uint32]uint64{}}
 	for version, contentType := range []string{"application/protobuf", "application/json", "application/protobuf"} {
 		e := client.Recorded{Event: eventwire.Event{Type: "Paid", SchemaVersion: uint32(version), ContentType: contentType, Data: []byte("{}")}}
 		d.add(&e)
 	}
-	d.as = &client.DescribedEvent{Type: "Paid", Versions: []uint32{0, 1}, Message: "shop.Paid", Descriptors: []byte("x")}
+	d.descriptor = &client.DescribedEvent{Type: "Paid", Versions: []uint32{0, 1}, Message: "shop.Paid", Descriptors: []byte("x")}
 	var out strings.Builder
 	if err := d.write(&out, "paid", "orders", "Paid", declaredSchema{}); err != nil {
 		t.Fatal(err)

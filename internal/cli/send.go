@@ -37,23 +37,23 @@ Examples:
 }
 
 // sendJSON is the JSON output of gesta send.
-type sent struct {
-	Kind     string      `json:"kind"`
-	Key      string      `json:"key"`
-	Command  string      `json:"command"`
-	ID       string      `json:"id"`
-	Revision uint64      `json:"revision"`
-	Position string      `json:"position"`
-	Events   int         `json:"events"`
-	Repeated bool        `json:"repeated"`
-	Reply    *shownValue `json:"reply,omitempty"`
-	State    *shownValue `json:"state,omitempty"`
+type sendJSON struct {
+	Kind     string       `json:"kind"`
+	Key      string       `json:"key"`
+	Command  string       `json:"command"`
+	ID       string       `json:"id"`
+	Revision uint64       `json:"revision"`
+	Position string       `json:"position"`
+	Events   int          `json:"events"`
+	Repeated bool         `json:"repeated"`
+	Reply    *payloadJSON `json:"reply,omitempty"`
+	State    *payloadJSON `json:"state,omitempty"`
 	// Overtaken is copied from client.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
 // payloadJSON represents a payload in JSON output. A JSON payload is embedded, and any other is base64-encoded.
-type shownValue struct {
+type payloadJSON struct {
 	Type        string          `json:"type,omitempty"`
 	Version     uint32          `json:"version,omitempty"`
 	ContentType string          `json:"content_type,omitempty"`
@@ -62,7 +62,7 @@ type shownValue struct {
 	Base64      []byte          `json:"data_base64,omitempty"`
 }
 
-func (v shownValue) with(data []byte) *shownValue {
+func (v payloadJSON) with(data []byte) *payloadJSON {
 	if json.Valid(data) {
 		v.Data = data
 	} else {
@@ -72,7 +72,7 @@ func (v shownValue) with(data []byte) *shownValue {
 }
 
 func (c *sendCmd) Run(a *app) error {
-	if err := inOrder(c.Entity, c.Command, `gesta send account/ann Deposit '{"amount": 50}'`); err != nil {
+	if err := checkArgOrder(c.Entity, c.Command, `gesta send account/ann Deposit '{"amount": 50}'`); err != nil {
 		return err
 	}
 	command, err := c.command(a)
@@ -86,7 +86,7 @@ func (c *sendCmd) Run(a *app) error {
 	defer server.Close()
 	outcome, err := server.Execute(a.ctx, command)
 	if err != nil {
-		return c.failed(a, command, err)
+		return c.addHint(a, command, err)
 	}
 	if outcome.Repeated {
 		a.note("duplicate command ID: showing the result of the original execution")
@@ -95,7 +95,7 @@ func (c *sendCmd) Run(a *app) error {
 		a.note("another Kafka producer wrote to this key first: the event was written after its records, at revision %d", outcome.Revision)
 	}
 	if c.json() {
-		return a.printJSON(c.shown(command, outcome))
+		return a.printJSON(c.toJSON(command, outcome))
 	}
 	return c.print(a, outcome)
 }
@@ -134,7 +134,7 @@ func parseEntity(s string) (target, error) {
 }
 
 // addHint adds recovery advice to the error of a failed command.
-func (c *sendCmd) failed(a *app, command client.Command, err error) error {
+func (c *sendCmd) addHint(a *app, command client.Command, err error) error {
 	switch client.CodeOf(err) {
 	case client.CodeUnknownOutcome:
 		return withHint(err, "the command may have been executed; it is safe to retry with "+flagWord("--id", command.ID))
@@ -158,22 +158,22 @@ func rejectionHint(no *client.Rejection) []string {
 	return lines
 }
 
-func (c *sendCmd) shown(command client.Command, o client.Outcome) sent {
-	s := sent{
+func (c *sendCmd) toJSON(command client.Command, o client.Outcome) sendJSON {
+	s := sendJSON{
 		Kind: command.Kind, Key: command.Key, Command: command.Name, ID: command.ID,
 		Revision: o.Revision, Position: o.Position, Events: o.Events, Repeated: o.Repeated, Overtaken: o.Overtaken,
 	}
 	if o.Reply.ContentType != "" {
-		s.Reply = shownValue{Type: o.Reply.Type, ContentType: o.Reply.ContentType}.with(o.Reply.Data)
+		s.Reply = payloadJSON{Type: o.Reply.Type, ContentType: o.Reply.ContentType}.with(o.Reply.Data)
 	}
 	if o.State != nil {
-		s.State = shownState(*o.State)
+		s.State = statePayload(*o.State)
 	}
 	return s
 }
 
-func shownState(s client.EntityState) *shownValue {
-	return shownValue{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Revision: s.Revision}.with(s.Data)
+func statePayload(s client.EntityState) *payloadJSON {
+	return payloadJSON{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Revision: s.Revision}.with(s.Data)
 }
 
 func (c *sendCmd) print(a *app, o client.Outcome) error {
@@ -215,12 +215,12 @@ Examples:
 }
 
 // stateJSON is the JSON output of gesta state.
-type stateShown struct {
-	Kind     string      `json:"kind"`
-	Key      string      `json:"key"`
-	Revision uint64      `json:"revision"`
-	Position string      `json:"position"`
-	State    *shownValue `json:"state"`
+type stateJSON struct {
+	Kind     string       `json:"kind"`
+	Key      string       `json:"key"`
+	Revision uint64       `json:"revision"`
+	Position string       `json:"position"`
+	State    *payloadJSON `json:"state"`
 }
 
 func (c *stateCmd) Run(a *app) error {
@@ -242,7 +242,7 @@ func (c *stateCmd) Run(a *app) error {
 		return err
 	}
 	if c.json() {
-		return a.printJSON(stateShown{of.topic, of.key, s.Revision, s.Position, shownState(s.EntityState)})
+		return a.printJSON(stateJSON{of.topic, of.key, s.Revision, s.Position, statePayload(s.EntityState)})
 	}
 	t := newTable(a.Out, c.width(a.World), column{title: "revision", right: true}, column{title: "state", min: 20})
 	if err := t.row(number(s.Revision), valueText(s.ContentType, s.Data)); err != nil {

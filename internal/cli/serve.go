@@ -80,7 +80,7 @@ func tagText(s string) string {
 }
 
 // explicitFlags returns the settings that were given on the command line.
-func (c *serveCmd) given() map[string]string {
+func (c *serveCmd) explicitFlags() map[string]string {
 	flags := map[string]string{}
 	v := reflect.ValueOf(c.Plugins[0]).Elem()
 	for i, s := range node.AcceptedFields() {
@@ -110,27 +110,27 @@ func (c *serveCmd) Run(a *app) error {
 
 // load loads the server configuration. defaults overrides the built-in defaults.
 func (c *serveCmd) load(a *app, defaults map[string]string) (node.Config, error) {
-	return c.loadIn(a, defaults, "")
+	return c.loadWithDataDir(a, defaults, "")
 }
 
 // loadWithDataDir is like load, but takes the data directory from another product's environment variable. If dir is not
 // empty, it takes precedence over GESTA_DATA, which a container image may have set.
-func (c *serveCmd) loadIn(a *app, defaults map[string]string, folder string) (node.Config, error) {
+func (c *serveCmd) loadWithDataDir(a *app, defaults map[string]string, dir string) (node.Config, error) {
 	env := a.Environ
-	if folder != "" {
-		defaults["data"] = folder
+	if dir != "" {
+		defaults["data"] = dir
 		env = slices.DeleteFunc(slices.Clone(env), func(pair string) bool { return strings.HasPrefix(pair, "GESTA_DATA=") })
 	}
-	return node.LoadConfig(node.Sources{Defaults: defaults, File: c.Config, Env: env, Flags: c.given()})
+	return node.LoadConfig(node.Sources{Defaults: defaults, File: c.Config, Env: env, Flags: c.explicitFlags()})
 }
 
 // serve runs a server until the command is interrupted.
 func (a *app) serve(config node.Config, log *slog.Logger, more ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
-	folder := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
+	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Folder: config.Secrets, Env: os.LookupEnv}
-	with := append(withReceivers(secrets, folder),
-		node.WithVersion(a.Version), node.WithLogger(log), node.WithOrigins(origins(secrets)), withTruths(secrets))
+	with := append(sinkOptions(secrets, dir),
+		node.WithVersion(a.Version), node.WithLogger(log), node.WithOrigins(sourceConnectors(secrets)), backedTopicsOption(secrets))
 	with = append(with, more...)
 	return node.Run(a.ctx, config, append(with, a.Node...)...)
 }

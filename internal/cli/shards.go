@@ -17,12 +17,12 @@ type shardsCmd struct {
 }
 
 type shardsMoveCmd struct {
-	remote  `embed:""`
-	output  `embed:""`
-	waiting `embed:""`
-	Shard   uint32 `arg:"" name:"shard" help:"Shard number."`
-	From    string `arg:"" name:"from" help:"ID of the node that has the replica."`
-	To      string `arg:"" name:"to" help:"ID of the destination node."`
+	remote   `embed:""`
+	output   `embed:""`
+	waitFlag `embed:""`
+	Shard    uint32 `arg:"" name:"shard" help:"Shard number."`
+	From     string `arg:"" name:"from" help:"ID of the node that has the replica."`
+	To       string `arg:"" name:"to" help:"ID of the destination node."`
 }
 
 // Help returns the detailed help for gesta shards move.
@@ -33,7 +33,7 @@ the move to complete. It fails if the shard is already being reconfigured or wou
 
 func (c *shardsMoveCmd) Run(a *app) error {
 	return a.change(c.remote, c.output, clusterChange{NodeID: c.To, Done: "moved", Shard: &c.Shard}, groupText(c.Shard)+" is moving from node "+c.From+" to node "+c.To,
-		func(s *client.Client) error { return s.MoveShard(a.ctx, c.Shard, c.From, c.To) }, c.unless(movedTo(c.Shard, c.From, c.To)))
+		func(s *client.Client) error { return s.MoveShard(a.ctx, c.Shard, c.From, c.To) }, c.condition(movedTo(c.Shard, c.From, c.To)))
 }
 
 // movedTo returns a condition that is met when a shard has a replica on the destination node and none on the source.
@@ -42,7 +42,7 @@ func movedTo(shard uint32, from, to string) func(client.ClusterStatus) (bool, st
 		for _, g := range s.Groups {
 			if g.Shard == shard {
 				has := slices.Concat(g.Voters, g.Learners)
-				return g.Settled && slices.Contains(has, to) && !slices.Contains(has, from), settling(g)
+				return g.Settled && slices.Contains(has, to) && !slices.Contains(has, from), groupStateText(g)
 			}
 		}
 		return false, "the status of shard " + number(uint64(shard)) + " is not available yet"
@@ -70,10 +70,10 @@ func (c *shardsListCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return a.printPlaces(c.output, shards)
+	return a.printPlacement(c.output, shards)
 }
 
-func (a *app) printPlaces(o output, shards []client.Shard) error {
+func (a *app) printPlacement(o output, shards []client.Shard) error {
 	l := newListing(a, o, 0, "shards", column{title: "shard", right: true}, column{title: "leader"}, column{title: "replicas"}, column{title: "desired", right: true}, column{title: "created"})
 	for _, s := range shards {
 		if _, err := l.add(s, number(uint64(s.Shard)), cmp.Or(s.Leader, "-"), strings.Join(s.NodeIDs, ", "), number(uint64(s.Factor)), timeText(s.Created)); err != nil {
@@ -91,9 +91,9 @@ func (c *shardsAddCmd) Run(a *app) error {
 	defer server.Close()
 	s, err := server.AddShard(a.ctx, c.Replicas)
 	if err != nil {
-		return ofFlag(err, "factor", "--replicas")
+		return withFlagName(err, "factor", "--replicas")
 	}
-	if err := a.printPlaces(c.output, []client.Shard{s}); err != nil {
+	if err := a.printPlacement(c.output, []client.Shard{s}); err != nil {
 		return err
 	}
 	if has := len(s.NodeIDs); has < int(s.Factor) {

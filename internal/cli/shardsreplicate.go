@@ -9,7 +9,7 @@ import (
 type shardsReplicateCmd struct {
 	remote   `embed:""`
 	output   `embed:""`
-	waiting  `embed:""`
+	waitFlag `embed:""`
 	Shard    uint32 `arg:"" name:"shard" help:"Shard number."`
 	Replicas uint32 `arg:"" name:"replicas" help:"Replication factor: 1, 3 or 5."`
 }
@@ -29,7 +29,7 @@ func (c *shardsReplicateCmd) Run(a *app) error {
 	defer server.Close()
 	s, err := server.ReplicateShard(a.ctx, c.Shard, c.Replicas)
 	if err != nil {
-		return a.nodeHint(ofFlag(err, "factor", "REPLICAS"))
+		return a.nodeHint(withFlagName(err, "factor", "REPLICAS"))
 	}
 	if !c.json() {
 		a.note("%s is now assigned to %s", groupText(c.Shard), strings.Join(s.NodeIDs, ", "))
@@ -37,7 +37,7 @@ func (c *shardsReplicateCmd) Run(a *app) error {
 	if have := len(s.NodeIDs); have < int(c.Replicas) {
 		a.note("not enough nodes are available for %d replicas; the rest are added as nodes join", c.Replicas)
 	}
-	if until := c.unless(replicatedOn(s)); until != nil {
+	if until := c.condition(replicatedOn(s)); until != nil {
 		if _, err := a.await(server, c.output, until); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func replicatedOn(s client.Shard) func(client.ClusterStatus) (bool, string) {
 		for _, g := range now.Groups {
 			if g.Shard == s.Shard {
 				has := len(g.Voters) + len(g.Learners)
-				return g.Settled && has >= len(s.NodeIDs) && has <= int(s.Factor), settling(g)
+				return g.Settled && has >= len(s.NodeIDs) && has <= int(s.Factor), groupStateText(g)
 			}
 		}
 		return false, "the status of " + groupText(s.Shard) + " is not available yet"

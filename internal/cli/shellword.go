@@ -59,10 +59,10 @@ func flagWord(flag, value string) string {
 // that the environment already supplies.
 func (r remote) flags(a *app) string {
 	var words strings.Builder
-	if usual := a.variable("GESTA_ADDR", defaultAddr); !slices.Equal(r.Addr, strings.Split(usual, ",")) {
+	if usual := a.getenv("GESTA_ADDR", defaultAddr); !slices.Equal(r.Addr, strings.Split(usual, ",")) {
 		words.WriteString(" " + flagWord("--addr", strings.Join(r.Addr, ",")))
 	}
-	if r.TLSCA != a.variable("GESTA_TLS_CA", "") {
+	if r.TLSCA != a.getenv("GESTA_TLS_CA", "") {
 		words.WriteString(" " + flagWord("--tls-ca", r.TLSCA))
 	}
 	if r.TLS {

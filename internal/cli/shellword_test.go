@@ -62,8 +62,8 @@ func TestOneThoughtOneLine(t *testing.T) {
 		"note":  func(a *app) error { a.note("deleted cursor %s", forged); return nil },
 		"error": func(a *app) error { return errors.New(forged) },
 		"hint":  func(a *app) error { return withHint(errors.New("no"), "code "+forged) },
-		"table": func(a *app) error { return a.facts(output{}, forged, forged) },
-		"both":  func(a *app) error { return both(errors.New(forged), errors.New(forged)) },
+		"table": func(a *app) error { return a.printDetails(output{}, forged, forged) },
+		"both":  func(a *app) error { return joinErrors(errors.New(forged), errors.New(forged)) },
 	} {
 		var said bytes.Buffer
 		a := &app{World: World{Out: &said, Err: &said}, ctx: t.Context()}

@@ -104,7 +104,7 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 		if s.State == "paused" {
 			kept = "unknown" // a paused source does not query its upstream
 		}
-		err := a.facts(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
+		err := a.printDetails(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
 			"rows read", thousands(s.RowsRead), "rows total", thousands(s.RowsTotal), "position", s.Position, "lag", sourceLag(&s),
 			"lag bytes", thousands(s.LagBytes), "upstream log retained", kept, "commits", thousands(s.Commits),
 			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "failed", timeText(s.Failed),
@@ -117,21 +117,21 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 }
 
 // withClient connects, runs call, and prints the confirmation.
-func (c namedSource) with(a *app, done string, call func(*client.Client) error) error {
-	return namedSubscription(c).with(a, done, call)
+func (c namedSource) withClient(a *app, done string, call func(*client.Client) error) error {
+	return namedSubscription(c).withClient(a, done, call)
 }
 
 func (c *sourcesPauseCmd) Run(a *app) error {
-	return c.with(a, "paused", func(s *client.Client) error { return s.PauseSource(a.ctx, c.Name, c.Drain) })
+	return c.withClient(a, "paused", func(s *client.Client) error { return s.PauseSource(a.ctx, c.Name, c.Drain) })
 }
 
 func (c *sourcesResumeCmd) Run(a *app) error {
 	if c.ConfirmExclusions {
-		return c.with(a, "resumed", func(s *client.Client) error { return s.ConfirmSourceExclusions(a.ctx, c.Name) })
+		return c.withClient(a, "resumed", func(s *client.Client) error { return s.ConfirmSourceExclusions(a.ctx, c.Name) })
 	}
-	return c.with(a, "resumed", func(s *client.Client) error { return s.ResumeSource(a.ctx, c.Name, c.AcceptHistory) })
+	return c.withClient(a, "resumed", func(s *client.Client) error { return s.ResumeSource(a.ctx, c.Name, c.AcceptHistory) })
 }
 
 func (c *sourcesResyncCmd) Run(a *app) error {
-	return c.with(a, "started a resync of", func(s *client.Client) error { return s.ResyncSource(a.ctx, c.Name) })
+	return c.withClient(a, "started a resync of", func(s *client.Client) error { return s.ResyncSource(a.ctx, c.Name) })
 }

@@ -15,7 +15,7 @@ type statusCmd struct {
 }
 
 func (c *statusCmd) Run(a *app) error {
-	server, err := a.look(c.remote)
+	server, err := a.connectNoWait(c.remote)
 	if err != nil {
 		return err
 	}
@@ -28,13 +28,13 @@ func (c *statusCmd) Run(a *app) error {
 		a.note("server version %s differs from client version %s", s.Version, a.Version)
 	}
 	if c.json() {
-		return a.printJSON(statusShown{s, shardsShown(s.Shards)})
+		return a.printJSON(statusJSON{s, shardsJSON(s.Shards)})
 	}
 	if s.Uptime == 0 { // the caller lacks the observe permission
 		a.note("more details require the observe permission; see gesta whoami")
-		return a.facts(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readiness(s))
+		return a.printDetails(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readiness(s))
 	}
-	if err := a.facts(c.output,
+	if err := a.printDetails(c.output,
 		"address", s.Addr,
 		"node", s.NodeID,
 		"cluster", s.ClusterID,
@@ -52,22 +52,22 @@ func (c *statusCmd) Run(a *app) error {
 }
 
 // statusJSON is the JSON output of gesta status.
-type statusShown struct {
+type statusJSON struct {
 	client.Status
-	Shards []shardShown `json:"shards"`
+	Shards []shardJSON `json:"shards"`
 }
 
 // shardJSON encodes the history ID in hexadecimal, like the HTTP API, because it is too large for jq and JavaScript
 // numbers.
-type shardShown struct {
+type shardJSON struct {
 	client.ShardStatus
 	History string `json:"history"`
 }
 
-func shardsShown(shards []client.ShardStatus) []shardShown {
-	shown := make([]shardShown, len(shards))
+func shardsJSON(shards []client.ShardStatus) []shardJSON {
+	shown := make([]shardJSON, len(shards))
 	for i, s := range shards {
-		shown[i] = shardShown{s, strconv.FormatUint(s.History, 16)}
+		shown[i] = shardJSON{s, strconv.FormatUint(s.History, 16)}
 	}
 	return shown
 }

@@ -23,17 +23,17 @@ type subscriptionsCmd struct {
 }
 
 // laneFlag provides --lane, which selects one lane of a subscription.
-type oneLane struct {
+type laneFlag struct {
 	Lane *uint32 `name:"lane" placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
 }
 
 // selects reports whether the flag selects the given lane. Without the flag, every lane is selected.
-func (l oneLane) has(number uint32) bool { return l.Lane == nil || *l.Lane == number }
+func (l laneFlag) selects(number uint32) bool { return l.Lane == nil || *l.Lane == number }
 
 type subscriptionsListCmd struct {
-	oneLane `embed:""`
-	remote  `embed:""`
-	output  `embed:""`
+	laneFlag `embed:""`
+	remote   `embed:""`
+	output   `embed:""`
 }
 
 type namedSubscription struct {
@@ -42,18 +42,18 @@ type namedSubscription struct {
 }
 
 type subscriptionsDescribeCmd struct {
-	oneLane           `embed:""`
+	laneFlag          `embed:""`
 	output            `embed:""`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsPauseCmd struct {
-	oneLane           `embed:""`
+	laneFlag          `embed:""`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsResumeCmd struct {
-	oneLane           `embed:""`
+	laneFlag          `embed:""`
 	WithPolicy        bool `name:"with-policy" help:"Activate the subscription's on_error policy if it is suspended."`
 	namedSubscription `embed:""`
 }
@@ -61,7 +61,7 @@ type subscriptionsResumeCmd struct {
 type subscriptionsRestartCmd struct {
 	From              string  `name:"from" default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
 	Shard             *uint32 `name:"shard" placeholder:"N" help:"Restart only this shard."`
-	oneLane           `embed:""`
+	laneFlag          `embed:""`
 	Emptied           bool `name:"emptied" help:"Confirm that the subscription is paused and that the tables written by its custom SQL statements have since been emptied. Otherwise events would be applied twice."`
 	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
 	namedSubscription `embed:""`
@@ -97,7 +97,7 @@ type subscriptionsWaitCmd struct {
 }
 
 // withClient connects, runs call, and prints the confirmation unless done is empty.
-func (c namedSubscription) with(a *app, done string, call func(*client.Client) error) error {
+func (c namedSubscription) withClient(a *app, done string, call func(*client.Client) error) error {
 	server, err := a.connect(c.remote)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (c *subscriptionsListCmd) Run(a *app) error {
 	l := newListing(a, c.output, 0, "subscriptions", column{title: "subscription", min: 12}, column{title: "shard", right: true},
 		column{title: "lane", right: true}, column{title: "state"}, column{title: "lag", right: true}, column{title: "events/s", right: true}, column{title: "blocked", right: true}, column{title: "reason"})
 	for _, s := range lanes {
-		if !c.has(s.Lane) {
+		if !c.selects(s.Lane) {
 			continue
 		}
 		reason, _, _ := strings.Cut(s.Reason, "\n")
@@ -138,12 +138,12 @@ func (c *subscriptionsListCmd) Run(a *app) error {
 }
 
 func (c *subscriptionsDescribeCmd) Run(a *app) error {
-	return c.with(a, "", func(server *client.Client) error {
+	return c.withClient(a, "", func(server *client.Client) error {
 		lanes, err := server.SubscriptionLanes(a.ctx, c.Name)
 		if err != nil {
 			return err
 		}
-		lanes = slices.DeleteFunc(lanes, func(l client.SubscriptionLane) bool { return !c.has(l.Lane) })
+		lanes = slices.DeleteFunc(lanes, func(l client.SubscriptionLane) bool { return !c.selects(l.Lane) })
 		if len(lanes) == 0 && c.Lane != nil {
 			return errs.New(errs.NotFound, "subscription %s has no lane %d", c.Name, *c.Lane)
 		}
@@ -161,7 +161,7 @@ func (c *subscriptionsDescribeCmd) Run(a *app) error {
 
 // filterErrorsText describes the events for which the filter could not be evaluated: their count, their types and the
 // last error.
-func unanswered(s client.SubscriptionLane) string {
+func filterErrorsText(s client.SubscriptionLane) string {
 	if s.Unanswered == 0 {
 		return "0"
 	}
@@ -169,7 +169,7 @@ func unanswered(s client.SubscriptionLane) string {
 }
 
 // suspendedPolicyText explains that the on_error policy is suspended. It returns "" if the policy is active.
-func policyHeld(s client.SubscriptionLane) string {
+func suspendedPolicyText(s client.SubscriptionLane) string {
 	if !s.PolicyHeld {
 		return ""
 	}
@@ -177,10 +177,10 @@ func policyHeld(s client.SubscriptionLane) string {
 }
 
 func (a *app) describeLane(o output, s client.SubscriptionLane) error {
-	err := a.facts(o, "subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
+	err := a.printDetails(o, "subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
 		"reason", s.Reason, "offset", thousands(s.Offset), "head", thousands(s.Head), "lag", thousands(s.Lag), "waiting since", timeText(s.WaitingSince),
 		"delivered", thousands(s.Delivered), "failures", thousands(s.Failures), "skipped", thousands(s.Skipped),
-		"events/s", perSecond(s.Rate), "filter errors", unanswered(s), "last error", s.LastError, "on_error", policyHeld(s), "position", s.Position)
+		"events/s", perSecond(s.Rate), "filter errors", filterErrorsText(s), "last error", s.LastError, "on_error", suspendedPolicyText(s), "position", s.Position)
 	if err != nil || len(s.Held) == 0 {
 		return err
 	}
@@ -199,7 +199,7 @@ func (a *app) describeLane(o output, s client.SubscriptionLane) error {
 }
 
 func (c *subscriptionsPauseCmd) Run(a *app) error {
-	return c.with(a, "paused", func(s *client.Client) error {
+	return c.withClient(a, "paused", func(s *client.Client) error {
 		if c.Lane != nil {
 			return s.PauseLane(a.ctx, c.Name, *c.Lane)
 		}
@@ -208,7 +208,7 @@ func (c *subscriptionsPauseCmd) Run(a *app) error {
 }
 
 func (c *subscriptionsResumeCmd) Run(a *app) error {
-	return c.with(a, "resumed", func(s *client.Client) error {
+	return c.withClient(a, "resumed", func(s *client.Client) error {
 		switch {
 		case c.WithPolicy && c.Lane != nil:
 			return errs.New(errs.Invalid, "--with-policy applies to the whole subscription and cannot be combined with --lane")
@@ -222,7 +222,7 @@ func (c *subscriptionsResumeCmd) Run(a *app) error {
 }
 
 func (c *subscriptionsRestartCmd) Run(a *app) error {
-	return c.with(a, "", func(s *client.Client) error {
+	return c.withClient(a, "", func(s *client.Client) error {
 		n, err := s.RestartSubscription(a.ctx, c.Name, client.SubscriptionRestart{From: c.From, Shard: c.Shard, DryRun: !c.Yes, Emptied: c.Emptied, Lane: c.Lane})
 		if err != nil {
 			return err
@@ -237,9 +237,9 @@ func (c *subscriptionsRestartCmd) Run(a *app) error {
 
 func (c *subscriptionsRebuildCmd) Run(a *app) error {
 	if c.Cancel {
-		return c.with(a, "canceled the rebuild of", func(s *client.Client) error { return s.CancelRebuild(a.ctx, c.Name) })
+		return c.withClient(a, "canceled the rebuild of", func(s *client.Client) error { return s.CancelRebuild(a.ctx, c.Name) })
 	}
-	return c.with(a, "", func(s *client.Client) error {
+	return c.withClient(a, "", func(s *client.Client) error {
 		takes, err := s.RebuildSubscription(a.ctx, c.Name, true)
 		if err != nil {
 			return err
@@ -268,8 +268,8 @@ const rebuildInterval = 250 * time.Millisecond
 // waitForRebuild waits until a rebuild's temporary subscription no longer exists. It prints each new reason why the
 // rebuild is blocked.
 func (a *app) waitForRebuild(s *client.Client, name string) error {
-	said := ""
-	for look := time.NewTicker(rebuildInterval); ; {
+	lastReason := ""
+	for tick := time.NewTicker(rebuildInterval); ; {
 		if _, err := s.Resource(a.ctx, "subscription", name); client.CodeOf(err) == client.CodeNotFound {
 			return nil
 		} else if err != nil {
@@ -284,13 +284,13 @@ func (a *app) waitForRebuild(s *client.Client, name string) error {
 			if len(l.Held) > 0 {
 				why = fmt.Sprintf("%s/%s is blocked at revision %d: %s", l.Held[0].Topic, l.Held[0].Key, l.Held[0].Revision, l.Held[0].Reason)
 			}
-			if why != "" && why != said {
+			if why != "" && why != lastReason {
 				a.note("%s: %s", name, why)
-				said = why
+				lastReason = why
 			}
 		}
 		select {
-		case <-look.C:
+		case <-tick.C:
 		case <-a.ctx.Done():
 			return a.ctx.Err()
 		}
@@ -299,7 +299,7 @@ func (a *app) waitForRebuild(s *client.Client, name string) error {
 
 func (c *subscriptionsSkipCmd) Run(a *app) error {
 	topic, key, _ := strings.Cut(c.Stream, "/")
-	return c.with(a, "skipped an event of", func(s *client.Client) error {
+	return c.withClient(a, "skipped an event of", func(s *client.Client) error {
 		switch {
 		case (c.Lane != nil) == (c.Revision > 0 || c.Stream != ""):
 			return errs.New(errs.Invalid, "specify either TOPIC/KEY and a revision, or --lane to skip the failing event in that lane")
@@ -312,9 +312,9 @@ func (c *subscriptionsSkipCmd) Run(a *app) error {
 
 func (c *subscriptionsReplayCmd) Run(a *app) error {
 	topic, key, _ := strings.Cut(c.Stream, "/")
-	return c.with(a, "replaying", func(s *client.Client) error { return s.ReplaySubscription(a.ctx, c.Name, topic, key) })
+	return c.withClient(a, "replaying", func(s *client.Client) error { return s.ReplaySubscription(a.ctx, c.Name, topic, key) })
 }
 
 func (c *subscriptionsWaitCmd) Run(a *app) error {
-	return c.with(a, "", func(s *client.Client) error { return s.WaitForSubscription(a.ctx, c.Name, c.Position) })
+	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForSubscription(a.ctx, c.Name, c.Position) })
 }

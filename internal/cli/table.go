@@ -14,19 +14,19 @@ type column struct {
 }
 
 // pageRows is the number of rows shown in a terminal, and the number of rows measured before the first is printed.
-const page = 100
+const pageRows = 100
 
 const gap = "  "
 
 // table prints rows under a header. Column widths are computed from the first page of rows, so memory use is bounded.
 // In a terminal, columns widen for later rows as far as space allows.
 type table struct {
-	out     *bufio.Writer
-	columns []column
-	width   int  // terminal width; 0 disables truncation
-	bare    bool // omit the header
-	waiting [][]string
-	widths  []int // nil until the first rows are printed
+	out      *bufio.Writer
+	columns  []column
+	width    int  // terminal width; 0 disables truncation
+	bare     bool // omit the header
+	buffered [][]string
+	widths   []int // nil until the first rows are printed
 }
 
 func newTable(out io.Writer, width int, columns ...column) *table {
@@ -42,23 +42,23 @@ func (t *table) row(values ...string) error {
 		t.widen(values)
 		return t.print(values)
 	}
-	t.waiting = append(t.waiting, values)
-	if len(t.waiting) < page {
+	t.buffered = append(t.buffered, values)
+	if len(t.buffered) < pageRows {
 		return nil
 	}
-	return t.printWaiting()
+	return t.printBuffered()
 }
 
 // flush prints the buffered rows. A table without rows prints nothing.
 func (t *table) flush() error {
-	if err := t.printWaiting(); err != nil {
+	if err := t.printBuffered(); err != nil {
 		return err
 	}
 	return t.out.Flush()
 }
 
-func (t *table) printWaiting() error {
-	if len(t.waiting) == 0 {
+func (t *table) printBuffered() error {
+	if len(t.buffered) == 0 {
 		return nil
 	}
 	if t.widths == nil {
@@ -66,12 +66,12 @@ func (t *table) printWaiting() error {
 			return err
 		}
 	}
-	for _, r := range t.waiting {
+	for _, r := range t.buffered {
 		if err := t.print(r); err != nil {
 			return err
 		}
 	}
-	t.waiting = nil
+	t.buffered = nil
 	return nil
 }
 
@@ -95,9 +95,9 @@ func (t *table) titles() []string {
 func (t *table) measure() {
 	t.widths = make([]int, len(t.columns))
 	for i, c := range t.columns {
-		t.widths[i] = cells(c.title)
-		for _, r := range t.waiting {
-			t.widths[i] = max(t.widths[i], cells(r[i]))
+		t.widths[i] = displayWidth(c.title)
+		for _, r := range t.buffered {
+			t.widths[i] = max(t.widths[i], displayWidth(r[i]))
 		}
 	}
 	if t.width > 0 {
@@ -112,7 +112,7 @@ func (t *table) widen(values []string) {
 		return
 	}
 	for i, v := range values {
-		t.widths[i] = max(t.widths[i], cells(v))
+		t.widths[i] = max(t.widths[i], displayWidth(v))
 	}
 	t.shrink()
 }
@@ -139,13 +139,13 @@ func (t *table) print(values []string) error {
 			line.WriteString(gap)
 		}
 		if t.width > 0 {
-			v = cut(v, t.widths[i])
+			v = truncate(v, t.widths[i])
 		}
 		line.WriteString(pad(v, t.widths[i], t.columns[i].right))
 	}
 	text := strings.TrimRight(line.String(), " ")
 	if t.width > 0 {
-		text = cut(text, t.width)
+		text = truncate(text, t.width)
 	}
 	_, err := t.out.WriteString(text + "\n")
 	return err

@@ -38,8 +38,8 @@ func TestTableFitsTheTerminal(t *testing.T) {
 	long := strings.Repeat("日本語", 40)
 	for width := 12; width < 140; width += 7 {
 		for _, line := range strings.Split(printed(t, width, []string{"1", long, long}, []string{"2", "k", "v"}), "\n") {
-			if cells(line) > width {
-				t.Errorf("a line of %d columns on a terminal of %d: %q", cells(line), width, line)
+			if displayWidth(line) > width {
+				t.Errorf("a line of %d columns on a terminal of %d: %q", displayWidth(line), width, line)
 			}
 		}
 	}
@@ -61,13 +61,13 @@ func TestTableWithoutRowsIsSilent(t *testing.T) {
 func TestLongTableStreams(t *testing.T) {
 	var out bytes.Buffer
 	tab := newTable(&out, 0, column{title: "n"})
-	for i := range page {
+	for i := range pageRows {
 		if err := tab.row(fmt.Sprint(i)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if tab.waiting != nil {
-		t.Errorf("%d rows wait after a page", len(tab.waiting))
+	if tab.buffered != nil {
+		t.Errorf("%d rows wait after a page", len(tab.buffered))
 	}
 	if err := tab.row("a wider one than any before"); err != nil {
 		t.Fatal(err)
@@ -75,8 +75,8 @@ func TestLongTableStreams(t *testing.T) {
 	if err := tab.flush(); err != nil {
 		t.Fatal(err)
 	}
-	if n := strings.Count(out.String(), "\n"); n != page+2 {
-		t.Errorf("%d lines, want %d", n, page+2)
+	if n := strings.Count(out.String(), "\n"); n != pageRows+2 {
+		t.Errorf("%d lines, want %d", n, pageRows+2)
 	}
 	if !strings.HasSuffix(out.String(), "a wider one than any before\n") {
 		t.Error("a row that is wider than the first page was cut, though nothing limits it")

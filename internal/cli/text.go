@@ -90,15 +90,15 @@ func visibleJSON(line []byte) []byte {
 }
 
 // displayWidth returns the number of terminal columns that s occupies. s must not contain control characters.
-func cells(s string) int {
+func displayWidth(s string) int {
 	n := 0
 	for _, r := range s {
-		n += runeCells(r)
+		n += runeWidth(r)
 	}
 	return n
 }
 
-func runeCells(r rune) int {
+func runeWidth(r rune) int {
 	switch {
 	case r < 0x300:
 		return 1
@@ -134,8 +134,8 @@ var wide = &unicode.RangeTable{
 func isWide(r rune) bool { return unicode.Is(wide, r) }
 
 // truncate shortens s to at most n columns, ending it with an ellipsis if it was shortened.
-func cut(s string, n int) string {
-	if len(s) <= n || cells(s) <= n {
+func truncate(s string, n int) string {
+	if len(s) <= n || displayWidth(s) <= n {
 		return s
 	}
 	if n < 1 {
@@ -143,7 +143,7 @@ func cut(s string, n int) string {
 	}
 	used := 0
 	for i, r := range s {
-		w := runeCells(r)
+		w := runeWidth(r)
 		if used+w > n-1 {
 			return s[:i] + "…"
 		}
@@ -154,7 +154,7 @@ func cut(s string, n int) string {
 
 // pad pads s with spaces to n columns.
 func pad(s string, n int, right bool) string {
-	missing := n - cells(s)
+	missing := n - displayWidth(s)
 	if missing <= 0 {
 		return s
 	}

@@ -73,7 +73,7 @@ func TestVisibleJSONEscapesC1InsideStrings(t *testing.T) {
 
 func TestCells(t *testing.T) {
 	for text, want := range map[string]int{"": 0, "abc": 3, "ä": 1, "a\u0308": 1, "日本": 4, "한글": 4, "😀": 2, "ｗｉｄｅ": 8, "…": 1, "─": 1} {
-		if got := cells(text); got != want {
+		if got := displayWidth(text); got != want {
 			t.Errorf("cells(%q) = %d, want %d", text, got, want)
 		}
 	}
@@ -88,7 +88,7 @@ func TestCutKeepsTheWidth(t *testing.T) {
 		{"abc", 3, "abc"}, {"abcd", 3, "ab…"}, {"日本語", 6, "日本語"}, {"日本語", 5, "日本…"}, {"日本語", 4, "日…"},
 		{"日本語", 1, "…"}, {"abc", 0, ""}, {"ééééé", 3, "éé…"}, {"", 0, ""},
 	} {
-		if got := cut(c.text, c.n); got != c.want {
+		if got := truncate(c.text, c.n); got != c.want {
 			t.Errorf("cut(%q, %d) = %q, want %q", c.text, c.n, got, c.want)
 		}
 	}

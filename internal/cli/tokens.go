@@ -46,7 +46,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 	if c.Expires != "" {
 		var err error
 		if lifetime, err = resource.ParseDuration(c.Expires); err != nil || lifetime == 0 {
-			return refuseFlag("expires", "is %.40q; it must be a duration such as 90d or 12h", c.Expires)
+			return invalidFlag("expires", "is %.40q; it must be a duration such as 90d or 12h", c.Expires)
 		}
 	}
 	server, err := a.connect(c.remote)
@@ -58,7 +58,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	a.noteSilent(made.SilentNodes, "have not received the token yet")
+	a.noteUnresponsive(made.SilentNodes, "have not received the token yet")
 	if len(made.Rules) > 0 {
 		a.note("existing access rules reference this token: %s", strings.Join(made.Rules, ", "))
 	}
@@ -67,7 +67,7 @@ func (c *tokensCreateCmd) Run(a *app) error {
 }
 
 // noteUnresponsive lists the nodes that did not confirm a change.
-func (a *app) noteSilent(nodes []string, what string) {
+func (a *app) noteUnresponsive(nodes []string, what string) {
 	if len(nodes) > 0 {
 		a.note("these nodes did not respond: %s; they %s", strings.Join(nodes, ", "), what)
 	}
@@ -110,7 +110,7 @@ func (c *tokensRevokeCmd) Run(a *app) error {
 		return err
 	}
 	a.note("revoked token %s", c.Name)
-	a.noteSilent(silent, "may accept the token until they receive the update")
+	a.noteUnresponsive(silent, "may accept the token until they receive the update")
 	if len(rules) > 0 {
 		a.note("these access rules still reference the token and would apply to a new token with the same name: %s", strings.Join(rules, ", "))
 	}

@@ -25,8 +25,8 @@ func (topicsListCmd) Help() string {
 type topicsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only topics whose name starts with this prefix."`
-	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of topics to list."`
+	Prefix string        `name:"prefix" placeholder:"PREFIX" help:"List only topics whose name starts with this prefix."`
+	Limit  positiveCount `name:"limit" placeholder:"N" help:"Maximum number of topics to list."`
 }
 
 type topicsDescribeCmd struct {
@@ -57,7 +57,7 @@ Examples:
 }
 
 // placement returns the options that select the topic's shards.
-func (c *topicsCreateCmd) where() (where []client.TopicOption) {
+func (c *topicsCreateCmd) placement() (where []client.TopicOption) {
 	if len(c.Shard) > 0 {
 		where = append(where, client.OnShards(c.Shard...))
 	}
@@ -125,7 +125,7 @@ func (c *topicsListCmd) Run(a *app) error {
 }
 
 func topicRow(t client.Topic) []string {
-	return []string{t.Name, thousands(t.Events), shardsText(t), timeText(t.Created), keepText(t.Keep)}
+	return []string{t.Name, thousands(t.Events), shardsText(t), timeText(t.Created), retentionText(t.Keep)}
 }
 
 // shardsText lists the shards that store a topic.
@@ -161,7 +161,7 @@ func (a *app) printTopic(o output, t client.Topic) error {
 		return a.printJSON(t)
 	}
 	pairs := []string{"topic", t.Name, "events", thousands(t.Events), "shards", shardsText(t), "created", timeText(t.Created)}
-	return a.facts(o, append(pairs, keepFacts(t.Keep, time.Now())...)...)
+	return a.printDetails(o, append(pairs, retentionDetails(t.Keep, time.Now())...)...)
 }
 
 func (c *topicsCreateCmd) Run(a *app) error {
@@ -170,7 +170,7 @@ func (c *topicsCreateCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	t, err := server.CreateTopic(a.ctx, c.Topic, c.where()...)
+	t, err := server.CreateTopic(a.ctx, c.Topic, c.placement()...)
 	if err != nil {
 		return err
 	}
@@ -194,20 +194,20 @@ func (c *topicsDeleteCmd) Run(a *app) error {
 		return a.topicHint(server, c.Topic, err)
 	}
 	if c.json() {
-		return a.printJSON(deleted{c.Topic, true})
+		return a.printJSON(topicDeletedJSON{c.Topic, true})
 	}
 	a.note("deleted topic %s", c.Topic)
 	return nil
 }
 
 // topicDeletedJSON is the JSON output of gesta topics delete.
-type deleted struct {
+type topicDeletedJSON struct {
 	Name    string `json:"name"`
 	Deleted bool   `json:"deleted"`
 }
 
 // maxSuggestionCandidates limits how many topic names are searched for a suggestion.
-const mostSuggested = 10_000
+const maxSuggestionCandidates = 10_000
 
 // topicHint adds similar topic names to a not-found error for a topic.
 func (a *app) topicHint(server *client.Client, topic string, err error) error {
@@ -216,7 +216,7 @@ func (a *app) topicHint(server *client.Client, topic string, err error) error {
 	}
 	var names []string
 	for t, failed := range server.Topics(a.ctx, "") {
-		if failed != nil || len(names) == mostSuggested {
+		if failed != nil || len(names) == maxSuggestionCandidates {
 			break
 		}
 		if t.Name == topic {
@@ -238,13 +238,13 @@ type streamsCmd struct {
 type streamsListCmd struct {
 	remote `embed:""`
 	output `embed:""`
-	Topic  string `arg:"" name:"topic" help:"Topic name."`
-	Prefix string `name:"prefix" placeholder:"PREFIX" help:"List only streams whose key starts with this prefix."`
-	Limit  amount `name:"limit" placeholder:"N" help:"Maximum number of streams to list."`
+	Topic  string        `arg:"" name:"topic" help:"Topic name."`
+	Prefix string        `name:"prefix" placeholder:"PREFIX" help:"List only streams whose key starts with this prefix."`
+	Limit  positiveCount `name:"limit" placeholder:"N" help:"Maximum number of streams to list."`
 }
 
 // streamJSON is the JSON output for one stream of gesta streams list.
-type streamOf struct {
+type streamJSON struct {
 	Topic string `json:"topic"`
 	client.Stream
 }
@@ -261,7 +261,7 @@ func (c *streamsListCmd) Run(a *app) error {
 		if err != nil {
 			return a.topicHint(server, c.Topic, err)
 		}
-		if more, err := l.add(streamOf{c.Topic, s}, s.Key, number(s.Revision), number(s.Offset), timeText(s.RecordedTime)); !more || err != nil {
+		if more, err := l.add(streamJSON{c.Topic, s}, s.Key, number(s.Revision), number(s.Offset), timeText(s.RecordedTime)); !more || err != nil {
 			return err
 		}
 	}

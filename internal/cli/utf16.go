@@ -14,7 +14,7 @@ import (
 
 // detectUTF16 returns the byte order of UTF-16 input, or nil if the input is not UTF-16. It checks for a byte order
 // mark, and for the zero byte in the leading ASCII character of JSON.
-func orderOf(first []byte) binary.ByteOrder {
+func detectUTF16(first []byte) binary.ByteOrder {
 	switch {
 	case len(first) < 4 || bytes.Equal(first, []byte{0xff, 0xfe, 0, 0}): // a UTF-32 byte order mark
 		return nil

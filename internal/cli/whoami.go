@@ -14,7 +14,7 @@ type whoamiCmd struct {
 }
 
 func (c *whoamiCmd) Run(a *app) error {
-	server, err := a.look(c.remote)
+	server, err := a.connectNoWait(c.remote)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (c *whoamiCmd) Run(a *app) error {
 	if !me.Until.IsZero() {
 		until = me.Until.Local().Format(time.RFC3339)
 	}
-	if err := a.facts(c.output,
+	if err := a.printDetails(c.output,
 		"subject", cmp.Or(me.Subject, "anonymous"),
 		"groups", listed(me.Groups),
 		"credentials", cmp.Or(me.By, "-"),

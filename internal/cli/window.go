@@ -9,12 +9,12 @@ import (
 type window struct {
 	mu    sync.Mutex
 	moved sync.Cond
-	most  int
+	limit int
 	n     int
 }
 
-func newWindow(most int) *window {
-	w := &window{most: most}
+func newWindow(limit int) *window {
+	w := &window{limit: limit}
 	w.moved.L = &w.mu
 	return w
 }
@@ -23,7 +23,7 @@ func newWindow(most int) *window {
 func (w *window) enter(ctx context.Context) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.until(ctx, func() bool { return w.n < w.most }); err != nil {
+	if err := w.until(ctx, func() bool { return w.n < w.limit }); err != nil {
 		return err
 	}
 	w.n++
@@ -53,14 +53,14 @@ func (w *window) idle(ctx context.Context) error {
 }
 
 // until waits until cond returns true. w.mu must be held. If ctx is done, it returns ctx's error even if cond is true.
-func (w *window) until(ctx context.Context, holds func() bool) error {
+func (w *window) until(ctx context.Context, cond func() bool) error {
 	release := context.AfterFunc(ctx, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.moved.Broadcast()
 	})
 	defer release()
-	for ctx.Err() == nil && !holds() {
+	for ctx.Err() == nil && !cond() {
 		w.moved.Wait()
 	}
 	return ctx.Err()

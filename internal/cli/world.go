@@ -38,7 +38,7 @@ func Process(version string) World {
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
-		Width:       columns(),
+		Width:       terminalWidth(),
 		Plain:       os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb",
 		Environ:     os.Environ(),
 		Version:     version,
@@ -63,19 +63,19 @@ func program() string {
 }
 
 // getenv returns the value of an environment variable, or fallback if it is unset or empty.
-func (w World) variable(name, otherwise string) string {
+func (w World) getenv(name, fallback string) string {
 	for _, pair := range w.Environ {
 		if value, found := strings.CutPrefix(pair, name+"="); found && value != "" {
 			return value
 		}
 	}
-	return otherwise
+	return fallback
 }
 
-const usualWidth = 80
+const defaultWidth = 80
 
 // terminalWidth returns the terminal's width. COLUMNS takes precedence, so that users and tests can override it.
-func columns() int {
+func terminalWidth() int {
 	if n, err := strconv.Atoi(os.Getenv("COLUMNS")); err == nil && n > 0 {
 		return n
 	}
@@ -84,5 +84,5 @@ func columns() int {
 			return w
 		}
 	}
-	return usualWidth
+	return defaultWidth
 }

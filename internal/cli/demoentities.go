@@ -19,7 +19,7 @@ const (
 )
 
 // attach attaches the account handler, which runs in this process until the demo ends.
-func (d *demoShow) attach() error {
+func (d *demoRun) attach() error {
 	ctx, stop := context.WithCancel(context.Background())
 	attached, served := make(chan struct{}, 1), make(chan error, 1)
 	go func() {
@@ -47,29 +47,29 @@ func (d *demoShow) attach() error {
 }
 
 // commandTally counts the outcomes of commands.
-type tally struct {
-	mu                sync.Mutex
-	accepted, refused int
-	err               error
+type commandTally struct {
+	mu                 sync.Mutex
+	accepted, rejected int
+	err                error
 }
 
-func (t *tally) add(err error) {
+func (t *commandTally) add(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case err == nil:
 		t.accepted++
 	case client.RejectionOf(err) != nil:
-		t.refused++
+		t.rejected++
 	default:
 		t.err = err
 	}
 }
 
 // sendCommands sends commands from many clients concurrently. Each account processes its commands one at a time.
-func (d *demoShow) command() error {
+func (d *demoRun) sendCommands() error {
 	started := time.Now()
-	var came tally
+	var tally commandTally
 	var all sync.WaitGroup
 	for caller := range demoCallers {
 		all.Go(func() {
@@ -77,23 +77,23 @@ func (d *demoShow) command() error {
 				key := "a-" + strconv.Itoa((caller+n)%demoAccounts)
 				amount := int64((caller*7+n*13)%41 - 20)
 				_, err := demo.Accounts.Send(d.ctx, d.server, key, demo.Change{Amount: amount}, "")
-				came.add(err)
+				tally.add(err)
 			}
 		})
 	}
 	all.Wait()
-	if came.err != nil {
-		return came.err
+	if tally.err != nil {
+		return tally.err
 	}
 	elapsed := time.Since(started)
 	d.step("Send commands", "%s in %s, %s: %s accepted, %s rejected", thousands(demoCallers*demoCommands), secondsText(elapsed),
-		rate(demoCallers*demoCommands, elapsed), thousands(uint64(came.accepted)), thousands(uint64(came.refused)))
-	return d.balance(came.accepted)
+		rate(demoCallers*demoCommands, elapsed), thousands(uint64(tally.accepted)), thousands(uint64(tally.rejected)))
+	return d.checkAccounts(tally.accepted)
 }
 
 // checkAccounts verifies that each accepted command produced one event, and shows an account's current and past
 // balance.
-func (d *demoShow) balance(accepted int) error {
+func (d *demoRun) checkAccounts(accepted int) error {
 	events := 0
 	for i := range demoAccounts {
 		_, revision, err := demo.Accounts.State(d.ctx, d.server, "a-"+strconv.Itoa(i))

@@ -14,28 +14,28 @@ import (
 )
 
 // eventPrinter prints events as table rows or JSON lines.
-type eventSink struct {
-	lines  *lines
-	table  *table
-	topics bool        // show a topic column
-	spread func() bool // reports whether to show a shard column; called before the first row
-	shards bool
+type eventPrinter struct {
+	lines       *jsonLines
+	table       *table
+	topics      bool        // show a topic column
+	spansShards func() bool // reports whether to show a shard column; called before the first row
+	shards      bool
 }
 
-func newEventSink(w World, o output, topics bool, spread func() bool) *eventSink {
+func newEventPrinter(w World, o output, topics bool, spansShards func() bool) *eventPrinter {
 	if o.json() {
-		return &eventSink{lines: newLines(w)}
+		return &eventPrinter{lines: newJSONLines(w)}
 	}
-	return &eventSink{table: newTable(w.Out, o.width(w)), topics: topics, spread: spread}
+	return &eventPrinter{table: newTable(w.Out, o.width(w)), topics: topics, spansShards: spansShards}
 }
 
 // write prints an event that was read from the given shard.
-func (s *eventSink) write(e *client.Recorded, shard uint32) error {
+func (s *eventPrinter) write(e *client.Recorded, shard uint32) error {
 	if s.lines != nil {
 		return writeEvent(s.lines, e)
 	}
 	if s.table.columns == nil {
-		s.shards = s.spread()
+		s.shards = s.spansShards()
 		s.table.columns = s.columns()
 	}
 	var row []string
@@ -49,7 +49,7 @@ func (s *eventSink) write(e *client.Recorded, shard uint32) error {
 	return s.table.row(append(row, e.Key, dataText(&e.Event))...)
 }
 
-func (s *eventSink) columns() []column {
+func (s *eventPrinter) columns() []column {
 	var columns []column
 	if s.shards {
 		columns = append(columns, column{title: "shard", right: true})
@@ -61,7 +61,7 @@ func (s *eventSink) columns() []column {
 	return append(columns, column{title: "key", min: 12}, column{title: "data", min: 16})
 }
 
-func (s *eventSink) flush() error {
+func (s *eventPrinter) flush() error {
 	if s.lines != nil {
 		return s.lines.flush()
 	}

@@ -16,12 +16,12 @@ const (
 	// peerPort is the port of the peer listener in a Chief of State deployment.
 	peerPort = "7090"
 	// lookupTimeout limits the DNS lookup of the deployment's service name.
-	lookUpWithin = 2 * time.Second
+	lookupTimeout = 2 * time.Second
 )
 
 // discoverySettings returns the settings that make nodes discover each other as Chief of State nodes do: by a
 // Kubernetes pod label or by a DNS name. It returns nil for a standalone node.
-func findEachOther(ctx context.Context, s *chiefofstate.Settings) (map[string]string, error) {
+func discoverySettings(ctx context.Context, s *chiefofstate.Settings) (map[string]string, error) {
 	own, how := s.PodIP, "kubernetes:app="+s.AppLabel+",port="+peerPort
 	switch {
 	case s.Kubernetes && s.AppLabel == "":
@@ -42,7 +42,7 @@ func findEachOther(ctx context.Context, s *chiefofstate.Settings) (map[string]st
 
 // ownAddressOf returns the local IP address to which name resolves, or "" if there is none.
 func ownAddressOf(ctx context.Context, name string) string {
-	ctx, cancel := context.WithTimeout(ctx, lookUpWithin)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	found, _ := net.DefaultResolver.LookupHost(ctx, name) // the name, or a DNS server, may not exist
 	for _, own := range ownAddresses() {

@@ -63,7 +63,7 @@ func keyFromData(name string, path []string) keyFrom {
 			return "", errs.New(errs.Invalid, "cannot determine the key: %s is missing, or is not a string or number", name).With("field", name)
 		}
 		if value[0] != '"' {
-			return plainNumber(string(value)), nil
+			return normalizeNumber(string(value)), nil
 		}
 		var text string
 		err = json.Unmarshal(value, &text)
@@ -91,16 +91,16 @@ func valueAt(path []string, e *client.Event) (json.RawMessage, error) {
 }
 
 // maxExponent limits the exponents that normalizeNumber expands. No realistic key has more digits.
-const mostExponent = 64
+const maxExponent = 64
 
 // normalizeNumber rewrites a number without an exponent or redundant zeros, so that 1001, 1001.0 and 1.001e3 all select
 // the same stream. It loses no precision. Input that is not a number is returned unchanged.
-func plainNumber(text string) string {
+func normalizeNumber(text string) string {
 	rest, negative := strings.CutPrefix(text, "-")
 	mantissa, power, _ := strings.Cut(strings.ToLower(rest), "e")
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	exponent, err := strconv.Atoi(cmp.Or(power, "0"))
-	if err != nil || max(exponent, -exponent) > mostExponent || strings.Trim(whole+fraction, "0123456789") != "" {
+	if err != nil || max(exponent, -exponent) > maxExponent || strings.Trim(whole+fraction, "0123456789") != "" {
 		return text
 	}
 	digits := strings.Repeat("0", max(0, -exponent)) + whole + fraction + strings.Repeat("0", max(0, exponent))

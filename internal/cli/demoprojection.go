@@ -24,11 +24,11 @@ to:
     columns: {type: type, at: time, added: data.added, removed: data.removed}
 `
 	// demoPollInterval is how often the table is polled for a new row.
-	demoEvery = time.Millisecond
+	demoPollInterval = time.Millisecond
 )
 
 // project creates the projection, waits for it to catch up, and verifies it against the replayed streams.
-func (d *demoShow) follow() error {
+func (d *demoRun) project() error {
 	started := time.Now()
 	if _, _, err := d.server.Apply(d.ctx, []client.Declarations{{Text: []byte(demoTable)}}); err != nil {
 		return err
@@ -51,14 +51,14 @@ func (d *demoShow) follow() error {
 		return errs.New(errs.Internal, "the projection does not match the streams: %s", found[0])
 	}
 	d.step("Project into SQL", "nine lines of YAML fill a SQLite table: %s rows in %s, matching the streams", thousands(demo.Events), secondsText(elapsed))
-	if err := d.live(db); err != nil {
+	if err := d.measureLatency(db); err != nil {
 		return err
 	}
-	return d.question(db)
+	return d.queryProjection(db)
 }
 
 // filesOf computes the state of each file from the table, using SQL.
-func (d *demoShow) filesOf(db *sql.DB) (map[string]demo.File, error) {
+func (d *demoRun) filesOf(db *sql.DB) (map[string]demo.File, error) {
 	rows, err := db.QueryContext(d.ctx, `select path, sum(added - removed), count(*), type <> 'FileDeleted', max(revision) from changes group by path`)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (d *demoShow) filesOf(db *sql.DB) (map[string]demo.File, error) {
 }
 
 // measureLatency appends an event and measures how long its row takes to appear.
-func (d *demoShow) live(db *sql.DB) error {
+func (d *demoRun) measureLatency(db *sql.DB) error {
 	hello := client.Append{Topic: demoTopic, Key: "hello.md", Events: []client.Event{{Type: "FileCreated", Data: []byte(`{"added":1,"removed":0}`)}}}
 	started := time.Now()
 	if _, err := d.server.Append(d.ctx, hello); err != nil {
@@ -89,7 +89,7 @@ func (d *demoShow) live(db *sql.DB) error {
 			return err
 		}
 		if !there {
-			time.Sleep(demoEvery)
+			time.Sleep(demoPollInterval)
 		}
 	}
 	d.step("Follow new events", "the row for a new event appeared %d ms after the append was sent", time.Since(started).Milliseconds()+1)
@@ -103,13 +103,13 @@ const demoYears = `select substr(at, 1, 4),
 	from changes where path like '%.go' and at is not null group by 1 order by 1`
 
 // yearTotals is one row of the result of demoYears.
-type year struct {
+type yearTotals struct {
 	name        string
 	code, tests uint64
 }
 
 // queryProjection runs a query that spans many streams.
-func (d *demoShow) question(db *sql.DB) error {
+func (d *demoRun) queryProjection(db *sql.DB) error {
 	years, err := d.years(db)
 	if err != nil {
 		return err
@@ -131,14 +131,14 @@ func (d *demoShow) question(db *sql.DB) error {
 	return t.flush()
 }
 
-func (d *demoShow) years(db *sql.DB) (years []year, err error) {
+func (d *demoRun) years(db *sql.DB) (years []yearTotals, err error) {
 	rows, err := db.QueryContext(d.ctx, demoYears)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var y year
+		var y yearTotals
 		if err := rows.Scan(&y.name, &y.code, &y.tests); err != nil {
 			return nil, err
 		}

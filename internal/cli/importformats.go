@@ -10,14 +10,14 @@ import (
 )
 
 // foreignFormat describes the JSON event format of another system.
-type foreign struct {
+type foreignFormat struct {
 	name    string
 	members []string // JSON members that identify the format
 	jq      string   // jq program that converts an event to a CloudEvent
 }
 
 // foreignFormats lists the formats that import recognizes. The first match wins.
-var foreigners = []foreign{
+var foreignFormats = []foreignFormat{
 	{"KurrentDB (EventStoreDB)", []string{"eventId", "eventType", "data"},
 		`{specversion:"1.0",id:.eventId,source:"/kurrentdb",type:.eventType,subject:(.streamId // .eventStreamId),data}`},
 	{"Azure Event Grid", []string{"eventType", "eventTime", "subject", "data"},
@@ -47,31 +47,31 @@ func (m *importer) explainForeign(text []byte, err error) error {
 	var object map[string]json.RawMessage
 	switch {
 	case json.Unmarshal(text, &object) != nil:
-		return m.explainTable(text, err)
+		return m.explainCSV(text, err)
 	case object["specversion"] != nil || m.typ != "":
 		return err
 	}
 	each := ""
-	if m.source.inside {
+	if m.source.inArray {
 		each = ".[]|"
 	}
-	for _, f := range foreigners {
-		if f.fits(object) {
+	for _, f := range foreignFormats {
+		if f.matches(object) {
 			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but looks like an event from %s", f.name).With("field", "specversion"),
-				"convert the lines to CloudEvents, for example: "+m.throughJQ(each+f.jq))
+				"convert the lines to CloudEvents, for example: "+m.jqPipeline(each+f.jq))
 		}
 	}
 	for name, value := range object {
-		if len(object) < 4 && beginsList(value) {
+		if len(object) < 4 && startsArray(value) {
 			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but an object with an array in %q", name).With("field", "specversion"),
-				"extract the array: "+m.throughJQ("."+jqName(name)+"[]"))
+				"extract the array: "+m.jqPipeline("."+jqName(name)+"[]"))
 		}
 	}
 	return withHint(err, "if the lines are plain JSON data, add --type TYPE to set the event type and --key-from data.FIELD to set the key")
 }
 
 // explainCSV suggests a conversion to JSON if the first line looks like a CSV header.
-func (m *importer) explainTable(text []byte, err error) error {
+func (m *importer) explainCSV(text []byte, err error) error {
 	delimiter, most := "", 0
 	for _, d := range []string{",", ";", "\t"} {
 		if n := bytes.Count(text, []byte(d)); n > most {
@@ -90,7 +90,7 @@ func (m *importer) explainTable(text []byte, err error) error {
 		" | gesta import - --topic "+shellWord(m.topic)+" --type "+cmp.Or(m.typ, "TYPE")+" --key-from data.COLUMN")
 }
 
-func (f foreign) fits(object map[string]json.RawMessage) bool {
+func (f foreignFormat) matches(object map[string]json.RawMessage) bool {
 	for _, name := range f.members {
 		if object[name] == nil {
 			return false
@@ -106,11 +106,11 @@ func jqName(name string) string {
 }
 
 // jqPipeline returns a shell command that converts the input with a jq program and imports the result.
-func (m *importer) throughJQ(program string) string {
+func (m *importer) jqPipeline(program string) string {
 	command := "jq -c " + shellWord(program)
 	switch name := m.source.name; {
 	case m.source.zipped:
-		command = throughUnzip("gunzip -c", name) + " | " + command
+		command = decompressCommand("gunzip -c", name) + " | " + command
 	case name == standardInput:
 		command = "… | " + command
 	default:

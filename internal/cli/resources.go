@@ -90,15 +90,15 @@ func applyOptions(dry, force bool, expect *uint64) (opts []client.ApplyOption) {
 }
 
 func (c *applyCmd) Run(a *app) error {
-	texts, err := a.declarations(c.Files)
+	texts, err := a.readResourceFiles(c.Files)
 	if err != nil {
 		return err
 	}
-	attached, err := attach(texts)
+	attached, err := collectAttachments(texts)
 	if err != nil {
 		return err
 	}
-	texts = attached.without(texts)
+	texts = attached.excludeFrom(texts)
 	server, err := a.connect(c.remote)
 	if err != nil {
 		return err
@@ -110,13 +110,13 @@ func (c *applyCmd) Run(a *app) error {
 	}
 	effects, change, err := server.Apply(a.ctx, texts, opts...)
 	if err != nil {
-		return eachProblem(err)
+		return splitProblems(err)
 	}
 	return a.printEffects(c.output, c.DryRun, effects, change)
 }
 
 // splitProblems formats a multi-line validation error so that each problem is printed on its own line.
-func eachProblem(err error) error {
+func splitProblems(err error) error {
 	_, message := codeOf(err)
 	problems := strings.Split(message, "\n")
 	if client.CodeOf(err) != client.CodeInvalid || len(problems) == 1 {
@@ -129,7 +129,7 @@ func eachProblem(err error) error {
 }
 
 // readResourceFiles reads the files, directories and standard input named on the command line.
-func (a *app) declarations(names []string) (texts []client.Declarations, err error) {
+func (a *app) readResourceFiles(names []string) (texts []client.Declarations, err error) {
 	for _, name := range names {
 		if name == "-" {
 			text, err := io.ReadAll(a.In)
@@ -176,7 +176,7 @@ func filesIn(name string) ([]string, error) {
 }
 
 // applyJSON is the JSON output of the commands that change resources.
-type applied struct {
+type applyJSON struct {
 	DryRun  bool                    `json:"dry_run,omitempty"`
 	Change  uint64                  `json:"change"`
 	Effects []client.ResourceEffect `json:"effects"`
@@ -184,7 +184,7 @@ type applied struct {
 
 func (a *app) printEffects(o output, dry bool, effects []client.ResourceEffect, change uint64) error {
 	if o.json() {
-		return a.printJSON(applied{dry, change, effects})
+		return a.printJSON(applyJSON{dry, change, effects})
 	}
 	t := newTable(a.Out, o.width(a.World), column{title: "kind"}, column{title: "name", min: 12}, column{title: "action"}, column{title: "details"})
 	for _, e := range effects {
@@ -249,7 +249,7 @@ func (c *getCmd) Run(a *app) error {
 		if c.json() {
 			return a.printJSON(r)
 		}
-		return a.printDeclaration(r.Kind, r.Name, r.Spec)
+		return a.printResource(r.Kind, r.Name, r.Spec)
 	}
 	all, _, err := server.Resources(a.ctx, c.Kind)
 	if err != nil {
@@ -270,7 +270,7 @@ func (c *getCmd) Run(a *app) error {
 }
 
 // printResource prints a resource as YAML that gesta apply accepts.
-func (a *app) printDeclaration(kind, name string, spec json.RawMessage) error {
+func (a *app) printResource(kind, name string, spec json.RawMessage) error {
 	var fields yaml.Node
 	if err := yaml.Unmarshal(spec, &fields); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 )
 
 // sourceConnectors returns the source connectors, keyed by name.
-func origins(secrets redact.Store) map[string]source.Factory {
+func sourceConnectors(secrets redact.Store) map[string]source.Factory {
 	return map[string]source.Factory{
 		"postgres": func(at source.Place, s *resource.Source) (source.Origin, error) {
 			url, err := secretText(secrets, s.Postgres.URL)

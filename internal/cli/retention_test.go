@@ -17,7 +17,7 @@ func TestKeepText(t *testing.T) {
 		`{"state":"order/3","something":"newer"}`:          "state order/3",
 		`{"state":{"of":"a newer version of the server"}}`: `{"state":{"of":"a newer version of the server"}}`,
 	} {
-		if got := keepText(&client.TopicRetention{Rule: []byte(rule)}); got != want {
+		if got := retentionText(&client.TopicRetention{Rule: []byte(rule)}); got != want {
 			t.Errorf("%s: %s", rule, got)
 		}
 	}
@@ -27,15 +27,15 @@ func TestKeepText(t *testing.T) {
 func TestShardKeepText(t *testing.T) {
 	at := time.Date(2026, 5, 6, 7, 8, 9, 0, time.Local)
 	s := client.ShardRetention{Shard: 1, Bytes: 3 << 20, Oldest: at, Waits: "limit not reached"}
-	if got, want := shardKeepText(&s), "log size "+bytesText(3<<20)+", oldest event "+timeText(at)+"; further deletion is waiting: limit not reached"; got != want {
+	if got, want := shardRetentionText(&s), "log size "+bytesText(3<<20)+", oldest event "+timeText(at)+"; further deletion is waiting: limit not reached"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	s.ClockJumped = at
-	if got := shardKeepText(&s); !strings.Contains(got, "suspended for one day") {
+	if got := shardRetentionText(&s); !strings.Contains(got, "suspended for one day") {
 		t.Errorf("of an older server: %s", got)
 	}
 	s.ClockTrusted = at.Add(8 * time.Hour)
-	if got := shardKeepText(&s); !strings.Contains(got, "the jump until "+timeText(s.ClockTrusted)) {
+	if got := shardRetentionText(&s); !strings.Contains(got, "the jump until "+timeText(s.ClockTrusted)) {
 		t.Error(got)
 	}
 }

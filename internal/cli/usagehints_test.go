@@ -15,7 +15,7 @@ func TestArgumentsInAnotherOrder(t *testing.T) {
 		{"orders/7", "Placed", true}, {"orders", "orders/placed.v1", true}, {"orders/7", "{draft}", true}, {"Orders/7", "Placed", true},
 		{"Placed", "orders/7", false}, {"orders/7", `{"total":5}`, false}, {"orders/7", `[1]`, false},
 	} {
-		if err := inOrder(c.first, c.second, "…"); (err == nil) != c.ok {
+		if err := checkArgOrder(c.first, c.second, "…"); (err == nil) != c.ok {
 			t.Errorf("%s %s: %v", c.first, c.second, err)
 		}
 	}

@@ -15,18 +15,18 @@ import (
 )
 
 // sinkOptions returns the node options that add the sink connectors. SQLite files are stored in dir.
-func withReceivers(secrets redact.Store, folder string) []node.Option {
+func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
-	var databases postgres.Pools
-	var others mysql.Pools
-	files := sqlite.Files{Folder: folder}
+	var postgresPools postgres.Pools
+	var mysqlPools mysql.Pools
+	files := sqlite.Files{Folder: dir}
 	factories := map[string]subscription.Factory{
 		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
 			url, err := text(s.To.Postgres.URL)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			l, err := databases.Open(s, url)
+			l, err := postgresPools.Open(s, url)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
@@ -37,7 +37,7 @@ func withReceivers(secrets redact.Store, folder string) []node.Option {
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			l, err := others.Open(s, url)
+			l, err := mysqlPools.Open(s, url)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
@@ -61,7 +61,7 @@ func withReceivers(secrets redact.Store, folder string) []node.Option {
 	}
 	factories["chief_of_state"] = readside.Open(chiefofstate.Keepalive{})
 	taken := func() node.Taken {
-		return node.Taken{Connections: databases.Connections(), MySQLConnections: others.Connections(), FileBytes: files.Size()}
+		return node.Taken{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
 	}
 	return []node.Option{node.WithReceivers(factories), node.WithTaken(taken)}
 }

@@ -56,7 +56,7 @@ func TestInterruptIsQuiet(t *testing.T) {
 }
 
 func TestJoinAgo(t *testing.T) {
-	got := joinAgo([]string{"read", "t", "--from", "-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"})
+	got := joinRelativeTimes([]string{"read", "t", "--from", "-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"})
 	want := []string{"read", "t", "--from=-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
@@ -86,7 +86,7 @@ func TestEverySettingHasAFlag(t *testing.T) {
 	if _, err := parser.Parse(args); err != nil {
 		t.Fatal(err)
 	}
-	if got := grammar.Serve.given(); fmt.Sprint(got) != fmt.Sprint(want) {
+	if got := grammar.Serve.explicitFlags(); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}
 	if len(want) < 10 || !strings.Contains(fmt.Sprint(want), "drain-timeout") {
@@ -96,7 +96,7 @@ func TestEverySettingHasAFlag(t *testing.T) {
 
 func TestNoFlagIsNoSetting(t *testing.T) {
 	c := serveCmd{Plugins: serveFlags()}
-	if got := c.given(); len(got) != 0 {
+	if got := c.explicitFlags(); len(got) != 0 {
 		t.Errorf("got %v", got)
 	}
 }

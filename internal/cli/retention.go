@@ -11,7 +11,7 @@ import (
 )
 
 // retentionText formats a topic's retention policy, for example "age 30d, events 1000".
-func keepText(k *client.TopicRetention) string {
+func retentionText(k *client.TopicRetention) string {
 	if k == nil {
 		return ""
 	}
@@ -40,17 +40,17 @@ func keepText(k *client.TopicRetention) string {
 }
 
 // retentionDetails returns the name and value pairs that describe a topic's retention status.
-func keepFacts(k *client.TopicRetention, now time.Time) (pairs []string) {
+func retentionDetails(k *client.TopicRetention, now time.Time) (pairs []string) {
 	if k == nil {
 		return nil
 	}
-	pairs = []string{"retention", keepText(k)}
+	pairs = []string{"retention", retentionText(k)}
 	if k.From.After(now) {
 		pairs = append(pairs, "", "takes effect at "+timeText(k.From))
 	}
 	for _, s := range k.Shards {
 		name := "shard " + number(uint64(s.Shard))
-		pairs = append(pairs, name, shardKeepText(&s))
+		pairs = append(pairs, name, shardRetentionText(&s))
 		for _, h := range s.Holders {
 			what := bytesText(h.Bytes)
 			if h.Bytes == 0 {
@@ -68,7 +68,7 @@ func keepFacts(k *client.TopicRetention, now time.Time) (pairs []string) {
 	return pairs
 }
 
-func shardKeepText(s *client.ShardRetention) string {
+func shardRetentionText(s *client.ShardRetention) string {
 	parts := []string{"log size " + bytesText(s.Bytes)}
 	if !s.Oldest.IsZero() {
 		parts[0] += ", oldest event " + timeText(s.Oldest)

@@ -219,7 +219,7 @@ func TestLineIDs(t *testing.T) {
 	if again := ids("a\na\nb\n"); !slices.Equal(first, again) {
 		t.Error("a second run gives other ids")
 	}
-	if grown := ids("a\na\nb\nc\n"); !slices.Equal(first, grown[:3]) {
+	if hadEvents := ids("a\na\nb\nc\n"); !slices.Equal(first, hadEvents[:3]) {
 		t.Error("a line added at the end changes the ids before it")
 	}
 	if open := ids("a\na\nb"); !slices.Equal(first, open) {

@@ -11,7 +11,7 @@ import (
 )
 
 // backedTopicsOption returns the node option that enables Kafka-backed topics.
-func withTruths(secrets redact.Store) node.Option {
+func backedTopicsOption(secrets redact.Store) node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	write := func(at backed.Place, t *resource.KafkaTopic) (backed.Truth, error) { return writer.New(at, t, text) }
 	read := func(at source.Place, s *resource.Source) (source.Origin, error) {

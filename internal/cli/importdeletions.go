@@ -22,7 +22,7 @@ func newDeletions() deletions {
 
 // observe records the next event of the file, and reports whether it may recreate a deleted stream. If the topic
 // already has an event of the recreated stream, any newer deletion did not come from the file and must be respected.
-func (d *deletions) follow(key string, e *client.Event, known bool) bool {
+func (d *deletions) observe(key string, e *client.Event, known bool) bool {
 	hash := maphash.String(d.seed, key)
 	_, deleted := d.keys[hash]
 	switch {

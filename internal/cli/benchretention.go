@@ -28,7 +28,7 @@ func (c *benchKeepCmd) Run(a *app) error {
 		return err
 	}
 	if c.Dir != "" {
-		return c.disk(a)
+		return c.runEmbedded(a)
 	}
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Keep(a.ctx, bench.KeepConfig{Target: t, Events: c.Events, Size: c.Size, MiB: c.MiB})
@@ -41,17 +41,17 @@ func (c *benchKeepCmd) Run(a *app) error {
 }
 
 // runEmbedded runs the segment rewrite benchmark on an embedded server.
-func (c *benchKeepCmd) disk(a *app) error {
+func (c *benchKeepCmd) runEmbedded(a *app) error {
 	r, err := bench.KeepDisk(a.ctx, bench.KeepDiskConfig{Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
 	if err != nil {
 		return err
 	}
-	var facts []string
+	var details []string
 	for i, one := range r.Rounds {
-		facts = append(facts, fmt.Sprintf("round %d", i+1), fmt.Sprintf("%.0f MiB/s rewritten (%.2f × file copy); concurrent appends %s/s (%.2f × baseline), p99 %.2f ms (%.2f × baseline)",
+		details = append(details, fmt.Sprintf("round %d", i+1), fmt.Sprintf("%.0f MiB/s rewritten (%.2f × file copy); concurrent appends %s/s (%.2f × baseline), p99 %.2f ms (%.2f × baseline)",
 			one.Rewrite, ratio(one.Rewrite, one.Copy), perSecond(one.Beside), ratio(one.Beside, one.Appends), one.BesideP99, ratio(one.BesideP99, one.AppendsP99)))
 	}
-	return a.printBench(c.output, r, r.Verified, append(facts,
+	return a.printBench(c.output, r, r.Verified, append(details,
 		"one erasure", fmt.Sprintf("%d of %s rewritten", r.Touched, count(uint64(r.Segments), "segment")),
 		"compaction", fmt.Sprintf("%s for %s retained after %s; the log uses %s (%.1f × the live data) and opens in %.0f ms",
 			count(uint64(r.Events), "event"), count(uint64(r.Keys), "key"), count(r.Updates, "update"), bytesText(r.Left), ratio(float64(r.Left), float64(r.Newest)), r.Open),

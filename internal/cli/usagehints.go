@@ -12,7 +12,7 @@ import (
 
 // checkArgOrder rejects the arguments of append and send if they are clearly in the wrong order. It accepts names that
 // are unusual but could be intended.
-func inOrder(first, second, example string) error {
+func checkArgOrder(first, second, example string) error {
 	var wrong string
 	switch begins := strings.HasPrefix(second, "{") || strings.HasPrefix(second, "["); {
 	case begins && json.Valid([]byte(second)):
@@ -32,7 +32,7 @@ func isTopic(name string) bool {
 }
 
 // foreignFlags lists flags that users may know from other tools, with the Gesta equivalent of each.
-var habits = []struct{ command, flag, instead string }{
+var foreignFlags = []struct{ command, flag, instead string }{
 	{"apply", "-f", "pass files as arguments, without a flag: gesta apply FILE"},
 	{"serve", "--port", "set the port in the listen address: --grpc HOST:PORT or --http HOST:PORT"},
 	{"serve", "-p", "set the port in the listen address: --grpc HOST:PORT or --http HOST:PORT"},
@@ -41,12 +41,12 @@ var habits = []struct{ command, flag, instead string }{
 
 // parseHints returns advice for a parse error: the available alternatives, or how the shell may have split the
 // arguments.
-func helpful(parse *kong.ParseError) (lines []string) {
+func parseHints(parse *kong.ParseError) (lines []string) {
 	at := parse.Context.Selected()
 	if at == nil {
 		at = parse.Context.Model.Node
 	}
-	for _, h := range habits {
+	for _, h := range foreignFlags {
 		if commandPath(at) == h.command && strings.Contains(parse.Error(), "unknown flag "+h.flag) {
 			lines = append(lines, h.instead)
 		}
@@ -58,7 +58,7 @@ func helpful(parse *kong.ParseError) (lines []string) {
 		}
 	}
 	if len(names) > 0 && strings.Contains(parse.Error(), "argument") {
-		lines = folded("available commands: " + strings.Join(names, ", "))
+		lines = wrapLine("available commands: " + strings.Join(names, ", "))
 	}
 	for _, p := range at.Positional {
 		if p.Name == "data" && strings.Contains(parse.Error(), "unexpected argument") {
@@ -69,7 +69,7 @@ func helpful(parse *kong.ParseError) (lines []string) {
 }
 
 // wrapLine wraps text at spaces to fit a terminal.
-func folded(text string) (lines []string) {
+func wrapLine(text string) (lines []string) {
 	const width = 76
 	for len(text) > width {
 		at := strings.LastIndex(text[:width], " ")
@@ -82,7 +82,7 @@ func folded(text string) (lines []string) {
 }
 
 // asParseError returns err as a kong.ParseError. It returns nil if err is another error or has no parse context.
-func parsing(err error) *kong.ParseError {
+func asParseError(err error) *kong.ParseError {
 	var parse *kong.ParseError
 	if errors.As(err, &parse) && parse.Context != nil {
 		return parse

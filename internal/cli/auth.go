@@ -16,21 +16,21 @@ import (
 // setCredentials configures the client's token. It uses the first source that is present, without falling back: the
 // token file, GESTA_TOKEN, or the token saved by gesta login. With none of these, a local node is sent its own admin
 // token if the user can read it.
-func (a *app) prove(o *client.Options, file string) error {
+func (a *app) setCredentials(o *client.Options, file string) error {
 	if file != "" {
-		return fromFile(o, file)
+		return useTokenFile(o, file)
 	}
-	if o.Token = strings.TrimSpace(a.variable("GESTA_TOKEN", "")); o.Token != "" {
+	if o.Token = strings.TrimSpace(a.getenv("GESTA_TOKEN", "")); o.Token != "" {
 		return checkToken(o.Token, "GESTA_TOKEN")
 	}
 	kept, err := readCredentials(a.credentialsFile())
 	if err != nil {
 		return err
 	}
-	if kept.of(o.Addrs) != "" {
+	if kept.tokenFor(o.Addrs) != "" {
 		o.TokenSource = func(context.Context) (string, error) {
 			now, err := readCredentials(a.credentialsFile())
-			return now.of(o.Addrs), err
+			return now.tokenFor(o.Addrs), err
 		}
 		return nil
 	}
@@ -40,7 +40,7 @@ func (a *app) prove(o *client.Options, file string) error {
 
 // useTokenFile makes a client send the token in a file. A regular file is read again as needed, but anything else, such
 // as a pipe, is read only once.
-func fromFile(o *client.Options, file string) error {
+func useTokenFile(o *client.Options, file string) error {
 	path, err := node.PathOf(file)
 	if err != nil {
 		return errs.New(errs.Invalid, "%w", err)
@@ -75,25 +75,25 @@ func checkToken(token, from string) error {
 
 // adminToken returns the admin token of a local node, or "" if the user cannot read one.
 func (a *app) adminToken() string {
-	for _, folder := range []string{a.variable("GESTA_DATA", ""), "gesta-data", "gesta-dev", "/var/lib/gesta"} {
-		if folder == "" {
+	for _, dir := range []string{a.getenv("GESTA_DATA", ""), "gesta-data", "gesta-dev", "/var/lib/gesta"} {
+		if dir == "" {
 			continue
 		}
-		file := filepath.Join(folder, node.TokenName)
+		file := filepath.Join(dir, node.TokenName)
 		text, err := os.ReadFile(file)
 		if err == nil {
 			return strings.TrimSpace(string(text))
 		}
 		if errors.Is(err, fs.ErrPermission) {
-			a.hidden.Store(&file)
+			a.unreadableToken.Store(&file)
 		}
 	}
 	return ""
 }
 
 // tokenOwnerHint returns advice for a denied request when there is a local admin token that only another user can read.
-func (a *app) asOwner(code errs.Code) []string {
-	file := a.hidden.Load()
+func (a *app) tokenOwnerHint(code errs.Code) []string {
+	file := a.unreadableToken.Load()
 	if file == nil || code != errs.Unauthenticated && code != errs.Forbidden {
 		return nil
 	}

@@ -13,18 +13,18 @@ import (
 )
 
 // readRun holds the state of one run of gesta read.
-type reading struct {
+type readRun struct {
 	*app
-	cmd    *readCmd
-	server *client.Client
-	scope  client.Scope
-	name   string
-	sink   *eventSink
-	mark   *bookmark // nil without --cursor
+	cmd     *readCmd
+	server  *client.Client
+	scope   client.Scope
+	name    string
+	printer *eventPrinter
+	cursor  *cursorTracker // nil without --cursor
 }
 
 // spansShards reports whether the read covers several shards, in which case offsets are shown with their shard.
-func (r *reading) spread() bool {
+func (r *readRun) spansShards() bool {
 	if r.cmd.Shard > 0 || strings.Contains(r.cmd.Target, "/") {
 		return false
 	}
@@ -32,10 +32,10 @@ func (r *reading) spread() bool {
 	return err == nil && len(t.Partitions) > 1
 }
 
-func (r *reading) run() error {
+func (r *readRun) run() error {
 	o := r.cmd.options()
-	if r.mark != nil && o.From == "" && r.mark.at != "" {
-		o.From = "pos:" + r.mark.at
+	if r.cursor != nil && o.From == "" && r.cursor.at != "" {
+		o.From = "pos:" + r.cursor.at
 	}
 	if r.cmd.Tail > 0 {
 		newest, err := r.tail()
@@ -47,8 +47,8 @@ func (r *reading) run() error {
 	if !o.Follow {
 		return r.page(o)
 	}
-	if r.mark != nil && o.From == "end" {
-		if err := r.markEnd(&o); err != nil {
+	if r.cursor != nil && o.From == "end" {
+		if err := r.saveEndPosition(&o); err != nil {
 			return err
 		}
 	}
@@ -57,7 +57,7 @@ func (r *reading) run() error {
 
 // saveEndPosition saves the current end of the log in the cursor before following starts. A follower that exits without
 // receiving an event then still resumes from this position.
-func (r *reading) markEnd(o *client.ReadOptions) error {
+func (r *readRun) saveEndPosition(o *client.ReadOptions) error {
 	events := r.server.Read(r.ctx, r.scope, client.ReadOptions{From: "end"})
 	defer events.Close()
 	_, err := events.Next()
@@ -69,44 +69,44 @@ func (r *reading) markEnd(o *client.ReadOptions) error {
 	case events.Position() != "":
 		o.From = "pos:" + events.Position()
 	}
-	return r.keep(events)
+	return r.saveCursor(events)
 }
 
 // page reads to the end or to the limit. A table in a terminal stops after one page, with a note on how to continue.
-func (r *reading) page(o client.ReadOptions) error {
-	paged := o.Limit == 0 && !r.cmd.json() && r.cmd.cutting(r.World)
+func (r *readRun) page(o client.ReadOptions) error {
+	paged := o.Limit == 0 && !r.cmd.json() && r.cmd.truncates(r.World)
 	if paged {
-		o.Limit = page + 1
+		o.Limit = pageRows + 1
 	}
 	events := r.server.Read(r.ctx, r.scope, o)
 	defer events.Close()
 	defer r.noteUnmigrated(events)
 	var last string // position at the end of the page
 	for n := 0; ; n++ {
-		if paged && n == page {
+		if paged && n == pageRows {
 			last = events.Position()
 		}
-		if r.mark.due() {
-			if err := r.keep(events); err != nil {
+		if r.cursor.due() {
+			if err := r.saveCursor(events); err != nil {
 				return err
 			}
 		}
 		e, err := events.Next()
 		switch {
 		case errors.Is(err, io.EOF) && n == 0:
-			r.note("%s", r.nothing(o))
-			return r.keep(events)
+			r.note("%s", r.emptyMessage(o))
+			return r.saveCursor(events)
 		case errors.Is(err, io.EOF):
-			return r.keep(events)
+			return r.saveCursor(events)
 		case err != nil:
-			return both(err, r.keep(events))
-		case paged && n == page:
-			return both(r.more(last), r.mark.move(r.app, last))
+			return joinErrors(err, r.saveCursor(events))
+		case paged && n == pageRows:
+			return joinErrors(r.noteMore(last), r.cursor.move(r.app, last))
 		}
 		if n == 0 {
 			r.noteGap(events)
 		}
-		if err := r.sink.write(e, events.Shard()); err != nil {
+		if err := r.printer.write(e, events.Shard()); err != nil {
 			return err
 		}
 	}
@@ -114,25 +114,25 @@ func (r *reading) page(o client.ReadOptions) error {
 
 // emptyMessage explains why a read returned no events: there are none at all, none after the starting point, or none
 // that match the filter.
-func (r *reading) nothing(o client.ReadOptions) string {
+func (r *readRun) emptyMessage(o client.ReadOptions) string {
 	filter, newer := r.cmd.filterFlags.String(), strings.HasPrefix(o.From, "pos:") && !o.Backwards
 	switch {
 	case o.From == "end" && !o.Backwards:
 		return r.name + ": no events after the end; use --follow to wait for new events"
-	case filter != "" && r.any(client.ReadOptions{From: o.From, Backwards: o.Backwards}) && newer:
+	case filter != "" && r.hasAny(client.ReadOptions{From: o.From, Backwards: o.Backwards}) && newer:
 		return "none of the newer events in " + r.name + " matches " + filter
-	case filter != "" && r.any(client.ReadOptions{From: o.From, Backwards: o.Backwards}):
+	case filter != "" && r.hasAny(client.ReadOptions{From: o.From, Backwards: o.Backwards}):
 		return "no events in " + r.name + " match " + filter
 	case newer:
 		return "no newer events in " + r.name
-	case o.From != "" && r.any(client.ReadOptions{}):
+	case o.From != "" && r.hasAny(client.ReadOptions{}):
 		return "no events in " + r.name + " in the range starting at " + o.From
 	}
 	return "no events in " + r.name
 }
 
 // hasAny reports whether a read with the given options returns at least one event.
-func (r *reading) any(o client.ReadOptions) bool {
+func (r *readRun) hasAny(o client.ReadOptions) bool {
 	o.Limit, o.Stale = 1, true
 	events := r.server.Read(r.ctx, r.scope, o)
 	defer events.Close()
@@ -141,25 +141,25 @@ func (r *reading) any(o client.ReadOptions) bool {
 }
 
 // saveCursor flushes the output and moves the cursor, if there is one, past the printed events.
-func (r *reading) keep(events *client.Reader) error {
-	if r.mark == nil {
+func (r *readRun) saveCursor(events *client.Reader) error {
+	if r.cursor == nil {
 		return nil
 	}
-	if err := r.sink.flush(); err != nil {
+	if err := r.printer.flush(); err != nil {
 		return err
 	}
-	return r.mark.move(r.app, events.Position())
+	return r.cursor.move(r.app, events.Position())
 }
 
 // noteGap warns if the events at the requested start position have been deleted.
-func (r *reading) noteGap(events *client.Reader) {
+func (r *readRun) noteGap(events *client.Reader) {
 	if first := events.Resolved(); first > 0 {
 		r.note("the events at the start position have been deleted; resuming at offset %d", first)
 	}
 }
 
-func (r *reading) more(last string) error {
-	if err := r.sink.flush(); err != nil {
+func (r *readRun) noteMore(last string) error {
+	if err := r.printer.flush(); err != nil {
 		return err
 	}
 	r.note("… more events not shown; use --from pos:%s to continue, --limit N, --tail N for the latest, or -o json for all", last)
@@ -167,12 +167,12 @@ func (r *reading) more(last string) error {
 }
 
 // follow prints events as they arrive. It waits through server outages, indefinitely unless --timeout was given.
-func (r *reading) follow(o client.ReadOptions) error {
-	ctx, giveUp := context.WithCancelCause(r.ctx)
-	defer giveUp(nil)
-	wait := &patience{most: r.cmd.Timeout, giveUp: giveUp}
-	if r.limited {
-		r.lost, o.OnLive = wait.begin, wait.end
+func (r *readRun) follow(o client.ReadOptions) error {
+	ctx, cancel := context.WithCancelCause(r.ctx)
+	defer cancel(nil)
+	wait := &outageTimer{timeout: r.cmd.Timeout, cancel: cancel}
+	if r.timeoutGiven {
+		r.onUnreachable, o.OnLive = wait.begin, wait.end
 	}
 	events := r.server.Read(ctx, r.scope, o)
 	defer events.Close()
@@ -192,22 +192,22 @@ func (r *reading) follow(o client.ReadOptions) error {
 			r.noteGap(events)
 		}
 		if err == nil {
-			err = r.sink.write(e, events.Shard())
+			err = r.printer.write(e, events.Shard())
 		}
 		if err == nil {
-			err = r.sink.flush()
+			err = r.printer.flush()
 		}
-		if err == nil && r.mark.due() {
-			err = r.keep(events)
+		if err == nil && r.cursor.due() {
+			err = r.saveCursor(events)
 		}
 		if err != nil {
-			return both(err, r.keep(events))
+			return joinErrors(err, r.saveCursor(events))
 		}
 	}
 }
 
 // tail prints the latest events, oldest first, and returns the starting point just after the last one.
-func (r *reading) tail() (string, error) {
+func (r *readRun) tail() (string, error) {
 	newest, err := r.last(uint64(r.cmd.Tail))
 	if r.cmd.Follow && client.CodeOf(err) == client.CodeNotFound {
 		return "start", nil // the follower waits for the topic to be created
@@ -217,38 +217,38 @@ func (r *reading) tail() (string, error) {
 	}
 	if len(newest.events) == 0 {
 		if !r.cmd.Follow {
-			r.note("%s", r.nothing(client.ReadOptions{Backwards: true}))
+			r.note("%s", r.emptyMessage(client.ReadOptions{Backwards: true}))
 		}
 		return "start", nil
 	}
 	slices.Reverse(newest.events)
 	for _, e := range newest.events {
-		if err := r.sink.write(e.Recorded, e.shard); err != nil {
+		if err := r.printer.write(e.Recorded, e.shard); err != nil {
 			return "", err
 		}
 	}
-	return newest.after, r.sink.flush()
+	return newest.after, r.printer.flush()
 }
 
 // tailResult holds events that were read backward, and the starting point just after the latest of them.
-type tailed struct {
-	events []placed
+type tailResult struct {
+	events []shardEvent
 	after  string
 }
 
 // shardEvent is an event together with the shard to which its offset refers.
-type placed struct {
+type shardEvent struct {
 	*client.Recorded
 	shard uint32
 }
 
-func (r *reading) last(n uint64) (tailed, error) {
+func (r *readRun) last(n uint64) (tailResult, error) {
 	o := r.cmd.options()
 	o.Backwards, o.Follow, o.Limit, o.ByTime = true, false, n, true
 	reader := r.server.Read(r.ctx, r.scope, o)
 	defer reader.Close()
 	defer r.noteUnmigrated(reader)
-	var t tailed
+	var t tailResult
 	for {
 		e, err := reader.Next()
 		if errors.Is(err, io.EOF) {
@@ -262,7 +262,7 @@ func (r *reading) last(n uint64) (tailed, error) {
 				return t, err
 			}
 		}
-		t.events = append(t.events, placed{e, reader.Shard()})
+		t.events = append(t.events, shardEvent{e, reader.Shard()})
 	}
 }
 

@@ -19,12 +19,12 @@ const maxLine = 32 << 20
 var errLongLine = errs.New(errs.TooLarge, "the line exceeds the fixed limit of 32 MiB; if it is a JSON array, put each event on its own line with jq -c '.[]'").With("limit", "line")
 
 // valueError is an error that affects only one value. Reading can continue after it.
-type wrongValue struct{ error }
+type valueError struct{ error }
 
-func (w wrongValue) Unwrap() error { return w.error }
+func (w valueError) Unwrap() error { return w.error }
 
 // inputLine is one line of input, without its line ending.
-type line struct {
+type inputLine struct {
 	text   []byte
 	long   bool // exceeded maxLine and was discarded
 	hashed bool
@@ -42,15 +42,15 @@ func (s *lineSource) next() ([]byte, error) {
 		s.line = s.done + 1
 		switch {
 		case s.ahead[0].long:
-			s.pass()
-			return nil, wrongValue{errLongLine}
+			s.dropLine()
+			return nil, valueError{errLongLine}
 		case len(rest) == 0, s.indent != nil && !bytes.HasPrefix(s.ahead[0].text, s.indent):
-			s.pass()
-		case rest[0] == ',' || s.inside && rest[0] == ']':
-			s.inside = s.inside && rest[0] == ','
+			s.dropLine()
+		case rest[0] == ',' || s.inArray && rest[0] == ']':
+			s.inArray = s.inArray && rest[0] == ','
 			s.at++
-		case beginsList(rest):
-			s.inside = true
+		case startsArray(rest):
+			s.inArray = true
 			s.at++
 		default:
 			s.indent = nil
@@ -63,9 +63,9 @@ func (s *lineSource) next() ([]byte, error) {
 func (s *lineSource) rest() ([]byte, error) {
 	if len(s.ahead) == 0 {
 		err := s.readLine()
-		if errors.Is(err, io.EOF) && s.inside {
-			s.inside, s.line = false, s.done
-			return nil, wrongValue{errs.New(errs.Invalid, "unexpected end of file inside a JSON array; the file may be truncated")}
+		if errors.Is(err, io.EOF) && s.inArray {
+			s.inArray, s.line = false, s.done
+			return nil, valueError{errs.New(errs.Invalid, "unexpected end of file inside a JSON array; the file may be truncated")}
 		}
 		if err != nil {
 			return nil, err
@@ -81,7 +81,7 @@ func (s *lineSource) rest() ([]byte, error) {
 }
 
 // startsArray reports whether rest starts an array of objects, as opposed to other text in brackets.
-func beginsList(rest []byte) bool {
+func startsArray(rest []byte) bool {
 	if rest[0] != '[' {
 		return false
 	}
@@ -93,7 +93,7 @@ func beginsList(rest []byte) bool {
 func (s *lineSource) value() ([]byte, error) {
 	first := s.ahead[0].text
 	if first[s.at] != '{' {
-		return s.give(0, len(first)), nil
+		return s.consume(0, len(first)), nil
 	}
 	last, end, err := s.span()
 	if err != nil {
@@ -103,14 +103,14 @@ func (s *lineSource) value() ([]byte, error) {
 		if end == 0 || !mayFollow(first[end:]) {
 			end = len(first) // let the caller's parser report the error
 		}
-		return s.give(0, end), nil
+		return s.consume(0, end), nil
 	}
 	var text bytes.Buffer
 	whole := s.joined(last, end)
 	if end == 0 || json.Compact(&text, whole) != nil {
-		return s.broken(whole)
+		return s.skipMalformed(whole)
 	}
-	s.give(last, end)
+	s.consume(last, end)
 	return text.Bytes(), nil
 }
 
@@ -124,7 +124,7 @@ func mayFollow(rest []byte) bool {
 // line. The offset is 0 if the value is malformed. The syntax is checked each time the buffered size doubles, so that
 // an unterminated value does not consume the rest of the file.
 func (s *lineSource) span() (last, end int, err error) {
-	var b braces
+	var b braceScanner
 	size, looked := 0, 0
 	for ; ; last++ {
 		if last == len(s.ahead) {
@@ -147,7 +147,7 @@ func (s *lineSource) span() (last, end int, err error) {
 			return last, 0, nil
 		}
 		if size >= 2*looked {
-			if looked = size; !isBegun(s.joined(last, 0)) {
+			if looked = size; !isJSONPrefix(s.joined(last, 0)) {
 				return last, 0, nil
 			}
 		}
@@ -155,19 +155,19 @@ func (s *lineSource) span() (last, end int, err error) {
 }
 
 // isJSONPrefix reports whether text is an incomplete prefix of a valid JSON value.
-func isBegun(text []byte) bool {
+func isJSONPrefix(text []byte) bool {
 	err := json.NewDecoder(bytes.NewReader(text)).Decode(new(json.RawMessage))
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // braceScanner finds the end of a JSON object or array that is supplied in parts.
-type braces struct {
+type braceScanner struct {
 	depth           int
 	quoted, escaped bool
 }
 
 // scan returns the offset just past the end of the value, or 0 if the value does not end in part.
-func (b *braces) scan(part []byte) int {
+func (b *braceScanner) scan(part []byte) int {
 	for i, c := range part {
 		switch {
 		case b.escaped:
@@ -207,31 +207,31 @@ func (s *lineSource) joined(last, end int) []byte {
 
 // skipMalformed consumes the first line of a malformed multi-line value. Reading resumes at the next line that starts
 // like that one, because a truncated line may have absorbed complete values that follow it.
-func (s *lineSource) broken(text []byte) ([]byte, error) {
+func (s *lineSource) skipMalformed(text []byte) ([]byte, error) {
 	first := s.ahead[0].text
 	s.indent = append(bytes.Clone(first[:len(first)-len(bytes.TrimLeft(first, " \t"))]), '{')
 	if bytes.HasPrefix(s.ahead[1].text, s.indent) {
-		return s.give(0, len(first)), nil // the line was truncated
+		return s.consume(0, len(first)), nil // the line was truncated
 	}
-	s.pass()
+	s.dropLine()
 	err := json.Unmarshal(text, new(json.RawMessage))
 	at := len(text)
 	var wrong *json.SyntaxError
 	if errors.As(err, &wrong) {
 		at = max(0, int(wrong.Offset)-1)
 	}
-	return nil, wrongValue{errs.New(errs.Invalid, "the JSON value that starts here has a syntax error on line %d: %w", s.line+bytes.Count(text[:at], []byte("\n")), err)}
+	return nil, valueError{errs.New(errs.Invalid, "the JSON value that starts here has a syntax error on line %d: %w", s.line+bytes.Count(text[:at], []byte("\n")), err)}
 }
 
 // consume advances to offset end in line last, and returns the part of the consumed text that is on the first line.
-func (s *lineSource) give(last, end int) []byte {
+func (s *lineSource) consume(last, end int) []byte {
 	text := s.ahead[0].text[s.at:]
 	if last == 0 {
 		text = s.ahead[0].text[s.at:end:end]
 		s.nth++
 	}
 	for range last {
-		s.pass()
+		s.dropLine()
 	}
 	s.hash()
 	s.at = end
@@ -239,7 +239,7 @@ func (s *lineSource) give(last, end int) []byte {
 }
 
 // dropLine finishes the current line and advances to the next.
-func (s *lineSource) pass() {
+func (s *lineSource) dropLine() {
 	s.hash()
 	s.ahead = s.ahead[1:]
 	s.done++
@@ -256,7 +256,7 @@ func (s *lineSource) hash() {
 
 // readLine buffers one more line. The contents of an overlong line are discarded.
 func (s *lineSource) readLine() error {
-	var l line
+	var l inputLine
 	for {
 		part, err := s.lines.ReadSlice('\n')
 		if l.long = l.long || len(l.text)+len(part) > maxLine; !l.long {

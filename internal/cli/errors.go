@@ -35,14 +35,14 @@ func withHint(err error, lines ...string) error {
 // usageError wraps a parser error with the invalid code and usage hints.
 func usageError(err error) error {
 	coded := errs.New(errs.Invalid, "%w", err)
-	parse := parsing(err)
+	parse := asParseError(err)
 	if parse == nil {
 		return withHint(coded, `run "gesta --help" for a list of commands`)
 	}
 	if parse.Context.Selected() == nil {
-		return withHint(coded, append(helpful(parse), `run "gesta --help" for usage`)...)
+		return withHint(coded, append(parseHints(parse), `run "gesta --help" for usage`)...)
 	}
-	return withHint(coded, append(helpful(parse), `run "gesta `+commandPath(parse.Context.Selected())+` --help" for usage`)...)
+	return withHint(coded, append(parseHints(parse), `run "gesta `+commandPath(parse.Context.Selected())+` --help" for usage`)...)
 }
 
 func commandPath(n *kong.Node) string {
@@ -53,7 +53,7 @@ func commandPath(n *kong.Node) string {
 }
 
 // withFlagName rewrites a server error about a request field so that it names the corresponding flag or argument.
-func ofFlag(err error, field, flag string) error {
+func withFlagName(err error, field, flag string) error {
 	var remote *client.Error
 	if !errors.As(err, &remote) || remote.Details["field"] != field {
 		return err
@@ -78,7 +78,7 @@ func (a *app) fail(err error) int {
 			a.note("  %s", line)
 		}
 	}
-	for _, line := range a.asOwner(code) {
+	for _, line := range a.tokenOwnerHint(code) {
 		a.note("  %s", line)
 	}
 	return errs.RowOf(code).Exit
@@ -97,7 +97,7 @@ func (a *app) interrupted(err error) int {
 }
 
 // joinErrors combines two errors into a single-line error. Either may be nil.
-func both(first, second error) error {
+func joinErrors(first, second error) error {
 	if first == nil || second == nil {
 		return cmp.Or(first, second)
 	}
@@ -107,9 +107,9 @@ func both(first, second error) error {
 // codeOf returns an error's code and its message without the code prefix. The message is empty for an error that has
 // already been reported.
 func codeOf(err error) (errs.Code, string) {
-	var told reported
-	if errors.As(err, &told) {
-		return told.code, ""
+	var r reported
+	if errors.As(err, &r) {
+		return r.code, ""
 	}
 	var remote *client.Error
 	if errors.As(err, &remote) {

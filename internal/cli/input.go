@@ -22,15 +22,15 @@ type lineSource struct {
 
 	zipped bool
 	lines  *bufio.Reader
-	ahead  []line // lines that are buffered but not fully consumed
-	done   int    // number of lines consumed
+	ahead  []inputLine // lines that are buffered but not fully consumed
+	done   int         // number of lines consumed
 
-	line   int       // line on which the latest value starts
-	at     int       // offset of the unconsumed part of ahead[0]
-	nth    int       // number of values taken from ahead[0] so far
-	inside bool      // inside a JSON array
-	indent []byte    // after a malformed value, the prefix of the line at which to resume
-	prefix hash.Hash // hash of the input through the latest value's last line
+	line    int       // line on which the latest value starts
+	at      int       // offset of the unconsumed part of ahead[0]
+	nth     int       // number of values taken from ahead[0] so far
+	inArray bool      // inside a JSON array
+	indent  []byte    // after a malformed value, the prefix of the line at which to resume
+	prefix  hash.Hash // hash of the input through the latest value's last line
 }
 
 // openSource opens a file, or standard input for "-".
@@ -69,13 +69,13 @@ var (
 )
 
 // decompressors maps the magic bytes of unsupported compression formats to the commands that decompress them.
-var unzippers = map[string]string{"\x28\xb5\x2f\xfd": "zstd -dc", "BZh": "bzip2 -dc", "\xfd7zX": "xz -dc", "PK\x03\x04": "unzip -p"}
+var decompressors = map[string]string{"\x28\xb5\x2f\xfd": "zstd -dc", "BZh": "bzip2 -dc", "\xfd7zX": "xz -dc", "PK\x03\x04": "unzip -p"}
 
 // newSource detects compression and encoding from the first bytes of r, not from its name. It blocks until those bytes
 // are available.
 func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 	s := &lineSource{name: name, size: size, prefix: sha256.New(), close: func() error { return nil }}
-	s.lines = bufio.NewReaderSize(counting{r, &s.read}, readAhead)
+	s.lines = bufio.NewReaderSize(countingReader{r, &s.read}, readAhead)
 	if first, _ := s.lines.Peek(len(gzipMagic)); bytes.Equal(first, gzipMagic) {
 		unzipped, err := gzip.NewReader(s.lines)
 		if err != nil {
@@ -84,13 +84,13 @@ func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 		s.lines, s.zipped = bufio.NewReaderSize(unzipped, readAhead), true
 	}
 	first, _ := s.lines.Peek(4)
-	for magic, program := range unzippers {
+	for magic, program := range decompressors {
 		if bytes.HasPrefix(first, []byte(magic)) {
 			return nil, withHint(errs.New(errs.Invalid, "%s uses an unsupported compression format", name),
-				"decompress it first: "+throughUnzip(program, name)+" | gesta import - …")
+				"decompress it first: "+decompressCommand(program, name)+" | gesta import - …")
 		}
 	}
-	if order := orderOf(first); order != nil {
+	if order := detectUTF16(first); order != nil {
 		s.lines = bufio.NewReaderSize(&utf16Reader{in: s.lines, order: order, name: name}, readAhead)
 	}
 	if first, _ := s.lines.Peek(len(byteOrderMark)); bytes.Equal(first, byteOrderMark) {
@@ -100,7 +100,7 @@ func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 }
 
 // decompressCommand returns the shell command that decompresses an input, which may be standard input.
-func throughUnzip(program, name string) string {
+func decompressCommand(program, name string) string {
 	switch {
 	case name != standardInput:
 		return program + " " + shellWord(name)
@@ -110,19 +110,19 @@ func throughUnzip(program, name string) string {
 	return "… | " + program
 }
 
-type counting struct {
+type countingReader struct {
 	r io.Reader
 	n *atomic.Int64
 }
 
-func (c counting) Read(p []byte) (int, error) {
+func (c countingReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.n.Add(int64(n))
 	return n, err
 }
 
 // fraction returns how much of the input has been read, from 0 to 1, or -1 if its size is unknown.
-func (s *lineSource) share() float64 {
+func (s *lineSource) fraction() float64 {
 	if s.size <= 0 {
 		return -1
 	}

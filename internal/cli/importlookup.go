@@ -13,23 +13,23 @@ import (
 
 // lookahead is how many lines may be parsed and looked up ahead of the line being sent. It is enough to hide the
 // latency of a lookup.
-const lookedUp = 64
+const lookahead = 64
 
 // parsedLine is an input line that has been parsed but not yet sent.
 type parsedLine struct {
-	number int
-	share  float64 // fraction of the input read up to this line
-	key    string
-	event  client.Event
-	begins uint64           // revision at which the event starts its stream; 0 if it does not, or starts at 1
-	state  *eventwire.State // snapshot after the event; may be nil
-	bad    error            // the line is invalid
-	broken error            // the input could not be read
-	place  chan whereItWas  // receives the lookup result; nil if there is no lookup
+	number        int
+	fraction      float64 // fraction of the input read up to this line
+	key           string
+	event         client.Event
+	firstRevision uint64            // revision at which the event starts its stream; 0 if it does not, or starts at 1
+	state         *eventwire.State  // snapshot after the event; may be nil
+	parseErr      error             // the line is invalid
+	readErr       error             // the input could not be read
+	lookup        chan lookupResult // receives the lookup result; nil if there is no lookup
 }
 
 // lookupResult is the location of an event that an earlier import wrote.
-type whereItWas struct {
+type lookupResult struct {
 	key      string
 	revision uint64 // 0 if the event was not found
 	err      error
@@ -38,29 +38,29 @@ type whereItWas struct {
 // read parses lines ahead of the sender and starts their lookups, until the input ends or the import stops.
 func (m *importer) read() {
 	defer close(m.ahead)
-	for m.going.Err() == nil {
+	for m.ctx.Err() == nil {
 		text, err := m.source.next()
 		if errors.Is(err, io.EOF) {
 			return
 		}
-		l := parsedLine{number: m.source.line, share: m.source.share()}
+		l := parsedLine{number: m.source.line, fraction: m.source.fraction()}
 		switch {
 		case err == nil:
-			l.bad = m.parse(text, &l)
-		case errors.As(err, new(wrongValue)):
-			l.bad = err
+			l.parseErr = m.parse(text, &l)
+		case errors.As(err, new(valueError)):
+			l.parseErr = err
 		default:
-			l.broken = err
+			l.readErr = err
 		}
-		if m.grown && err == nil && l.bad == nil {
-			l.place = make(chan whereItWas, 1)
-			go func() { l.place <- m.find(l.key, &l.event) }()
+		if m.hadEvents && err == nil && l.parseErr == nil {
+			l.lookup = make(chan lookupResult, 1)
+			go func() { l.lookup <- m.find(l.key, &l.event) }()
 		}
 		select {
 		case m.ahead <- l:
-		case <-m.going.Done():
+		case <-m.ctx.Done():
 		}
-		if l.broken != nil {
+		if l.readErr != nil {
 			return
 		}
 	}
@@ -68,9 +68,9 @@ func (m *importer) read() {
 
 // find searches the event's whole stream for it. An append would detect a duplicate only within the deduplication
 // window.
-func (m *importer) find(key string, e *client.Event) whereItWas {
+func (m *importer) find(key string, e *client.Event) lookupResult {
 	at := m.findIn(key, e)
-	if spelled, ok := m.spelledKey(e); at.revision == 0 && at.err == nil && ok && spelled != key {
+	if spelled, ok := m.legacyNumericKey(e); at.revision == 0 && at.err == nil && ok && spelled != key {
 		return m.findIn(spelled, e)
 	}
 	return at
@@ -78,7 +78,7 @@ func (m *importer) find(key string, e *client.Event) whereItWas {
 
 // legacyNumericKey returns the key that earlier versions derived from a number in the payload. They used the number as
 // written, so 1001.0 and 1001 were different keys.
-func (m *importer) spelledKey(e *client.Event) (string, bool) {
+func (m *importer) legacyNumericKey(e *client.Event) (string, bool) {
 	if m.keyPath == nil {
 		return "", false
 	}
@@ -88,9 +88,9 @@ func (m *importer) spelledKey(e *client.Event) (string, bool) {
 
 // findIn searches a stream for an event by ID and source. Events from different sources are distinct even if they have
 // the same ID.
-func (m *importer) findIn(key string, event *client.Event) whereItWas {
-	if revision, sure, err := m.streams.find(m.going, key, event); sure || err != nil {
-		return whereItWas{key: key, revision: revision, err: err}
+func (m *importer) findIn(key string, event *client.Event) lookupResult {
+	if revision, sure, err := m.streams.find(m.ctx, key, event); sure || err != nil {
+		return lookupResult{key: key, revision: revision, err: err}
 	}
 	e, err := m.first(key, client.ReadOptions{From: "id:" + event.ID})
 	if err == nil && e.Source != event.Source {
@@ -99,16 +99,16 @@ func (m *importer) findIn(key string, event *client.Event) whereItWas {
 	}
 	switch {
 	case err == nil:
-		return whereItWas{key: key, revision: e.Revision}
+		return lookupResult{key: key, revision: e.Revision}
 	case client.CodeOf(err) == client.CodeNotFound, errors.Is(err, io.EOF):
-		return whereItWas{}
+		return lookupResult{}
 	}
-	return whereItWas{err: err}
+	return lookupResult{err: err}
 }
 
 func (m *importer) first(key string, options client.ReadOptions) (*client.Recorded, error) {
 	options.Limit = 1
-	r := m.server.Read(m.going, client.StreamScope(m.topic, key), options)
+	r := m.server.Read(m.ctx, client.StreamScope(m.topic, key), options)
 	defer r.Close()
 	return r.Next()
 }
@@ -117,13 +117,13 @@ func (m *importer) first(key string, options client.ReadOptions) (*client.Record
 // just before that event, which makes the server compare the two even outside the deduplication window. A new event is
 // appended at the end of its stream.
 func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expect, error) {
-	if l.place == nil {
+	if l.lookup == nil {
 		return client.Any(), nil
 	}
-	m.looking.Store(true)
-	defer m.looking.Store(false)
+	m.awaitingLookup.Store(true)
+	defer m.awaitingLookup.Store(false)
 	select {
-	case at := <-l.place:
+	case at := <-l.lookup:
 		if at.revision > 0 {
 			l.key = at.key
 			return client.Revision(at.revision - 1), nil
@@ -135,6 +135,6 @@ func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expec
 }
 
 // contentMismatchError explains a conflict at a revision that was found by looking up the event's ID.
-func otherContent(id string) error {
+func contentMismatchError(id string) error {
 	return errs.New(errs.Invalid, "the stream already has an event with ID %q and different content; use a new ID for a new event", id).With("field", "id")
 }
