@@ -1,4 +1,5 @@
-// Command gesta is the server, its client and its tools in one binary.
+// Command gesta is the Gesta server, command-line client and tools in one binary. See package cli for the
+// implementation.
 package main
 
 import (
@@ -8,14 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/cli"
 )
 
-// version is set when a release is built.
+// version is set by the linker in release builds.
 var version string
 
 func main() {
 	os.Exit(cli.Main(os.Args[1:], cli.Process(versionOf())))
 }
 
-// versionOf falls back on what the go command knows: the module's version, which for a checkout names the commit.
+// buildVersion returns the release version. It falls back to the module version recorded by the go command, which
+// identifies the commit for a build from a checkout.
 func versionOf() string {
 	if version != "" {
 		return version

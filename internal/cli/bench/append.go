@@ -12,25 +12,25 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// AppendConfig says how to append. Zero values take the defaults in brackets.
+// AppendConfig configures the append benchmark. Zero values select the defaults shown in brackets.
 type AppendConfig struct {
 	Target
 	Topic       string        // [bench]
-	Concurrency int           // callers, each waiting for its acknowledgement [256; 1 with batches]
-	Size        int           // payload bytes of an event [256]
-	Payload     []byte        // of each event, instead of random bytes of Size
-	Batch       int           // events of a commit [1]
-	InFlight    int           // commits that a caller has under way at once [1; 8 with batches]
-	Streams     int           // streams that the events go to [100,000]
-	Partitions  int           // of the topic, which is then another one [1]
-	Duration    time.Duration // of the measurement [10s]
-	Warmup      time.Duration // before it; negative: none [2s]
-	Expect      bool          // expect each stream's exact revision
-	NoVerify    bool          // do not count the events again afterwards
+	Concurrency int           // concurrent writers, each waiting for its acknowledgments [256; 1 with batches]
+	Size        int           // payload bytes per event [256]
+	Payload     []byte        // payload of every event, instead of Size random bytes
+	Batch       int           // events per commit [1]
+	InFlight    int           // in-flight commits per writer [1; 8 with batches]
+	Streams     int           // number of streams to write to [100,000]
+	Partitions  int           // number of partitions; each value uses its own topic [1]
+	Duration    time.Duration // length of the measurement [10s]
+	Warmup      time.Duration // warm-up time; negative disables it [2s]
+	Expect      bool          // set the expected revision on every append
+	NoVerify    bool          // skip reading the events back
 }
 
-// AppendResult is what an append run came to. Rates and latencies are of the measured time; the counts of acknowledged, found
-// and failed include the warm-up.
+// AppendResult holds the results of the append benchmark. Rates and latencies cover only the measurement period.
+// Acknowledged, Found and Failed also include the warm-up.
 type AppendResult struct {
 	Concurrency     int     `json:"concurrency"`
 	Size            int     `json:"size"`
@@ -41,15 +41,15 @@ type AppendResult struct {
 	Seconds         float64 `json:"seconds"`
 	Events          uint64  `json:"events"`
 	EventsPerSecond float64 `json:"events_per_second"`
-	MiBPerSecond    float64 `json:"mib_per_second"` // of payload
-	Latency                 // of commits
-	PauseMs         float64 `json:"longest_pause_ms"` // the longest time without any acknowledgement
+	MiBPerSecond    float64 `json:"mib_per_second"` // payload bytes only
+	Latency                 // per commit
+	PauseMs         float64 `json:"longest_pause_ms"` // longest time without any acknowledgment
 	Acknowledged    uint64  `json:"acknowledged"`
-	Found           uint64  `json:"found"`      // acknowledged events that are in the log exactly once
-	Duplicates      uint64  `json:"duplicates"` // events that are in the log more than once
+	Found           uint64  `json:"found"`      // acknowledged events found in the log
+	Duplicates      uint64  `json:"duplicates"` // extra copies of events in the log
 	Failed          uint64  `json:"failed"`     // commits that were not acknowledged
 	FirstError      string  `json:"first_error,omitempty"`
-	Verified        bool    `json:"verified"` // acknowledged = found, and no duplicates
+	Verified        bool    `json:"verified"` // Acknowledged equals Found, with no duplicates
 	VerifySeconds   float64 `json:"verify_seconds"`
 }
 
@@ -82,7 +82,7 @@ func (c *AppendConfig) fill() error {
 	return nil
 }
 
-// Append appends events as fast as the callers get their acknowledgements, and counts them again in the log.
+// Append appends events as fast as the writers receive acknowledgments, and then verifies them by reading the log.
 func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
 	if err := cfg.fill(); err != nil {
 		return AppendResult{}, err
@@ -108,8 +108,8 @@ func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
 	return res, err
 }
 
-// mark is a position before everything the run writes. That of a topic of several partitions is where a read that follows has caught up:
-// a head is of one shard.
+// startPosition creates the topic if necessary, and returns a position before all events that the run will write. Head
+// covers only one shard, so for a partitioned topic it uses the position at which a following read has caught up.
 func mark(ctx context.Context, c *client.Client, topic string, partitions uint32) (string, error) {
 	var where []client.TopicOption
 	if partitions > 1 {
@@ -132,19 +132,19 @@ func mark(ctx context.Context, c *client.Client, topic string, partitions uint32
 	return r.Position(), nil
 }
 
-// appendRun is a run under way.
+// appendRun holds the state of an append benchmark.
 type appendRun struct {
 	cfg     AppendConfig
 	client  *client.Client
 	naming  naming
 	keys    []string
-	payload []byte // events take pieces of it, of the size that they have
+	payload []byte // each event uses a slice of this buffer
 	began   atomic.Int64
-	ends    atomic.Int64 // nanoseconds on the clock that starts at epoch; 0: not yet
+	ends    atomic.Int64 // nanoseconds since epoch; 0 until the measurement ends
 	epoch   time.Time
 	hist    histogram
-	latest  atomic.Int64 // when the newest acknowledgement came, on that clock
-	pause   atomic.Int64 // the longest time between two, nanoseconds
+	latest  atomic.Int64 // time of the latest acknowledgment, in nanoseconds since epoch
+	pause   atomic.Int64 // longest gap between acknowledgments, in nanoseconds
 	events  atomic.Uint64
 	total   atomic.Uint64
 	failed  atomic.Uint64
@@ -171,12 +171,12 @@ func newAppendRun(cfg AppendConfig, c *client.Client) *appendRun {
 	return r
 }
 
-// drive lets the workers run until the clock has closed the measured time.
+// drive runs the workers until clock ends the measurement period.
 func (r *appendRun) drive(ctx context.Context, clock func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	// The workers' calls have no context to watch: a select for each would be a good part of what a caller costs. When the run is
-	// called off, the client is closed under them.
+	// The workers' requests use no cancellable context, because a select per request would add noticeably to their
+	// cost. Instead, canceling the run closes the client.
 	defer context.AfterFunc(ctx, func() { r.client.Close() })()
 	var wg sync.WaitGroup
 	for _, w := range r.workers {
@@ -194,7 +194,7 @@ func (r *appendRun) drive(ctx context.Context, clock func(context.Context) error
 	return err
 }
 
-// clock opens and closes the measured time.
+// clock waits through the warm-up, and then starts and ends the measurement period.
 func (r *appendRun) clock(ctx context.Context) error {
 	stop := r.cfg.watch(Warming, 0, r.total.Load)
 	err := sleep(ctx, r.cfg.Warmup)
@@ -209,7 +209,7 @@ func (r *appendRun) clock(ctx context.Context) error {
 	return err
 }
 
-// acknowledged counts a commit that was started and answered at these times since the epoch.
+// acknowledged records a successful commit. started and answered are relative to epoch.
 func (r *appendRun) acknowledged(events int, started, answered time.Duration) {
 	r.total.Add(uint64(events))
 	began, ends := r.began.Load(), r.ends.Load()
@@ -221,7 +221,7 @@ func (r *appendRun) acknowledged(events int, started, answered time.Duration) {
 	r.paused(int64(answered))
 }
 
-// paused books the time since the acknowledgement before.
+// recordPause updates the longest pause with the time since the previous acknowledgment.
 func (r *appendRun) paused(now int64) {
 	gap := now - max(r.latest.Swap(now), r.began.Load())
 	for longest := r.pause.Load(); gap > longest; longest = r.pause.Load() {
@@ -263,7 +263,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// or is v, or what replaces its zero value.
+// or returns v, or otherwise if v is the zero value.
 func or[T comparable](v, otherwise T) T {
 	var zero T
 	if v == zero {

@@ -12,28 +12,28 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// ConsumeConfig says how consumers share a subscription. Zero values take the defaults in brackets.
+// ConsumeConfig configures the consumer group benchmark. Zero values select the defaults shown in brackets.
 type ConsumeConfig struct {
 	Target
-	Consumers int // each with a connection of its own [8]
-	InHand    int // events that each handles at the same time [32]
-	Streams   int // of 10 events, written first when they are not there [20,000]
-	Size      int // payload bytes of an event [256]
-	Singles   int // events that are appended afterwards, each when the one before has been handled [500]
+	Consumers int // consumers, each with its own connection [8]
+	InHand    int // events that each consumer handles concurrently [32]
+	Streams   int // streams of 10 events, written first if they do not exist [20,000]
+	Size      int // payload bytes per event [256]
+	Singles   int // events appended one at a time to measure latency [500]
 }
 
-// ConsumeResult is what acknowledged delivery came to.
+// ConsumeResult holds the results of the consumer group benchmark.
 type ConsumeResult struct {
 	Consumers       int     `json:"consumers"`
 	InHand          int     `json:"in_hand"`
 	Events          uint64  `json:"events"`
 	Seconds         float64 `json:"seconds"`
 	EventsPerSecond float64 `json:"events_per_second"`
-	Latency                 // from before an append until a consumer has the event, while nothing else happens
-	Verified        bool    `json:"verified"` // every event came, and none twice
+	Latency                 // from the start of an append to its delivery, on an idle server
+	Verified        bool    `json:"verified"` // every event was delivered exactly once
 }
 
-// consumeEvents is how many events a stream has.
+// consumeEvents is the number of events per stream.
 const consumeEvents = 10
 
 func (c *ConsumeConfig) fill() error {
@@ -49,7 +49,8 @@ func (c *ConsumeConfig) fill() error {
 	return nil
 }
 
-// Consume has consumers acknowledge each event of a topic, first of one that is full, then of one that gets an event now and then.
+// Consume benchmarks a consumer group that acknowledges each event. It measures throughput on a topic with a backlog,
+// and then latency on a topic that receives one event at a time.
 func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
 	if err := cfg.fill(); err != nil {
 		return ConsumeResult{}, err
@@ -70,7 +71,7 @@ func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
 	return res, cfg.single(ctx, c, &res)
 }
 
-// drain has the consumers work off a topic that is full.
+// drain measures how fast the consumers work through a topic's backlog.
 func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic string, res *ConsumeResult) error {
 	total := uint64(c.Streams) * consumeEvents
 	seen := make([]atomic.Bool, total)
@@ -94,7 +95,7 @@ func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic stri
 	return err
 }
 
-// placeOf numbers the events of a load topic.
+// eventIndex returns the sequential index of an event in a topic written by the load benchmark.
 func placeOf(d *client.Delivery, most int) (int, error) {
 	stream, err := strconv.Atoi(strings.TrimPrefix(d.Key, "stream-"))
 	place := stream*consumeEvents + int(d.Revision) - 1
@@ -104,7 +105,7 @@ func placeOf(d *client.Delivery, most int) (int, error) {
 	return place, err
 }
 
-// single appends one event after the other, each when the one before has come.
+// measureLatency appends events one at a time, each after the previous one has been delivered.
 func (c *ConsumeConfig) single(ctx context.Context, cl *client.Client, res *ConsumeResult) error {
 	topic := Topic + "-single"
 	if _, err := cl.CreateTopic(ctx, topic); err != nil && client.CodeOf(err) != client.CodeExists {
@@ -130,7 +131,7 @@ func (c *ConsumeConfig) single(ctx context.Context, cl *client.Client, res *Cons
 	return err
 }
 
-// settling events come first: consumers connect meanwhile.
+// warmupEvents is the number of initial events that are not measured, because the consumers are still connecting.
 const settling = 20
 
 func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic string, came <-chan string, hist *histogram) error {
@@ -155,7 +156,8 @@ func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic st
 	return nil
 }
 
-// share declares a subscription for the time that the consumers need, until done. begun runs beside them once it is declared.
+// runGroup creates a temporary subscription and runs its consumers until done is closed. onStart runs in its own
+// goroutine once the subscription exists.
 func (c *ConsumeConfig) share(
 	ctx context.Context, cl *client.Client, topic, from string, begun func(), done <-chan struct{}, handle func(*client.Delivery),
 ) error {
@@ -165,7 +167,8 @@ func (c *ConsumeConfig) share(
 	if _, _, err := cl.Apply(ctx, []client.Declarations{{Name: "bench", Text: []byte(text)}}); err != nil {
 		return err
 	}
-	defer cl.DeleteResource(context.WithoutCancel(ctx), "subscription", name) // one that stays is paused by nobody, and harms nobody
+	// best effort; a leftover subscription is harmless
+	defer cl.DeleteResource(context.WithoutCancel(ctx), "subscription", name)
 	go begun()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -187,7 +190,7 @@ func (c *ConsumeConfig) share(
 	return err
 }
 
-// consume is one program.
+// consume runs one consumer on its own connection.
 func (c *ConsumeConfig) consume(ctx context.Context, name string, handle func(*client.Delivery)) error {
 	cl, err := c.open()
 	if err != nil {

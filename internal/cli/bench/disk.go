@@ -11,21 +11,21 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// DiskConfig says what to probe. Zero values take the defaults in brackets.
+// DiskConfig configures the disk benchmark. Zero values select the defaults shown in brackets.
 type DiskConfig struct {
-	Dir       string        // the folder whose disk is meant [the working folder]
-	FileBytes int64         // [64 MiB, a segment]
-	Duration  time.Duration // of each of the two measurements [3s]
+	Dir       string        // a directory on the disk to measure [the working directory]
+	FileBytes int64         // size of the test file [64 MiB, the size of a segment]
+	Duration  time.Duration // length of each of the two measurements [3s]
 }
 
-// DiskResult is what the disk does without a database: the bounds of what one can do on it.
+// DiskResult holds the raw performance of a disk, which bounds what a database can achieve on it.
 type DiskResult struct {
 	Seconds        float64 `json:"seconds"`
 	SyncsPerSecond float64 `json:"syncs_per_second"` // fdatasync after overwriting 4 KiB of a zero-filled file
-	Latency                // of overwriting and syncing
-	FillMiBPerSec  float64 `json:"fill_write_mib_per_second"` // a file's size over the time of filling it with zeros, writing it, and syncing both
+	Latency                // per overwrite and sync
+	FillMiBPerSec  float64 `json:"fill_write_mib_per_second"` // includes zero-filling, overwriting and both syncs
 	FileBytes      int64   `json:"file_bytes"`
-	Verified       bool    `json:"verified"` // what was written last was read back
+	Verified       bool    `json:"verified"` // the last write was read back correctly
 }
 
 const (
@@ -33,7 +33,7 @@ const (
 	chunk = 1 << 20
 )
 
-// Disk measures with a file of its own in the folder, which it removes.
+// Disk measures a disk's sync rate and write throughput, using a temporary file in cfg.Dir.
 func Disk(ctx context.Context, cfg DiskConfig) (DiskResult, error) {
 	cfg.Dir = or(cfg.Dir, ".")
 	cfg.FileBytes = or(cfg.FileBytes, 64*mib)
@@ -42,7 +42,7 @@ func Disk(ctx context.Context, cfg DiskConfig) (DiskResult, error) {
 		return DiskResult{}, invalid("the file size must be a multiple of 1 MiB, not %d bytes", cfg.FileBytes)
 	}
 	p := &probe{fs: vfs.OS(), name: filepath.Join(cfg.Dir, fmt.Sprintf(".gesta-bench-disk-%d", os.Getpid())), size: cfg.FileBytes}
-	defer p.fs.Remove(p.name) // removed already when all went well
+	defer p.fs.Remove(p.name) // normally removed already
 	res := DiskResult{FileBytes: cfg.FileBytes, Verified: true}
 	if err := p.syncs(ctx, cfg.Duration, &res); err != nil {
 		return res, fmt.Errorf("measuring syncs in %s: %w", cfg.Dir, err)
@@ -59,7 +59,7 @@ type probe struct {
 	size int64
 }
 
-// with runs work on a fresh file of zeros that is on the disk.
+// withFile runs work on a new file that has been zero-filled and synced, and then removes the file.
 func (p *probe) with(work func(vfs.File) error) (err error) {
 	f, err := p.fs.Create(p.name)
 	if err != nil {
@@ -89,7 +89,7 @@ func (p *probe) write(f vfs.File, b []byte) error {
 	return f.SyncData()
 }
 
-// syncs overwrites page after page, each followed by a sync.
+// syncs measures overwriting consecutive pages, with a sync after each.
 func (p *probe) syncs(ctx context.Context, d time.Duration, res *DiskResult) error {
 	return p.with(func(f vfs.File) error {
 		var h histogram
@@ -120,7 +120,7 @@ func (p *probe) syncs(ctx context.Context, d time.Duration, res *DiskResult) err
 	})
 }
 
-// fills makes and overwrites files, as the log does with its segments.
+// fills measures creating and overwriting whole files, as the log does with its segments.
 func (p *probe) fills(ctx context.Context, d time.Duration, res *DiskResult) error {
 	b := noise(chunk)
 	began := time.Now()

@@ -1,10 +1,13 @@
-// Package bench measures a running server through the public client, and the disk under it.
+// Package bench implements the benchmarks behind gesta bench. They measure a running server through the public client,
+// and the disk beneath it. The package returns results and prints nothing. Each benchmark is a function with a Config
+// and a Result type; start reading at [Append].
 //
-// It promises that a figure is of work that was done: every acknowledged event of an append run is looked for in the log
-// afterwards and must be there exactly once; a read run checks that offsets rise, without gaps where nothing is declared; a load run that every stream had the
-// events it should. Verified says so. Latencies are from before a call to after its answer, kept in buckets less than 0.8 % wide.
+// Benchmarks verify that the measured work was really done, and report this in their Verified field. For example, the
+// append benchmark checks that every acknowledged event is in the log exactly once. The read benchmark checks that
+// offsets increase, without gaps unless internal events may exist, and the load benchmark checks that every stream has
+// the expected events.
 //
-// It does not know how the server works, and prints nothing.
+// Latencies are measured from before a request until after its response, in histogram buckets less than 0.8% wide.
 package bench
 
 import (
@@ -15,13 +18,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Topic is where append runs write unless told otherwise.
+// Topic is the default topic of the append benchmark.
 const Topic = "bench"
 
-// Phase names what a run is doing.
+// Phase is a stage of a benchmark run.
 type Phase string
 
-// The phases, as they are reported.
+// The phases, as they are shown to the user.
 const (
 	Filling   Phase = "filling"
 	Warming   Phase = "warming up"
@@ -31,16 +34,16 @@ const (
 	Shrinking Phase = "waiting for compaction"
 )
 
-// Progress is told about four times a second, from a goroutine of its own.
+// Progress receives progress updates about four times a second, from a separate goroutine.
 type Progress func(p Phase, done, total uint64)
 
-// Target is what every run against a server needs.
+// Target holds the settings that all server benchmarks share.
 type Target struct {
 	Client   client.Options
 	Progress Progress // may be nil
 }
 
-// Latency is how long calls took, in milliseconds.
+// Latency holds request latency percentiles, in milliseconds.
 type Latency struct {
 	P50  float64 `json:"p50_ms"`
 	P90  float64 `json:"p90_ms"`
@@ -56,7 +59,7 @@ func (t Target) open() (*client.Client, error) {
 	return client.New(t.Client)
 }
 
-// watch reports until the returned function is called.
+// watch reports progress periodically until stop is called.
 func (t Target) watch(p Phase, total uint64, done func() uint64) (stop func()) {
 	if t.Progress == nil {
 		return func() {}

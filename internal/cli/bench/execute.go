@@ -12,25 +12,25 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Kind is the kind of the entities that Execute asks.
+// Kind is the entity kind to which Execute sends commands.
 const Kind = "bench-entities"
 
-// ExecuteConfig says how to send commands. Zero values take the defaults in brackets.
+// ExecuteConfig configures the command benchmark. Zero values select the defaults shown in brackets.
 type ExecuteConfig struct {
 	Target
-	Concurrency int           // callers, each waiting for its answer [256]
-	Entities    int           // entities that the commands go to [10,000]
-	Size        int           // payload bytes of a command, and of its event [256]
-	Duration    time.Duration // of the measurement [10s]
-	Warmup      time.Duration // before it; negative: none [2s]
-	Once        bool          // each entity gets one command, however long it takes
-	Cold        int           // loads entities of so many events instead, by asking for states of their past [0: no]
-	NoHandler   bool          // another process serves the kind
-	InProcess   string        // data folder of a node in this process, which also decides and is called directly; empty: the target's is asked
-	NoAppends   bool          // do not measure plain appends beside
+	Concurrency int           // concurrent clients, each waiting for its reply [256]
+	Entities    int           // number of entities to send commands to [10,000]
+	Size        int           // payload bytes per command and per event [256]
+	Duration    time.Duration // length of the measurement [10s]
+	Warmup      time.Duration // warm-up time; negative disables it [2s]
+	Once        bool          // send each entity exactly one command, regardless of Duration
+	Cold        int           // if positive, measure loading past states of entities with this many events
+	NoHandler   bool          // another process provides the handler
+	InProcess   string        // data directory for an embedded node and handler; if empty, use Target
+	NoAppends   bool          // skip the comparison with plain appends
 }
 
-// ExecuteResult is what sending commands came to.
+// ExecuteResult holds the results of the command benchmark.
 type ExecuteResult struct {
 	Concurrency       int     `json:"concurrency"`
 	Entities          int     `json:"entities"`
@@ -39,11 +39,11 @@ type ExecuteResult struct {
 	Commands          uint64  `json:"commands"`
 	CommandsPerSecond float64 `json:"commands_per_second"`
 	Latency
-	Acknowledged uint64  `json:"acknowledged"` // with the warm-up
-	Found        uint64  `json:"found"`        // events that the kind got meanwhile
+	Acknowledged uint64  `json:"acknowledged"` // includes the warm-up
+	Found        uint64  `json:"found"`        // events added to the topic during the run
 	Failed       uint64  `json:"failed"`
 	FirstError   string  `json:"first_error,omitempty"`
-	Verified     bool    `json:"verified"` // one event for each acknowledged command
+	Verified     bool    `json:"verified"` // each acknowledged command produced one event
 	Appends      float64 `json:"appends_per_second,omitempty"`
 	Share        float64 `json:"share_of_appends,omitempty"`
 }
@@ -63,13 +63,13 @@ func (c *ExecuteConfig) fill() error {
 	return nil
 }
 
-// blob is what commands and events of the benchmark are: bytes.
+// blob is the opaque payload of the benchmark's commands and events.
 type blob []byte
 
-// tally is the state of the benchmark's entities: small, as a balance is.
+// tally is the state of the benchmark's entities. It is small, like an account balance.
 type tally struct{ Events, Bytes uint64 }
 
-// service is the handler: each command causes an event with its bytes.
+// service returns the handler, which turns each command into one event with the same payload.
 func (c *ExecuteConfig) service() client.Service {
 	e := &client.Entity[tally, blob, blob]{
 		Kind: Kind,
@@ -87,7 +87,8 @@ func (c *ExecuteConfig) service() client.Service {
 	return client.Service{Name: "gesta-bench", Build: "1", Kinds: []client.Kind{e}, Credit: max(2*c.Concurrency, 1024)}
 }
 
-// Execute sends commands as fast as the callers get their answers, through a handler in this process, and counts the events again.
+// Execute sends commands as fast as the clients receive replies, by default through a handler in this process. It then
+// verifies the number of events.
 func Execute(ctx context.Context, cfg ExecuteConfig) (ExecuteResult, error) {
 	if err := cfg.fill(); err != nil {
 		return ExecuteResult{}, err
@@ -138,7 +139,7 @@ func Execute(ctx context.Context, cfg ExecuteConfig) (ExecuteResult, error) {
 	return res, err
 }
 
-// serve attaches the handler over a connection of its own, and waits until it is taken.
+// serve attaches the handler on its own connection, and waits until the server has accepted it.
 func (c *ExecuteConfig) serve(ctx context.Context) (stop func() error, err error) {
 	if c.NoHandler {
 		return func() error { return nil }, nil
@@ -173,13 +174,13 @@ func (c *ExecuteConfig) serve(ctx context.Context) (stop func() error, err error
 	}
 }
 
-// executeRun is a run under way.
+// executeRun holds the state of a command benchmark.
 type executeRun struct {
 	cfg     ExecuteConfig
 	client  *client.Client
 	naming  naming
 	payload []byte
-	keys    []string // of the entities; none with Once
+	keys    []string // entity keys; unused with Once
 	epoch   time.Time
 	began   atomic.Int64
 	ends    atomic.Int64
@@ -187,7 +188,7 @@ type executeRun struct {
 	counted atomic.Uint64
 	total   atomic.Uint64
 	failed  atomic.Uint64
-	next    atomic.Uint64 // entity, with Once
+	next    atomic.Uint64 // index of the next entity, with Once
 	first   atomic.Pointer[error]
 }
 
@@ -262,7 +263,7 @@ func (r *executeRun) clock(ctx context.Context) {
 	r.began.Store(int64(time.Since(r.epoch)))
 	if err == nil {
 		stop = r.cfg.watch(Measuring, 0, r.counted.Load)
-		_ = sleep(ctx, r.cfg.Duration) // its end is drive's to tell
+		_ = sleep(ctx, r.cfg.Duration) // drive reports cancellation
 		stop()
 	}
 	r.ends.Store(int64(time.Since(r.epoch)))
@@ -270,7 +271,7 @@ func (r *executeRun) clock(ctx context.Context) {
 
 func (r *executeRun) key(i int) string { return fmt.Sprintf("%s-%07d", r.naming.prefix(), i) }
 
-// caller sends commands until the time is over.
+// caller sends commands until the measurement period ends.
 func (r *executeRun) caller(ctx context.Context, number int) error {
 	random, row, id := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), 0, []byte(nil)
 	for seq := uint64(0); r.ends.Load() == 0 && ctx.Err() == nil; seq++ {
@@ -295,11 +296,12 @@ func (r *executeRun) caller(ctx context.Context, number int) error {
 	return nil
 }
 
-// answered counts a call; an error ends the run.
+// recordResult records the result of a request. It returns an error, which ends the run, after too many consecutive
+// failures.
 func (r *executeRun) answered(started time.Duration, err error, row *int) error {
 	if err != nil {
 		r.failed.Add(1)
-		first := err // err itself would be allocated for every call
+		first := err // a copy, so that err does not escape to the heap on every call
 		r.first.CompareAndSwap(nil, &first)
 		if *row++; *row >= failuresInARow {
 			return err
@@ -318,13 +320,13 @@ func (r *executeRun) answered(started time.Duration, err error, row *int) error 
 	return nil
 }
 
-// prepare gives every entity its events.
+// prepare writes the events of every entity for the Cold benchmark.
 func (r *executeRun) prepare(ctx context.Context) error {
 	var done atomic.Uint64
 	defer r.cfg.watch(Filling, uint64(r.cfg.Cold*r.cfg.Entities), done.Load)()
 	var wg sync.WaitGroup
 	var failed atomic.Pointer[error]
-	const callers = 16 // of each entity
+	const callers = 16 // per entity
 	for i := range r.cfg.Entities {
 		for range callers {
 			wg.Go(func() {
@@ -346,7 +348,8 @@ func (r *executeRun) prepare(ctx context.Context) error {
 	return nil
 }
 
-// past asks for states of the entities' pasts: each is loaded anew, from the state carried before it and the events between.
+// queryPastStates queries entities at random past revisions. Each query loads the preceding snapshot and replays the
+// events after it.
 func (r *executeRun) past(ctx context.Context, _ int) error {
 	row := 0
 	for r.ends.Load() == 0 && ctx.Err() == nil {

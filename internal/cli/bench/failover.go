@@ -9,22 +9,22 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Nodes are processes of one cluster that a failover run may kill and start, by their ids.
+// Nodes controls the processes of a cluster, identified by node ID, for the failover benchmark.
 type Nodes interface {
 	Kill(node string) error
-	// Start returns when the node is ready.
+	// Start restarts a node and waits until it is ready.
 	Start(ctx context.Context, node string) error
 }
 
-// FailoverConfig is a run of kills.
+// FailoverConfig configures the failover benchmark.
 type FailoverConfig struct {
 	Target
 	Nodes Nodes
 	Kills int // default 20
 }
 
-// FailoverResult is what came of it. Times are without a successful append, in seconds: from the last success before a kill to the first
-// after it.
+// FailoverResult holds the results of the failover benchmark. Each gap is the time in seconds from the last successful
+// append before a kill to the first one after it.
 type FailoverResult struct {
 	Kills        int       `json:"kills"`
 	Gaps         []float64 `json:"gaps_seconds"`
@@ -40,13 +40,13 @@ type FailoverResult struct {
 
 const (
 	failoverKey = "failover"
-	// steady is how long appends go on before each kill.
+	// steadyPeriod is how long appends run undisturbed before each kill.
 	steady = 300 * time.Millisecond
-	// failoverPatience is how long a cluster may be without a leader before the run gives up.
+	// failoverTimeout is how long the cluster may be without a leader before the run fails.
 	failoverPatience = 30 * time.Second
 )
 
-// Failover kills the leader again and again under one appending caller.
+// Failover repeatedly kills the leader while one client appends continuously.
 func Failover(ctx context.Context, cfg FailoverConfig) (FailoverResult, error) {
 	r := FailoverResult{Kills: cfg.Kills}
 	if r.Kills == 0 {
@@ -81,7 +81,7 @@ func Failover(ctx context.Context, cfg FailoverConfig) (FailoverResult, error) {
 	return r, w.verify(context.WithoutCancel(ctx), &r)
 }
 
-// oneKill kills the leader and gives the time without a successful append; then it brings the node back.
+// oneKill kills the leader, measures the time without a successful append, and restarts the node.
 func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nodes) (time.Duration, error) {
 	leader, err := wholeCluster(ctx, c)
 	if err != nil {
@@ -101,7 +101,7 @@ func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nod
 	return gap, nodes.Start(ctx, leader)
 }
 
-// wholeCluster waits until all nodes are ready and gives who leads shard 1.
+// awaitHealthy waits until all nodes are ready, and returns the leader of shard 1.
 func wholeCluster(ctx context.Context, c *client.Client) (leader string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
 	defer cancel()
@@ -116,7 +116,8 @@ func wholeCluster(ctx context.Context, c *client.Client) (leader string, err err
 	}
 }
 
-// leaderOf is empty while a node is not ready. What the node that answers knows itself is of this moment; what the others told may be old.
+// leaderOf returns the leader of shard 1, or "" if any node is not ready. It uses the responding node's own view,
+// because the other nodes' reports may be stale.
 func leaderOf(s client.ClusterStatus) (leader string) {
 	for _, n := range s.Nodes {
 		if n.State != "ready" || len(s.Nodes) < 3 {
@@ -142,10 +143,10 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// failoverWriter appends one event after another.
+// failoverWriter appends events one at a time.
 type failoverWriter struct {
 	client *client.Client
-	oks    chan time.Time // of every success; the newest are kept
+	oks    chan time.Time // times of successful appends; dropped when the buffer is full
 	acked  map[string]bool
 	open   map[string]bool
 	failed uint64
@@ -166,7 +167,7 @@ func (w *failoverWriter) run(ctx context.Context) {
 			w.acked[id] = true
 			select {
 			case w.oks <- time.Now():
-			default: // nobody looks at the moment
+			default: // the buffer is full
 			}
 			continue
 		}
@@ -180,8 +181,8 @@ func (w *failoverWriter) run(ctx context.Context) {
 	}
 }
 
-// gapAround gives the time between the last success that was told before a moment and the first after it. A success on its way when the
-// leader died may be told just after; so the longest pause until appends are steady again counts.
+// gapAround returns the interruption of appends caused by a kill at the given time. A response that was in flight when
+// the leader died may arrive just afterward, so the result is the longest pause before appends are steady again.
 func (w *failoverWriter) gapAround(ctx context.Context, at time.Time) (gap time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
 	defer cancel()
@@ -204,7 +205,7 @@ func (w *failoverWriter) gapAround(ctx context.Context, at time.Time) (gap time.
 	}
 }
 
-// verify looks for every acknowledged event.
+// verify checks that every acknowledged event is in the log exactly once.
 func (w *failoverWriter) verify(ctx context.Context, r *FailoverResult) error {
 	seen := map[string]int{}
 	for e, err := range w.client.Read(ctx, client.StreamScope(Topic, failoverKey), client.ReadOptions{}).All() {

@@ -12,34 +12,35 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// FilterConfig says what to read among how much. Zero values take the defaults in brackets.
+// FilterConfig configures the filtered read benchmark. Zero values select the defaults shown in brackets.
 type FilterConfig struct {
 	Target
-	Events int // in all, written first when they are not there [1,000,000]
-	Topics int // that they are dealt to in turn; one event in so many has the type, another one the tag that is looked for [1,000]
-	Size   int // payload bytes of an event [256]
-	Rounds int // how often each is read [5]
+	Events int // total events, written first if they do not exist [1,000,000]
+	Topics int // topics, filled round-robin; also, one in this many events matches each filter [1,000]
+	Size   int // payload bytes per event [256]
+	Rounds int // number of rounds of reads [5]
 }
 
-// FilterResult is what reading a part costs, beside reading everything. Ratios are formed within each round; the median is told.
+// FilterResult compares the cost of filtered reads with that of a full scan. Ratios are computed within each round, and
+// the CLI reports their median.
 type FilterResult struct {
 	Events   int       `json:"events"`
 	Topics   int       `json:"topics"`
-	Filled   int       `json:"filled"` // events written first
+	Filled   int       `json:"filled"` // events written during setup
 	All      PartRead  `json:"all"`    // the whole shard
-	Type     PartRead  `json:"type"`   // of it, the events of one type
+	Type     PartRead  `json:"type"`   // events of one type
 	Tag      PartRead  `json:"tag"`
 	Topic    PartRead  `json:"topic"`          // one of the topics
-	ByType   []float64 `json:"all_over_type"`  // time of reading everything by that of reading what has the type, of each round
-	ByTag    []float64 `json:"all_over_tag"`   // likewise
-	PerByte  []float64 `json:"topic_per_byte"` // time per byte of payload of the one topic, by that of the whole shard
-	Verified bool      `json:"verified"`       // every read found what was written
+	ByType   []float64 `json:"all_over_type"`  // full scan time divided by type-filtered time, per round
+	ByTag    []float64 `json:"all_over_tag"`   // the same for the tag filter
+	PerByte  []float64 `json:"topic_per_byte"` // time per payload byte for one topic, relative to the full scan
+	Verified bool      `json:"verified"`       // every read returned the expected events
 }
 
-// PartRead is one kind of read.
+// PartRead holds the measurements for one kind of read.
 type PartRead struct {
 	Events  int       `json:"events"`
-	Bytes   int       `json:"bytes"` // of payload
+	Bytes   int       `json:"bytes"` // payload bytes only
 	Seconds []float64 `json:"seconds"`
 }
 
@@ -61,7 +62,7 @@ const (
 	filterTag  = "seldom"
 )
 
-// Filter reads the whole of a shard, one type of it, one tag of it, and one topic of many, in turn.
+// Filter compares a full scan of a shard with reads of one event type, one tag, and one of its many topics.
 func Filter(ctx context.Context, cfg FilterConfig) (FilterResult, error) {
 	if err := cfg.fill(); err != nil {
 		return FilterResult{}, err
@@ -89,19 +90,21 @@ func Filter(ctx context.Context, cfg FilterConfig) (FilterResult, error) {
 	return f.res, nil
 }
 
-// filtering is a run under way.
+// filterRun holds the state of a filtered read benchmark.
 type filtering struct {
 	cfg    FilterConfig
 	client *client.Client
 	res    FilterResult
 }
 
-// topic names one of the topics; the shape is in it, so that a run of another shape has its own.
+// topic returns the name of a topic. It includes the run's parameters, so runs with different parameters do not share
+// data.
 func (f *filtering) topic(i int) string {
 	return fmt.Sprintf("bench-filter-%d-%d-%04d", f.cfg.Events, f.cfg.Size, i%f.cfg.Topics)
 }
 
-// small is how often a read of a part is repeated in a round: it is over in a moment.
+// filteredReadRepeats is how often each filtered read is repeated per round, because a single one is too quick to time
+// reliably.
 const small = 5
 
 func (f *filtering) round(ctx context.Context) error {
@@ -127,12 +130,12 @@ func (f *filtering) round(ctx context.Context) error {
 	return nil
 }
 
-// name tells the type or tag of this shape from those of others.
+// name qualifies an event type or tag with the run's parameters.
 func (f *filtering) name(s string) string {
 	return fmt.Sprintf("%s-%d-%d", s, f.cfg.Events, f.cfg.Topics)
 }
 
-// read gives the median time of some reads, in seconds.
+// read performs a read several times and returns the median duration in seconds.
 func (f *filtering) read(ctx context.Context, p *PartRead, times int, scope client.Scope, o client.ReadOptions) (float64, error) {
 	var took []float64
 	for range times {
@@ -169,8 +172,8 @@ func (f *filtering) count(ctx context.Context, scope client.Scope, o client.Read
 	}
 }
 
-// write deals the events to the topics in turn. The ids are those of the place, so that a filling that was cut off is completed by
-// the next; the last topic's count tells one that was not.
+// write distributes the events over the topics round-robin. Event IDs are deterministic, so a later run can complete an
+// interrupted setup. The last topic's event count shows whether the setup is complete.
 func (f *filtering) write(ctx context.Context) error {
 	c := f.cfg
 	if t, err := f.client.Topic(ctx, f.topic(c.Topics-1)); err == nil && t.Events == uint64(c.Events/c.Topics) {
@@ -215,7 +218,8 @@ func (f *filtering) commit(from, to int) []client.Append {
 	return streams
 }
 
-// event marks one in so many: over the topics, not one topic's.
+// event returns the i-th event. One in every Topics events gets the filtered type, and one the filtered tag. These are
+// spread across all topics.
 func (f *filtering) event(i int) client.Event {
 	e := client.Event{ID: fmt.Sprintf("event-%09d", i), Type: "Usual", Data: make([]byte, f.cfg.Size)}
 	for at := range e.Data {

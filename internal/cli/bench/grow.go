@@ -8,17 +8,17 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// GrowConfig says how large a log to make. Zero values take the defaults in brackets.
+// GrowConfig configures the log growth benchmark. Zero values select the defaults shown in brackets.
 type GrowConfig struct {
 	Target
-	Events      uint64        // single-event commits [20,000,000]
-	Streams     int           // that they go to, uniformly; further runs go to the same ones [2,000,000]
-	Concurrency int           // callers, each waiting for its acknowledgement [256]
-	Size        int           // payload bytes of an event [256]
-	AtMost      time.Duration // ends it before all are there; 0: never
+	Events      uint64        // number of single-event commits [20,000,000]
+	Streams     int           // streams, chosen uniformly and reused by later runs [2,000,000]
+	Concurrency int           // concurrent writers, each waiting for its acknowledgment [256]
+	Size        int           // payload bytes per event [256]
+	AtMost      time.Duration // time limit for the run; 0 means none
 }
 
-// GrowResult is how the rate went while the log grew.
+// GrowResult describes how the append rate changed as the log grew.
 type GrowResult struct {
 	Events          uint64   `json:"events"` // acknowledged
 	Streams         int      `json:"streams"`
@@ -26,25 +26,25 @@ type GrowResult struct {
 	Size            int      `json:"size"`
 	Seconds         float64  `json:"seconds"`
 	EventsPerSecond float64  `json:"events_per_second"`
-	First           float64  `json:"first_per_second"` // over the window that begins with event number 100,000
-	Last            float64  `json:"last_per_second"`  // over the last window
-	Window          float64  `json:"window_seconds"`   // of either
-	Rates           []uint64 `json:"rates"`            // events of each second
-	Latency                  // of commits
+	First           float64  `json:"first_per_second"` // rate in the window that starts at event 100,000
+	Last            float64  `json:"last_per_second"`  // rate in the final window
+	Window          float64  `json:"window_seconds"`   // length of each window
+	Rates           []uint64 `json:"rates"`            // events in each second
+	Latency                  // per commit
 	Failed          uint64   `json:"failed"`
 	FirstError      string   `json:"first_error,omitempty"`
-	Topic           uint64   `json:"topic_events"` // that the topic got meanwhile, by its own count
-	Verified        bool     `json:"verified"`     // nothing failed, and the topic got what was acknowledged
+	Topic           uint64   `json:"topic_events"` // increase in the topic's event count
+	Verified        bool     `json:"verified"`     // no failures, and Topic equals Events
 }
 
 const (
 	growTopic  = "bench-grow"
-	growBegin  = 100_000         // the event at which the first window begins
-	growWindow = 5 * time.Second // or a fifth of the run where that is less
+	growBegin  = 100_000         // the event at which the first window starts
+	growWindow = 5 * time.Second // capped at a fifth of the run
 	growSample = 100 * time.Millisecond
 )
 
-// Grow appends so many events, and tells how the rate at the end compares with that at the beginning.
+// Grow appends a fixed number of events, and compares the rate at the end with the rate at the start.
 func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 	cfg.Events, cfg.Streams = or(cfg.Events, 20_000_000), or(cfg.Streams, 2_000_000)
 	load := AppendConfig{Target: cfg.Target, Topic: growTopic, Concurrency: cfg.Concurrency, Size: cfg.Size, Streams: cfg.Streams, NoVerify: true}
@@ -74,20 +74,20 @@ func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 	return g.result(after.Events - before.Events), err
 }
 
-// growing is a run under way.
+// growRun is an append run that ends after a fixed number of events.
 type growing struct {
 	*appendRun
 	cfg     GrowConfig
 	samples []sample
 }
 
-// sample is how many events were acknowledged at a time since the beginning.
+// sample is the number of acknowledged events at a time since the start of the run.
 type sample struct {
 	at     time.Duration
 	events uint64
 }
 
-// until lets the callers work until the events are there.
+// until samples the progress until the event count or the time limit is reached.
 func (g *growing) until(ctx context.Context) error {
 	defer g.cfg.watch(Filling, g.cfg.Events, g.total.Load)()
 	began := time.Now()
@@ -127,7 +127,7 @@ func (g *growing) result(counted uint64) GrowResult {
 	return r
 }
 
-// between is the rate from the last sample before one time to the first one after another.
+// between returns the append rate from the last sample at or before from to the first sample at or after to.
 func (g *growing) between(from, to time.Duration) float64 {
 	a, b := g.samples[0], g.samples[len(g.samples)-1]
 	for _, s := range g.samples {

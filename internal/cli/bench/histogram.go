@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// histogram counts durations in buckets that are exact up to 128 ns and then at most 1/128 of their value wide. Any number of
-// goroutines may record. The zero value is empty.
+// histogram counts durations. Its buckets are exact up to 128 ns, and above that at most 1/128 of their value wide. It
+// is safe for concurrent use, and the zero value is empty.
 type histogram struct {
 	buckets [buckets]atomic.Uint64
 	max     atomic.Int64
 }
 
 const (
-	fineBits = 7                                    // 128 buckets for each doubling
-	topBits  = 42                                   // beyond 73 minutes everything is the last bucket
+	fineBits = 7                                    // 128 buckets per power of two
+	topBits  = 42                                   // durations over 73 minutes share the last bucket
 	buckets  = (topBits - fineBits + 1) << fineBits // 36 kB
 )
 
@@ -29,7 +29,7 @@ func (h *histogram) record(d time.Duration) {
 	}
 }
 
-// bucket is the index for a value: the position of its highest bit, and the bits after it.
+// bucket returns the bucket index for v, computed from the position of its highest bit and the bits that follow it.
 func bucket(v uint64) int {
 	if v < 1<<fineBits {
 		return int(v)
@@ -38,7 +38,7 @@ func bucket(v uint64) int {
 	return min((shift<<fineBits)+int(v>>shift), buckets-1)
 }
 
-// ceiling is the largest value of a bucket.
+// ceiling returns the largest value in bucket i.
 func ceiling(i int) uint64 {
 	if i < 2<<fineBits {
 		return uint64(i)
@@ -54,7 +54,7 @@ func (h *histogram) count() (n uint64) {
 	return n
 }
 
-// quantile is the smallest duration that at least the part q of all does not exceed, rounded up to its bucket's end.
+// quantile returns the q-quantile of the recorded durations, rounded up to the end of its bucket.
 func (h *histogram) quantile(q float64) time.Duration {
 	total := h.count()
 	if total == 0 {

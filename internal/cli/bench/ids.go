@@ -2,21 +2,21 @@ package bench
 
 import "math/rand/v2"
 
-// naming makes the ids of one run: unique, in no order, and cheap. An id is 26 characters: 13 for the counter, scrambled by a
-// permutation, and 13 that bind it to the run. It can be read back, so that a verification needs no list of ids.
+// idGenerator cheaply generates unique, unordered event IDs for one run. An ID has 26 characters: 13 encode a permuted
+// counter, and 13 tie it to the run. IDs can be decoded, so verification needs no list of them.
 type naming struct{ key, bind uint64 }
 
 const (
 	idSize   = 26
 	half     = idSize / 2
 	alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
-	// workerShift leaves 2^40 events for each worker.
+	// workerShift allows 2^40 events per worker.
 	workerShift = 40
 )
 
 func newNaming() naming { return naming{rand.Uint64(), rand.Uint64()} }
 
-// prefix tells the run's stream keys from those of others.
+// prefix returns a prefix that distinguishes this run's stream keys from those of other runs.
 func (n naming) prefix() string {
 	var b [half]byte
 	spell(b[:], scramble(n.bind))
@@ -31,7 +31,7 @@ func (n naming) append(dst []byte, worker int, seq uint64) []byte {
 	return append(dst, b[:]...)
 }
 
-// read returns the worker and the number of an id of this run.
+// decode returns the worker and sequence number of an ID. ok is false if the ID is not from this run.
 func (n naming) read(id string) (worker int, seq uint64, ok bool) {
 	if len(id) != idSize {
 		return 0, 0, false
@@ -47,7 +47,7 @@ func (n naming) read(id string) (worker int, seq uint64, ok bool) {
 	return int(v >> workerShift), v & (1<<workerShift - 1), true
 }
 
-// scramble is a permutation of the numbers (the finalizer of SplitMix64); unscramble is its inverse.
+// scramble is a bijection on uint64 (the SplitMix64 finalizer). unscramble is its inverse.
 func scramble(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
@@ -60,7 +60,7 @@ func unscramble(x uint64) uint64 {
 	return x ^ x>>30 ^ x>>60
 }
 
-// spell writes 64 bits as 13 characters, the lowest first.
+// encodeBase32 encodes 64 bits as 13 characters, least significant first.
 func spell(dst []byte, x uint64) {
 	for i := range dst {
 		dst[i] = alphabet[x&31]
@@ -79,7 +79,7 @@ func unspell(s string) (x uint64, ok bool) {
 	return x, true
 }
 
-// letters is each character's place in the alphabet, from 1.
+// digitValues maps each character to its index in the alphabet plus one. Other bytes map to 0.
 var letters = func() (t [256]byte) {
 	for i := range alphabet {
 		t[alphabet[i]] = byte(i + 1)

@@ -9,33 +9,34 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// KeepConfig says what passes through a topic that does not keep everything. Zero values take the defaults in brackets.
+// KeepConfig configures the retention benchmark. Zero values select the defaults shown in brackets.
 type KeepConfig struct {
 	Target
-	Events uint64 // in commits of 100 [10,000,000]
-	Size   int    // payload bytes of an event [100]
-	MiB    int    // that the topic keeps at least [1024]
+	Events uint64 // events, in commits of 100 [10,000,000]
+	Size   int    // payload bytes per event [100]
+	MiB    int    // the topic's retention limit [1024]
 }
 
-// KeepResult is what the log took meanwhile.
+// KeepResult holds the results of the retention benchmark.
 type KeepResult struct {
 	Events          uint64  `json:"events"` // acknowledged
 	Seconds         float64 `json:"seconds"`
 	EventsPerSecond float64 `json:"events_per_second"`
 	Limit           uint64  `json:"limit_bytes"`
-	// Most is the most that the shard's log has taken, and Minute the most that was written in a minute: so long every event stays.
+	// Most is the peak size of the shard's log. Minute estimates the bytes written in one minute, for which every event
+	// is always retained.
 	Most   uint64 `json:"most_bytes"`
 	Minute uint64 `json:"minute_bytes"`
-	// Left is how many events the topic has in the end.
+	// Left is the number of events in the topic at the end.
 	Left       uint64 `json:"left"`
 	Failed     uint64 `json:"failed"`
 	FirstError string `json:"first_error,omitempty"`
-	Verified   bool   `json:"verified"` // nothing failed, and the log stayed within its limit, half as much again, and what a minute brings
+	Verified   bool   `json:"verified"` // no failures, and Most is at most 1.5 × Limit + Minute
 }
 
 const keepTopic = "bench-keep"
 
-// Keep writes many times what a topic keeps, and watches what the log of its shard takes.
+// Keep writes many times a topic's retention limit while it monitors the size of the shard's log.
 func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	cfg.Events, cfg.Size, cfg.MiB = or(cfg.Events, 10_000_000), or(cfg.Size, 100), or(cfg.MiB, 1024)
 	load := AppendConfig{Target: cfg.Target, Topic: keepTopic, Size: cfg.Size, Batch: 100, NoVerify: true}
@@ -71,10 +72,10 @@ func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	return r, err
 }
 
-// perEvent is what an event takes beside its payload, generously.
+// perEvent is a generous estimate of an event's storage overhead, in bytes.
 const perEvent = 150
 
-// watchLog looks every second at what the log of the topic's shard takes, until stop is called, which gives the most.
+// watchLog samples the log size of the topic's shard every second. The returned function stops it and returns the peak.
 func watchLog(ctx context.Context, c *client.Client) (stop func() uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup

@@ -12,29 +12,32 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// KeepDiskConfig says what a node in this process removes from its files. Zero values take the defaults in brackets.
+// KeepDiskConfig configures the segment rewrite and compaction benchmark. Zero values select the defaults shown in
+// brackets.
 type KeepDiskConfig struct {
 	Progress Progress      // may be nil
-	Dir      string        // the folder whose disk is meant [the working folder]
-	MiB      int           // of the log that is rewritten [1024]
-	Duration time.Duration // of each measurement of appends [3s]
-	Updates  uint64        // of keys of which the newest event is kept, in commits of 100 [10,000,000]
-	Size     int           // payload bytes of an update [100]
+	Dir      string        // a directory on the disk to measure [the working directory]
+	MiB      int           // size of the log that is rewritten [1024]
+	Duration time.Duration // length of each append measurement [3s]
+	Updates  uint64        // updates to the compacted topic, in commits of 100 [10,000,000]
+	Size     int           // payload bytes per update [100]
 
-	settings map[string]string // of the node
-	keys     int               // that are updated [10,000]
+	settings map[string]string // node settings
+	keys     int               // number of keys that are updated [10,000]
 	rounds   int               // [5]
-	patience time.Duration     // until the log is small [5 minutes]; nothing goes in its first minute
+	patience time.Duration     // maximum wait for compaction, which spares the last minute of writes [5 minutes]
 }
 
-// KeepDiskResult is what removing costs, and what it leaves.
+// KeepDiskResult holds the cost of segment rewrites and the size of the log after compaction.
 type KeepDiskResult struct {
 	Rounds []KeepRound `json:"rounds"`
-	// Segments is how many the log had when a stream was erased that is in one of them, and Touched how many were rewritten for it.
+	// Segments is the number of segments in the log when a stream stored in one segment was erased. Touched is the
+	// number that were rewritten for that erasure.
 	Segments int `json:"segments"`
 	Touched  int `json:"segments_rewritten_for_one"`
-	// Updates were acknowledged, of so many keys, and Events are left of them. Newest is what the newest event of each key takes, Left what the log does, and Open
-	// how long it took to open.
+	// Updates is the number of acknowledged updates to Keys keys, and Events is the number left after compaction.
+	// Newest is the total size of each key's latest event, Left is the size of the log, and Open is the time to reopen
+	// it.
 	Updates          uint64  `json:"updates"`
 	UpdatesPerSecond float64 `json:"updates_per_second"`
 	Keys             int     `json:"keys"`
@@ -42,25 +45,26 @@ type KeepDiskResult struct {
 	Newest           uint64  `json:"newest_bytes"`
 	Left             uint64  `json:"left_bytes"`
 	Open             float64 `json:"open_ms"`
-	// Verified: segments were rewritten until the appends beside ended, none of those failed, one was for the last erasure, and each key has one event left.
+	// Verified is true if the rewrites lasted as long as the concurrent appends, no append failed, the final erasure
+	// rewrote exactly one segment, and each key has exactly one event left.
 	Verified bool `json:"verified"`
 }
 
-// KeepRound is what was measured soon after each other.
+// KeepRound holds the measurements of one round, which are taken back to back.
 type KeepRound struct {
-	Copy       float64 `json:"copy_mib_per_second"` // of the log's files, synced
+	Copy       float64 `json:"copy_mib_per_second"` // copying and syncing the log's files
 	Rewrite    float64 `json:"rewrite_mib_per_second"`
 	Segments   int     `json:"segments_rewritten"`
-	Appends    float64 `json:"appends_per_second"` // by 64 callers
+	Appends    float64 `json:"appends_per_second"` // with 64 writers
 	AppendsP99 float64 `json:"appends_p99_ms"`
-	Beside     float64 `json:"beside_per_second"` // while segments are rewritten
+	Beside     float64 `json:"beside_per_second"` // appends while segments are being rewritten
 	BesideP99  float64 `json:"beside_p99_ms"`
 }
 
-// leastRewritten is how many MiB of log have some segments.
+// minRewriteMiB is the smallest log size that has enough segments to measure.
 const leastRewritten = 256
 
-// KeepDisk runs a node in a folder of its own, which it removes.
+// KeepDisk benchmarks segment rewrites and compaction on an embedded node in a temporary directory.
 func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err error) {
 	cfg.Dir, cfg.MiB, cfg.Duration = or(cfg.Dir, "."), or(cfg.MiB, 1024), or(cfg.Duration, 3*time.Second)
 	cfg.Updates, cfg.Size, cfg.keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.keys, 10_000)
@@ -81,14 +85,14 @@ func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err 
 	return res, err
 }
 
-// own is the bench's own node, as a client knows it.
+// embeddedNode is a client's view of the benchmark's embedded node.
 type own struct {
 	Target
 	client   *client.Client
-	segments string // the folder that has them
+	segments string // directory of the segment files
 }
 
-// with has a node on a folder of that name while work lasts.
+// withNode runs work against an embedded node whose data is in the named subdirectory.
 func (c *KeepDiskConfig) with(ctx context.Context, name string, work func(*own) error) (err error) {
 	data := filepath.Join(c.Dir, name)
 	n, err := gesta.Open(ctx, gesta.Options{Data: data, Settings: c.settings})
@@ -104,7 +108,7 @@ func (c *KeepDiskConfig) with(ctx context.Context, name string, work func(*own) 
 	return work(o)
 }
 
-// fill appends so many events in commits of 100, and gives the run.
+// fill appends the given number of events in commits of 100, and returns the completed run.
 func (o *own) fill(ctx context.Context, topic string, events uint64, size, streams int) (*growing, error) {
 	load := AppendConfig{Target: o.Target, Topic: topic, Size: size, Batch: 100, Streams: streams, NoVerify: true}
 	if err := load.fill(); err != nil {

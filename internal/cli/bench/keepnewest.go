@@ -11,7 +11,7 @@ import (
 
 const newestTopic = "bench-keep-newest"
 
-// keepingNewest measures what is left of many updates of few keys, and how long that takes to open.
+// measureCompaction measures the size of the log after many updates to few keys, and the time to reopen it.
 func keepingNewest(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
 	if err := cfg.with(ctx, "newest", func(o *own) error { return o.update(ctx, cfg, res) }); err != nil {
 		return false, err
@@ -24,7 +24,7 @@ func keepingNewest(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult
 	return res.Events == res.Keys, err
 }
 
-// update updates keys again and again, and waits until the log has no more than it needs.
+// update writes the updates and waits for compaction to finish.
 func (o *own) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	rule := "kind: topic\nname: " + newestTopic + "\nkeep: {newest: true, after: 0s}\n"
 	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
@@ -39,10 +39,11 @@ func (o *own) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 	return o.shrink(ctx, cfg, res)
 }
 
-// steadyFor is how long a log has had the same size when nothing more goes: the node looks every 5 seconds.
+// stablePeriod is how long the log size must be unchanged for compaction to count as finished. The node checks
+// retention every 5 seconds.
 const steadyFor = 11 * time.Second
 
-// shrink waits until the log takes no less any more.
+// awaitCompaction waits until the log stops shrinking.
 func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	began, since := time.Now(), time.Now()
 	defer o.watch(Shrinking, 0, func() uint64 { return 0 })()
@@ -67,7 +68,7 @@ func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 	return nil
 }
 
-// newest counts what is left, and what each key's newest event takes in the log's own encoding.
+// countRemaining counts the remaining events, and the encoded size of each key's latest event.
 func (o *own) newest(ctx context.Context, res *KeepDiskResult) error {
 	newest := map[string]int{}
 	r := o.client.Read(ctx, client.TopicScope(newestTopic), client.ReadOptions{})

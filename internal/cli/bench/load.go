@@ -13,28 +13,28 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// LoadConfig says which streams to load. Zero values take the defaults in brackets.
+// LoadConfig configures the stream load benchmark. Zero values select the defaults shown in brackets.
 type LoadConfig struct {
 	Target
 	Streams     int           // [200,000]
-	Events      int           // of each stream [10]
-	Size        int           // payload bytes of an event [256]
-	Concurrency int           // callers [1]
+	Events      int           // events per stream [10]
+	Size        int           // payload bytes per event [256]
+	Concurrency int           // concurrent readers [1]
 	Duration    time.Duration // [10s]
 }
 
-// LoadResult is how long it took to read single streams from their start to their end, each chosen at random.
+// LoadResult holds the results of reading randomly chosen streams from start to end.
 type LoadResult struct {
 	Streams          int     `json:"streams"`
 	Events           int     `json:"events_per_stream"`
 	Concurrency      int     `json:"concurrency"`
-	Filled           uint64  `json:"filled"` // events written first, because they were not there yet
+	Filled           uint64  `json:"filled"` // events written during setup
 	Seconds          float64 `json:"seconds"`
 	Loads            uint64  `json:"loads"`
 	StreamsPerSecond float64 `json:"streams_per_second"`
 	EventsPerSecond  float64 `json:"events_per_second"`
-	Latency                  // of loading one stream
-	Verified         bool    `json:"verified"` // every stream had its events, in order
+	Latency                  // per stream
+	Verified         bool    `json:"verified"` // every stream had all its events, in order
 }
 
 func (c *LoadConfig) fill() error {
@@ -51,15 +51,15 @@ func (c *LoadConfig) fill() error {
 	return nil
 }
 
-// topic holds the streams of this shape; they are written once and used again by later runs.
+// topic returns the topic for this configuration. Its streams are written once and reused by later runs.
 func (c *LoadConfig) topic() string {
 	return fmt.Sprintf("bench-load-%d-%d-%d", c.Streams, c.Events, c.Size)
 }
 
 func (c *LoadConfig) key(i int) string { return fmt.Sprintf("stream-%07d", i) }
 
-// Load reads random streams. The streams are written first when they are not there; the events of one stream are far apart in
-// the log.
+// Load reads random streams, after writing them if they do not exist. The events of each stream are far apart in the
+// log.
 func Load(ctx context.Context, cfg LoadConfig) (LoadResult, error) {
 	if err := cfg.fill(); err != nil {
 		return LoadResult{}, err
@@ -86,14 +86,14 @@ func Load(ctx context.Context, cfg LoadConfig) (LoadResult, error) {
 	return res, err
 }
 
-// commitStreams is how many streams one commit of the filling touches: a server takes 256.
+// commitStreams is the number of streams per setup commit. A server accepts up to 256.
 const commitStreams = 250
 
-// fillInFlight is how many commits of the filling are under way at once.
+// fillInFlight is the number of setup commits in flight.
 const fillInFlight = 16
 
-// write makes the streams, one event of each after the other. The ids are those of the place, so that a filling that was cut off
-// is completed by the next.
+// write creates the streams, adding one event to each in turn. Event IDs are deterministic, so a later run can complete
+// an interrupted setup.
 func (c *LoadConfig) write(ctx context.Context, cl *client.Client) (uint64, error) {
 	total := uint64(c.Streams) * uint64(c.Events)
 	t, err := cl.Topic(ctx, c.topic())
@@ -148,7 +148,7 @@ func (c *LoadConfig) commit(round, from, to int, data []byte) []client.Append {
 	return streams
 }
 
-// loading is a run under way.
+// loadRun holds the state of a stream load benchmark.
 type loading struct {
 	cfg    LoadConfig
 	client *client.Client
@@ -180,7 +180,7 @@ func (l *loading) drive(ctx context.Context) error {
 
 var errOver = errors.New("the measurement period has ended")
 
-// one loads a stream.
+// loadStream reads and verifies one stream.
 func (l *loading) one(ctx context.Context, i int) error {
 	began := time.Now()
 	rd := l.client.Read(ctx, client.StreamScope(l.cfg.topic(), l.cfg.key(i)), client.ReadOptions{})

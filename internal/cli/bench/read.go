@@ -9,22 +9,22 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// ReadConfig says what to read.
+// ReadConfig configures the read benchmark.
 type ReadConfig struct {
 	Target
-	Shard uint32 // the shard to read whole [1]
-	Limit uint64 // ends after so many events; 0: at the end
+	Shard uint32 // the shard to read [1]
+	Limit uint64 // maximum number of events; 0 means no limit
 }
 
-// ReadResult is what one reader came to.
+// ReadResult holds the results of the read benchmark.
 type ReadResult struct {
 	Seconds         float64 `json:"seconds"`
 	Events          uint64  `json:"events"`
 	EventsPerSecond float64 `json:"events_per_second"`
-	MiBPerSecond    float64 `json:"mib_per_second"` // of payload
+	MiBPerSecond    float64 `json:"mib_per_second"` // payload bytes only
 	FirstMs         float64 `json:"first_event_ms"`
-	Skipped         uint64  `json:"skipped_offsets"` // taken by what the server notes for itself
-	Verified        bool    `json:"verified"`        // offsets ascended, and none was skipped unless something is declared
+	Skipped         uint64  `json:"skipped_offsets"` // offsets used by internal events
+	Verified        bool    `json:"verified"`        // offsets increased, without gaps unless resources were applied
 }
 
 // Read reads a shard from its start with one reader, decoding every event.
@@ -34,7 +34,7 @@ func Read(ctx context.Context, cfg ReadConfig) (ReadResult, error) {
 		return ReadResult{}, err
 	}
 	defer c.Close()
-	// The server's own notes take offsets once something was declared. Servers that know no declarations have none.
+	// Internal events use offsets once any resource has been applied. Servers that do not support resources have none.
 	_, declared, err := c.Resources(ctx, "")
 	maySkip := err == nil && declared > 0
 	var read atomic.Uint64

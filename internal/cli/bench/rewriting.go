@@ -15,12 +15,13 @@ const (
 	rewrittenDir   = "rewritten"
 	rewrittenTopic = "bench-keep-rewritten"
 	rewrittenSize  = 256
-	// everywhere is how many streams the events go to: each has some in every segment, and 3 % in all.
+	// rewriteStreams is the number of streams that share the events. Each has events in every segment, about 3% of the
+	// total.
 	everywhere = 30
 	onceKey    = "once"
 )
 
-// rewriting has segments rewritten, each time for the sake of a stream that is erased: alone, and beside appends.
+// measureRewrites measures segment rewrites, which it triggers by erasing streams, with and without concurrent appends.
 func rewriting(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
 	err = cfg.with(ctx, rewrittenDir, func(o *own) error {
 		one := client.Append{Topic: rewrittenTopic, Key: onceKey, Events: []client.Event{{ID: onceKey, Type: "Benched"}}}
@@ -50,8 +51,8 @@ func rewriting(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (v
 	return verified && res.Touched == 1, err
 }
 
-// round copies the log's files, measures appends alone and while segments are rewritten, and then the rewriting alone. Whole reports whether segments were
-// rewritten until the appends ended, and none failed.
+// round measures a copy of the log's files, appends without and with a concurrent rewrite, and a rewrite by itself.
+// valid reports whether the concurrent rewrite outlasted the appends and no append failed.
 func (o *own) round(ctx context.Context, cfg *KeepDiskConfig, beside, alone string) (r KeepRound, whole bool, err error) {
 	if r.Copy, err = o.copy(ctx, filepath.Join(cfg.Dir, "copy")); err != nil {
 		return r, false, err
@@ -77,19 +78,19 @@ func (o *own) round(ctx context.Context, cfg *KeepDiskConfig, beside, alone stri
 	return r, whole, err
 }
 
-// files are those of the log's segments, by name.
+// files returns the log's segment files, keyed by path.
 func (o *own) files() (map[string]os.FileInfo, error) {
 	names, err := filepath.Glob(filepath.Join(o.segments, "*.seg"))
 	all := map[string]os.FileInfo{}
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil { // it may have gone
+		if info, err := os.Stat(name); err == nil { // the file may have been deleted
 			all[name] = info
 		}
 	}
 	return all, err
 }
 
-// copy is what the disk and the page cache alone take for files of this size, in MiB a second.
+// copy measures the throughput of copying the segment files, in MiB/s. It is the baseline for the disk and page cache.
 func (o *own) copy(ctx context.Context, to string) (float64, error) {
 	all, err := o.files()
 	if err != nil {
@@ -117,17 +118,17 @@ func copyFile(from, to string) (n int64, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
-	// Without their other methods, the system does not copy by itself: it might only note that the files are the same.
+	// Hide ReadFrom and WriteTo, so that the kernel cannot clone the file instead of copying its data.
 	if n, err = io.CopyBuffer(struct{ io.Writer }{out}, struct{ io.Reader }{in}, make([]byte, chunk)); err != nil {
 		return n, err
 	}
 	return n, out.Sync()
 }
 
-// rewritten is what became of the segments' files while something was erased.
+// rewriteStats records the segment files that were replaced during an erasure.
 type rewritten struct {
 	files       int
-	bytes       int64 // of all but the first
+	bytes       int64 // size of all files but the first
 	first, last time.Time
 }
 
@@ -138,7 +139,7 @@ func (w *rewritten) mibPerSecond() float64 {
 	return float64(w.bytes) / mib / w.last.Sub(w.first).Seconds()
 }
 
-// erase erases a stream and waits until no file has its events, looking at how each segment gets another file.
+// erase erases a stream and waits until its events are gone from all files, recording when each segment is replaced.
 func (o *own) erase(ctx context.Context, key string) (w rewritten, err error) {
 	defer o.watch(Rewriting, 0, func() uint64 { return 0 })()
 	before, err := o.files()
@@ -167,7 +168,7 @@ func (o *own) erase(ctx context.Context, key string) (w rewritten, err error) {
 	return w, nil
 }
 
-// look notes which files have been replaced since it was called last, and forgets them.
+// poll records the files that have been replaced since the last call, and removes them from before.
 func (w *rewritten) look(o *own, before map[string]os.FileInfo) error {
 	now, err := o.files()
 	if err != nil {

@@ -15,27 +15,27 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// SSEConfig says how many followers there are.
+// SSEConfig configures the server-sent events benchmark. Zero values select the defaults shown in brackets.
 type SSEConfig struct {
 	Target
 	HTTP     string        // the server's HTTP address [127.0.0.1:7080]
-	Readers  int           // server-sent event streams, each on a connection of its own [1,000]
-	Duration time.Duration // for how long nothing happens [10s]
+	Readers  int           // SSE streams, each on its own connection [1,000]
+	Duration time.Duration // length of the idle period [10s]
 }
 
-// SSEResult is what the followers cost the server, as its own metrics tell, while nothing happened.
+// SSEResult holds the cost of idle SSE connections, as reported by the server's metrics.
 type SSEResult struct {
 	Readers       int     `json:"readers"`
-	OpenSeconds   float64 `json:"open_seconds"`   // until all followed
-	MemoryMiB     float64 `json:"memory_mib"`     // resident memory beyond that before
-	CPUPercent    float64 `json:"cpu_percent"`    // of one core
-	DeliverMs     float64 `json:"deliver_ms"`     // from an append until every follower had it
-	Verified      bool    `json:"verified"`       // every follower got the event that was appended in the end
-	ServerMiB     float64 `json:"server_mib"`     // resident memory then
-	ServerSeconds float64 `json:"server_seconds"` // of CPU in the quiet time
+	OpenSeconds   float64 `json:"open_seconds"`   // time until all readers were live
+	MemoryMiB     float64 `json:"memory_mib"`     // increase in resident memory
+	CPUPercent    float64 `json:"cpu_percent"`    // relative to one core
+	DeliverMs     float64 `json:"deliver_ms"`     // time from an append until every reader had the event
+	Verified      bool    `json:"verified"`       // every reader received the final event
+	ServerMiB     float64 `json:"server_mib"`     // total resident memory
+	ServerSeconds float64 `json:"server_seconds"` // CPU time during the idle period
 }
 
-// SSE opens followers of the topic by HTTP, lets them be for a while, and appends one event.
+// SSE opens many SSE readers on the topic, leaves them idle for a while, and then appends one event.
 func SSE(ctx context.Context, cfg SSEConfig) (res SSEResult, err error) {
 	cfg.HTTP, cfg.Readers, cfg.Duration = or(cfg.HTTP, "127.0.0.1:7080"), or(cfg.Readers, 1_000), or(cfg.Duration, 10*time.Second)
 	c, err := cfg.open()
@@ -43,7 +43,7 @@ func SSE(ctx context.Context, cfg SSEConfig) (res SSEResult, err error) {
 		return res, err
 	}
 	defer c.Close()
-	if _, err := c.Append(ctx, sseEvent()); err != nil { // the topic must be there to be followed
+	if _, err := c.Append(ctx, sseEvent()); err != nil { // creates the topic so that it can be followed
 		return res, err
 	}
 	before, err := usageOf(ctx, cfg.HTTP)
@@ -82,7 +82,7 @@ func sseEvent() client.Append {
 	return client.Append{Topic: Topic, Key: "sse", Events: []client.Event{{Type: "Followed", Data: []byte(`{}`)}}}
 }
 
-// quiet measures while nothing happens.
+// measureIdle measures the server's memory and CPU use during the idle period.
 func (res *SSEResult) quiet(ctx context.Context, cfg SSEConfig, before usage) error {
 	first, err := usageOf(ctx, cfg.HTTP)
 	if err != nil {
@@ -106,7 +106,7 @@ func (res *SSEResult) quiet(ctx context.Context, cfg SSEConfig, before usage) er
 	return nil
 }
 
-// followers are streams of server-sent events.
+// followers is a set of SSE readers.
 type followers struct {
 	running   sync.WaitGroup
 	live, got atomic.Int64
@@ -121,7 +121,7 @@ func (f *followers) open(ctx context.Context, addr string) {
 	})
 }
 
-// follow counts itself as live when the stream says so, and as having got the first event after that.
+// follow runs one reader. It increments live when the stream has caught up, and got on the first event after that.
 func (f *followers) follow(ctx context.Context, addr string) error {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/v1/topics/"+Topic+"/events?from=end", nil)
 	if err != nil {
@@ -154,7 +154,7 @@ func (f *followers) follow(ctx context.Context, addr string) error {
 	}
 }
 
-// wait waits until as many have come so far.
+// wait waits until counter reaches target, or a reader fails.
 func (f *followers) wait(ctx context.Context, so *atomic.Int64, many int) error {
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
@@ -170,10 +170,10 @@ func (f *followers) wait(ctx context.Context, so *atomic.Int64, many int) error 
 	return nil
 }
 
-// usage is what a process has used: bytes of memory, seconds of CPU.
+// usage is a process's resident memory in bytes and CPU time in seconds.
 type usage struct{ memory, cpu float64 }
 
-// usageOf asks a server's metrics.
+// usageOf reads a server's resource usage from its metrics.
 func usageOf(ctx context.Context, addr string) (u usage, err error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/metrics", nil)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// verify reads the topic from where it was before the run, and counts each acknowledged event.
+// verify reads the topic from its position before the run, and counts the acknowledged and duplicated events.
 func (r *appendRun) verify(ctx context.Context, from string, res *AppendResult) error {
 	began := time.Now()
 	seen := make([]bitmap, len(r.workers))

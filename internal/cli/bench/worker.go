@@ -9,25 +9,25 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// failuresInARow ends a run: the server is not answering, and there is nothing to measure.
+// maxConsecutiveFailures ends a run, because the server is evidently not responding.
 const failuresInARow = 10
 
-// worker is one caller.
+// worker is one concurrent writer.
 type worker struct {
 	run    *appendRun
 	number int
 	rand   *rand.Rand
-	keys   []string // the streams it writes to
-	known  []uint64 // with expectations: the revision of each, once learned
-	seq    uint64   // events made
-	acked  bitmap   // by seq
-	row    int      // failures in a row
+	keys   []string // the streams that it writes to
+	known  []uint64 // with Expect, the current revision of each stream
+	seq    uint64   // number of events generated
+	acked  bitmap   // indexed by seq
+	row    int      // consecutive failures
 	events []client.Event
 	ids    []byte
 	ring   []flight
 }
 
-// flight is a commit under way.
+// pendingCommit is an in-flight commit.
 type flight struct {
 	pending *client.Pending
 	stream  int
@@ -48,7 +48,7 @@ func newWorker(r *appendRun, number int) *worker {
 	return w
 }
 
-// work appends until the measured time is over. Its error ends the run.
+// work appends until the measurement period ends. An error ends the whole run.
 func (w *worker) work(ctx context.Context) error {
 	if w.run.cfg.InFlight > 1 {
 		return w.pipeline(ctx)
@@ -63,7 +63,7 @@ func (w *worker) work(ctx context.Context) error {
 	return nil
 }
 
-// pipeline keeps several commits under way, and waits for the oldest.
+// pipeline keeps several commits in flight, always waiting for the oldest.
 func (w *worker) pipeline(ctx context.Context) error {
 	w.ring = make([]flight, w.run.cfg.InFlight)
 	for n := 0; ; n++ {
@@ -99,7 +99,7 @@ func (w *worker) landAll(ctx context.Context, n int) error {
 	return nil
 }
 
-// next makes a commit. Its events are valid until the following one.
+// next builds the next commit. Its events are valid only until the following call.
 func (w *worker) next() (flight, client.Append) {
 	stream := w.rand.IntN(len(w.keys))
 	f := flight{stream: stream, seq: w.seq, started: time.Since(w.run.epoch)}
@@ -117,12 +117,12 @@ func (w *worker) next() (flight, client.Append) {
 	}
 	if w.known != nil {
 		a.Expect = client.Revision(w.known[stream])
-		w.known[stream] += uint64(len(w.events)) // if it is refused, answered asks
+		w.known[stream] += uint64(len(w.events)) // on failure, recordResult fetches the real revision
 	}
 	return f, a
 }
 
-// answered books an outcome.
+// recordResult records the result of a commit.
 func (w *worker) answered(ctx context.Context, f flight, res client.Result, err error) error {
 	n := w.run.cfg.Batch
 	if err == nil {
@@ -132,7 +132,7 @@ func (w *worker) answered(ctx context.Context, f flight, res client.Result, err 
 		return nil
 	}
 	if ctx.Err() != nil {
-		return nil // whoever ended it says why
+		return nil // the cause is reported by the goroutine that canceled the run
 	}
 	w.run.fail(err)
 	if w.row++; w.row >= failuresInARow {
@@ -146,10 +146,10 @@ func (w *worker) answered(ctx context.Context, f flight, res client.Result, err 
 	return err
 }
 
-// bitmap is a growing set of numbers.
+// bitmap is a set of integers that grows as needed.
 type bitmap []uint64
 
-// set adds n numbers from first on.
+// set adds the n consecutive integers that start at first.
 func (b *bitmap) set(first uint64, n int) {
 	for i := first; i < first+uint64(n); i++ {
 		for i>>6 >= uint64(len(*b)) {

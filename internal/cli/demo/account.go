@@ -2,18 +2,18 @@ package demo
 
 import "github.com/gesta-db/gesta/client"
 
-// Account is the state of an account of the demo.
+// Account is the state of a demo account entity.
 type Account struct {
 	Balance int64 `json:"balance"`
 }
 
-// The commands and events of accounts: a change above zero is a deposit, one below a withdrawal.
+// The command and event of an account. A positive amount is a deposit, and a negative amount is a withdrawal.
 type (
 	Change  struct{ Amount int64 }
 	Changed struct{ Amount int64 }
 )
 
-// Accounts is a kind of entities: what happens on a command, and what an event does to the state.
+// Accounts defines the account entity kind, with its decide and fold functions.
 var Accounts = &client.Entity[Account, Change, Changed]{
 	Kind: "account",
 	Decide: func(a Account, c Change, _ *client.About) (client.Decision[Changed], error) {

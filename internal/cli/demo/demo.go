@@ -1,11 +1,14 @@
-// Package demo holds a real history to try Gesta with, and what it must fold to.
+// Package demo provides the sample data set for gesta demo, the expected result of replaying it, and a sample entity
+// kind.
 //
-// The history is the first-parent history of a public repository, as CloudEvents, no names, no contents: 10,246 events in commit
-// order, one stream for each of 763 files (the subject is the file's path), of the types FileCreated, FileChanged and
-// FileDeleted, whose data is {commit, added, removed}, the last two in lines. Four events carry a time earlier than the event
-// before them: real histories do. The expected table was computed from git and checked against the files themselves.
+// The data set is the first-parent Git history of a public repository, as CloudEvents without author names or file
+// contents. It has 10,246 events in commit order, and one stream for each of 763 files, with the file's path as the
+// subject. The event types are FileCreated, FileChanged and FileDeleted. Their data is {commit, added, removed}, where
+// added and removed are line counts. As is common in real histories, four events have an earlier time than their
+// predecessors. The expected results were computed with Git and checked against the files themselves.
 //
-// It knows neither client nor server: who has read the streams back folds them here and compares.
+// The package does not talk to a server. The caller reads the streams, folds them with [File.Fold], and checks the
+// result with [Compare].
 package demo
 
 import (
@@ -19,7 +22,7 @@ import (
 	"strings"
 )
 
-// What the history holds.
+// The size of the data set.
 const (
 	Events  = 10246
 	Streams = 763
@@ -31,17 +34,17 @@ var history []byte
 //go:embed expected.json.gz
 var expected []byte
 
-// History gives the events as gzipped NDJSON, one CloudEvent a line, and their size in bytes.
+// History returns the events as gzipped NDJSON, one CloudEvent per line, and the compressed size in bytes.
 func History() (io.Reader, int64) { return bytes.NewReader(history), int64(len(history)) }
 
 // File is the state of one file after some of its events.
 type File struct {
-	Lines   int64 `json:"lines"`   // added less removed
-	Changes int64 `json:"changes"` // events
-	Exists  bool  `json:"exists"`  // the newest event is not FileDeleted
+	Lines   int64 `json:"lines"`   // lines added minus lines removed
+	Changes int64 `json:"changes"` // number of events
+	Exists  bool  `json:"exists"`  // the latest event is not FileDeleted
 }
 
-// Fold gives the state after one more event of the file.
+// Fold returns the file's state after applying one event.
 func (f File) Fold(eventType string, data []byte) (File, error) {
 	var change struct{ Added, Removed int64 }
 	if err := json.Unmarshal(data, &change); err != nil {
@@ -54,7 +57,7 @@ func (f File) Fold(eventType string, data []byte) (File, error) {
 	}, nil
 }
 
-// Expected gives the state that each file must have after its last event.
+// Expected returns the expected final state of each file, keyed by path.
 func Expected() (map[string]File, error) {
 	unzipped, err := gzip.NewReader(bytes.NewReader(expected))
 	if err != nil {
@@ -67,14 +70,14 @@ func Expected() (map[string]File, error) {
 	return table, nil
 }
 
-// Difference is a file whose state is not the expected one.
+// Difference describes a file whose state differs from the expected one.
 type Difference struct {
 	Path           string
 	Got, Want      File
 	Missing, Extra bool
 }
 
-// String says in one sentence what differs.
+// String describes the difference in one sentence.
 func (d Difference) String() string {
 	switch {
 	case d.Missing:
@@ -85,7 +88,7 @@ func (d Difference) String() string {
 	return fmt.Sprintf("%s has state %+v, expected %+v", d.Path, d.Got, d.Want)
 }
 
-// Compare gives every difference between two tables, in the order of the paths.
+// Compare returns the differences between two sets of file states, sorted by path.
 func Compare(got, want map[string]File) []Difference {
 	var found []Difference
 	for path, w := range want {
@@ -104,7 +107,7 @@ func Compare(got, want map[string]File) []Difference {
 	return found
 }
 
-// Busiest gives the n files with the most changes, the busiest first.
+// Busiest returns the paths of the n files with the most changes, in descending order.
 func Busiest(files map[string]File, n int) []string {
 	paths := make([]string, 0, len(files))
 	for path := range files {

@@ -1,11 +1,12 @@
-// Package localcluster runs the nodes of one cluster as processes of this machine, to try it and to measure it: nodes can be stopped well,
-// killed and started again.
+// Package localcluster runs the nodes of a cluster as processes on the local machine, for gesta dev, benchmarks and
+// tests. Nodes can be stopped gracefully, killed and restarted. Start reading at [New] and [Fleet].
 //
-// Each node has a folder of its own below one, and ports of its own, which are written down there: a cluster that is started again has
-// the addresses it had. Each node's log is a file beside its folder. The nodes are processes of the same binary, in process groups of
-// their own, so that an interrupt typed at the terminal reaches them only through their fleet, once.
+// Each node has its own data directory and log file under one parent directory. The nodes' ports are recorded there
+// too, so a restarted cluster keeps its addresses. Each node runs in its own process group, so a Ctrl-C in the terminal
+// reaches it only once, through the Fleet.
 //
-// It promises that Close leaves no process behind. When the fleet is itself killed, Linux kills its nodes too; elsewhere they go on.
+// Close leaves no process behind. If the parent process is killed, the nodes are killed too on Linux, but keep running
+// on other systems.
 package localcluster
 
 import (
@@ -28,37 +29,37 @@ import (
 	"github.com/gesta-db/gesta/internal/ports"
 )
 
-// Options is what a fleet is made of.
+// Options configures a Fleet.
 type Options struct {
-	Program string   // the binary
-	Args    []string // more flags of gesta serve, for every node
-	Dir     string   // below it each node has a folder
+	Program string   // path of the gesta binary
+	Args    []string // extra flags for gesta serve, passed to every node
+	Dir     string   // parent of the nodes' data directories
 	Nodes   int
-	// GRPC, HTTP and Peer are where the first node listens; the others listen at the next ports. Used when Dir is new; a port 0 lets
-	// the system choose all.
+	// GRPC, HTTP and Peer are the first node's addresses, and the other nodes use consecutive ports. Port 0 selects a
+	// free port for each node. The addresses apply only if Dir is new.
 	GRPC, HTTP, Peer string
-	// Proved has the nodes prove themselves to each other, so that the cluster can be closed.
+	// MutualTLS makes the nodes authenticate each other, so that access control can be enabled.
 	Proved bool
-	// Log, which may be nil, gives where a node's log goes besides its file.
+	// Log, if not nil, returns a writer that receives a copy of a node's log.
 	Log func(node string) io.Writer
-	// Ended, which may be nil, is told which node ended although nobody asked for it, and why.
+	// OnExit, if not nil, is called when a node exits unexpectedly. The error names the node and the cause.
 	Ended func(fault error)
 }
 
-// Node is one process.
+// Node is one server process.
 type Node struct {
 	ID   string `json:"id"`
 	GRPC string `json:"grpc"`
 	HTTP string `json:"http"`
 	Peer string `json:"peer"`
 
-	process *exec.Cmd     // nil: it does not run
-	ended   chan struct{} // closed when the process is gone
-	wanted  bool          // it runs because it should; false: its end was asked for
-	fault   error         // why it ended although it should run
+	process *exec.Cmd     // nil if the node is not running
+	ended   chan struct{} // closed when the process has exited
+	wanted  bool          // false once a stop or kill has been requested
+	fault   error         // the cause of an unexpected exit
 }
 
-// Fleet is the nodes.
+// Fleet manages the node processes of a local cluster.
 type Fleet struct {
 	o     Options
 	mu    sync.Mutex
@@ -67,10 +68,10 @@ type Fleet struct {
 	releasePorts []func() // release the ports that were reserved for port 0
 }
 
-// portsFile keeps the addresses.
+// portsFile is the name of the file that records the nodes' addresses.
 const portsFile = "nodes.json"
 
-// New prepares a fleet, or finds the one that is in the folder; it starts nothing.
+// New creates a cluster's configuration in o.Dir, or loads an existing one. It does not start any node.
 func New(o Options) (*Fleet, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
@@ -145,10 +146,10 @@ func checkFree(addr string) error {
 	return err
 }
 
-// Nodes lists the nodes.
+// Nodes returns all nodes.
 func (f *Fleet) Nodes() []*Node { return f.nodes }
 
-// Find gives a node by its id or its number.
+// Find returns the node with the given ID or number.
 func (f *Fleet) Find(name string) (*Node, error) {
 	for _, n := range f.nodes {
 		if n.ID == name || n.ID == "n"+name {
@@ -158,7 +159,7 @@ func (f *Fleet) Find(name string) (*Node, error) {
 	return nil, fmt.Errorf("node %q not found; the nodes are numbered 1 to %d", name, len(f.nodes))
 }
 
-// Addrs are the nodes' addresses for clients, those that run first.
+// Addrs returns the nodes' gRPC addresses, with those of running nodes first.
 func (f *Fleet) Addrs() (addrs []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -185,7 +186,7 @@ func (f *Fleet) StartAll(ctx context.Context) error {
 	return f.Settled(ctx)
 }
 
-// Running tells whether a node's process is there.
+// Running reports whether a node's process is running.
 func (f *Fleet) Running(n *Node) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -221,7 +222,7 @@ func (f *Fleet) Start(n *Node) error {
 	return nil
 }
 
-// LogFile is where a node's log is.
+// LogFile returns the path of a node's log file.
 func (f *Fleet) LogFile(n *Node) string { return filepath.Join(f.o.Dir, n.ID+".log") }
 
 func (f *Fleet) command(n *Node, log *os.File) *exec.Cmd {
@@ -241,7 +242,7 @@ func (f *Fleet) command(n *Node, log *os.File) *exec.Cmd {
 	return cmd
 }
 
-// wait takes in the end of a process, whose part of the log began at an offset.
+// wait waits for a node's process to exit and records the result. The process's output starts at offset logStart.
 func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, began int64) {
 	exit := cmd.Wait()
 	f.mu.Lock()
@@ -250,18 +251,18 @@ func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, began int64) {
 		n.fault = fmt.Errorf("%s exited: %s; see its log at %s", n.ID, lastWord(log, began, exit), f.LogFile(n))
 	}
 	n.process = nil
-	fault, ended := n.fault, n.ended // from here on the node may be started again
+	fault, ended := n.fault, n.ended // copied, because the node may be restarted after the unlock
 	f.mu.Unlock()
-	_ = log.Close() // nothing more is written
+	_ = log.Close() // all writes have completed
 	if unasked && f.o.Ended != nil {
 		f.o.Ended(fault)
 	}
 	close(ended)
 }
 
-// lastWord is why a process ended: what gesta said last, or else how it ended.
+// exitReason returns the last error message that the process logged or, if there is none, its exit status.
 func lastWord(log *os.File, began int64, exit error) string {
-	text, _ := io.ReadAll(io.NewSectionReader(log, began, 1<<30)) // without it the exit says enough
+	text, _ := io.ReadAll(io.NewSectionReader(log, began, 1<<30)) // on error, fall back to the exit status
 	if at := bytes.LastIndex(text, []byte("gesta: ")); at >= 0 {
 		line, _, _ := strings.Cut(string(text[at:]), "\n")
 		return strings.TrimPrefix(line, "gesta: ")
@@ -272,13 +273,13 @@ func lastWord(log *os.File, began int64, exit error) string {
 	return exit.Error()
 }
 
-// Kill ends a node's process at once, as a crash does, and waits until it is gone.
+// Kill kills a node's process to simulate a crash, and waits for it to exit.
 func (f *Fleet) Kill(n *Node) error { return f.end(n, os.Kill) }
 
-// Stop lets a node drain and stop, and waits until it is gone.
+// Stop shuts a node down gracefully, and waits for it to exit.
 func (f *Fleet) Stop(n *Node) error { return f.end(n, polite()) }
 
-// polite asks a process to stop. Where no signal does, it is killed: nodes bear that.
+// stopSignal returns the signal for a graceful shutdown. Windows has none, so the node is killed, which it tolerates.
 func polite() os.Signal {
 	if runtime.GOOS == "windows" {
 		return os.Kill
@@ -301,7 +302,7 @@ func (f *Fleet) end(n *Node, sig os.Signal) error {
 	return nil
 }
 
-// Close stops all nodes. Those that run when ctx ends are killed.
+// Close stops all nodes gracefully. Any that are still running when ctx is done are killed.
 func (f *Fleet) Close(ctx context.Context) {
 	defer context.AfterFunc(ctx, func() { f.endAll(f.Kill) })()
 	f.endAll(f.Stop)
@@ -313,7 +314,7 @@ func (f *Fleet) Close(ctx context.Context) {
 func (f *Fleet) endAll(end func(*Node) error) {
 	var ending sync.WaitGroup
 	for _, n := range f.nodes {
-		ending.Go(func() { _ = end(n) }) // one that does not run has ended
+		ending.Go(func() { _ = end(n) }) // the node may already have exited
 	}
 	ending.Wait()
 }

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// Freeze has a node's process stand still, or go on.
+// Freeze suspends a node's process if on is true, and resumes it otherwise.
 func (f *Fleet) Freeze(n *Node, on bool) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

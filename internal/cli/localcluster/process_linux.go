@@ -2,7 +2,7 @@ package localcluster
 
 import "syscall"
 
-// apart puts a process into a group of its own, and has the system kill it when this one is gone.
+// sysProcAttr starts a process in its own process group, and has the kernel kill it when the parent exits.
 func apart() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

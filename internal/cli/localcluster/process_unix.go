@@ -4,5 +4,5 @@ package localcluster
 
 import "syscall"
 
-// apart puts a process into a group of its own.
+// sysProcAttr starts a process in its own process group.
 func apart() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -16,18 +16,19 @@ import (
 	"time"
 )
 
-// What lies beside the nodes' folders, so that the cluster can be closed: a certificate by which the nodes know each other, and a token that
-// makes its bearer an admin at each of them.
+// The files next to the data directories that make it possible to enable access control: a certificate with which the
+// nodes authenticate each other, and an admin token that every node accepts.
 const (
 	certFile  = "peers.pem"
 	keyFile   = "peers.key"
 	tokenFile = "admin.token"
 )
 
-// proofFor is how long the certificate holds: longer than anybody tries something.
+// certLifetime is the validity period of the certificate. It outlasts any development cluster.
 const proofFor = 10 * 365 * 24 * time.Hour
 
-// prove gives the nodes what a closed cluster asks for. What is there already stays. Nodes in plain text can join while the cluster is open.
+// setUpAuth creates the certificate and admin token if they do not exist, and adds them to the nodes' flags. Nodes
+// without TLS can still join while the cluster is in permissive mode.
 func (f *Fleet) prove() error {
 	cert, key, token := filepath.Join(f.o.Dir, certFile), filepath.Join(f.o.Dir, keyFile), filepath.Join(f.o.Dir, tokenFile)
 	if _, err := os.Stat(cert); os.IsNotExist(err) {
@@ -45,7 +46,7 @@ func (f *Fleet) prove() error {
 	return nil
 }
 
-// certify makes one certificate for all nodes, which stands for itself.
+// createCertificate writes a self-signed certificate that is valid for all nodes.
 func (f *Fleet) certify(cert, key string) error {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -75,5 +76,6 @@ func (f *Fleet) certify(cert, key string) error {
 	if err := os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}), 0o600); err != nil {
 		return err
 	}
-	return os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644) // last: with it, both are there
+	// written last, so its presence implies the key's
+	return os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644)
 }

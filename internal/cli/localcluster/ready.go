@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// readyAgain is how often a node is asked whether it is ready.
+// readyPollInterval is how often a node's readiness is polled.
 const readyAgain = 20 * time.Millisecond
 
-// answerWithin is how long a node may take for one answer: it may end while it is asked.
+// requestTimeout limits each status request, because the node may exit while handling it.
 const answerWithin = time.Second
 
-// Ready waits until nodes are ready, or ctx or one of them ends.
+// Ready waits until the given nodes are ready. It returns an error if ctx is done or one of the nodes exits.
 func (f *Fleet) Ready(ctx context.Context, nodes ...*Node) error {
 	for _, n := range nodes {
 		if err := f.ready(ctx, n); err != nil {
@@ -34,7 +34,7 @@ func (f *Fleet) ready(ctx context.Context, n *Node) error {
 	tick := time.NewTicker(readyAgain)
 	defer tick.Stop()
 	for {
-		// It must still run: if its address was taken meanwhile, another cluster's node answers there.
+		// Check that our process is still running. If its port was taken, a node of another cluster may have responded.
 		if s, err := within(ctx, c.Status); err == nil && s.Ready && s.NodeID == n.ID && f.Running(n) {
 			return nil
 		}
@@ -49,14 +49,14 @@ func (f *Fleet) ready(ctx context.Context, n *Node) error {
 	}
 }
 
-// within asks once.
+// callWithTimeout makes one request, limited to requestTimeout.
 func within[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	return ask(ctx)
 }
 
-// faultOf is why a node does not run.
+// exitError returns the reason why a node is not running.
 func (f *Fleet) faultOf(n *Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -66,7 +66,8 @@ func (f *Fleet) faultOf(n *Node) error {
 	return fmt.Errorf("%s was stopped before it was ready", n.ID)
 }
 
-// Settled waits until each node that runs has heard of all that run that they are ready, and of a leader and all running voters of each shard.
+// Settled waits until every running node sees all running nodes as ready, and sees a leader and all running voters for
+// each shard.
 func (f *Fleet) Settled(ctx context.Context) error {
 	tick := time.NewTicker(readyAgain)
 	defer tick.Stop()
@@ -82,7 +83,7 @@ func (f *Fleet) Settled(ctx context.Context) error {
 	return nil
 }
 
-// hears tells whether a node knows of all that run that they are ready.
+// seesAllReady reports whether n sees every running member as ready and every Raft group as healthy.
 func (f *Fleet) hears(ctx context.Context, n *Node) bool {
 	c, err := client.New(client.Options{Addrs: []string{n.GRPC}})
 	if err != nil {
@@ -102,7 +103,7 @@ func (f *Fleet) hears(ctx context.Context, n *Node) bool {
 	return err == nil && !slices.ContainsFunc(s.Groups, func(g client.ClusterGroup) bool { return !f.whole(g) })
 }
 
-// whole tells whether a group has a leader, which hears of all its voters that run.
+// groupHealthy reports whether a group has a leader that is in contact with all of its running voters.
 func (f *Fleet) whole(g client.ClusterGroup) bool {
 	run := 0
 	for _, n := range f.nodes {
@@ -113,7 +114,8 @@ func (f *Fleet) whole(g client.ClusterGroup) bool {
 	return g.Leader != "" && g.Tolerates >= run-len(g.Voters)/2-1
 }
 
-// member tells whether a node is one of the cluster: it may have been removed. Before any has described itself, all are.
+// isMember reports whether n is a member of the cluster, from which it may have been removed. If the status lists fewer
+// nodes than the Fleet has, n is assumed to be a member that has not registered yet.
 func (f *Fleet) member(s client.ClusterStatus, n *Node) bool {
 	for _, m := range s.Nodes {
 		if m.NodeID == n.ID {

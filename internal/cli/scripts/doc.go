@@ -1,5 +1,5 @@
-// Package scripts runs the commands as their users do: each script in testdata has a folder, a server and processes of its own.
+// Package scripts tests the CLI end to end. Each script in testdata runs with its own directory, server and processes.
 //
-// It is a package of its own because the processes are those of its test binary, which under the race detector start and work several times as
-// slowly. The packages that run inside them have tests of their own, and those run under it.
+// These tests are in a separate package because the processes run the test binary itself, which is several times slower
+// under the race detector. The packages that they exercise have their own tests, which do run with it.
 package scripts
