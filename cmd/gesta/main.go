@@ -13,12 +13,12 @@ import (
 var version string
 
 func main() {
-	os.Exit(cli.Main(os.Args[1:], cli.Process(versionOf())))
+	os.Exit(cli.Main(os.Args[1:], cli.Process(buildVersion())))
 }
 
 // buildVersion returns the release version. It falls back to the module version recorded by the go command, which
 // identifies the commit for a build from a checkout.
-func versionOf() string {
+func buildVersion() string {
 	if version != "" {
 		return version
 	}

@@ -53,7 +53,7 @@ type AppendResult struct {
 	VerifySeconds   float64 `json:"verify_seconds"`
 }
 
-func (c *AppendConfig) fill() error {
+func (c *AppendConfig) setDefaults() error {
 	c.Topic, c.Batch = or(c.Topic, Topic), or(c.Batch, 1)
 	if c.Partitions = or(c.Partitions, 1); c.Partitions > 1 {
 		c.Topic += "-" + strconv.Itoa(c.Partitions)
@@ -84,7 +84,7 @@ func (c *AppendConfig) fill() error {
 
 // Append appends events as fast as the writers receive acknowledgments, and then verifies them by reading the log.
 func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.setDefaults(); err != nil {
 		return AppendResult{}, err
 	}
 	c, err := cfg.open()
@@ -92,7 +92,7 @@ func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
 		return AppendResult{}, err
 	}
 	defer c.Close()
-	from, err := mark(ctx, c, cfg.Topic, uint32(cfg.Partitions))
+	from, err := startPosition(ctx, c, cfg.Topic, uint32(cfg.Partitions))
 	if err != nil {
 		return AppendResult{}, err
 	}
@@ -110,7 +110,7 @@ func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
 
 // startPosition creates the topic if necessary, and returns a position before all events that the run will write. Head
 // covers only one shard, so for a partitioned topic it uses the position at which a following read has caught up.
-func mark(ctx context.Context, c *client.Client, topic string, partitions uint32) (string, error) {
+func startPosition(ctx context.Context, c *client.Client, topic string, partitions uint32) (string, error) {
 	var where []client.TopicOption
 	if partitions > 1 {
 		where = append(where, client.Partitioned(partitions))
@@ -134,27 +134,27 @@ func mark(ctx context.Context, c *client.Client, topic string, partitions uint32
 
 // appendRun holds the state of an append benchmark.
 type appendRun struct {
-	cfg     AppendConfig
-	client  *client.Client
-	naming  naming
-	keys    []string
-	payload []byte // each event uses a slice of this buffer
-	began   atomic.Int64
-	ends    atomic.Int64 // nanoseconds since epoch; 0 until the measurement ends
-	epoch   time.Time
-	hist    histogram
-	latest  atomic.Int64 // time of the latest acknowledgment, in nanoseconds since epoch
-	pause   atomic.Int64 // longest gap between acknowledgments, in nanoseconds
-	events  atomic.Uint64
-	total   atomic.Uint64
-	failed  atomic.Uint64
-	first   atomic.Pointer[error]
-	workers []*worker
+	cfg      AppendConfig
+	client   *client.Client
+	ids      idGenerator
+	keys     []string
+	payload  []byte // each event uses a slice of this buffer
+	began    atomic.Int64
+	ends     atomic.Int64 // nanoseconds since epoch; 0 until the measurement ends
+	epoch    time.Time
+	hist     histogram
+	latest   atomic.Int64 // time of the latest acknowledgment, in nanoseconds since epoch
+	pause    atomic.Int64 // longest gap between acknowledgments, in nanoseconds
+	events   atomic.Uint64
+	total    atomic.Uint64
+	failed   atomic.Uint64
+	firstErr atomic.Pointer[error]
+	workers  []*worker
 }
 
 func newAppendRun(cfg AppendConfig, c *client.Client) *appendRun {
-	r := &appendRun{cfg: cfg, client: c, naming: newNaming(), epoch: time.Now()}
-	prefix := r.naming.prefix()
+	r := &appendRun{cfg: cfg, client: c, ids: newIDGenerator(), epoch: time.Now()}
+	prefix := r.ids.prefix()
 	r.keys = make([]string, cfg.Streams)
 	for i := range r.keys {
 		r.keys[i] = fmt.Sprintf("%s-%06d", prefix, i)
@@ -218,11 +218,11 @@ func (r *appendRun) acknowledged(events int, started, answered time.Duration) {
 	}
 	r.events.Add(uint64(events))
 	r.hist.record(answered - started)
-	r.paused(int64(answered))
+	r.recordPause(int64(answered))
 }
 
 // recordPause updates the longest pause with the time since the previous acknowledgment.
-func (r *appendRun) paused(now int64) {
+func (r *appendRun) recordPause(now int64) {
 	gap := now - max(r.latest.Swap(now), r.began.Load())
 	for longest := r.pause.Load(); gap > longest; longest = r.pause.Load() {
 		if r.pause.CompareAndSwap(longest, gap) {
@@ -233,12 +233,12 @@ func (r *appendRun) paused(now int64) {
 
 func (r *appendRun) fail(err error) {
 	r.failed.Add(1)
-	r.first.CompareAndSwap(nil, &err)
+	r.firstErr.CompareAndSwap(nil, &err)
 }
 
 func (r *appendRun) result() AppendResult {
 	took := time.Duration(r.ends.Load() - r.began.Load())
-	r.paused(r.ends.Load())
+	r.recordPause(r.ends.Load())
 	c := r.cfg
 	res := AppendResult{
 		Concurrency: c.Concurrency, Size: c.Size, Batch: c.Batch, InFlight: c.InFlight, Streams: c.Streams, Expect: c.Expect,
@@ -246,7 +246,7 @@ func (r *appendRun) result() AppendResult {
 		MiBPerSecond: perSecond(r.events.Load()*uint64(c.Size), took) / mib,
 		Latency:      r.hist.latency(), PauseMs: millis(time.Duration(r.pause.Load())), Failed: r.failed.Load(), Acknowledged: r.total.Load(),
 	}
-	if err := r.first.Load(); err != nil {
+	if err := r.firstErr.Load(); err != nil {
 		res.FirstError = (*err).Error()
 	}
 	return res

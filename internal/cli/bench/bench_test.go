@@ -50,7 +50,7 @@ func TestHistogramBucketsAreContiguous(t *testing.T) {
 }
 
 func TestIDsAreUniqueUnorderedAndReadable(t *testing.T) {
-	n := newNaming()
+	n := newIDGenerator()
 	seen := map[string]bool{}
 	ascending := 0
 	last := ""
@@ -65,10 +65,10 @@ func TestIDsAreUniqueUnorderedAndReadable(t *testing.T) {
 				ascending++
 			}
 			last = id
-			if w, s, ok := n.read(id); !ok || w != worker || s != seq {
+			if w, s, ok := n.decode(id); !ok || w != worker || s != seq {
 				t.Fatalf("id %s of (%d, %d) reads as (%d, %d, %v)", id, worker, seq, w, s, ok)
 			}
-			if _, _, ok := newNaming().read(id); ok {
+			if _, _, ok := newIDGenerator().decode(id); ok {
 				t.Fatalf("id %s is taken for another run's", id)
 			}
 		}
@@ -77,7 +77,7 @@ func TestIDsAreUniqueUnorderedAndReadable(t *testing.T) {
 		t.Errorf("%d of 16000 ids are above the one before: they are in an order", ascending)
 	}
 	for _, bad := range []string{"", "0123456789abcdefghjkmnpqr", "0123456789abcdefghjkmnpqrI"} {
-		if _, _, ok := n.read(bad); ok {
+		if _, _, ok := n.decode(bad); ok {
 			t.Errorf("%q reads as an id", bad)
 		}
 	}
@@ -148,7 +148,7 @@ func TestARunCanBeCalledOff(t *testing.T) {
 
 // The rates of a run that begins at 1,000 events/s and ends at 500.
 func TestGrowthComparesTheEndWithTheBeginning(t *testing.T) {
-	g := &growing{appendRun: newAppendRun(AppendConfig{Streams: 1, Size: 1}, nil)}
+	g := &growRun{appendRun: newAppendRun(AppendConfig{Streams: 1, Size: 1}, nil)}
 	events := uint64(0)
 	for at := time.Duration(0); at <= 400*time.Second; at += growSample {
 		g.samples = append(g.samples, sample{at, events})

@@ -36,7 +36,7 @@ type ConsumeResult struct {
 // consumeEvents is the number of events per stream.
 const consumeEvents = 10
 
-func (c *ConsumeConfig) fill() error {
+func (c *ConsumeConfig) setDefaults() error {
 	c.Consumers, c.InHand, c.Streams = or(c.Consumers, 8), or(c.InHand, 32), or(c.Streams, 20_000)
 	c.Size, c.Singles = or(c.Size, 256), or(c.Singles, 500)
 	for name, v := range map[string]int{
@@ -52,7 +52,7 @@ func (c *ConsumeConfig) fill() error {
 // Consume benchmarks a consumer group that acknowledges each event. It measures throughput on a topic with a backlog,
 // and then latency on a topic that receives one event at a time.
 func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.setDefaults(); err != nil {
 		return ConsumeResult{}, err
 	}
 	c, err := cfg.open()
@@ -68,21 +68,21 @@ func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
 	if err := cfg.drain(ctx, c, load.topic(), &res); err != nil {
 		return res, err
 	}
-	return res, cfg.single(ctx, c, &res)
+	return res, cfg.measureLatency(ctx, c, &res)
 }
 
 // drain measures how fast the consumers work through a topic's backlog.
 func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic string, res *ConsumeResult) error {
 	total := uint64(c.Streams) * consumeEvents
 	seen := make([]atomic.Bool, total)
-	var handled, strange atomic.Uint64
+	var handled, unexpected atomic.Uint64
 	done := make(chan struct{})
 	defer c.watch(Measuring, total, handled.Load)()
 	began := time.Now()
-	err := c.share(ctx, cl, topic, "start", func() {}, done, func(d *client.Delivery) {
-		place, err := placeOf(d, len(seen))
+	err := c.runGroup(ctx, cl, topic, "start", func() {}, done, func(d *client.Delivery) {
+		place, err := eventIndex(d, len(seen))
 		if err != nil || seen[place].Swap(true) {
-			strange.Add(1)
+			unexpected.Add(1)
 			return
 		}
 		if handled.Add(1) == total {
@@ -91,36 +91,36 @@ func (c *ConsumeConfig) drain(ctx context.Context, cl *client.Client, topic stri
 	})
 	took := time.Since(began)
 	res.Events, res.Seconds, res.EventsPerSecond = handled.Load(), took.Seconds(), perSecond(handled.Load(), took)
-	res.Verified = res.Events == total && strange.Load() == 0
+	res.Verified = res.Events == total && unexpected.Load() == 0
 	return err
 }
 
 // eventIndex returns the sequential index of an event in a topic written by the load benchmark.
-func placeOf(d *client.Delivery, most int) (int, error) {
+func eventIndex(d *client.Delivery, limit int) (int, error) {
 	stream, err := strconv.Atoi(strings.TrimPrefix(d.Key, "stream-"))
 	place := stream*consumeEvents + int(d.Revision) - 1
-	if err == nil && (place < 0 || place >= most) {
+	if err == nil && (place < 0 || place >= limit) {
 		err = invalid("stream %s has unexpected revision %d", d.Key, d.Revision)
 	}
 	return place, err
 }
 
 // measureLatency appends events one at a time, each after the previous one has been delivered.
-func (c *ConsumeConfig) single(ctx context.Context, cl *client.Client, res *ConsumeResult) error {
+func (c *ConsumeConfig) measureLatency(ctx context.Context, cl *client.Client, res *ConsumeResult) error {
 	topic := Topic + "-single"
 	if _, err := cl.CreateTopic(ctx, topic); err != nil && client.CodeOf(err) != client.CodeExists {
 		return err
 	}
 	var hist histogram
-	came, done := make(chan string, 1), make(chan struct{})
+	delivered, done := make(chan string, 1), make(chan struct{})
 	failed := make(chan error, 1)
 	appends := func() {
 		defer close(done)
-		failed <- c.singles(ctx, cl, topic, came, &hist)
+		failed <- c.singles(ctx, cl, topic, delivered, &hist)
 	}
-	err := c.share(ctx, cl, topic, "end", appends, done, func(d *client.Delivery) {
+	err := c.runGroup(ctx, cl, topic, "end", appends, done, func(d *client.Delivery) {
 		select {
-		case came <- d.ID:
+		case delivered <- d.ID:
 		case <-done:
 		}
 	})
@@ -132,11 +132,11 @@ func (c *ConsumeConfig) single(ctx context.Context, cl *client.Client, res *Cons
 }
 
 // warmupEvents is the number of initial events that are not measured, because the consumers are still connecting.
-const settling = 20
+const warmupEvents = 20
 
-func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic string, came <-chan string, hist *histogram) error {
-	names := newNaming()
-	for i := range settling + c.Singles {
+func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic string, delivered <-chan string, hist *histogram) error {
+	names := newIDGenerator()
+	for i := range warmupEvents + c.Singles {
 		e := client.Event{ID: string(names.append(nil, 0, uint64(i))), Type: "Single", Data: make([]byte, c.Size)}
 		began := time.Now()
 		if _, err := cl.Append(ctx, client.Append{Topic: topic, Key: "single", Events: []client.Event{e}}); err != nil {
@@ -144,12 +144,12 @@ func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic st
 		}
 		for id := ""; id != e.ID; {
 			select {
-			case id = <-came:
+			case id = <-delivered:
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}
 		}
-		if i >= settling {
+		if i >= warmupEvents {
 			hist.record(time.Since(began))
 		}
 	}
@@ -158,10 +158,10 @@ func (c *ConsumeConfig) singles(ctx context.Context, cl *client.Client, topic st
 
 // runGroup creates a temporary subscription and runs its consumers until done is closed. onStart runs in its own
 // goroutine once the subscription exists.
-func (c *ConsumeConfig) share(
-	ctx context.Context, cl *client.Client, topic, from string, begun func(), done <-chan struct{}, handle func(*client.Delivery),
+func (c *ConsumeConfig) runGroup(
+	ctx context.Context, cl *client.Client, topic, from string, onStart func(), done <-chan struct{}, handle func(*client.Delivery),
 ) error {
-	name := fmt.Sprintf("%s-%s", topic, newNaming().prefix())
+	name := fmt.Sprintf("%s-%s", topic, newIDGenerator().prefix())
 	text := fmt.Sprintf("kind: subscription\nname: %s\ntopic: %s\nfrom: %s\nconcurrency: %d\nto: {consumers: {}}\n",
 		name, topic, from, min(c.Consumers*c.InHand, 256))
 	if _, _, err := cl.Apply(ctx, []client.Declarations{{Name: "bench", Text: []byte(text)}}); err != nil {
@@ -169,7 +169,7 @@ func (c *ConsumeConfig) share(
 	}
 	// best effort; a leftover subscription is harmless
 	defer cl.DeleteResource(context.WithoutCancel(ctx), "subscription", name)
-	go begun()
+	go onStart()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var wg sync.WaitGroup

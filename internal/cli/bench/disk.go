@@ -60,7 +60,7 @@ type probe struct {
 }
 
 // withFile runs work on a new file that has been zero-filled and synced, and then removes the file.
-func (p *probe) with(work func(vfs.File) error) (err error) {
+func (p *probe) withFile(work func(vfs.File) error) (err error) {
 	f, err := p.fs.Create(p.name)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (p *probe) write(f vfs.File, b []byte) error {
 
 // syncs measures overwriting consecutive pages, with a sync after each.
 func (p *probe) syncs(ctx context.Context, d time.Duration, res *DiskResult) error {
-	return p.with(func(f vfs.File) error {
+	return p.withFile(func(f vfs.File) error {
 		var h histogram
 		b, got := noise(page), make([]byte, page)
 		began := time.Now()
@@ -129,7 +129,7 @@ func (p *probe) fills(ctx context.Context, d time.Duration, res *DiskResult) err
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := p.with(func(f vfs.File) error { return p.write(f, b) }); err != nil {
+		if err := p.withFile(func(f vfs.File) error { return p.write(f, b) }); err != nil {
 			return err
 		}
 	}

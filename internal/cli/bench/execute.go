@@ -48,7 +48,7 @@ type ExecuteResult struct {
 	Share        float64 `json:"share_of_appends,omitempty"`
 }
 
-func (c *ExecuteConfig) fill() error {
+func (c *ExecuteConfig) setDefaults() error {
 	c.Concurrency, c.Entities, c.Size = or(c.Concurrency, 256), or(c.Entities, 10_000), or(c.Size, 256)
 	if c.Cold > 0 {
 		c.Concurrency, c.Entities = min(c.Concurrency, 8), min(c.Entities, 20)
@@ -90,7 +90,7 @@ func (c *ExecuteConfig) service() client.Service {
 // Execute sends commands as fast as the clients receive replies, by default through a handler in this process. It then
 // verifies the number of events.
 func Execute(ctx context.Context, cfg ExecuteConfig) (ExecuteResult, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.setDefaults(); err != nil {
 		return ExecuteResult{}, err
 	}
 	var c *client.Client
@@ -115,7 +115,7 @@ func Execute(ctx context.Context, cfg ExecuteConfig) (ExecuteResult, error) {
 	if err != nil {
 		return ExecuteResult{}, err
 	}
-	r := &executeRun{cfg: cfg, client: c, naming: newNaming(), payload: make([]byte, cfg.Size), epoch: time.Now()}
+	r := &executeRun{cfg: cfg, client: c, ids: newIDGenerator(), payload: make([]byte, cfg.Size), epoch: time.Now()}
 	for i := range r.payload {
 		r.payload[i] = byte(rand.Uint32())
 	}
@@ -176,20 +176,20 @@ func (c *ExecuteConfig) serve(ctx context.Context) (stop func() error, err error
 
 // executeRun holds the state of a command benchmark.
 type executeRun struct {
-	cfg     ExecuteConfig
-	client  *client.Client
-	naming  naming
-	payload []byte
-	keys    []string // entity keys; unused with Once
-	epoch   time.Time
-	began   atomic.Int64
-	ends    atomic.Int64
-	hist    histogram
-	counted atomic.Uint64
-	total   atomic.Uint64
-	failed  atomic.Uint64
-	next    atomic.Uint64 // index of the next entity, with Once
-	first   atomic.Pointer[error]
+	cfg      ExecuteConfig
+	client   *client.Client
+	ids      idGenerator
+	payload  []byte
+	keys     []string // entity keys; unused with Once
+	epoch    time.Time
+	began    atomic.Int64
+	ends     atomic.Int64
+	hist     histogram
+	counted  atomic.Uint64
+	total    atomic.Uint64
+	failed   atomic.Uint64
+	next     atomic.Uint64 // index of the next entity, with Once
+	firstErr atomic.Pointer[error]
 }
 
 func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
@@ -210,7 +210,7 @@ func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
 	n := r.counted.Load()
 	res := ExecuteResult{Concurrency: r.cfg.Concurrency, Entities: r.cfg.Entities, Size: r.cfg.Size, Seconds: took.Seconds(), Commands: n, CommandsPerSecond: perSecond(n, took),
 		Latency: r.hist.latency(), Acknowledged: r.total.Load(), Found: after - before, Failed: r.failed.Load()}
-	if e := r.first.Load(); e != nil {
+	if e := r.firstErr.Load(); e != nil {
 		res.FirstError = (*e).Error()
 	}
 	res.Verified = res.Failed == 0 && (res.Found == res.Acknowledged || r.cfg.Cold > 0)
@@ -231,7 +231,7 @@ func (r *executeRun) drive(ctx context.Context) error {
 	var wg sync.WaitGroup
 	work := r.caller
 	if r.cfg.Cold > 0 {
-		work = r.past
+		work = r.queryPastStates
 	}
 	for i := range r.cfg.Concurrency {
 		wg.Go(func() {
@@ -269,11 +269,11 @@ func (r *executeRun) clock(ctx context.Context) {
 	r.ends.Store(int64(time.Since(r.epoch)))
 }
 
-func (r *executeRun) key(i int) string { return fmt.Sprintf("%s-%07d", r.naming.prefix(), i) }
+func (r *executeRun) key(i int) string { return fmt.Sprintf("%s-%07d", r.ids.prefix(), i) }
 
 // caller sends commands until the measurement period ends.
 func (r *executeRun) caller(ctx context.Context, number int) error {
-	random, row, id := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), 0, []byte(nil)
+	random, failures, id := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), 0, []byte(nil)
 	for seq := uint64(0); r.ends.Load() == 0 && ctx.Err() == nil; seq++ {
 		c := client.Command{Kind: Kind, Name: "touch", Payload: client.Payload{ContentType: "application/octet-stream", Data: r.payload}}
 		if r.cfg.Once {
@@ -285,11 +285,11 @@ func (r *executeRun) caller(ctx context.Context, number int) error {
 		} else {
 			c.Key = r.keys[random.IntN(len(r.keys))]
 		}
-		id = r.naming.append(id[:0], number, seq)
+		id = r.ids.append(id[:0], number, seq)
 		c.ID = string(id)
 		started := time.Since(r.epoch)
 		_, err := r.client.Execute(context.Background(), c)
-		if err := r.answered(started, err, &row); err != nil {
+		if err := r.recordResult(started, err, &failures); err != nil {
 			return err
 		}
 	}
@@ -298,17 +298,17 @@ func (r *executeRun) caller(ctx context.Context, number int) error {
 
 // recordResult records the result of a request. It returns an error, which ends the run, after too many consecutive
 // failures.
-func (r *executeRun) answered(started time.Duration, err error, row *int) error {
+func (r *executeRun) recordResult(started time.Duration, err error, failures *int) error {
 	if err != nil {
 		r.failed.Add(1)
 		first := err // a copy, so that err does not escape to the heap on every call
-		r.first.CompareAndSwap(nil, &first)
-		if *row++; *row >= failuresInARow {
+		r.firstErr.CompareAndSwap(nil, &first)
+		if *failures++; *failures >= maxConsecutiveFailures {
 			return err
 		}
 		return nil
 	}
-	*row = 0
+	*failures = 0
 	r.total.Add(1)
 	if began := r.began.Load(); began == 0 || r.ends.Load() != 0 || int64(started) < began {
 		if !r.cfg.Once {
@@ -350,13 +350,13 @@ func (r *executeRun) prepare(ctx context.Context) error {
 
 // queryPastStates queries entities at random past revisions. Each query loads the preceding snapshot and replays the
 // events after it.
-func (r *executeRun) past(ctx context.Context, _ int) error {
-	row := 0
+func (r *executeRun) queryPastStates(ctx context.Context, _ int) error {
+	failures := 0
 	for r.ends.Load() == 0 && ctx.Err() == nil {
 		revision := uint64(1 + rand.IntN(r.cfg.Cold))
 		started := time.Since(r.epoch)
 		_, err := r.client.State(ctx, Kind, r.key(rand.IntN(r.cfg.Entities)), client.AtRevision(revision))
-		if err := r.answered(started, err, &row); err != nil {
+		if err := r.recordResult(started, err, &failures); err != nil {
 			return err
 		}
 	}

@@ -41,9 +41,9 @@ type FailoverResult struct {
 const (
 	failoverKey = "failover"
 	// steadyPeriod is how long appends run undisturbed before each kill.
-	steady = 300 * time.Millisecond
+	steadyPeriod = 300 * time.Millisecond
 	// failoverTimeout is how long the cluster may be without a leader before the run fails.
-	failoverPatience = 30 * time.Second
+	failoverTimeout = 30 * time.Second
 )
 
 // Failover repeatedly kills the leader while one client appends continuously.
@@ -77,17 +77,17 @@ func Failover(ctx context.Context, cfg FailoverConfig) (FailoverResult, error) {
 	<-w.ended
 	sorted := slices.Sorted(slices.Values(r.Gaps))
 	r.P50, r.Worst = sorted[(len(sorted)-1)/2], sorted[len(sorted)-1]
-	r.Acknowledged, r.Failed, r.FirstError = uint64(len(w.acked)), w.failed, w.first
+	r.Acknowledged, r.Failed, r.FirstError = uint64(len(w.acked)), w.failed, w.firstErr
 	return r, w.verify(context.WithoutCancel(ctx), &r)
 }
 
 // oneKill kills the leader, measures the time without a successful append, and restarts the node.
 func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nodes) (time.Duration, error) {
-	leader, err := wholeCluster(ctx, c)
+	leader, err := awaitHealthy(ctx, c)
 	if err != nil {
 		return 0, err
 	}
-	if err := wait(ctx, steady); err != nil {
+	if err := wait(ctx, steadyPeriod); err != nil {
 		return 0, err
 	}
 	at := time.Now()
@@ -102,8 +102,8 @@ func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nod
 }
 
 // awaitHealthy waits until all nodes are ready, and returns the leader of shard 1.
-func wholeCluster(ctx context.Context, c *client.Client) (leader string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
+func awaitHealthy(ctx context.Context, c *client.Client) (leader string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
 	defer cancel()
 	for {
 		s, err := c.Cluster(ctx)
@@ -111,7 +111,7 @@ func wholeCluster(ctx context.Context, c *client.Client) (leader string, err err
 			return leader, nil
 		}
 		if err := wait(ctx, 50*time.Millisecond); err != nil {
-			return "", invalid("not all nodes became ready within %v", failoverPatience)
+			return "", invalid("not all nodes became ready within %v", failoverTimeout)
 		}
 	}
 }
@@ -145,13 +145,13 @@ func wait(ctx context.Context, d time.Duration) error {
 
 // failoverWriter appends events one at a time.
 type failoverWriter struct {
-	client *client.Client
-	oks    chan time.Time // times of successful appends; dropped when the buffer is full
-	acked  map[string]bool
-	open   map[string]bool
-	failed uint64
-	first  string
-	ended  chan struct{}
+	client   *client.Client
+	oks      chan time.Time // times of successful appends; dropped when the buffer is full
+	acked    map[string]bool
+	open     map[string]bool
+	failed   uint64
+	firstErr string
+	ended    chan struct{}
 }
 
 func newFailoverWriter(c *client.Client) *failoverWriter {
@@ -175,8 +175,8 @@ func (w *failoverWriter) run(ctx context.Context) {
 		if client.CodeOf(err) == client.CodeUnknownOutcome {
 			w.open[id] = true
 		}
-		if w.first == "" {
-			w.first = err.Error()
+		if w.firstErr == "" {
+			w.firstErr = err.Error()
 		}
 	}
 }
@@ -184,7 +184,7 @@ func (w *failoverWriter) run(ctx context.Context) {
 // gapAround returns the interruption of appends caused by a kill at the given time. A response that was in flight when
 // the leader died may arrive just afterward, so the result is the longest pause before appends are steady again.
 func (w *failoverWriter) gapAround(ctx context.Context, at time.Time) (gap time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, failoverPatience)
+	ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
 	defer cancel()
 	last := at
 	for {
@@ -196,11 +196,11 @@ func (w *failoverWriter) gapAround(ctx context.Context, at time.Time) (gap time.
 			}
 			gap = max(gap, ok.Sub(last))
 			last = ok
-			if ok.Sub(at) > steady && gap > 0 && ok.Sub(at) > gap+steady {
+			if ok.Sub(at) > steadyPeriod && gap > 0 && ok.Sub(at) > gap+steadyPeriod {
 				return gap, nil
 			}
 		case <-ctx.Done():
-			return 0, fmt.Errorf("no append succeeded within %v after the kill: %w", failoverPatience, ctx.Err())
+			return 0, fmt.Errorf("no append succeeded within %v after the kill: %w", failoverTimeout, ctx.Err())
 		}
 	}
 }

@@ -44,7 +44,7 @@ type PartRead struct {
 	Seconds []float64 `json:"seconds"`
 }
 
-func (c *FilterConfig) fill() error {
+func (c *FilterConfig) setDefaults() error {
 	c.Events, c.Topics, c.Size, c.Rounds = or(c.Events, 1_000_000), or(c.Topics, 1_000), or(c.Size, 256), or(c.Rounds, 5)
 	for name, v := range map[string]int{"events": c.Events, "topics": c.Topics, "size": c.Size, "rounds": c.Rounds} {
 		if v < 1 {
@@ -64,7 +64,7 @@ const (
 
 // Filter compares a full scan of a shard with reads of one event type, one tag, and one of its many topics.
 func Filter(ctx context.Context, cfg FilterConfig) (FilterResult, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.setDefaults(); err != nil {
 		return FilterResult{}, err
 	}
 	c, err := cfg.open()
@@ -72,7 +72,7 @@ func Filter(ctx context.Context, cfg FilterConfig) (FilterResult, error) {
 		return FilterResult{}, err
 	}
 	defer c.Close()
-	f := &filtering{cfg: cfg, client: c}
+	f := &filterRun{cfg: cfg, client: c}
 	f.res = FilterResult{Events: cfg.Events, Topics: cfg.Topics, Verified: true}
 	if err := f.write(ctx); err != nil {
 		return f.res, err
@@ -91,7 +91,7 @@ func Filter(ctx context.Context, cfg FilterConfig) (FilterResult, error) {
 }
 
 // filterRun holds the state of a filtered read benchmark.
-type filtering struct {
+type filterRun struct {
 	cfg    FilterConfig
 	client *client.Client
 	res    FilterResult
@@ -99,29 +99,29 @@ type filtering struct {
 
 // topic returns the name of a topic. It includes the run's parameters, so runs with different parameters do not share
 // data.
-func (f *filtering) topic(i int) string {
+func (f *filterRun) topic(i int) string {
 	return fmt.Sprintf("bench-filter-%d-%d-%04d", f.cfg.Events, f.cfg.Size, i%f.cfg.Topics)
 }
 
 // filteredReadRepeats is how often each filtered read is repeated per round, because a single one is too quick to time
 // reliably.
-const small = 5
+const filteredReadRepeats = 5
 
-func (f *filtering) round(ctx context.Context) error {
+func (f *filterRun) round(ctx context.Context) error {
 	shard, r := client.ShardScope(1), &f.res
 	all, err := f.read(ctx, &r.All, 1, shard, client.ReadOptions{})
 	if err != nil {
 		return err
 	}
-	byType, err := f.read(ctx, &r.Type, small, shard, client.ReadOptions{Types: []string{f.name(filterType)}})
+	byType, err := f.read(ctx, &r.Type, filteredReadRepeats, shard, client.ReadOptions{Types: []string{f.name(filterType)}})
 	if err != nil {
 		return err
 	}
-	byTag, err := f.read(ctx, &r.Tag, small, shard, client.ReadOptions{Tags: []string{f.name(filterTag)}})
+	byTag, err := f.read(ctx, &r.Tag, filteredReadRepeats, shard, client.ReadOptions{Tags: []string{f.name(filterTag)}})
 	if err != nil {
 		return err
 	}
-	topic, err := f.read(ctx, &r.Topic, small, client.TopicScope(f.topic(f.cfg.Topics/2)), client.ReadOptions{})
+	topic, err := f.read(ctx, &r.Topic, filteredReadRepeats, client.TopicScope(f.topic(f.cfg.Topics/2)), client.ReadOptions{})
 	if err != nil {
 		return err
 	}
@@ -131,12 +131,12 @@ func (f *filtering) round(ctx context.Context) error {
 }
 
 // name qualifies an event type or tag with the run's parameters.
-func (f *filtering) name(s string) string {
+func (f *filterRun) name(s string) string {
 	return fmt.Sprintf("%s-%d-%d", s, f.cfg.Events, f.cfg.Topics)
 }
 
 // read performs a read several times and returns the median duration in seconds.
-func (f *filtering) read(ctx context.Context, p *PartRead, times int, scope client.Scope, o client.ReadOptions) (float64, error) {
+func (f *filterRun) read(ctx context.Context, p *PartRead, times int, scope client.Scope, o client.ReadOptions) (float64, error) {
 	var took []float64
 	for range times {
 		began := time.Now()
@@ -156,7 +156,7 @@ func (f *filtering) read(ctx context.Context, p *PartRead, times int, scope clie
 	return middle, nil
 }
 
-func (f *filtering) count(ctx context.Context, scope client.Scope, o client.ReadOptions) (events, bytes int, err error) {
+func (f *filterRun) count(ctx context.Context, scope client.Scope, o client.ReadOptions) (events, bytes int, err error) {
 	rd := f.client.Read(ctx, scope, o)
 	defer rd.Close()
 	for {
@@ -174,7 +174,7 @@ func (f *filtering) count(ctx context.Context, scope client.Scope, o client.Read
 
 // write distributes the events over the topics round-robin. Event IDs are deterministic, so a later run can complete an
 // interrupted setup. The last topic's event count shows whether the setup is complete.
-func (f *filtering) write(ctx context.Context) error {
+func (f *filterRun) write(ctx context.Context) error {
 	c := f.cfg
 	if t, err := f.client.Topic(ctx, f.topic(c.Topics-1)); err == nil && t.Events == uint64(c.Events/c.Topics) {
 		return nil
@@ -186,7 +186,7 @@ func (f *filtering) write(ctx context.Context) error {
 	ring := make([]*client.Pending, fillInFlight)
 	for n, from := 0, 0; from < c.Events; n, from = n+1, from+commitStreams {
 		p := &ring[n%len(ring)]
-		if err := landed(ctx, *p); err != nil {
+		if err := awaitCommit(ctx, *p); err != nil {
 			return err
 		}
 		to := min(from+commitStreams, c.Events)
@@ -194,7 +194,7 @@ func (f *filtering) write(ctx context.Context) error {
 		done.Add(uint64(to - from))
 	}
 	for _, p := range ring {
-		if err := landed(ctx, p); err != nil {
+		if err := awaitCommit(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -202,7 +202,7 @@ func (f *filtering) write(ctx context.Context) error {
 	return nil
 }
 
-func (f *filtering) commit(from, to int) []client.Append {
+func (f *filterRun) commit(from, to int) []client.Append {
 	var streams []client.Append
 	at := map[string]int{}
 	for i := from; i < to; i++ {
@@ -220,7 +220,7 @@ func (f *filtering) commit(from, to int) []client.Append {
 
 // event returns the i-th event. One in every Topics events gets the filtered type, and one the filtered tag. These are
 // spread across all topics.
-func (f *filtering) event(i int) client.Event {
+func (f *filterRun) event(i int) client.Event {
 	e := client.Event{ID: fmt.Sprintf("event-%09d", i), Type: "Usual", Data: make([]byte, f.cfg.Size)}
 	for at := range e.Data {
 		e.Data[at] = byte(rand.Uint32())

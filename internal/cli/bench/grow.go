@@ -48,7 +48,7 @@ const (
 func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 	cfg.Events, cfg.Streams = or(cfg.Events, 20_000_000), or(cfg.Streams, 2_000_000)
 	load := AppendConfig{Target: cfg.Target, Topic: growTopic, Concurrency: cfg.Concurrency, Size: cfg.Size, Streams: cfg.Streams, NoVerify: true}
-	if err := load.fill(); err != nil {
+	if err := load.setDefaults(); err != nil {
 		return GrowResult{}, err
 	}
 	c, err := cfg.open()
@@ -63,7 +63,7 @@ func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 	if err != nil {
 		return GrowResult{}, err
 	}
-	g := &growing{appendRun: newAppendRun(load, c), cfg: cfg}
+	g := &growRun{appendRun: newAppendRun(load, c), cfg: cfg}
 	for i := range g.keys {
 		g.keys[i] = fmt.Sprintf("grow-%07d", i)
 	}
@@ -75,7 +75,7 @@ func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 }
 
 // growRun is an append run that ends after a fixed number of events.
-type growing struct {
+type growRun struct {
 	*appendRun
 	cfg     GrowConfig
 	samples []sample
@@ -88,7 +88,7 @@ type sample struct {
 }
 
 // until samples the progress until the event count or the time limit is reached.
-func (g *growing) until(ctx context.Context) error {
+func (g *growRun) until(ctx context.Context) error {
 	defer g.cfg.watch(Filling, g.cfg.Events, g.total.Load)()
 	began := time.Now()
 	g.appendRun.began.Store(max(int64(time.Since(g.epoch)), 1))
@@ -105,7 +105,7 @@ func (g *growing) until(ctx context.Context) error {
 	}
 }
 
-func (g *growing) result(counted uint64) GrowResult {
+func (g *growRun) result(counted uint64) GrowResult {
 	a := g.appendRun.result()
 	end := g.samples[len(g.samples)-1]
 	window := min(growWindow, end.at/5)
@@ -128,7 +128,7 @@ func (g *growing) result(counted uint64) GrowResult {
 }
 
 // between returns the append rate from the last sample at or before from to the first sample at or after to.
-func (g *growing) between(from, to time.Duration) float64 {
+func (g *growRun) between(from, to time.Duration) float64 {
 	a, b := g.samples[0], g.samples[len(g.samples)-1]
 	for _, s := range g.samples {
 		if s.at <= from {

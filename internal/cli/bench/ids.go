@@ -4,7 +4,7 @@ import "math/rand/v2"
 
 // idGenerator cheaply generates unique, unordered event IDs for one run. An ID has 26 characters: 13 encode a permuted
 // counter, and 13 tie it to the run. IDs can be decoded, so verification needs no list of them.
-type naming struct{ key, bind uint64 }
+type idGenerator struct{ key, bind uint64 }
 
 const (
 	idSize   = 26
@@ -14,33 +14,33 @@ const (
 	workerShift = 40
 )
 
-func newNaming() naming { return naming{rand.Uint64(), rand.Uint64()} }
+func newIDGenerator() idGenerator { return idGenerator{rand.Uint64(), rand.Uint64()} }
 
 // prefix returns a prefix that distinguishes this run's stream keys from those of other runs.
-func (n naming) prefix() string {
+func (n idGenerator) prefix() string {
 	var b [half]byte
-	spell(b[:], scramble(n.bind))
+	encodeBase32(b[:], scramble(n.bind))
 	return string(b[:6])
 }
 
-func (n naming) append(dst []byte, worker int, seq uint64) []byte {
+func (n idGenerator) append(dst []byte, worker int, seq uint64) []byte {
 	x := scramble((uint64(worker)<<workerShift | seq) ^ n.key)
 	var b [idSize]byte
-	spell(b[:half], x)
-	spell(b[half:], scramble(x^n.bind))
+	encodeBase32(b[:half], x)
+	encodeBase32(b[half:], scramble(x^n.bind))
 	return append(dst, b[:]...)
 }
 
 // decode returns the worker and sequence number of an ID. ok is false if the ID is not from this run.
-func (n naming) read(id string) (worker int, seq uint64, ok bool) {
+func (n idGenerator) decode(id string) (worker int, seq uint64, ok bool) {
 	if len(id) != idSize {
 		return 0, 0, false
 	}
-	x, ok := unspell(id[:half])
+	x, ok := decodeBase32(id[:half])
 	if !ok {
 		return 0, 0, false
 	}
-	if y, ok := unspell(id[half:]); !ok || y != scramble(x^n.bind) {
+	if y, ok := decodeBase32(id[half:]); !ok || y != scramble(x^n.bind) {
 		return 0, 0, false
 	}
 	v := unscramble(x) ^ n.key
@@ -61,16 +61,16 @@ func unscramble(x uint64) uint64 {
 }
 
 // encodeBase32 encodes 64 bits as 13 characters, least significant first.
-func spell(dst []byte, x uint64) {
+func encodeBase32(dst []byte, x uint64) {
 	for i := range dst {
 		dst[i] = alphabet[x&31]
 		x >>= 5
 	}
 }
 
-func unspell(s string) (x uint64, ok bool) {
+func decodeBase32(s string) (x uint64, ok bool) {
 	for i := len(s) - 1; i >= 0; i-- {
-		v := letters[s[i]]
+		v := digitValues[s[i]]
 		if v == 0 {
 			return 0, false
 		}
@@ -80,7 +80,7 @@ func unspell(s string) (x uint64, ok bool) {
 }
 
 // digitValues maps each character to its index in the alphabet plus one. Other bytes map to 0.
-var letters = func() (t [256]byte) {
+var digitValues = func() (t [256]byte) {
 	for i := range alphabet {
 		t[alphabet[i]] = byte(i + 1)
 	}

@@ -37,7 +37,7 @@ type LoadResult struct {
 	Verified         bool    `json:"verified"` // every stream had all its events, in order
 }
 
-func (c *LoadConfig) fill() error {
+func (c *LoadConfig) setDefaults() error {
 	c.Streams, c.Events, c.Size = or(c.Streams, 200_000), or(c.Events, 10), or(c.Size, 256)
 	c.Concurrency, c.Duration = or(c.Concurrency, 1), or(c.Duration, 10*time.Second)
 	for name, v := range map[string]int{"streams": c.Streams, "events": c.Events, "size": c.Size, "concurrency": c.Concurrency} {
@@ -61,7 +61,7 @@ func (c *LoadConfig) key(i int) string { return fmt.Sprintf("stream-%07d", i) }
 // Load reads random streams, after writing them if they do not exist. The events of each stream are far apart in the
 // log.
 func Load(ctx context.Context, cfg LoadConfig) (LoadResult, error) {
-	if err := cfg.fill(); err != nil {
+	if err := cfg.setDefaults(); err != nil {
 		return LoadResult{}, err
 	}
 	c, err := cfg.open()
@@ -73,7 +73,7 @@ func Load(ctx context.Context, cfg LoadConfig) (LoadResult, error) {
 	if res.Filled, err = cfg.write(ctx, c); err != nil {
 		return res, err
 	}
-	l := &loading{cfg: cfg, client: c}
+	l := &loadRun{cfg: cfg, client: c}
 	stop := cfg.watch(Measuring, 0, l.loads.Load)
 	began := time.Now()
 	err = l.drive(ctx)
@@ -111,7 +111,7 @@ func (c *LoadConfig) write(ctx context.Context, cl *client.Client) (uint64, erro
 	for round := range c.Events {
 		for from := 0; from < c.Streams; from += commitStreams {
 			p := &ring[n%len(ring)]
-			if err := landed(ctx, *p); err != nil {
+			if err := awaitCommit(ctx, *p); err != nil {
 				return done.Load(), err
 			}
 			for i := range data {
@@ -124,14 +124,14 @@ func (c *LoadConfig) write(ctx context.Context, cl *client.Client) (uint64, erro
 		}
 	}
 	for _, p := range ring {
-		if err := landed(ctx, p); err != nil {
+		if err := awaitCommit(ctx, p); err != nil {
 			return done.Load(), err
 		}
 	}
 	return total, nil
 }
 
-func landed(ctx context.Context, p *client.Pending) error {
+func awaitCommit(ctx context.Context, p *client.Pending) error {
 	if p == nil {
 		return nil
 	}
@@ -149,14 +149,14 @@ func (c *LoadConfig) commit(round, from, to int, data []byte) []client.Append {
 }
 
 // loadRun holds the state of a stream load benchmark.
-type loading struct {
+type loadRun struct {
 	cfg    LoadConfig
 	client *client.Client
 	hist   histogram
 	loads  atomic.Uint64
 }
 
-func (l *loading) drive(ctx context.Context) error {
+func (l *loadRun) drive(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Duration, errOver)
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
@@ -165,7 +165,7 @@ func (l *loading) drive(ctx context.Context) error {
 	for range l.cfg.Concurrency {
 		wg.Go(func() {
 			for ctx.Err() == nil {
-				if err := l.one(ctx, rand.IntN(l.cfg.Streams)); err != nil && ctx.Err() == nil {
+				if err := l.loadStream(ctx, rand.IntN(l.cfg.Streams)); err != nil && ctx.Err() == nil {
 					fail(err)
 				}
 			}
@@ -181,7 +181,7 @@ func (l *loading) drive(ctx context.Context) error {
 var errOver = errors.New("the measurement period has ended")
 
 // loadStream reads and verifies one stream.
-func (l *loading) one(ctx context.Context, i int) error {
+func (l *loadRun) loadStream(ctx context.Context, i int) error {
 	began := time.Now()
 	rd := l.client.Read(ctx, client.StreamScope(l.cfg.topic(), l.cfg.key(i)), client.ReadOptions{})
 	defer rd.Close()

@@ -66,7 +66,7 @@ func SSE(ctx context.Context, cfg SSEConfig) (res SSEResult, err error) {
 		return res, err
 	}
 	res.Readers, res.OpenSeconds = cfg.Readers, time.Since(began).Seconds()
-	if err := res.quiet(ctx, cfg, before); err != nil {
+	if err := res.measureIdle(ctx, cfg, before); err != nil {
 		return res, err
 	}
 	began = time.Now()
@@ -83,7 +83,7 @@ func sseEvent() client.Append {
 }
 
 // measureIdle measures the server's memory and CPU use during the idle period.
-func (res *SSEResult) quiet(ctx context.Context, cfg SSEConfig, before usage) error {
+func (res *SSEResult) measureIdle(ctx context.Context, cfg SSEConfig, before usage) error {
 	first, err := usageOf(ctx, cfg.HTTP)
 	if err != nil {
 		return err
@@ -155,16 +155,16 @@ func (f *followers) follow(ctx context.Context, addr string) error {
 }
 
 // wait waits until counter reaches target, or a reader fails.
-func (f *followers) wait(ctx context.Context, so *atomic.Int64, many int) error {
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
-	for so.Load() < int64(many) {
+func (f *followers) wait(ctx context.Context, counter *atomic.Int64, target int) error {
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for counter.Load() < int64(target) {
 		select {
 		case err := <-f.failed:
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-look.C:
+		case <-tick.C:
 		}
 	}
 	return nil

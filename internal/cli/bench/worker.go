@@ -10,25 +10,25 @@ import (
 )
 
 // maxConsecutiveFailures ends a run, because the server is evidently not responding.
-const failuresInARow = 10
+const maxConsecutiveFailures = 10
 
 // worker is one concurrent writer.
 type worker struct {
-	run    *appendRun
-	number int
-	rand   *rand.Rand
-	keys   []string // the streams that it writes to
-	known  []uint64 // with Expect, the current revision of each stream
-	seq    uint64   // number of events generated
-	acked  bitmap   // indexed by seq
-	row    int      // consecutive failures
-	events []client.Event
-	ids    []byte
-	ring   []flight
+	run      *appendRun
+	number   int
+	rand     *rand.Rand
+	keys     []string // the streams that it writes to
+	known    []uint64 // with Expect, the current revision of each stream
+	seq      uint64   // number of events generated
+	acked    bitmap   // indexed by seq
+	failures int      // consecutive failures
+	events   []client.Event
+	ids      []byte
+	ring     []pendingCommit
 }
 
 // pendingCommit is an in-flight commit.
-type flight struct {
+type pendingCommit struct {
 	pending *client.Pending
 	stream  int
 	seq     uint64
@@ -56,7 +56,7 @@ func (w *worker) work(ctx context.Context) error {
 	for w.run.ends.Load() == 0 && ctx.Err() == nil {
 		f, a := w.next()
 		res, err := w.run.client.Append(context.Background(), a)
-		if err := w.answered(ctx, f, res, err); err != nil {
+		if err := w.recordResult(ctx, f, res, err); err != nil {
 			return err
 		}
 	}
@@ -65,16 +65,16 @@ func (w *worker) work(ctx context.Context) error {
 
 // pipeline keeps several commits in flight, always waiting for the oldest.
 func (w *worker) pipeline(ctx context.Context) error {
-	w.ring = make([]flight, w.run.cfg.InFlight)
+	w.ring = make([]pendingCommit, w.run.cfg.InFlight)
 	for n := 0; ; n++ {
 		f := &w.ring[n%len(w.ring)]
 		if f.pending != nil {
-			if err := w.land(ctx, f); err != nil {
+			if err := w.await(ctx, f); err != nil {
 				return err
 			}
 		}
 		if w.run.ends.Load() != 0 || ctx.Err() != nil {
-			return w.landAll(ctx, n)
+			return w.awaitAll(ctx, n)
 		}
 		g, a := w.next()
 		g.pending = w.run.client.Start(context.Background(), []client.Append{a})
@@ -82,16 +82,16 @@ func (w *worker) pipeline(ctx context.Context) error {
 	}
 }
 
-func (w *worker) land(ctx context.Context, f *flight) error {
+func (w *worker) await(ctx context.Context, f *pendingCommit) error {
 	res, err := f.pending.Wait(context.Background())
 	f.pending = nil
-	return w.answered(ctx, *f, res, err)
+	return w.recordResult(ctx, *f, res, err)
 }
 
-func (w *worker) landAll(ctx context.Context, n int) error {
+func (w *worker) awaitAll(ctx context.Context, n int) error {
 	for i := range w.ring {
 		if f := &w.ring[(n+i)%len(w.ring)]; f.pending != nil {
-			if err := w.land(ctx, f); err != nil {
+			if err := w.await(ctx, f); err != nil {
 				return err
 			}
 		}
@@ -100,13 +100,13 @@ func (w *worker) landAll(ctx context.Context, n int) error {
 }
 
 // next builds the next commit. Its events are valid only until the following call.
-func (w *worker) next() (flight, client.Append) {
+func (w *worker) next() (pendingCommit, client.Append) {
 	stream := w.rand.IntN(len(w.keys))
-	f := flight{stream: stream, seq: w.seq, started: time.Since(w.run.epoch)}
+	f := pendingCommit{stream: stream, seq: w.seq, started: time.Since(w.run.epoch)}
 	a := client.Append{Topic: w.run.cfg.Topic, Key: w.keys[stream], Events: w.events}
 	w.ids = w.ids[:0]
 	for range w.events {
-		w.ids = w.run.naming.append(w.ids, w.number, w.seq)
+		w.ids = w.run.ids.append(w.ids, w.number, w.seq)
 		w.seq++
 	}
 	ids := string(w.ids)
@@ -123,10 +123,10 @@ func (w *worker) next() (flight, client.Append) {
 }
 
 // recordResult records the result of a commit.
-func (w *worker) answered(ctx context.Context, f flight, res client.Result, err error) error {
+func (w *worker) recordResult(ctx context.Context, f pendingCommit, res client.Result, err error) error {
 	n := w.run.cfg.Batch
 	if err == nil {
-		w.row = 0
+		w.failures = 0
 		w.acked.set(f.seq, n)
 		w.run.acknowledged(n, f.started, time.Since(w.run.epoch))
 		return nil
@@ -135,8 +135,8 @@ func (w *worker) answered(ctx context.Context, f flight, res client.Result, err 
 		return nil // the cause is reported by the goroutine that canceled the run
 	}
 	w.run.fail(err)
-	if w.row++; w.row >= failuresInARow {
-		return fmt.Errorf("%d consecutive appends failed: %w", w.row, err)
+	if w.failures++; w.failures >= maxConsecutiveFailures {
+		return fmt.Errorf("%d consecutive appends failed: %w", w.failures, err)
 	}
 	if w.known == nil {
 		return nil

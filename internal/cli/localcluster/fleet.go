@@ -53,10 +53,10 @@ type Node struct {
 	HTTP string `json:"http"`
 	Peer string `json:"peer"`
 
-	process *exec.Cmd     // nil if the node is not running
-	ended   chan struct{} // closed when the process has exited
-	wanted  bool          // false once a stop or kill has been requested
-	fault   error         // the cause of an unexpected exit
+	process   *exec.Cmd     // nil if the node is not running
+	exited    chan struct{} // closed when the process has exited
+	shouldRun bool          // false once a stop or kill has been requested
+	fault     error         // the cause of an unexpected exit
 }
 
 // Fleet manages the node processes of a local cluster.
@@ -82,18 +82,18 @@ func New(o Options) (*Fleet, error) {
 	case err == nil:
 		err = json.Unmarshal(text, &f.nodes)
 	case os.IsNotExist(err):
-		err = f.found()
+		err = f.assignAddresses()
 	}
 	if err == nil && len(f.nodes) != o.Nodes {
 		err = fmt.Errorf("%s contains a cluster of %d nodes, not %d; use another directory, or delete this one", o.Dir, len(f.nodes), o.Nodes)
 	}
 	if err == nil && o.Proved {
-		err = f.prove()
+		err = f.setUpAuth()
 	}
 	return f, err
 }
 
-func (f *Fleet) found() error {
+func (f *Fleet) assignAddresses() error {
 	for i := range f.o.Nodes {
 		n := &Node{ID: "n" + strconv.Itoa(i+1)}
 		for _, a := range []struct {
@@ -209,7 +209,7 @@ func (f *Fleet) Start(n *Node) error {
 	if err != nil {
 		return err
 	}
-	began, err := log.Seek(0, io.SeekEnd)
+	logStart, err := log.Seek(0, io.SeekEnd)
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
@@ -217,8 +217,8 @@ func (f *Fleet) Start(n *Node) error {
 	if err := cmd.Start(); err != nil {
 		return errors.Join(err, log.Close())
 	}
-	n.process, n.ended, n.wanted, n.fault = cmd, make(chan struct{}), true, nil
-	go f.wait(n, cmd, log, began)
+	n.process, n.exited, n.shouldRun, n.fault = cmd, make(chan struct{}), true, nil
+	go f.wait(n, cmd, log, logStart)
 	return nil
 }
 
@@ -233,7 +233,7 @@ func (f *Fleet) command(n *Node, log *os.File) *exec.Cmd {
 	args := append([]string{"serve", "--data", filepath.Join(f.o.Dir, n.ID), "--node-id", n.ID, "--grpc", n.GRPC, "--http", n.HTTP,
 		"--peer-listen", n.Peer, "--initial-members", strings.Join(list, ",")}, f.o.Args...)
 	cmd := exec.Command(f.o.Program, args...)
-	cmd.SysProcAttr = apart()
+	cmd.SysProcAttr = sysProcAttr()
 	cmd.Stdout = log
 	if f.o.Log != nil {
 		cmd.Stdout = io.MultiWriter(log, f.o.Log(n.ID))
@@ -243,26 +243,26 @@ func (f *Fleet) command(n *Node, log *os.File) *exec.Cmd {
 }
 
 // wait waits for a node's process to exit and records the result. The process's output starts at offset logStart.
-func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, began int64) {
+func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, logStart int64) {
 	exit := cmd.Wait()
 	f.mu.Lock()
-	unasked := n.wanted
-	if unasked {
-		n.fault = fmt.Errorf("%s exited: %s; see its log at %s", n.ID, lastWord(log, began, exit), f.LogFile(n))
+	unexpected := n.shouldRun
+	if unexpected {
+		n.fault = fmt.Errorf("%s exited: %s; see its log at %s", n.ID, exitReason(log, logStart, exit), f.LogFile(n))
 	}
 	n.process = nil
-	fault, ended := n.fault, n.ended // copied, because the node may be restarted after the unlock
+	fault, ended := n.fault, n.exited // copied, because the node may be restarted after the unlock
 	f.mu.Unlock()
 	_ = log.Close() // all writes have completed
-	if unasked && f.o.Ended != nil {
+	if unexpected && f.o.Ended != nil {
 		f.o.Ended(fault)
 	}
 	close(ended)
 }
 
 // exitReason returns the last error message that the process logged or, if there is none, its exit status.
-func lastWord(log *os.File, began int64, exit error) string {
-	text, _ := io.ReadAll(io.NewSectionReader(log, began, 1<<30)) // on error, fall back to the exit status
+func exitReason(log *os.File, logStart int64, exit error) string {
+	text, _ := io.ReadAll(io.NewSectionReader(log, logStart, 1<<30)) // on error, fall back to the exit status
 	if at := bytes.LastIndex(text, []byte("gesta: ")); at >= 0 {
 		line, _, _ := strings.Cut(string(text[at:]), "\n")
 		return strings.TrimPrefix(line, "gesta: ")
@@ -274,23 +274,23 @@ func lastWord(log *os.File, began int64, exit error) string {
 }
 
 // Kill kills a node's process to simulate a crash, and waits for it to exit.
-func (f *Fleet) Kill(n *Node) error { return f.end(n, os.Kill) }
+func (f *Fleet) Kill(n *Node) error { return f.signalAndWait(n, os.Kill) }
 
 // Stop shuts a node down gracefully, and waits for it to exit.
-func (f *Fleet) Stop(n *Node) error { return f.end(n, polite()) }
+func (f *Fleet) Stop(n *Node) error { return f.signalAndWait(n, stopSignal()) }
 
 // stopSignal returns the signal for a graceful shutdown. Windows has none, so the node is killed, which it tolerates.
-func polite() os.Signal {
+func stopSignal() os.Signal {
 	if runtime.GOOS == "windows" {
 		return os.Kill
 	}
 	return syscall.SIGTERM
 }
 
-func (f *Fleet) end(n *Node, sig os.Signal) error {
+func (f *Fleet) signalAndWait(n *Node, sig os.Signal) error {
 	f.mu.Lock()
-	cmd, ended := n.process, n.ended
-	n.wanted = false
+	cmd, ended := n.process, n.exited
+	n.shouldRun = false
 	f.mu.Unlock()
 	if cmd == nil {
 		return fmt.Errorf("%s is not running", n.ID)
@@ -304,14 +304,14 @@ func (f *Fleet) end(n *Node, sig os.Signal) error {
 
 // Close stops all nodes gracefully. Any that are still running when ctx is done are killed.
 func (f *Fleet) Close(ctx context.Context) {
-	defer context.AfterFunc(ctx, func() { f.endAll(f.Kill) })()
-	f.endAll(f.Stop)
+	defer context.AfterFunc(ctx, func() { f.forAll(f.Kill) })()
+	f.forAll(f.Stop)
 	for _, release := range f.releasePorts {
 		release()
 	}
 }
 
-func (f *Fleet) endAll(end func(*Node) error) {
+func (f *Fleet) forAll(end func(*Node) error) {
 	var ending sync.WaitGroup
 	for _, n := range f.nodes {
 		ending.Go(func() { _ = end(n) }) // the node may already have exited

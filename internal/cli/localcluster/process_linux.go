@@ -3,6 +3,6 @@ package localcluster
 import "syscall"
 
 // sysProcAttr starts a process in its own process group, and has the kernel kill it when the parent exits.
-func apart() *syscall.SysProcAttr {
+func sysProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

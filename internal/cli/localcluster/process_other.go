@@ -4,4 +4,4 @@ package localcluster
 
 import "syscall"
 
-func apart() *syscall.SysProcAttr { return nil }
+func sysProcAttr() *syscall.SysProcAttr { return nil }

@@ -5,4 +5,4 @@ package localcluster
 import "syscall"
 
 // sysProcAttr starts a process in its own process group.
-func apart() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+func sysProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

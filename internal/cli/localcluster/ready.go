@@ -10,10 +10,10 @@ import (
 )
 
 // readyPollInterval is how often a node's readiness is polled.
-const readyAgain = 20 * time.Millisecond
+const readyPollInterval = 20 * time.Millisecond
 
 // requestTimeout limits each status request, because the node may exit while handling it.
-const answerWithin = time.Second
+const requestTimeout = time.Second
 
 // Ready waits until the given nodes are ready. It returns an error if ctx is done or one of the nodes exits.
 func (f *Fleet) Ready(ctx context.Context, nodes ...*Node) error {
@@ -31,11 +31,11 @@ func (f *Fleet) ready(ctx context.Context, n *Node) error {
 		return err
 	}
 	defer c.Close()
-	tick := time.NewTicker(readyAgain)
+	tick := time.NewTicker(readyPollInterval)
 	defer tick.Stop()
 	for {
 		// Check that our process is still running. If its port was taken, a node of another cluster may have responded.
-		if s, err := within(ctx, c.Status); err == nil && s.Ready && s.NodeID == n.ID && f.Running(n) {
+		if s, err := callWithTimeout(ctx, c.Status); err == nil && s.Ready && s.NodeID == n.ID && f.Running(n) {
 			return nil
 		}
 		select {
@@ -44,20 +44,20 @@ func (f *Fleet) ready(ctx context.Context, n *Node) error {
 		case <-tick.C:
 		}
 		if !f.Running(n) {
-			return f.faultOf(n)
+			return f.exitError(n)
 		}
 	}
 }
 
 // callWithTimeout makes one request, limited to requestTimeout.
-func within[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+func callWithTimeout[T any](ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return ask(ctx)
 }
 
 // exitError returns the reason why a node is not running.
-func (f *Fleet) faultOf(n *Node) error {
+func (f *Fleet) exitError(n *Node) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if n.fault != nil {
@@ -69,10 +69,10 @@ func (f *Fleet) faultOf(n *Node) error {
 // Settled waits until every running node sees all running nodes as ready, and sees a leader and all running voters for
 // each shard.
 func (f *Fleet) Settled(ctx context.Context) error {
-	tick := time.NewTicker(readyAgain)
+	tick := time.NewTicker(readyPollInterval)
 	defer tick.Stop()
 	for _, n := range f.nodes {
-		for f.Running(n) && !f.hears(ctx, n) {
+		for f.Running(n) && !f.seesAllReady(ctx, n) {
 			select {
 			case <-ctx.Done():
 				return fmt.Errorf("%s does not yet see all other nodes as ready: %w", n.ID, ctx.Err())
@@ -84,27 +84,27 @@ func (f *Fleet) Settled(ctx context.Context) error {
 }
 
 // seesAllReady reports whether n sees every running member as ready and every Raft group as healthy.
-func (f *Fleet) hears(ctx context.Context, n *Node) bool {
+func (f *Fleet) seesAllReady(ctx context.Context, n *Node) bool {
 	c, err := client.New(client.Options{Addrs: []string{n.GRPC}})
 	if err != nil {
 		return false
 	}
 	defer c.Close()
-	s, err := within(ctx, c.Cluster)
+	s, err := callWithTimeout(ctx, c.Cluster)
 	ready := map[string]bool{}
 	for _, m := range s.Nodes {
 		ready[m.NodeID] = m.State == "ready" || m.State == "draining"
 	}
 	for _, o := range f.nodes {
-		if f.Running(o) && !ready[o.ID] && f.member(s, o) {
+		if f.Running(o) && !ready[o.ID] && f.isMember(s, o) {
 			return false
 		}
 	}
-	return err == nil && !slices.ContainsFunc(s.Groups, func(g client.ClusterGroup) bool { return !f.whole(g) })
+	return err == nil && !slices.ContainsFunc(s.Groups, func(g client.ClusterGroup) bool { return !f.groupHealthy(g) })
 }
 
 // groupHealthy reports whether a group has a leader that is in contact with all of its running voters.
-func (f *Fleet) whole(g client.ClusterGroup) bool {
+func (f *Fleet) groupHealthy(g client.ClusterGroup) bool {
 	run := 0
 	for _, n := range f.nodes {
 		if f.Running(n) && slices.Contains(g.Voters, n.ID) {
@@ -116,7 +116,7 @@ func (f *Fleet) whole(g client.ClusterGroup) bool {
 
 // isMember reports whether n is a member of the cluster, from which it may have been removed. If the status lists fewer
 // nodes than the Fleet has, n is assumed to be a member that has not registered yet.
-func (f *Fleet) member(s client.ClusterStatus, n *Node) bool {
+func (f *Fleet) isMember(s client.ClusterStatus, n *Node) bool {
 	for _, m := range s.Nodes {
 		if m.NodeID == n.ID {
 			return true

@@ -10,7 +10,7 @@ import (
 func TestKeepDisk(t *testing.T) {
 	dir := t.TempDir()
 	r, err := KeepDisk(t.Context(), KeepDiskConfig{
-		Dir: dir, MiB: 24, Duration: 100 * time.Millisecond, Updates: 20_000, keys: 10, rounds: 1, patience: time.Second,
+		Dir: dir, MiB: 24, Duration: 100 * time.Millisecond, Updates: 20_000, keys: 10, rounds: 1, timeout: time.Second,
 		settings: map[string]string{
 			"limits.segment_bytes": "4MiB", "limits.commit_bytes": "512KiB", "limits.commit_events": "256", "limits.entry_bytes": "512KiB",
 			"limits.event_bytes": "64KiB", "limits.state_bytes": "64KiB", "limits.reply_bytes": "64KiB",

@@ -17,28 +17,28 @@ const (
 	rewrittenSize  = 256
 	// rewriteStreams is the number of streams that share the events. Each has events in every segment, about 3% of the
 	// total.
-	everywhere = 30
-	onceKey    = "once"
+	rewriteStreams = 30
+	onceKey        = "once"
 )
 
 // measureRewrites measures segment rewrites, which it triggers by erasing streams, with and without concurrent appends.
-func rewriting(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
-	err = cfg.with(ctx, rewrittenDir, func(o *own) error {
+func measureRewrites(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
+	err = cfg.withNode(ctx, rewrittenDir, func(o *embeddedNode) error {
 		one := client.Append{Topic: rewrittenTopic, Key: onceKey, Events: []client.Event{{ID: onceKey, Type: "Benched"}}}
 		if _, err := o.client.Append(ctx, one); err != nil {
 			return err
 		}
-		g, err := o.fill(ctx, rewrittenTopic, uint64(cfg.MiB)<<20/(rewrittenSize+perEvent/2), rewrittenSize, everywhere)
+		g, err := o.fill(ctx, rewrittenTopic, uint64(cfg.MiB)<<20/(rewrittenSize+perEvent/2), rewrittenSize, rewriteStreams)
 		if err != nil {
 			return err
 		}
 		verified = true
 		for i := range cfg.rounds {
-			r, whole, err := o.round(ctx, cfg, g.keys[2*i], g.keys[2*i+1])
+			r, valid, err := o.round(ctx, cfg, g.keys[2*i], g.keys[2*i+1])
 			if err != nil {
 				return err
 			}
-			res.Rounds, verified = append(res.Rounds, r), verified && whole
+			res.Rounds, verified = append(res.Rounds, r), verified && valid
 		}
 		all, err := o.files()
 		if err != nil {
@@ -53,7 +53,7 @@ func rewriting(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (v
 
 // round measures a copy of the log's files, appends without and with a concurrent rewrite, and a rewrite by itself.
 // valid reports whether the concurrent rewrite outlasted the appends and no append failed.
-func (o *own) round(ctx context.Context, cfg *KeepDiskConfig, beside, alone string) (r KeepRound, whole bool, err error) {
+func (o *embeddedNode) round(ctx context.Context, cfg *KeepDiskConfig, concurrentKey, isolatedKey string) (r KeepRound, valid bool, err error) {
 	if r.Copy, err = o.copy(ctx, filepath.Join(cfg.Dir, "copy")); err != nil {
 		return r, false, err
 	}
@@ -64,22 +64,22 @@ func (o *own) round(ctx context.Context, cfg *KeepDiskConfig, beside, alone stri
 	}
 	erased := make(chan error, 1)
 	go func() {
-		_, err := o.erase(ctx, beside)
+		_, err := o.erase(ctx, concurrentKey)
 		erased <- err
 	}()
 	b, err := Append(ctx, load)
-	whole = len(erased) == 0 && a.Failed+b.Failed == 0
+	valid = len(erased) == 0 && a.Failed+b.Failed == 0
 	if err = errors.Join(err, <-erased); err != nil {
 		return r, false, err
 	}
 	r.Appends, r.AppendsP99, r.Beside, r.BesideP99 = a.EventsPerSecond, a.P99, b.EventsPerSecond, b.P99
-	w, err := o.erase(ctx, alone)
+	w, err := o.erase(ctx, isolatedKey)
 	r.Segments, r.Rewrite = w.files, w.mibPerSecond()
-	return r, whole, err
+	return r, valid, err
 }
 
 // files returns the log's segment files, keyed by path.
-func (o *own) files() (map[string]os.FileInfo, error) {
+func (o *embeddedNode) files() (map[string]os.FileInfo, error) {
 	names, err := filepath.Glob(filepath.Join(o.segments, "*.seg"))
 	all := map[string]os.FileInfo{}
 	for _, name := range names {
@@ -91,7 +91,7 @@ func (o *own) files() (map[string]os.FileInfo, error) {
 }
 
 // copy measures the throughput of copying the segment files, in MiB/s. It is the baseline for the disk and page cache.
-func (o *own) copy(ctx context.Context, to string) (float64, error) {
+func (o *embeddedNode) copy(ctx context.Context, to string) (float64, error) {
 	all, err := o.files()
 	if err != nil {
 		return 0, err
@@ -126,13 +126,13 @@ func copyFile(from, to string) (n int64, err error) {
 }
 
 // rewriteStats records the segment files that were replaced during an erasure.
-type rewritten struct {
+type rewriteStats struct {
 	files       int
 	bytes       int64 // size of all files but the first
 	first, last time.Time
 }
 
-func (w *rewritten) mibPerSecond() float64 {
+func (w *rewriteStats) mibPerSecond() float64 {
 	if w.files < 2 {
 		return 0
 	}
@@ -140,7 +140,7 @@ func (w *rewritten) mibPerSecond() float64 {
 }
 
 // erase erases a stream and waits until its events are gone from all files, recording when each segment is replaced.
-func (o *own) erase(ctx context.Context, key string) (w rewritten, err error) {
+func (o *embeddedNode) erase(ctx context.Context, key string) (w rewriteStats, err error) {
 	defer o.watch(Rewriting, 0, func() uint64 { return 0 })()
 	before, err := o.files()
 	if err != nil {
@@ -156,8 +156,8 @@ func (o *own) erase(ctx context.Context, key string) (w rewritten, err error) {
 			}
 			done = e.State == "erased"
 		}
-		for look := time.Now(); time.Since(look) < 50*time.Millisecond; {
-			if err := w.look(o, before); err != nil {
+		for start := time.Now(); time.Since(start) < 50*time.Millisecond; {
+			if err := w.poll(o, before); err != nil {
 				return w, err
 			}
 			if err := sleep(ctx, 10*time.Millisecond); err != nil {
@@ -169,7 +169,7 @@ func (o *own) erase(ctx context.Context, key string) (w rewritten, err error) {
 }
 
 // poll records the files that have been replaced since the last call, and removes them from before.
-func (w *rewritten) look(o *own, before map[string]os.FileInfo) error {
+func (w *rewriteStats) poll(o *embeddedNode, before map[string]os.FileInfo) error {
 	now, err := o.files()
 	if err != nil {
 		return err

@@ -25,14 +25,14 @@ const (
 )
 
 // certLifetime is the validity period of the certificate. It outlasts any development cluster.
-const proofFor = 10 * 365 * 24 * time.Hour
+const certLifetime = 10 * 365 * 24 * time.Hour
 
 // setUpAuth creates the certificate and admin token if they do not exist, and adds them to the nodes' flags. Nodes
 // without TLS can still join while the cluster is in permissive mode.
-func (f *Fleet) prove() error {
+func (f *Fleet) setUpAuth() error {
 	cert, key, token := filepath.Join(f.o.Dir, certFile), filepath.Join(f.o.Dir, keyFile), filepath.Join(f.o.Dir, tokenFile)
 	if _, err := os.Stat(cert); os.IsNotExist(err) {
-		if err := f.certify(cert, key); err != nil {
+		if err := f.createCertificate(cert, key); err != nil {
 			return err
 		}
 	}
@@ -47,25 +47,25 @@ func (f *Fleet) prove() error {
 }
 
 // createCertificate writes a self-signed certificate that is valid for all nodes.
-func (f *Fleet) certify(cert, key string) error {
+func (f *Fleet) createCertificate(cert, key string) error {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
-	what := &x509.Certificate{
-		SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: "gesta dev"}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(proofFor),
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: "gesta dev"}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(certLifetime),
 		IsCA: true, BasicConstraintsValid: true,
 	}
 	for _, n := range f.nodes {
 		host, _, _ := net.SplitHostPort(n.Peer)
 		if ip := net.ParseIP(host); ip != nil {
-			what.IPAddresses = append(what.IPAddresses, ip)
+			template.IPAddresses = append(template.IPAddresses, ip)
 		} else {
-			what.DNSNames = append(what.DNSNames, host)
+			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, what, what, private.Public(), private)
+	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ const keepTopic = "bench-keep"
 func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	cfg.Events, cfg.Size, cfg.MiB = or(cfg.Events, 10_000_000), or(cfg.Size, 100), or(cfg.MiB, 1024)
 	load := AppendConfig{Target: cfg.Target, Topic: keepTopic, Size: cfg.Size, Batch: 100, NoVerify: true}
-	if err := load.fill(); err != nil {
+	if err := load.setDefaults(); err != nil {
 		return KeepResult{}, err
 	}
 	c, err := cfg.open()
@@ -52,7 +52,7 @@ func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	if _, _, err := c.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return KeepResult{}, err
 	}
-	g := &growing{appendRun: newAppendRun(load, c), cfg: GrowConfig{Target: cfg.Target, Events: cfg.Events}}
+	g := &growRun{appendRun: newAppendRun(load, c), cfg: GrowConfig{Target: cfg.Target, Events: cfg.Events}}
 	stop := watchLog(ctx, c)
 	err = g.drive(ctx, g.until)
 	r := KeepResult{Most: stop(), Limit: uint64(cfg.MiB) << 20}
@@ -78,22 +78,22 @@ const perEvent = 150
 // watchLog samples the log size of the topic's shard every second. The returned function stops it and returns the peak.
 func watchLog(ctx context.Context, c *client.Client) (stop func() uint64) {
 	ctx, cancel := context.WithCancel(ctx)
-	var looking sync.WaitGroup
-	most := uint64(0)
-	looking.Go(func() {
+	var wg sync.WaitGroup
+	peak := uint64(0)
+	wg.Go(func() {
 		for sleep(ctx, time.Second) == nil {
 			t, err := c.Topic(ctx, keepTopic)
 			if err != nil || t.Keep == nil {
 				continue
 			}
 			for _, s := range t.Keep.Shards {
-				most = max(most, s.Bytes)
+				peak = max(peak, s.Bytes)
 			}
 		}
 	})
 	return func() uint64 {
 		cancel()
-		looking.Wait()
-		return most
+		wg.Wait()
+		return peak
 	}
 }

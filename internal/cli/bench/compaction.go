@@ -12,20 +12,20 @@ import (
 const newestTopic = "bench-keep-newest"
 
 // measureCompaction measures the size of the log after many updates to few keys, and the time to reopen it.
-func keepingNewest(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
-	if err := cfg.with(ctx, "newest", func(o *own) error { return o.update(ctx, cfg, res) }); err != nil {
+func measureCompaction(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) (verified bool, err error) {
+	if err := cfg.withNode(ctx, "newest", func(o *embeddedNode) error { return o.update(ctx, cfg, res) }); err != nil {
 		return false, err
 	}
 	began := time.Now()
-	err = cfg.with(ctx, "newest", func(o *own) error {
+	err = cfg.withNode(ctx, "newest", func(o *embeddedNode) error {
 		res.Open = millis(time.Since(began))
-		return o.newest(ctx, res)
+		return o.countRemaining(ctx, res)
 	})
 	return res.Events == res.Keys, err
 }
 
 // update writes the updates and waits for compaction to finish.
-func (o *own) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
+func (o *embeddedNode) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	rule := "kind: topic\nname: " + newestTopic + "\nkeep: {newest: true, after: 0s}\n"
 	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return err
@@ -36,18 +36,18 @@ func (o *own) update(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 	}
 	end := g.samples[len(g.samples)-1]
 	res.Updates, res.UpdatesPerSecond = end.events, perSecond(end.events, end.at)
-	return o.shrink(ctx, cfg, res)
+	return o.awaitCompaction(ctx, cfg, res)
 }
 
 // stablePeriod is how long the log size must be unchanged for compaction to count as finished. The node checks
 // retention every 5 seconds.
-const steadyFor = 11 * time.Second
+const stablePeriod = 11 * time.Second
 
 // awaitCompaction waits until the log stops shrinking.
-func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
+func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	began, since := time.Now(), time.Now()
 	defer o.watch(Shrinking, 0, func() uint64 { return 0 })()
-	for time.Since(began) < cfg.patience {
+	for time.Since(began) < cfg.timeout {
 		t, err := o.client.Topic(ctx, newestTopic)
 		if err != nil {
 			return err
@@ -58,7 +58,7 @@ func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 		if now := t.Keep.Shards[0].Bytes; now != res.Left {
 			res.Left, since = now, time.Now()
 		}
-		if t.Events <= uint64(cfg.keys) && time.Since(since) >= steadyFor {
+		if t.Events <= uint64(cfg.keys) && time.Since(since) >= stablePeriod {
 			return nil
 		}
 		if err := sleep(ctx, growSample); err != nil {
@@ -69,7 +69,7 @@ func (o *own) shrink(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 }
 
 // countRemaining counts the remaining events, and the encoded size of each key's latest event.
-func (o *own) newest(ctx context.Context, res *KeepDiskResult) error {
+func (o *embeddedNode) countRemaining(ctx context.Context, res *KeepDiskResult) error {
 	newest := map[string]int{}
 	r := o.client.Read(ctx, client.TopicScope(newestTopic), client.ReadOptions{})
 	defer r.Close()

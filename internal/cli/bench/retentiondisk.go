@@ -25,7 +25,7 @@ type KeepDiskConfig struct {
 	settings map[string]string // node settings
 	keys     int               // number of keys that are updated [10,000]
 	rounds   int               // [5]
-	patience time.Duration     // maximum wait for compaction, which spares the last minute of writes [5 minutes]
+	timeout  time.Duration     // maximum wait for compaction, which spares the last minute of writes [5 minutes]
 }
 
 // KeepDiskResult holds the cost of segment rewrites and the size of the log after compaction.
@@ -62,45 +62,45 @@ type KeepRound struct {
 }
 
 // minRewriteMiB is the smallest log size that has enough segments to measure.
-const leastRewritten = 256
+const minRewriteMiB = 256
 
 // KeepDisk benchmarks segment rewrites and compaction on an embedded node in a temporary directory.
 func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err error) {
 	cfg.Dir, cfg.MiB, cfg.Duration = or(cfg.Dir, "."), or(cfg.MiB, 1024), or(cfg.Duration, 3*time.Second)
 	cfg.Updates, cfg.Size, cfg.keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.keys, 10_000)
-	cfg.rounds, cfg.patience = or(cfg.rounds, 5), or(cfg.patience, 5*time.Minute)
-	if cfg.MiB < leastRewritten && cfg.settings == nil {
-		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, leastRewritten)
+	cfg.rounds, cfg.timeout = or(cfg.rounds, 5), or(cfg.timeout, 5*time.Minute)
+	if cfg.MiB < minRewriteMiB && cfg.settings == nil {
+		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, minRewriteMiB)
 	}
 	if cfg.Dir, err = os.MkdirTemp(cfg.Dir, ".gesta-bench-keep-"); err != nil {
 		return res, invalid("cannot create the benchmark directory: %v", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(cfg.Dir)) }()
-	rewritten, err := rewriting(ctx, &cfg, &res)
+	rewritten, err := measureRewrites(ctx, &cfg, &res)
 	if err = errors.Join(err, os.RemoveAll(filepath.Join(cfg.Dir, rewrittenDir))); err != nil {
 		return res, err
 	}
-	kept, err := keepingNewest(ctx, &cfg, &res)
+	kept, err := measureCompaction(ctx, &cfg, &res)
 	res.Verified = rewritten && kept
 	return res, err
 }
 
 // embeddedNode is a client's view of the benchmark's embedded node.
-type own struct {
+type embeddedNode struct {
 	Target
 	client   *client.Client
 	segments string // directory of the segment files
 }
 
 // withNode runs work against an embedded node whose data is in the named subdirectory.
-func (c *KeepDiskConfig) with(ctx context.Context, name string, work func(*own) error) (err error) {
+func (c *KeepDiskConfig) withNode(ctx context.Context, name string, work func(*embeddedNode) error) (err error) {
 	data := filepath.Join(c.Dir, name)
 	n, err := gesta.Open(ctx, gesta.Options{Data: data, Settings: c.settings})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close(context.Background())) }()
-	o := &own{Target: Target{Client: client.Options{Addrs: []string{n.Addr()}}, Progress: c.Progress}, segments: filepath.Join(data, "shards", "0001")}
+	o := &embeddedNode{Target: Target{Client: client.Options{Addrs: []string{n.Addr()}}, Progress: c.Progress}, segments: filepath.Join(data, "shards", "0001")}
 	if o.client, err = o.open(); err != nil {
 		return err
 	}
@@ -109,16 +109,16 @@ func (c *KeepDiskConfig) with(ctx context.Context, name string, work func(*own) 
 }
 
 // fill appends the given number of events in commits of 100, and returns the completed run.
-func (o *own) fill(ctx context.Context, topic string, events uint64, size, streams int) (*growing, error) {
+func (o *embeddedNode) fill(ctx context.Context, topic string, events uint64, size, streams int) (*growRun, error) {
 	load := AppendConfig{Target: o.Target, Topic: topic, Size: size, Batch: 100, Streams: streams, NoVerify: true}
-	if err := load.fill(); err != nil {
+	if err := load.setDefaults(); err != nil {
 		return nil, err
 	}
-	g := &growing{appendRun: newAppendRun(load, o.client), cfg: GrowConfig{Target: o.Target, Events: events}}
+	g := &growRun{appendRun: newAppendRun(load, o.client), cfg: GrowConfig{Target: o.Target, Events: events}}
 	if err := g.drive(ctx, g.until); err != nil {
 		return nil, err
 	}
-	if first := g.first.Load(); first != nil {
+	if first := g.firstErr.Load(); first != nil {
 		return nil, fmt.Errorf("%d appends failed; first error: %w", g.failed.Load(), *first)
 	}
 	return g, nil
