@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// CheckAccess says whether somebody may do something in a closed cluster.
+// CheckAccess reports whether a subject would be allowed an action in enforced mode.
 func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest) (*gestav1.CheckAccessResponse, error) {
 	for _, one := range append([]string{q.GetSubject()}, q.GetGroups()...) {
 		if wrong := resource.CheckSubject(one); wrong != "" {
@@ -37,7 +37,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	return r, nil
 }
 
-// WhoAmI says who the caller is.
+// WhoAmI returns the caller's identity and permissions.
 func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1.WhoAmIResponse, error) {
 	p := s.Judge.Policy()
 	r := &gestav1.WhoAmIResponse{Closed: p.Closed}

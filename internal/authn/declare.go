@@ -9,9 +9,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Declare looks at the rules as they will be. It gives notes on those that are declared, by their names, and refuses what would shut out who
-// declares them, without force. It rejects a new or changed rule that appears to limit admin to some topics or
-// subscriptions, even with force. Rules that are already stored are reported instead, see overgrants.
+// Declare validates a change of access rules, where rules is the resulting set and declared holds the rules being
+// applied. It returns notes on the declared rules, keyed by rule name. Unless force is set, it rejects a change that
+// would remove the caller's own admin permission.
+//
+// Even with force, it rejects a new or changed rule that appears to limit admin to some topics or subscriptions. Rules
+// that are already stored are reported instead; see overgrants.
 func (s *Server) Declare(who admin.Caller, rules, declared []authz.Rule, force bool) (map[string][]string, error) {
 	if err := s.MayChange(who); err != nil {
 		return nil, err
@@ -34,7 +37,7 @@ func (s *Server) Declare(who admin.Caller, rules, declared []authz.Rule, force b
 	return notes, nil
 }
 
-// notes are what a person should know of a rule.
+// notes returns warnings about a rule for the operator.
 func (s *Server) notes(r *authz.Rule, closed bool) (notes []string) {
 	if !closed {
 		notes = append(notes, "access control is in permissive mode, so rules are not enforced yet; `gesta access status` shows which callers would be denied")

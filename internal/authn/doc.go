@@ -1,13 +1,12 @@
-// Package authn finds out who callers are, and serves the calls by which people say who may do what.
+// Package authn authenticates callers and serves the token and access control API.
 //
-// # What it promises
+// It guarantees the following:
+//   - Only a token's hash is stored. The secret appears once, in the response that creates the token.
+//   - An acknowledged change is in effect on this node, and the response lists the nodes that have not confirmed it.
+//   - Before rejecting an unknown token, a node refreshes its state in case another node has just created it.
+//     Concurrent lookups share one refresh.
+//   - Enabling enforced mode fails, with the reasons, if it would lock out a caller or a prerequisite is missing.
 //
-//   - A token is known by its hash alone: its secret is in the answer that made it, and nowhere else.
-//   - Whoever has a change answered can rely on it at this node, and learns which other nodes have not confirmed it.
-//   - A token that this node does not know is looked up where it was made before it is refused, once for all who wait.
-//   - Closing a cluster is refused, with the reasons, while it would shut somebody out, and what it needs is not there.
-//
-// # What it does not know
-//
-// Where the state is kept, how nodes reach each other, and what rules mean: package access decides.
+// The node supplies storage and peer communication through [Options]. Package authz evaluates the rules, and package
+// oidc validates tokens from external issuers. Start reading at [Server.Identify] and [Server.Update].
 package authn

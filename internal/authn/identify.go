@@ -11,10 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Prefix is what tokens of a cluster begin with.
+// Prefix starts every token that the cluster issues.
 const Prefix = authz.TokenPrefix
 
-// Identify finds out who a caller is. A token is the caller when there is one, whatever certificate came with it.
+// Identify authenticates a caller. A token takes precedence over a client certificate.
 func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	if c.Bearer == "" && c.Scheme == "" {
 		return s.known.of(key{name: c.Certificate, addr: c.Addr, program: c.Program}, func() *authz.Identity { return unproved(c) }), nil
@@ -25,13 +25,13 @@ func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Ident
 	}
 	flawed := &authz.Identity{Flaw: err, Addr: c.Addr, Program: c.Program}
 	if s.Judge.Policy().Closed {
-		_ = s.Judge.Allow(flawed, authz.Enter, nil) // which counts it, and has it logged
+		_ = s.Judge.Allow(flawed, authz.Enter, nil) // records the denial for logging
 		return nil, err
 	}
-	return flawed, nil // an open cluster only notes it
+	return flawed, nil // permissive mode only records the error
 }
 
-// unproved is who has shown no token.
+// identityWithoutToken returns the identity of a caller that presented only a certificate, or nothing.
 func unproved(c authz.Credential) *authz.Identity {
 	who := &authz.Identity{Addr: c.Addr, Program: c.Program}
 	if c.Certificate != "" {
@@ -51,7 +51,7 @@ func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identit
 	}
 	hash := hashOf(c.Bearer)
 	t := s.Judge.Policy().Token(hash)
-	if t == nil { // only then, since it may read a file
+	if t == nil { // check admin.token only now, because that may read a file
 		if by := s.Own(c.Bearer); by != "" {
 			return &authz.Identity{Subject: "admin", By: by, Admin: true, Addr: c.Addr, Program: c.Program}, nil
 		}
@@ -59,7 +59,7 @@ func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identit
 			return s.issued(ctx, c)
 		}
 	}
-	if t == nil && s.Judge.Policy().Closed { // it may have been made a moment ago, through another node
+	if t == nil && s.Judge.Policy().Closed { // another node may have just created the token
 		if err := s.lookup.do(ctx, s.refresh); err != nil {
 			return nil, errs.New(errs.Unavailable, "this node does not know the token and cannot check whether it was just created: %w", err)
 		}
@@ -73,7 +73,8 @@ func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identit
 	}), nil
 }
 
-// issued finds whom a token of another issuer belongs to. An open cluster waits for nobody's keys.
+// identifyOIDC authenticates a token from an external issuer. In permissive mode, it does not wait for keys to be
+// fetched.
 func (s *Server) issued(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	who, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Judge.Policy().Closed)
 	if err != nil {
@@ -98,7 +99,7 @@ func hashOf(t authz.Token) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// identities are remembered, since each remembers what was decided about it.
+// identityCache reuses identities, because each one caches its own access decisions.
 type identities struct {
 	mu  sync.Mutex
 	all map[key]*authz.Identity
@@ -106,7 +107,7 @@ type identities struct {
 
 type key struct{ name, id, addr, program string }
 
-// mostIdentities bounds them; when there are more, all are made anew.
+// maxIdentities limits the cache. When it is full, it is cleared.
 const mostIdentities = 4096
 
 func (i *identities) of(k key, find func() *authz.Identity) *authz.Identity {
@@ -123,11 +124,12 @@ func (i *identities) of(k key, find func() *authz.Identity) *authz.Identity {
 	return who
 }
 
-// lookup does something once for all who wait for it, and have begun to wait before it began.
+// coalescer shares one run of a function among concurrent callers. Unlike singleflight, a caller only joins a run that
+// starts after its own call.
 type lookup struct {
 	mu      sync.Mutex
 	running *flight
-	next    *flight // begins when the one that runs has ended; nil: nobody waits for it
+	next    *flight // starts when the current run ends; nil if no caller is waiting for it
 }
 
 type flight struct {
@@ -154,7 +156,7 @@ func (l *lookup) do(ctx context.Context, what func(context.Context) error) error
 	}
 }
 
-// start runs the next flight, and those that follow. l.mu is held.
+// start starts the next flight, and any that follow it. The caller must hold l.mu.
 func (l *lookup) start(what func(context.Context) error) {
 	l.running, l.next = l.next, nil
 	go func(f *flight) {

@@ -13,62 +13,63 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Store keeps tokens, blocks and rules; the meta group does.
+// Store persists tokens, blocks and rules. The meta group implements it.
 type Store interface {
-	// Refresh waits until what was changed anywhere before the call is seen here.
+	// Refresh waits until every change committed on any node before the call is visible on this node.
 	Refresh(ctx context.Context) error
-	// Declared lists the resources of a kind; the channel is closed when they, or what Access gives, are others.
+	// Declared returns the resources of a kind. The channel is closed when they or the result of Access change.
 	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Access() authz.State
 	ChangeAccess(ctx context.Context, c authz.Change) error
 }
 
-// Issuers know whose the tokens of other issuers are.
+// Issuers authenticates tokens from external OIDC issuers.
 type Issuers interface {
-	// Set has what is declared hold.
+	// Set replaces the configured issuers.
 	Set(declared []resource.Resource)
-	// Identify gives the identity that a token proves, without where it comes from, and a text that tells the token from all others. The
-	// error is unauthenticated, or unavailable. Without wait, nothing is waited for.
+	// Identify returns the identity for a token, without Addr and Program, and an ID that is unique to the token.
+	// Errors are Unauthenticated or Unavailable. If wait is false, it does not wait for keys to be fetched.
 	Identify(ctx context.Context, t authz.Token, wait bool) (who *authz.Identity, id string, err error)
-	// Tick is to be called every second or so.
+	// Tick must be called about once a second.
 	Tick()
 }
 
-// Answer is that of another node.
+// Answer is another node's response.
 type Answer struct {
 	Node string
 	Body []byte
 	Err  error
 }
 
-// Options is what a Server is made of.
+// Options configures a Server.
 type Options struct {
 	Store Store
-	// Known reports whether the state of the cluster has come here.
+	// Known reports whether this node has loaded the cluster's state.
 	Known func() bool
 	Judge *authz.Judge
 	Clock clock.Clock
-	// Own says by what a token is that of this node's admin; empty: it is not.
+	// Own returns a description of the authentication method if the token is this node's admin token, and "" otherwise.
 	Own func(authz.Token) string
-	// Issuers are those of other tokens than the cluster's own.
+	// Issuers authenticates tokens that the cluster did not issue.
 	Issuers Issuers
-	// Self is this node's name; Others asks all other members the same, which answer by AnswerPeer.
+	// Self is this node's ID. Others sends a request to all other members, which serve it with AnswerPeer.
 	Self   string
 	Others func(ctx context.Context, method string, body []byte) []Answer
-	// Ran: this node ran before this process, and does not know whom it would have refused then.
+	// Ran is set if the node has been restarted, and has therefore lost its record of earlier denials.
 	Ran bool
-	// Obstacles says what of this node speaks against closing the cluster.
+	// Obstacles returns this node's reasons against enabling enforced mode.
 	Obstacles func() []string
-	// Unproved says what this node lacks to prove itself to the others once the cluster is closed; empty: nothing. It may be nil.
+	// Unproved returns the credentials that this node would lack to authenticate to its peers in enforced mode, or ""
+	// if it has them. It may be nil.
 	Unproved func() string
-	// MayChange refuses a caller who may not say who may do what, also while the cluster is open.
+	// MayChange returns an error if the caller may not change access control. It also applies in permissive mode.
 	MayChange func(who admin.Caller) error
-	// Refused hears what was refused in a closed cluster, gathered by caller and minute.
+	// Refused receives the denials in enforced mode, aggregated by caller and minute.
 	Refused func(authz.Refusal)
 	Logger  *slog.Logger
 }
 
-// Server is the service Access, and finds out who callers are.
+// Server authenticates callers and implements the Access service.
 type Server struct {
 	gestav1.UnimplementedAccessServer
 	Options
@@ -76,17 +77,17 @@ type Server struct {
 	known  identities
 	lookup lookup
 	began  time.Time
-	// setting is held while a policy is made and set, so that an older one never takes the place of a newer.
+	// updateMu is held while a policy is built and installed, so that an older policy never replaces a newer one.
 	setting sync.Mutex
 }
 
-// New makes one. It holds callers to nothing before Update or Run.
+// New returns a Server. No policy is enforced until Update or Run is called.
 func New(o Options) *Server { return &Server{Options: o, began: o.Clock.Now()} }
 
-// tickEvery is how often it is looked whose time is over.
+// tickInterval is how often credentials are checked for expiry.
 const tickEvery = time.Second
 
-// Run keeps the policy as it is declared, ends what is over, and reports refusals, until ctx ends.
+// Run keeps the policy up to date, revokes grants with expired credentials, and reports denials until ctx ends.
 func (s *Server) Run(ctx context.Context) {
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
@@ -115,7 +116,7 @@ func (s *Server) tick() {
 	}
 }
 
-// Update has what is declared hold here. The channel is closed when that is something else.
+// Update installs the stored policy on this node. The returned channel is closed when the stored policy changes.
 func (s *Server) Update() (changed <-chan struct{}) {
 	s.setting.Lock()
 	defer s.setting.Unlock()

@@ -19,35 +19,35 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// What nodes ask each other.
+// Peer methods.
 const (
-	askConfirm  = "access/confirm"  // have the newest state hold, then answer
-	askRefusals = "access/refusals" // a question, answered by a report
+	askConfirm  = "access/confirm"  // responds once the latest state is in effect
+	askRefusals = "access/refusals" // takes a reportRequest and returns a report
 )
 
-// report is what a node knows of refusals, and what of it speaks against closing.
+// report holds a node's denials and its reasons against enabling enforced mode.
 type report struct {
 	Refusals  []authz.Refusal `json:"refusals,omitempty"`
 	Others    uint64          `json:"others,omitempty"`
 	Obstacles []string        `json:"obstacles,omitempty"`
-	// Unproved are what nodes lack to prove themselves to the others.
+	// Unproved describes the peer credentials that nodes lack.
 	Unproved []string `json:"unproved,omitempty"`
 }
 
-// question is how far back refusals count.
+// reportRequest specifies how far back to report denials.
 type question struct {
 	Since time.Duration `json:"since"`
 }
 
 const (
-	// usualSince is how far back refusals are listed when nobody says.
+	// defaultSince is how far back denials are listed by default.
 	usualSince = 24 * time.Hour
-	// askFor is how long other nodes may take to answer, lookupFor a look for a token that is not known.
+	// peerTimeout limits requests to other nodes, and lookupTimeout the refresh for an unknown token.
 	askFor    = 3 * time.Second
 	lookupFor = 5 * time.Second
 )
 
-// AnswerPeer answers another node; handled is false for what is not asked of access.
+// AnswerPeer serves another node's request. The result handled is false if the method is not an access control method.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
 	case askConfirm:
@@ -78,7 +78,7 @@ func (s *Server) here(since time.Duration) (r report) {
 	return r
 }
 
-// everywhere gathers the reports of all nodes, and names those that do not answer.
+// clusterReport merges the reports of all nodes, and returns the nodes that did not respond.
 func (s *Server) everywhere(ctx context.Context, since time.Duration) (all report, silent []string) {
 	if since <= 0 {
 		since = usualSince
@@ -106,13 +106,13 @@ func (s *Server) ask(ctx context.Context, method string, body []byte) []Answer {
 	return s.Others(ctx, method, body)
 }
 
-// change makes a change, has it hold here, and names the nodes that have not confirmed it.
+// change commits a change, puts it into effect on this node, and returns the nodes that have not confirmed it.
 func (s *Server) change(ctx context.Context, c authz.Change) (silent []string, err error) {
 	if err := s.Store.ChangeAccess(ctx, c); err != nil {
 		return nil, err
 	}
 	s.Update()
-	ctx = context.WithoutCancel(ctx) // the change may have ended the caller's own right to ask
+	ctx = context.WithoutCancel(ctx) // the change may have revoked the caller's own permission
 	for _, a := range s.ask(ctx, askConfirm, nil) {
 		if a.Err != nil {
 			silent = append(silent, a.Node)
@@ -121,9 +121,9 @@ func (s *Server) change(ctx context.Context, c authz.Change) (silent []string, e
 	return silent, nil
 }
 
-// GetAccess says whether the cluster is closed, and whom that refuses, or would.
+// GetAccess returns the access control mode and the callers that are, or would be, denied.
 func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*gestav1.GetAccessResponse, error) {
-	_ = s.refresh(ctx) // without a leader it says what holds here
+	_ = s.refresh(ctx) // without a leader, report the local state
 	state := s.Store.Access()
 	all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
 	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: stamp(state.Changed), MoreRefusals: all.Others, SilentNodes: silent}
@@ -144,7 +144,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 	return r, nil
 }
 
-// obstacles lists what speaks against closing the cluster.
+// obstacles returns the reasons against enabling enforced mode.
 func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reasons []string) {
 	p := s.Judge.Policy()
 	if n := len(all.Refusals); n > 0 {
@@ -165,7 +165,7 @@ func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reas
 	return slices.Concat(reasons, all.Unproved, all.Obstacles)
 }
 
-// exists reports whether a subject can be somebody: a token must be there, and not at its end.
+// exists reports false for a token subject whose token is missing or expired, and true for every other subject.
 func (s *Server) exists(subject string) bool {
 	name, is := strings.CutPrefix(subject, "token:")
 	if !is {
@@ -175,7 +175,8 @@ func (s *Server) exists(subject string) bool {
 	return known && !t.Over(s.Clock.Now())
 }
 
-// canCome reports whether somebody can prove to be a subject: a token, or an issuer's person.
+// canAuthenticate reports whether a caller could authenticate as the subject. A token must be valid, and a user's or
+// group's issuer must be configured.
 func (s *Server) canCome(subject string) bool {
 	kind, name, _ := strings.Cut(subject, ":")
 	if kind != "user" && kind != "group" {
@@ -185,7 +186,7 @@ func (s *Server) canCome(subject string) bool {
 	return slices.ContainsFunc(s.Judge.Policy().Issuers, func(id string) bool { return strings.HasPrefix(id, "issuer:"+issuer+"@") })
 }
 
-// CloseAccess has the rules hold.
+// CloseAccess enables enforced mode.
 func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest) (*gestav1.CloseAccessResponse, error) {
 	who := admin.CallerOf(ctx)
 	if err := s.MayChange(who); err != nil {
@@ -209,7 +210,7 @@ func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest)
 	return &gestav1.CloseAccessResponse{SilentNodes: silent}, err
 }
 
-// OpenAccess lets everybody do everything.
+// OpenAccess switches to permissive mode, which allows every request.
 func (s *Server) OpenAccess(ctx context.Context, _ *gestav1.OpenAccessRequest) (*gestav1.OpenAccessResponse, error) {
 	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
 		return nil, err
@@ -219,7 +220,7 @@ func (s *Server) OpenAccess(ctx context.Context, _ *gestav1.OpenAccessRequest) (
 	return &gestav1.OpenAccessResponse{SilentNodes: silent}, err
 }
 
-// BlockSubject shuts somebody out.
+// BlockSubject denies a subject all access.
 func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectRequest) (*gestav1.BlockSubjectResponse, error) {
 	who := admin.CallerOf(ctx)
 	if err := s.MayChange(who); err != nil {
@@ -236,7 +237,7 @@ func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectReques
 	return &gestav1.BlockSubjectResponse{SilentNodes: silent}, err
 }
 
-// UnblockSubject ends a block.
+// UnblockSubject removes a block.
 func (s *Server) UnblockSubject(ctx context.Context, q *gestav1.UnblockSubjectRequest) (*gestav1.UnblockSubjectResponse, error) {
 	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// CreateToken makes a token.
+// CreateToken creates a token and returns its secret.
 func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest) (*gestav1.CreateTokenResponse, error) {
 	who := admin.CallerOf(ctx)
 	if err := s.MayChange(who); err != nil {
@@ -54,7 +54,7 @@ func (s *Server) ListTokens(ctx context.Context, _ *gestav1.ListTokensRequest) (
 	return list, nil
 }
 
-// RevokeToken ends a token.
+// RevokeToken revokes a token.
 func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest) (*gestav1.RevokeTokenResponse, error) {
 	if err := s.MayChange(admin.CallerOf(ctx)); err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 	return &gestav1.RevokeTokenResponse{SilentNodes: silent, Rules: s.rulesFor("token:" + name)}, nil
 }
 
-// keepsAdmin refuses an admin who would end the own token while a closed cluster has no other admin.
+// checkNotLastAdmin prevents the only admin from revoking their own token in enforced mode.
 func (s *Server) keepsAdmin(who admin.Caller, subject string) error {
 	p := s.Judge.Policy()
 	another := func(one string) bool { return one != subject && s.canCome(one) }

@@ -2,45 +2,46 @@ package authz
 
 import "slices"
 
-// Action is what a caller wants to do.
+// Action is an operation that a caller requests.
 type Action uint8
 
-// The actions that rules allow.
+// Actions that rules can grant.
 const (
-	Read    Action = iota + 1 // read events and states of topics
-	Append                    // append to topics, which makes them
-	Execute                   // send commands to entities, and delete them
-	Serve                     // attach as the handler of a kind
-	Consume                   // take events of a subscription
-	Operate                   // pause, resume and restart; drain nodes, move shards
-	Observe                   // status, lag and metrics
-	Admin                     // declare, and all the others
+	Read    Action = iota + 1 // read the events and states of topics
+	Append                    // append to topics, creating them if necessary
+	Execute                   // send commands to entities and delete them
+	Serve                     // attach as the handler of an entity kind
+	Consume                   // consume the events of a subscription
+	Operate                   // pause, resume and restart; drain nodes and move shards
+	Observe                   // view status, lag and metrics
+	Admin                     // apply resources; includes all other actions
 )
 
-// What no rule names, since it follows from other rights.
+// Implicit actions. Rules do not name them, because they follow from other permissions.
 const (
-	// Greet is what everybody may do: learn which node this is, and who one is.
+	// Greet is querying the node's identity and the caller's own. Every caller may do it.
 	Greet Action = iota + 100
-	// Find is to ask for members, leaders and topics, without which clients do not find their way: whoever may do anything.
+	// Find is listing the members, leaders and topics, which clients need for routing. Any authenticated caller, or any
+	// caller matched by a rule, may do it.
 	Find
-	// Describe is to ask for one topic: whoever may do anything with it, or observe.
+	// Describe is querying one topic. It requires any permission on that topic, or Observe.
 	Describe
-	// Bookmark is to use named cursors: whoever may read any topic.
+	// Bookmark is using named cursors. It requires Read on at least one topic.
 	Bookmark
-	// Enter is what is refused to a credential that proves nobody, whatever its call was to do.
+	// Enter is the action recorded when invalid credentials are denied, regardless of the request.
 	Enter
 )
 
-// names are those of the actions that rules allow, in their order.
+// actionNames lists the names of the grantable actions, in the order of their values.
 var names = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin"}
 
-// Actions lists the names of the actions that rules allow.
+// Actions returns the names of the actions that rules can grant.
 func Actions() []string { return slices.Clone(names) }
 
-// ParseAction finds an action by its name; 0: there is none.
+// ParseAction returns the action with the given name, or 0 if there is none.
 func ParseAction(name string) Action { return Action(slices.Index(names, name) + 1) }
 
-// String is the name.
+// String returns the action's name.
 func (a Action) String() string {
 	switch {
 	case a >= Read && a <= Admin:
@@ -55,5 +56,5 @@ func (a Action) String() string {
 	return "see members and topics"
 }
 
-// Topical reports whether rules allow the action for some topics, or kinds of entities, and not for others.
+// TopicScoped reports whether rules grant the action for specific topics or entity kinds.
 func (a Action) Topical() bool { return a >= Read && a <= Serve }

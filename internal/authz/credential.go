@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Shown is what a call shows of its caller, at whatever door: by its headers, by the TLS connection that it came on (nil: there is none), and by
-// the address that it came from. Header returns the first value of a header; empty: there is none.
+// NewCredential extracts a caller's credentials from a request's headers, its TLS state (nil for plaintext) and its
+// remote address. The header function returns the first value of a header, or "" if it is absent.
 func Shown(header func(name string) string, secured *tls.ConnectionState, addr string) Credential {
 	c := Credential{Certificate: certificateName(secured), Addr: addr, Program: brief(header("User-Agent"))}
 	if host, _, err := net.SplitHostPort(addr); err == nil {
@@ -19,10 +19,10 @@ func Shown(header func(name string) string, secured *tls.ConnectionState, addr s
 	return c
 }
 
-// TokenPrefix is what tokens of a cluster begin with, so that people and scanners know what they found.
+// TokenPrefix starts every token that the cluster issues, so that people and secret scanners can recognize them.
 const TokenPrefix = "gesta_"
 
-// WithoutForeign leaves out what the header Authorization has for somebody else: any but a cluster's token.
+// WithoutForeign returns c without its Authorization header, unless that holds a token issued by the cluster.
 func (c Credential) WithoutForeign() Credential {
 	if !strings.HasPrefix(string(c.Bearer), TokenPrefix) {
 		c.Bearer, c.Scheme = "", ""
@@ -30,12 +30,13 @@ func (c Credential) WithoutForeign() Credential {
 	return c
 }
 
-// schemes are those that are named in refusals. What stands in the place of another may be a secret.
+// knownSchemes lists the authentication schemes that errors may name. Any other first word of the header could be a
+// secret.
 var schemes = []string{"Basic", "Bearer", "Digest", "Negotiate", "NTLM", "DPoP", "HOBA", "Mutual", "SCRAM-SHA-1", "SCRAM-SHA-256", "AWS4-HMAC-SHA256"}
 
 const unnamed = "another scheme"
 
-// authorization takes the header's token, or says what the header is instead.
+// parseAuthorization returns the bearer token of an Authorization header or, if it has none, the scheme.
 func authorization(header string) (bearer Token, scheme string) {
 	scheme, rest, _ := strings.Cut(strings.TrimSpace(header), " ")
 	rest = strings.TrimSpace(rest)
@@ -51,7 +52,8 @@ func authorization(header string) (bearer Token, scheme string) {
 	}
 }
 
-// certificateName is what a verified certificate proves: its first URI or DNS name, else its common name.
+// certificateName returns the name in a verified client certificate: its first URI, else its first DNS name, else its
+// common name.
 func certificateName(s *tls.ConnectionState) string {
 	if s == nil || len(s.VerifiedChains) == 0 {
 		return ""
@@ -69,7 +71,7 @@ func nameIn(c *x509.Certificate) string {
 	return c.Subject.CommonName
 }
 
-// longestProgram is what is kept of a client's name for itself.
+// maxProgramLen is the length to which a client's User-Agent is truncated.
 const longestProgram = 80
 
 func brief(program string) string {

@@ -1,14 +1,16 @@
-// Package authz decides who may do what.
+// Package authz implements access control: it decides whether an authenticated caller may perform an action.
 //
-// # What it promises
+// It guarantees the following:
+//   - [Policy.Decide] makes every decision, so all servers get the same result. A decision names the rule behind it.
+//   - Rules only grant permissions. A request that no rule allows is denied in enforced mode, and only recorded in
+//     permissive mode. The code calls these modes closed and open.
+//   - Blocks take precedence over rules. A revoked or expired token grants nothing.
+//   - Decisions are cached in the caller's [Identity] until the policy changes, so the number of rules does not affect
+//     the cost of a call.
+//   - A long-lived call that holds a [Grant] is notified when it loses its permission, whatever the cause.
 //
-//   - One function decides: Policy.Decide. Whoever asks gets the same answer, and learns which rule gave it.
-//   - Rules only allow. What no rule allows is refused in a closed cluster, and noted in an open one, where nobody is refused.
-//   - A block counts before any rule is read. A token that was revoked, or whose time is over, is nobody's.
-//   - A decision is remembered in the identity that asked, until another policy holds: many rules cost a call nothing.
-//   - An open call that holds a Grant learns when its right ends, whatever ended it.
+// The package does not store tokens or rules, and does not authenticate callers; see package authn. It has no clock:
+// the owner of an [Enforcer] supplies the time by calling Tick.
 //
-// # What it does not know
-//
-// Where tokens and rules are kept, how a caller proves who it is, and what a topic is. It has no clock: whoever owns a Judge tells it the time.
+// Start reading at [Enforcer.Allow].
 package authz

@@ -8,53 +8,54 @@ import (
 	"time"
 )
 
-// Token is a secret that is not printed.
+// Token is a secret that is redacted when printed.
 type Token string
 
-// String hides it.
+// String returns a placeholder instead of the secret.
 func (Token) String() string { return "(hidden)" }
 
-// GoString hides it too.
+// GoString returns a placeholder instead of the secret.
 func (Token) GoString() string { return "(hidden)" }
 
-// MarshalText hides it from loggers.
+// MarshalText returns a placeholder, so that loggers do not record the secret.
 func (Token) MarshalText() ([]byte, error) { return []byte("(hidden)"), nil }
 
-// Identity is who was found at a door. It is not changed once it was given out, and can be used by many calls at once.
+// Identity is the result of authenticating a caller. It is immutable once returned, and concurrent calls may share it.
 type Identity struct {
-	// Subject is the name by which rules know the caller: token:billing, cert:web-1, user:corp/ann. Empty: nobody in particular.
+	// Subject is the name that rules use for the caller, such as token:billing, cert:web-1 or user:corp/ann. It is
+	// empty for an anonymous caller.
 	Subject string
-	// Groups are subjects too: group:corp/finance.
+	// Groups are additional subjects, such as group:corp/finance.
 	Groups []string
-	// By is what proved it, for people: a token, a certificate.
+	// By describes the authentication method for display, such as "a token".
 	By string
-	// TokenID is that of the token that proved it, if one of the cluster's did; of another issuer's token, that of the issuer's declaration.
+	// TokenID is the ID of the caller's cluster token or, for an OIDC token, the ID of the issuer resource.
 	TokenID string
-	// Until is when the proof ends; zero: it does not by itself.
+	// Until is when the credentials expire, or zero if they do not.
 	Until time.Time
-	// Admin may do everything here, whatever the rules say: it has shown this node's admin.token.
+	// Admin is set if the caller presented this node's admin.token, which allows everything regardless of the rules.
 	Admin bool
-	// Server is the server itself, or the program that has the node inside. It is never refused.
+	// Server is set for the server itself and for a program that embeds the node. Such callers are never denied.
 	Server bool
-	// Flaw is what is wrong with what the caller has shown: it is nobody, and not even what anyone may do is allowed.
-	// One that is unavailable could not be judged, which is no refusal.
+	// AuthErr is the error from validating the caller's credentials. If it is set, even actions granted to anyone are
+	// denied. An Unavailable error means that validation was not possible, and is not recorded as a denial.
 	Flaw error
-	// Addr and Program say where calls come from, for lists and logs: a host, and what the client calls itself.
+	// Addr and Program are the client's host and User-Agent, for listings and logs.
 	Addr, Program string
 
 	judged atomic.Pointer[rights]
 }
 
-// The server itself. Its own workers are no callers.
+// serverIdentity is the identity of the server's own workers.
 var server = Identity{Subject: "server", By: "internal server identity", Server: true}
 
-// Server is the identity of what the server does by itself.
+// Server returns the identity used for the server's internal operations.
 func Server() *Identity { return &server }
 
-// Anyone is the subject of everybody, with and without credentials.
+// Anyone is the subject that matches every caller, authenticated or not.
 const Anyone = "anyone"
 
-// Named is who a subject names, and is in some groups, as far as rules go.
+// Named returns an identity with the given subject and groups, for evaluating rules.
 func Named(subject string, groups ...string) *Identity {
 	who := &Identity{Groups: groups}
 	switch {
@@ -66,10 +67,10 @@ func Named(subject string, groups ...string) *Identity {
 	return who
 }
 
-// Is reports whether rules and blocks of a subject are about the identity.
+// Is reports whether rules and blocks for the subject apply to the identity.
 func (i *Identity) Is(subject string) bool { return slices.Contains(i.subjects(), subject) }
 
-// subjects are all that rules and blocks may call the identity by.
+// subjects returns all subjects that match the identity.
 func (i *Identity) subjects() []string {
 	all := append([]string{Anyone}, i.Groups...)
 	if i.Subject != "" {
@@ -78,7 +79,7 @@ func (i *Identity) subjects() []string {
 	return all
 }
 
-// String is the identity as refusals name it.
+// String returns the identity's name for use in error messages.
 func (i *Identity) String() string {
 	switch {
 	case i == nil || i.Subject == "" && i.Addr == "":
@@ -89,21 +90,23 @@ func (i *Identity) String() string {
 	return i.Subject
 }
 
-// Credential is what a caller has shown at a door. The door judges nothing of it.
+// Credential holds the unvalidated credentials that a caller presented to a server.
 type Credential struct {
-	// Bearer is the token of the header Authorization: Bearer …. It counts alone when it is there.
+	// Bearer is the token from the Authorization header. If it is set, the certificate is ignored.
 	Bearer Token
-	// Scheme is that of an Authorization header that is no Bearer: Basic, for instance.
+	// Scheme is the scheme of an Authorization header that has no bearer token, for example Basic.
 	Scheme string
-	// Certificate is the name that the client's certificate proves: its first URI or DNS name, else its common name. Empty: there is none.
+	// Certificate is the name in the client's verified certificate: its first URI or DNS name, else its common name. It
+	// is empty if there is no certificate.
 	Certificate string
-	// Addr is the host that the call comes from, Program what the client calls itself.
+	// Addr and Program are the client's host and User-Agent.
 	Addr, Program string
 }
 
-// Authenticator finds out who a caller is. Doors ask it once for each call, or once for each stream.
+// Authenticator authenticates callers. Servers call it once per call or stream.
 type Authenticator interface {
-	// Identify gives the identity that a credential proves. In an open cluster it never fails. In a closed one, the error is unauthenticated for
-	// a credential that does not hold, and unavailable when that cannot be known now. Who has shown nothing is nobody in particular.
+	// Identify returns the identity for a credential. An empty credential yields an anonymous identity. In permissive
+	// mode, Identify never fails. In enforced mode, it returns Unauthenticated for an invalid credential, and
+	// Unavailable if it cannot validate the credential at the moment.
 	Identify(ctx context.Context, c Credential) (*Identity, error)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Judge holds callers to the policy that is in force. The zero Judge refuses nobody. It is safe for concurrent use.
+// Enforcer applies the current policy to callers. The zero value denies nothing. It is safe for concurrent use.
 type Judge struct {
 	policy  atomic.Pointer[Policy]
 	now     atomic.Int64
@@ -24,7 +24,7 @@ var (
 	nobody = &Identity{}
 )
 
-// Policy is what holds now.
+// Policy returns the current policy.
 func (j *Judge) Policy() *Policy {
 	if p := j.policy.Load(); p != nil {
 		return p
@@ -32,20 +32,22 @@ func (j *Judge) Policy() *Policy {
 	return open
 }
 
-// Set has a policy hold from now on. Open calls end whose right it does not give.
+// Set installs a new policy and revokes the grants that it does not allow.
 func (j *Judge) Set(p *Policy) {
 	j.policy.Store(p)
 	j.review()
 }
 
-// Tick tells the time, which ends what it is over for, and gives what was refused and not reported yet. It is to be called every second or so.
+// Tick sets the current time, revokes grants whose credentials have expired, and returns the denials that are due to be
+// reported. Call it about once a second.
 func (j *Judge) Tick(now time.Time) []Refusal {
 	j.now.Store(now.UnixNano())
 	j.review()
 	return j.refused.due(now, j.again)
 }
 
-// Allow refuses who may not do something, in a closed cluster; in an open one it notes whom it would refuse. A nil identity is nobody's.
+// Allow returns an error if the caller may not perform the action in enforced mode. In permissive mode, it only records
+// the would-be denial. A nil identity is anonymous.
 func (j *Judge) Allow(who *Identity, a Action, what []byte) error {
 	if who == nil {
 		who = nobody
@@ -54,7 +56,7 @@ func (j *Judge) Allow(who *Identity, a Action, what []byte) error {
 	if p.Unknown {
 		return errUnknown(who, a)
 	}
-	what = what[:min(len(what), longestName)] // nothing has a longer one, and it is remembered
+	what = what[:min(len(what), longestName)] // no valid name is longer, and the name is cached
 	d, over := p.Decide(who, a, what), j.over(who)
 	if d.Allowed && !over {
 		return nil
@@ -80,7 +82,8 @@ func (j *Judge) Allow(who *Identity, a Action, what []byte) error {
 	return d.Err(who, a, what)
 }
 
-// errUnknown lets through what says nothing of events, so that people see what the node waits for.
+// checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that reveal no
+// events, so that operators can see what the node is waiting for.
 func errUnknown(who *Identity, a Action) error {
 	if who.Server || who.Admin || a == Observe || a > Admin {
 		return nil
@@ -88,12 +91,12 @@ func errUnknown(who *Identity, a Action) error {
 	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written: retry, or use another node").With("reason", "access")
 }
 
-// May is Allow for what an answer leaves out when the caller may not see it: nobody is refused, so nothing is noted.
+// May reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.
 func (j *Judge) May(who *Identity, a Action, what []byte) bool {
 	return !j.Policy().Closed || j.Admits(who, a, what)
 }
 
-// Admits reports whether the rules allow somebody something, also while they refuse nobody.
+// Admits reports whether the rules allow an action, regardless of whether they are enforced.
 func (j *Judge) Admits(who *Identity, a Action, what []byte) bool {
 	if who == nil {
 		who = nobody
@@ -101,18 +104,18 @@ func (j *Judge) Admits(who *Identity, a Action, what []byte) bool {
 	return j.Policy().Decide(who, a, what).Allowed && !j.over(who)
 }
 
-// over reports whether the time of what proved an identity has ended.
+// expired reports whether an identity's credentials have expired.
 func (j *Judge) over(who *Identity) bool {
 	return !who.Until.IsZero() && who.Until.UnixNano() <= j.now.Load()
 }
 
-// ended is why somebody is refused whom the rules allow what was asked for.
+// reasonExpired is the denial reason for a caller whose credentials have expired.
 const ended = "credentials expired"
 
-// longestName is that of topics, kinds and subscriptions.
+// maxNameLen is the maximum length of a topic, kind or subscription name.
 const longestName = 255
 
-// again says why a refusal would come again; empty: it would not.
+// recheck returns the reason why a recorded request would still be denied, or "" if it would now be allowed.
 func (j *Judge) again(e *entry) string {
 	switch d := j.Policy().Decide(e.who, e.action, []byte(e.what)); {
 	case j.over(e.who):
@@ -124,23 +127,25 @@ func (j *Judge) again(e *entry) string {
 	}
 }
 
-// Refused lists what was refused since a moment, or would have been, and would be again. Others are those for which there was no room.
+// Refused returns the actual or would-be denials since a time that the current policy would repeat. The result others
+// counts denials that were not tracked because the table was full.
 func (j *Judge) Refused(since time.Time) (all []Refusal, others uint64) {
 	return j.refused.list(since, j.again)
 }
 
-// Grant is an open call's right to go on. The zero Grant never ends.
+// Grant is the revocable permission of a long-lived call. The zero Grant is never revoked.
 type Grant struct {
 	judge  *Judge
 	who    *Identity
 	action Action
 	what   []byte
 	ended  chan struct{}
-	err    error                   // set before ended is closed, under the judge's lock
-	end    context.CancelCauseFunc // of While; nil: nobody has asked for it
+	err    error                   // set under the enforcer's lock, before ended is closed
+	end    context.CancelCauseFunc // cancels the context from WithContext; nil if there is none
 }
 
-// Grant gives an open call the right to do something until its right ends, or the error of Allow. It is to be released when the call ends.
+// Grant authorizes a long-lived call, or returns the error from Allow. The caller must release the grant when the call
+// ends.
 func (j *Judge) Grant(who *Identity, a Action, what []byte) (*Grant, error) {
 	if who == nil {
 		who = nobody
@@ -150,7 +155,7 @@ func (j *Judge) Grant(who *Identity, a Action, what []byte) (*Grant, error) {
 	if j.grants == nil {
 		j.grants = map[*Grant]struct{}{}
 	}
-	j.grants[g] = struct{}{} // before it is judged: no policy comes in between unseen
+	j.grants[g] = struct{}{} // register before checking, so that no policy change is missed
 	j.mu.Unlock()
 	if err := j.Allow(who, a, what); err != nil {
 		g.Release()
@@ -159,11 +164,11 @@ func (j *Judge) Grant(who *Identity, a Action, what []byte) (*Grant, error) {
 	return g, nil
 }
 
-// Ended is closed when the right has ended; Err says why then.
+// Ended returns a channel that is closed when the grant is revoked. Err then returns the reason.
 func (g *Grant) Ended() <-chan struct{} { return g.ended }
 
-// Err is why the right has ended: unauthenticated or forbidden, with the detail reason where the client can do something about it
-// (expired, revoked, blocked). Nil before Ended is closed.
+// Err returns nil until the grant is revoked, and then an Unauthenticated or Forbidden error. If the client can act on
+// the cause, the detail "reason" is expired, revoked or blocked.
 func (g *Grant) Err() error {
 	select {
 	case <-g.ended:
@@ -173,7 +178,7 @@ func (g *Grant) Err() error {
 	}
 }
 
-// Release gives the right back. It can be called again.
+// Release unregisters the grant. It is idempotent.
 func (g *Grant) Release() {
 	if g.judge == nil {
 		return
@@ -183,7 +188,7 @@ func (g *Grant) Release() {
 	delete(g.judge.grants, g)
 }
 
-// review ends the grants whose right has ended.
+// revokeStaleGrants revokes the grants that are no longer allowed.
 func (j *Judge) review() {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -11,22 +11,24 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Facts are what a policy is made of.
+// PolicySpec holds the inputs of a Policy.
 type Facts struct {
-	// Closed: what no rule allows is refused.
+	// Closed selects enforced mode, in which requests that no rule allows are denied.
 	Closed bool
 	Rules  []Rule
-	// Blocked are subjects that nothing is allowed to.
+	// Blocked lists the subjects that are denied everything.
 	Blocked []string
 	Tokens  []Issued
-	// Issuers are the declarations in force by which tokens of other issuers count. They are the TokenID of who has shown one.
+	// Issuers lists the IDs of the current OIDC issuer resources. An identity from an OIDC token has one as its
+	// TokenID.
 	Issuers []string
 }
 
-// Policy is what holds at a moment. It does not change.
+// Policy is an immutable snapshot of the access control configuration.
 type Policy struct {
 	Facts
-	// Unknown: what holds in the cluster has not come here yet, so that nobody can say who may read or write.
+	// Unknown is set until this node has loaded the cluster's configuration. Until then, reads and writes cannot be
+	// authorized.
 	Unknown bool
 
 	blocked map[string]bool
@@ -34,7 +36,7 @@ type Policy struct {
 	ids     map[string]bool
 }
 
-// NewPolicy makes one. The zero Facts are an open cluster without rules.
+// NewPolicy builds a Policy. The zero PolicySpec is permissive mode without rules.
 func NewPolicy(f Facts) *Policy {
 	p := &Policy{Facts: f, blocked: map[string]bool{}, hashes: map[string]*Issued{}, ids: map[string]bool{}}
 	for _, subject := range f.Blocked {
@@ -49,26 +51,27 @@ func NewPolicy(f Facts) *Policy {
 	return p
 }
 
-// Same reports whether two policies decide alike.
+// Same reports whether two policies have the same configuration.
 func (p *Policy) Same(other *Policy) bool {
 	return p.Unknown == other.Unknown && reflect.DeepEqual(p.Facts, other.Facts)
 }
 
-// Token finds a token by its hash; nil: there is none.
+// Token returns the token with the given hash, or nil if there is none.
 func (p *Policy) Token(hash string) *Issued { return p.hashes[hash] }
 
-// Decision says whether something is allowed, and why.
+// Decision is the result of an access check and its reason.
 type Decision struct {
 	Allowed bool
-	// By is the rule that allows it, or what else decided.
+	// By names the rule that allowed the request, or another reason for the decision.
 	By string
 
-	anew    bool                  // the caller must be identified again, which is no refusal
-	err     error                 // for whom nothing is allowed; nil: no rule allows this
-	refused atomic.Pointer[entry] // where the refusals are counted; nil: not yet
+	anew    bool                  // the caller must authenticate again; not recorded as a denial
+	err     error                 // set if the caller is denied everything; nil if merely no rule matches
+	refused atomic.Pointer[entry] // entry that counts these denials; nil before the first
 }
 
-// Decide says whether somebody may do something to a topic, a kind of entities or a subscription; without one, to all, or to the cluster.
+// Decide checks whether an identity may perform an action on a topic, entity kind or subscription. An empty name means
+// all of them, or the cluster.
 func (p *Policy) Decide(who *Identity, a Action, what []byte) *Decision {
 	r := p.rightsOf(who)
 	if known := r.known.Load(); known != nil {
@@ -81,7 +84,8 @@ func (p *Policy) Decide(who *Identity, a Action, what []byte) *Decision {
 	return d
 }
 
-// Err is what a refused caller gets: unauthenticated or forbidden. It is made when it is asked for, since an open cluster refuses nobody.
+// Err returns the Unauthenticated or Forbidden error for a denial. It is built on demand, because permissive mode never
+// needs it.
 func (d *Decision) Err(who *Identity, a Action, what []byte) error {
 	switch {
 	case d.Allowed:
@@ -92,10 +96,10 @@ func (d *Decision) Err(who *Identity, a Action, what []byte) error {
 	return refusal(who, a, string(what))
 }
 
-// rights are what a policy says of an identity.
+// permissions caches one policy's matching rules and decisions for one identity.
 type rights struct {
 	policy *Policy
-	// always is the answer to whatever is asked; nil: the rules say.
+	// override, if not nil, is the decision for every request, regardless of the rules.
 	always *Decision
 	rules  []*Rule
 	known  atomic.Pointer[map[question]*Decision]
@@ -106,7 +110,7 @@ type question struct {
 	what   string
 }
 
-// mostKnown bounds the decisions that are remembered of an identity; others are made again each time.
+// maxCachedDecisions limits the decisions cached per identity. Further decisions are recomputed each time.
 const mostKnown = 1024
 
 func (r *rights) remember(q question, d *Decision) {
@@ -119,7 +123,7 @@ func (r *rights) remember(q question, d *Decision) {
 		maps.Copy(next, *was)
 	}
 	next[q] = d
-	r.known.CompareAndSwap(was, &next) // otherwise it is made again
+	r.known.CompareAndSwap(was, &next) // after a lost race, the decision is simply recomputed
 }
 
 func (r *rights) decide(who *Identity, a Action, what []byte) *Decision {
@@ -155,7 +159,7 @@ func (p *Policy) rightsOf(who *Identity) *rights {
 	return r
 }
 
-// always decides what no rule is asked for.
+// override returns the decision for an identity to which the rules do not apply, or nil if they do.
 func (p *Policy) always(who *Identity) *Decision {
 	switch {
 	case who.Server, who.Admin:
@@ -186,7 +190,7 @@ func errExpired(who *Identity, now time.Time) error {
 		who.Subject, who.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).With("reason", "expired")
 }
 
-// refusal names caller, action and topic. Who has shown nothing is asked who it is.
+// errDenied returns an error that names the caller, action and topic. An anonymous caller is asked to authenticate.
 func refusal(who *Identity, a Action, what string) error {
 	doing := a.String()
 	switch {
@@ -205,7 +209,7 @@ func refusal(who *Identity, a Action, what string) error {
 		With("subject", who.Subject).With("action", a.String()).With("topic", what)
 }
 
-// RulesOf lists the names of the rules that name an identity.
+// RulesOf returns the names of the rules that match an identity.
 func (p *Policy) RulesOf(who *Identity) (all []string) {
 	for _, r := range p.rightsOf(who).rules {
 		all = append(all, r.Name)
@@ -213,7 +217,7 @@ func (p *Policy) RulesOf(who *Identity) (all []string) {
 	return all
 }
 
-// ActionsOf lists what an identity may do at least somewhere.
+// ActionsOf returns the actions that an identity may perform on at least one resource.
 func (p *Policy) ActionsOf(who *Identity) (all []string) {
 	r := p.rightsOf(who)
 	for i, name := range names {
@@ -229,7 +233,7 @@ func (p *Policy) ActionsOf(who *Identity) (all []string) {
 	return all
 }
 
-// Admins lists the subjects that rules make admins, without those that are blocked.
+// Admins returns the subjects that rules grant Admin, excluding blocked ones.
 func (p *Policy) Admins() []string {
 	all := map[string]bool{}
 	for i := range p.Rules {

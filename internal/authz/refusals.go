@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Refusal is what somebody was refused, or would have been in a closed cluster.
+// Refusal summarizes requests that were denied, or would have been denied in enforced mode.
 type Refusal struct {
-	Subject string    `json:"subject,omitempty"` // empty: nobody in particular
+	Subject string    `json:"subject,omitempty"` // empty for an anonymous caller
 	Addr    string    `json:"addr,omitempty"`
 	Program string    `json:"program,omitempty"`
 	Action  string    `json:"action"`
@@ -20,49 +20,49 @@ type Refusal struct {
 }
 
 const (
-	// remembered is for how long refusals are listed.
+	// denialTTL is how long denials are listed.
 	remembered = 24 * time.Hour
-	// mostRefusals bounds their list: wrong tokens may come in any number.
+	// maxDenials limits the tracked denials, because clients can send any number of invalid tokens.
 	mostRefusals = 1000
-	// reportEvery is how often a refusal that goes on is reported.
+	// reportInterval is how often a recurring denial is reported.
 	reportEvery = time.Minute
 )
 
-// entry gathers the refusals of one caller for one reason.
+// denialEntry aggregates the denials of one caller, action and topic.
 type entry struct {
 	who      *Identity
 	action   Action
 	what     string
-	by       string // what decided
+	by       string // reason for the denial
 	count    atomic.Uint64
 	last     atomic.Int64
-	gone     atomic.Bool // it was forgotten: what comes is gathered anew
+	gone     atomic.Bool // removed from the table; later denials need a new entry
 	reported time.Time
-	counted  uint64 // that were reported
+	counted  uint64 // value of count at the last report
 }
 
-// where finds the entry of a refusal.
+// denialKey identifies a denialEntry.
 type where struct {
 	subject, addr, program string
 	action                 Action
 	what                   string
 }
 
-// refusals are gathered by caller, action and topic.
+// denialLog aggregates denials by caller, action and topic.
 type refusals struct {
 	mu  sync.Mutex
 	all map[where]*entry
-	// others counts what there was no entry for, last at othersAt.
+	// others counts the denials that got no entry because the table was full. The latest was at othersAt.
 	others   uint64
 	othersAt int64
-	// ofOthers is what was reported of them.
+	// othersReported holds the time and count of the last report about them.
 	ofOthers struct {
 		at    time.Time
 		count uint64
 	}
 }
 
-// note counts a refusal.
+// record counts a denial.
 func (r *refusals) note(d *Decision, by string, who *Identity, a Action, what []byte, now int64) {
 	e := d.refused.Load()
 	if e == nil || e.gone.Load() || e.action != a || e.what != string(what) {
@@ -75,7 +75,7 @@ func (r *refusals) note(d *Decision, by string, who *Identity, a Action, what []
 	e.last.Store(now)
 }
 
-// entry finds or makes that of a refusal; nil: there is no room.
+// entry finds or creates the entry for a denial. It returns nil if the table is full.
 func (r *refusals) entry(by string, who *Identity, a Action, what string, now int64) *entry {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,8 +96,8 @@ func (r *refusals) entry(by string, who *Identity, a Action, what string, now in
 	return e
 }
 
-// due gives what was refused since it was reported last, and forgets what is old. When there is no room left, it forgets what would not
-// come again, too.
+// due returns the denials since their last report, and evicts old entries. If the table is full, it also evicts
+// reported entries whose requests would now be allowed.
 func (r *refusals) due(now time.Time, again func(*entry) string) (news []Refusal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,7 +132,7 @@ func (e *entry) refusal(reason string) Refusal {
 		Reason: reason, Last: time.Unix(0, e.last.Load()).UTC(), Count: e.count.Load()}
 }
 
-// list gives what was refused since a moment and would be again, the newest first, and how often there was no room for more.
+// list returns the denials since a time that would still be denied, newest first, and the count of untracked denials.
 func (r *refusals) list(since time.Time, again func(*entry) string) (all []Refusal, others uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

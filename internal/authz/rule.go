@@ -6,18 +6,20 @@ import (
 	"time"
 )
 
-// Rule allows subjects to do something.
+// Rule grants actions to subjects.
 type Rule struct {
 	Name     string
 	Subjects []string
 	Actions  []Action
-	// Topics are names and patterns, in which * stands for any text, of topics and kinds of entities; none: no topic.
+	// Topics holds names and patterns of topics and entity kinds, where * matches any string. An empty list matches
+	// none.
 	Topics []string
-	// Subscriptions are the same for consume.
+	// Subscriptions holds the names and patterns of subscriptions, for Consume.
 	Subscriptions []string
 }
 
-// allows reports whether the rule lets its subjects do something: to a topic or a subscription, or to all when what is nil.
+// allows reports whether the rule grants an action on the named topic or subscription, or on all of them if the name is
+// empty.
 func (r *Rule) allows(a Action, what []byte) bool {
 	switch {
 	case slices.Contains(r.Actions, Admin):
@@ -38,7 +40,7 @@ func (r *Rule) allows(a Action, what []byte) bool {
 	return true
 }
 
-// ReadersOf lists the subjects that rules let read a topic, and not all of the topics that its events are from.
+// ReadersOf returns the subjects that may read a topic but not all of the topics that its events are derived from.
 func ReadersOf(rules []Rule, topic string, from []string) (all []string) {
 	reads := func(subject, what string) bool {
 		return slices.ContainsFunc(rules, func(r Rule) bool {
@@ -57,7 +59,7 @@ func ReadersOf(rules []Rule, topic string, from []string) (all []string) {
 	return all
 }
 
-// covers reports whether patterns fit a name; without a name, whether one fits all.
+// covers reports whether any pattern matches the name. For an empty name, it reports whether one matches all names.
 func covers(patterns []string, name []byte) bool {
 	if len(name) == 0 {
 		return slices.Contains(patterns, "*")
@@ -65,8 +67,8 @@ func covers(patterns []string, name []byte) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return Matches(p, string(name)) })
 }
 
-// Matches reports whether a pattern, in which * stands for any text, is that of a name. It takes no longer than the name and the pattern
-// are long together, but for stars.
+// Matches reports whether a name matches a pattern, where * matches any string. It does not backtrack, so it runs in
+// about linear time.
 func Matches(pattern, name string) bool {
 	first, rest, any := strings.Cut(pattern, "*")
 	if !any {
@@ -82,15 +84,15 @@ func Matches(pattern, name string) bool {
 	return ok
 }
 
-// Issued is a token of the cluster, without its secret.
+// Issued is a token issued by the cluster, without its secret.
 type Issued struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name"`
 	Hash    string    `json:"hash"` // SHA-256 of the token, in hexadecimal
 	Created time.Time `json:"created"`
-	Expires time.Time `json:"expires,omitzero"` // zero: never
-	Actor   string    `json:"actor,omitempty"`  // who made it
+	Expires time.Time `json:"expires,omitzero"` // zero if the token never expires
+	Actor   string    `json:"actor,omitempty"`  // creator of the token
 }
 
-// Subject is what rules call the token.
+// Subject returns the name that rules use for the token.
 func (t *Issued) Subject() string { return "token:" + t.Name }

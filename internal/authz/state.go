@@ -8,42 +8,42 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// State is what a cluster keeps beside its rules. It is not changed in place.
+// State is a cluster's access control state, apart from its rules. It is never modified in place.
 type State struct {
 	Closed  bool              `json:"closed,omitzero"`
-	Changed time.Time         `json:"changed,omitzero"` // when it was closed or opened last
+	Changed time.Time         `json:"changed,omitzero"` // time of the last mode change
 	Tokens  map[string]Issued `json:"tokens,omitempty"` // by name
 	Blocked map[string]Block  `json:"blocked,omitempty"`
 }
 
-// Block shuts out a subject.
+// Block denies a subject all access.
 type Block struct {
 	Subject string    `json:"subject"`
 	Time    time.Time `json:"time"`
 	Actor   string    `json:"actor,omitempty"`
 }
 
-// Change is one of the State. Exactly one part is set, beside Time.
+// Change is a modification of State. Apart from Time and First, exactly one field is set.
 type Change struct {
 	Time  time.Time `json:"time"`
-	Close *bool     `json:"close,omitempty"` // false: it is opened
-	// First is set for a Close that counts only where nobody has closed or opened the cluster yet.
+	Close *bool     `json:"close,omitempty"` // true selects enforced mode, and false permissive mode
+	// First makes Close take effect only if the mode has never been set.
 	First   bool    `json:"first,omitempty"`
 	Issue   *Issued `json:"issue,omitempty"`
-	Revoke  *string `json:"revoke,omitempty"` // a token's name
+	Revoke  *string `json:"revoke,omitempty"` // name of the token to revoke
 	Block   *Block  `json:"block,omitempty"`
 	Unblock *string `json:"unblock,omitempty"`
 	// Drop revokes all tokens.
 	Drop bool `json:"drop,omitempty"`
 }
 
-// The limits of what is kept: all of it is in every node's memory.
+// Limits on the state, all of which every node keeps in memory.
 const (
 	mostTokens = 1000
 	mostBlocks = 1000
 )
 
-// Apply gives the state after a change. It depends on both alone. The error says why nothing changes.
+// Apply returns the state after a change. It is deterministic. If it returns an error, the state is unchanged.
 func (s State) Apply(c *Change) (State, error) {
 	switch {
 	case c.Close != nil:
@@ -72,7 +72,7 @@ func (s State) Apply(c *Change) (State, error) {
 	return s, nil
 }
 
-// issue takes in a token. One whose time is over gives way to another of its name.
+// issue adds a token. It may replace an expired token with the same name.
 func (s State) issue(t *Issued, now time.Time) (State, error) {
 	was, known := s.Tokens[t.Name]
 	switch {
@@ -103,10 +103,10 @@ func (s State) block(b *Block) (State, error) {
 	return s, nil
 }
 
-// Over reports whether a token's time has ended.
+// Expired reports whether the token has expired at the given time.
 func (t *Issued) Over(now time.Time) bool { return !t.Expires.IsZero() && !t.Expires.After(now) }
 
-// Facts are those of the state with some rules.
+// PolicySpec combines the state with the given rules.
 func (s State) Facts(rules []Rule) Facts {
 	f := Facts{Closed: s.Closed, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
 	for _, name := range slices.Sorted(maps.Keys(s.Tokens)) {
@@ -115,9 +115,9 @@ func (s State) Facts(rules []Rule) Facts {
 	return f
 }
 
-// Bytes is more than the state takes when it is written.
+// Bytes returns an upper bound on the state's encoded size.
 func (s State) Bytes() (total int) {
-	const part = 300 // names of fields, hashes and times
+	const part = 300 // field names, hashes and times
 	for name := range s.Tokens {
 		total += part + 2*len(name) + len(s.Tokens[name].Actor)
 	}

@@ -2,7 +2,8 @@ package authz
 
 import "context"
 
-// While returns a context that ends with ctx, or when the right does. Its cause is then why. There is one at a time. Cancel it when the call is over.
+// WithContext returns a child of ctx that is canceled when the grant is revoked, with the grant's error as its cause.
+// Only the most recently returned context is canceled on revocation. Call cancel when the call ends.
 func (g *Grant) While(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if g.judge != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// The calls about a shard.
+// Peer methods that query a shard.
 const (
 	methodHead    = "shard.head"
 	methodStreams = "shard.streams"
@@ -19,8 +19,8 @@ const (
 	methodCounts  = "shard.counts"
 )
 
-// AnswerShard answers what a RemoteShard asks, for a Handler's Call. Handled is false for a method that is none of its own. Find
-// gives this node's own replica of a shard, or why there is none.
+// AnswerShard serves the requests of a RemoteShard, and is meant to be called from Handler.Call. The result handled is
+// false for any other method. The find function returns this node's replica of a shard, or an error if it has none.
 func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error), method string, body []byte) (answer []byte, handled bool, err error) {
 	serve, ok := map[string]answerer{
 		methodHead: about(answerHead), methodStreams: about(answerStreams), methodEvents: about(answerEvents), methodCounts: about(answerCounts),
@@ -37,10 +37,10 @@ func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error)
 	return answer, true, err
 }
 
-// answerer answers one kind of question.
+// shardHandler serves one shard method.
 type answerer func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error)
 
-// about reads a question about a shard and finds that.
+// newShardHandler returns a handler that decodes a request, finds the shard that it names, and calls serve.
 func about[Q any, A proto.Message, P interface {
 	*Q
 	proto.Message
@@ -71,10 +71,10 @@ func streamHead(h event.StreamHead) *peerv1.StreamHead {
 	return &peerv1.StreamHead{Key: h.Key, Revision: h.Revision, Offset: h.Offset, UnixNanos: uint64(h.Time)}
 }
 
-// streamOverhead is what a stream in a list takes beside its key.
+// streamOverhead is the encoded size of a listed stream, excluding its key.
 const streamOverhead = 48
 
-// answerStreams lists what fits into an answer.
+// serveStreams lists as many streams as fit in one response.
 func answerStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	list, more, err := s.Streams(q.GetTopic(), q.GetPrefix(), q.GetAfter(), q.GetHasAfter(), int(q.GetLimit()))
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// largestBody bounds a question and an answer: what is larger is a file or a read.
+// maxBodyBytes limits the request and response of a call. Larger data is transferred as a file or a read.
 const largestBody = 8 * limits.MiB
 
-// Call asks an incarnation and waits for its answer; ctx's deadline holds there too. Errors of the peer's handler come as they
-// were made. Otherwise: too_large for a body over 8 MiB; unavailable when nothing reached the peer; unknown_outcome when it may
-// have.
+// Call sends a request to an incarnation and waits for the response. The deadline of ctx also applies on the peer.
+// Errors from the peer's handler are returned unchanged. Other errors are TooLarge for a body over 8 MiB, Unavailable
+// if the request did not reach the peer, and UnknownOutcome if it may have.
 func (t *Transport) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
 	l, err := t.way(to)
 	if err != nil {
@@ -31,8 +31,8 @@ func (t *Transport) Call(ctx context.Context, to uint64, method string, body []b
 	return t.call(ctx, conn, to, hex(to), method, body)
 }
 
-// CallAddr is Call for whoever answers at an address, host:port: before anybody knows the members. The handler sees a Peer that
-// is not Addressed. Clusters must be the same when both nodes have one.
+// CallAddr is like Call, but addresses whichever node listens at host:port. It is used before the membership is known.
+// The handler sees a Peer with Addressed unset. If both nodes belong to a cluster, it must be the same one.
 func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []byte) ([]byte, error) {
 	conn, err := t.dial(addr, Work)
 	if err != nil {
@@ -46,7 +46,7 @@ func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []by
 	return answer, err
 }
 
-// strangeSigns are what gRPC reports when it meets a port for clients: that of gRPC, and that of HTTP.
+// wrongPortErrors are substrings of the errors that gRPC returns when it connects to a gRPC or HTTP client port.
 var strangeSigns = []string{"unknown service gesta.peer.", "looked like an HTTP/1.1 header", "unexpected HTTP status code"}
 
 func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, name, method string, body []byte) ([]byte, error) {
@@ -63,13 +63,13 @@ func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, 
 	switch {
 	case err == nil:
 		return a.GetBody(), nil
-	case used.Addr == nil: // it never had a connection
+	case used.Addr == nil: // no connection was ever established
 		return nil, broken(err, errs.Unavailable, "%s: node %s is unreachable; the request was not sent", method, name)
 	}
 	return nil, broken(err, errs.UnknownOutcome, "%s: node %s did not respond; the request may have been applied", method, name)
 }
 
-// Call answers a question.
+// Call passes a peer's request to the handler.
 func (s server) Call(ctx context.Context, q *peerv1.CallRequest) (*peerv1.CallResponse, error) {
 	body, err := s.t.o.Handler.Call(ctx, caller(ctx), q.GetMethod(), q.GetBody())
 	if err == nil && len(body) > largestBody {

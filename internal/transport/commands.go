@@ -6,17 +6,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// command is a host's command on its way to the node that is to execute it.
+// command is an entity command being forwarded to the node that will execute it.
 type command struct {
 	parcel
 	body []byte
 	done func(answer []byte, err error)
 }
 
-// Execute gives a command to another node's handler. Those for one node come to it in their order. It does not block;
-// done is called once, must not block, and may not keep the answer. An error is what the transport has to say:
-// unavailable means that the command was not sent, busy that too much is on its way to that node, unknown_outcome that
-// it may have been executed.
+// Execute sends a command to another node's handler without blocking. Commands for the same node arrive in order. The
+// done callback is called once, must not block and must not retain the response.
+//
+// Transport errors are Unavailable if the command was not sent, Busy if too many bytes are in flight to that node, and
+// UnknownOutcome if the command may have been executed.
 func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done func(answer []byte, err error)) {
 	l, err := t.way(to)
 	if err != nil {
@@ -30,7 +31,7 @@ func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done fun
 
 func (c *command) say(w *forwarded) {
 	if w.command = c.body; w.command == nil {
-		w.command = []byte{} // a command, all the same
+		w.command = []byte{} // non-nil marks the call as a command
 	}
 }
 
@@ -41,7 +42,7 @@ func (c *command) end(r *reply) {
 	c.done(r.answer, r.err)
 }
 
-// execute has the host execute a command that came.
+// execute passes a received command to the handler.
 func (in *intake) execute(w *forwarded) {
 	id, size := w.id, len(w.command)+callOverhead
 	in.open(size)
@@ -50,7 +51,7 @@ func (in *intake) execute(w *forwarded) {
 			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), most)
 		}
 		if answer == nil {
-			answer = []byte{} // it is an answer, too
+			answer = []byte{} // non-nil marks the reply as a command response
 		}
 		in.reply(size, func(dst []byte) []byte { return (&reply{id: id, err: err, answer: answer}).append(dst) })
 	}

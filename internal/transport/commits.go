@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// commit is a call on its way to the leader of its shard.
+// commit is an append being forwarded to the leader of its shard.
 type commit struct {
 	parcel
 	t     *Transport
@@ -16,10 +16,12 @@ type commit struct {
 	call  *event.Call
 }
 
-// Submit forwards calls, in their order, to the node that leads their shard. It does not block; each call is done once,
-// like one that is submitted to a shard: no_leader means that it was not sent or that the node does not lead (the
-// detail "leader" says who does, when it is known), unknown_outcome that it may have been written, busy that too much
-// is on its way to that node.
+// Submit forwards calls, in order, to the node that leads their shard. It does not block, and each call completes once,
+// as it would on a local shard.
+//
+// A NoLeader error means that the call was not sent or that the node is not the leader; the detail "leader" names the
+// leader if it is known. UnknownOutcome means that the commit may have been written, and Busy that too many bytes are
+// in flight to that node.
 func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 	l, err := t.way(to)
 	var few [4]*parcel
@@ -41,9 +43,9 @@ func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 	}
 }
 
-// Recall ends the calls for a shard that were handed to a node and have no answer yet, because the shard has another
-// leader: those that may have been sent with unknown_outcome, the others with no_leader. That node would answer too,
-// but may be out of reach.
+// Recall fails the unanswered calls for a shard that were submitted to a node which no longer leads it. Calls that may
+// have been sent fail with UnknownOutcome, and the others with NoLeader. The old leader would answer them too, but it
+// may be unreachable.
 func (t *Transport) Recall(to uint64, shard uint32) {
 	if l := t.link(to); l != nil {
 		l.commits.giveUp(func(p *parcel) bool { return p.cargo.(*commit).shard == shard }, errors.New("shard leader changed"))
@@ -59,7 +61,7 @@ func (c *commit) say(w *forwarded) {
 	}
 }
 
-// end is the one place where a forwarded commit is done.
+// complete finishes a forwarded commit. Every outcome goes through it.
 func (c *commit) end(r *reply) {
 	if r.err == nil && len(r.outcome.Streams) != len(c.call.Commit.Streams) {
 		r.err = errUnclear()

@@ -12,27 +12,27 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// forwarded is a ForwardCall: a commit, or a command in its place.
+// forwardCall mirrors the ForwardCall message, which carries either a commit or a command.
 type forwarded struct {
 	id      uint64
 	shard   uint32
-	timeout time.Duration // 0: none
-	commit  *event.Commit // that is written
-	request []byte        // that was read: a gesta.v1.AppendRequest, in the frame
-	// what the commit has beside its events
+	timeout time.Duration // 0 means no timeout
+	commit  *event.Commit // set when encoding
+	request []byte        // set when decoding: a gesta.v1.AppendRequest that aliases the frame
+	// Parts of the commit other than its events.
 	digest []byte
 	reply  *event.Payload
 	state  *event.State
-	states []event.State // after the events before the last
+	states []event.State // snapshots after each event except the last
 	rests  []byte
-	lives  [][]byte // topics whose streams it may continue behind their deletion
+	lives  [][]byte // topics whose deleted streams the commit may recreate
 
 	command []byte
-	err     error // it alone is malformed
+	err     error // set if this call, but not the frame, is malformed
 }
 
 func (w *forwarded) fields(c *wire.Codec) {
-	var caller []byte // for whom: nobody asks
+	var caller []byte // unused field
 	for c.Fields("forwarded commit") {
 		wire.Number(c, 1, &w.id)
 		small(c, 2, &w.shard)
@@ -57,10 +57,11 @@ func (w *forwarded) fields(c *wire.Codec) {
 	}
 }
 
-// frameOf is a ForwardRequest. A deadline that has passed leaves the least there is: the peer says what became of it.
+// encodeForwardRequest encodes a batch as a ForwardRequest. A call whose deadline has passed gets the minimum timeout,
+// so that the peer still reports its outcome.
 func frameOf(batch []*parcel, size int, now time.Time) rpc.Encoded {
 	b := newFrame(size)
-	var w forwarded // one for all: it is on the heap
+	var w forwarded // reused for all calls, because it escapes to the heap
 	for _, p := range batch {
 		w = forwarded{id: p.id}
 		if !p.deadline.IsZero() {
@@ -76,7 +77,7 @@ func frameOf(batch []*parcel, size int, now time.Time) rpc.Encoded {
 	return sealed(b)
 }
 
-// appendCommit writes the gesta.v1.AppendRequest that asks for a commit. Events are copied as they are.
+// appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged.
 func appendCommit(c *wire.Codec, commit *event.Commit) {
 	for i := range commit.Streams {
 		s := &commit.Streams[i]
@@ -94,13 +95,13 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 	c.EndAppend(alias(commit.CommandID), commit.NoCreate, false)
 }
 
-// alias gives bytes that nobody changes any more as a string.
+// alias returns b as a string without copying. The bytes must not be modified afterward.
 func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// mostCalls bounds the calls of a frame: each costs memory beyond its bytes.
+// maxCallsPerFrame limits the calls in a frame, because each uses memory in addition to its bytes.
 const mostCalls = 65_536
 
-// splitCalls cuts a ForwardRequest into its calls. They point into b.
+// splitCalls splits a ForwardRequest into its calls, which alias b.
 func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
@@ -125,13 +126,13 @@ func splitCall(b []byte) (w forwarded) {
 	if w.err = readError(&c); w.err == nil && w.digest != nil && len(w.digest) != 32 {
 		w.err = malformed("a forwarded commit")
 	}
-	if w.timeout < 0 { // it did not fit
+	if w.timeout < 0 { // overflowed
 		w.timeout = math.MaxInt64
 	}
 	return w
 }
 
-// made is the gate for what peers forward: the same as for what clients send.
+// decodeCommit decodes a forwarded commit, with the same validation as for a client's request.
 func (w *forwarded) made(lim *limits.Limits, newID func() string) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
@@ -143,7 +144,7 @@ func (w *forwarded) made(lim *limits.Limits, newID func() string) (*event.Commit
 	return c, w.dress(c, lim)
 }
 
-// dress gives a commit what its call has beside the events, within the limits.
+// attachExtras adds the call's digest, reply and snapshots to a commit, and checks their size limits.
 func (w *forwarded) dress(c *event.Commit, lim *limits.Limits) error {
 	if w.digest != nil {
 		digest := [32]byte(w.digest)

@@ -14,22 +14,23 @@ import (
 )
 
 const (
-	// connectWait is how long one attempt to connect may take.
+	// connectTimeout limits one connection attempt.
 	connectWait = time.Second
-	// pingAfter is the least that gRPC allows a client; lanes ping by themselves more often. Whatever is sent and stays
-	// without an acknowledgement of the other machine for pingWait ends the connection.
+	// pingAfter is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more often. A
+	// connection is closed if sent data stays unacknowledged for pingWait.
 	pingAfter = 10 * time.Second
 	pingWait  = 2 * time.Second
-	// A stream may have this much on its way before it must be read: what a peer that does not read can cost.
+	// The flow-control windows limit the memory that a peer which stops reading can tie up.
 	streamWindow     = 1 * limits.MiB
 	connectionWindow = 4 * limits.MiB
-	// streamsPerConnection is more than the doors let in readers: a call never waits for one of them to leave.
+	// streamsPerConnection exceeds the number of readers that the client servers admit, so a call never waits for a
+	// read to end.
 	streamsPerConnection = 1 << 16
 	smallBuffer          = 32 * limits.KiB
 	bulkBuffer           = 256 * limits.KiB
 )
 
-// dial makes a connection for a class. It connects when it is first used.
+// dial returns a client connection for a traffic class. It connects on first use.
 func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 	buffer := smallBuffer
 	if class == Log || class == Bulk {
@@ -62,15 +63,15 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 	return c, nil
 }
 
-// largestFrame is what is read at most at once. Other nodes may have larger limits by a little.
+// maxFrameSize returns the size limit of a received frame. It leaves room for peers with slightly larger limits.
 func (t *Transport) largestFrame() int {
 	return max(2*t.largestMessage, t.largest(metaGroup)) + frameBytes
 }
 
-// metaGroup is the group whose whole state travels in one message.
+// metaGroup is the number of the meta group, whose entire snapshot is sent in one message.
 const metaGroup = 0
 
-// largest is what one message of a group may have at most.
+// maxMessageSize returns the size limit of one Raft message of a group.
 func (t *Transport) largest(group uint32) int {
 	if group == metaGroup {
 		return max(t.largestMessage, limits.GroupBytes)

@@ -1,12 +1,18 @@
-// Package transport carries everything that the nodes of a cluster say to each other: Raft's messages, questions, commits for a
-// shard's leader, commands for the node that runs their entity, reads of shards that are elsewhere, and files. DESIGN.md holds the protocol, the limits and what happens when
-// something fails.
+// Package transport carries all traffic between the nodes of a cluster: Raft messages, request-response calls, commits
+// forwarded to a shard's leader, commands forwarded to an entity's owner, remote reads, and files. DESIGN.md describes
+// the protocol, its limits and its failure handling.
 //
-// What it promises. Send never blocks, and messages of one class to one peer arrive in their order or not at all. Bulk never
-// delays a heartbeat: control messages, entries, calls and files have a connection each. Every queue has a bound. A commit that
-// was handed to Submit, or a command to Execute, has exactly one outcome, and a true one: what may have reached the other node and was not answered is
-// unknown_outcome. A node speaks only with the cluster, the incarnation and the versions it means to.
+// It guarantees the following:
+//   - Send never blocks. Messages of one class to one peer arrive in order or not at all.
+//   - Bulk traffic never delays a heartbeat: control messages, log entries, calls and files use separate connections.
+//   - Every queue is bounded.
+//   - A commit passed to Submit, or a command passed to Execute, gets exactly one outcome, and that outcome is
+//     accurate. A call that may have reached the peer but got no reply fails with unknown_outcome.
+//   - A node communicates only with the intended cluster and incarnation, and only with compatible versions.
 //
-// What it does not know: who is a member, who leads, what is in a message, a call or a file, and whether a caller may do what
-// it asks. The host tells (Handler, Resolver, Options.Admit).
+// The transport does not know the membership or the leaders, does not interpret payloads, and does not authorize
+// requests. The host node supplies those through [Handler], [Resolver] and Options.Admit.
+//
+// Start reading at [Transport]. It keeps one link per peer; a link has a lane for each class of Raft messages and a
+// forwarder each for commits and commands.
 package transport

@@ -8,13 +8,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// The calls about entities: what a node needs that runs one whose log is elsewhere.
+// Peer methods used by a node that runs an entity whose shard is on another node.
 const (
 	methodLoad = "shard.load"
 	methodLook = "shard.look"
 )
 
-// Load reads an entity there.
+// Load loads an entity from the remote shard.
 func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Loaded, err error) {
 	q, a := &peerv1.LoadQuestion{
 		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.AtMost, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
@@ -52,7 +52,7 @@ func answerLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peer
 	return a, nil
 }
 
-// Look asks where streams end there, and what became of commands.
+// Look fetches the heads of streams and the outcomes of earlier commands from the remote shard.
 func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
 	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(looks))}, new(peerv1.LookAnswer)
 	for i, l := range looks {

@@ -13,24 +13,24 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// lineKey names a stream of messages that a peer has open to this node.
+// inboundKey identifies a Raft message stream that a peer has opened to this node.
 type lineKey struct {
 	from  uint64
 	class Class
 }
 
-// line is such a stream. A newer one of the same key takes its place, and begins only when it has ended, so that what came on the
-// old one is not delivered after what came on the new.
+// inboundStream is a Raft message stream from a peer. A newer stream with the same key replaces it, but starts
+// delivering only after it has ended, so that messages stay in order.
 type line struct {
 	from     Peer
 	replaced chan struct{}
 	ended    chan struct{}
 }
 
-// errReplaced ends a line.
+// errReplaced ends an inbound stream that a newer one has replaced.
 var errReplaced = errors.New("connection was replaced by a newer one from the same node")
 
-// Exchange takes messages of one class from one peer.
+// Exchange receives the Raft messages of one class from one peer.
 func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest, peerv1.ExchangeResponse]) error {
 	t, from := s.t, caller(stream.Context())
 	if err := t.alone(from); err != nil {
@@ -66,7 +66,7 @@ func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest,
 	}
 }
 
-// alone refuses a peer under whose node id another incarnation is connected.
+// checkUniqueNode rejects a peer if another incarnation with the same node ID is connected.
 func (t *Transport) alone(from Peer) error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -100,7 +100,7 @@ func (t *Transport) leave(key lineKey, me *line) {
 	t.about(key.from, func(k *known) { k.lines-- })
 }
 
-// receiveExchange takes the next frame in.
+// receiveExchange receives and decodes the next frame.
 func (t *Transport) receiveExchange(stream grpc.ServerStream, from Peer) (x exchanged, err error) {
 	var in rpc.Received
 	if err := stream.RecvMsg(&in); err != nil {
@@ -114,10 +114,10 @@ func (t *Transport) receiveExchange(stream grpc.ServerStream, from Peer) (x exch
 	return x, err
 }
 
-// classIn tells of which class a frame's messages are: frames of one class have no other.
+// frameClass returns the class of a frame's messages, which all have the same class.
 func classIn(x exchanged) Class { return classOf(x.groups[0].ms[0]) }
 
-// takeIn delivers frames until the stream ends or a newer one takes its place.
+// deliverLoop delivers frames until the stream ends or is replaced.
 func (t *Transport) takeIn(stream grpc.ServerStream, me *line, first exchanged) error {
 	for x := first; ; {
 		select {
@@ -138,7 +138,7 @@ func (t *Transport) takeIn(stream grpc.ServerStream, me *line, first exchanged) 
 }
 
 func (t *Transport) take(stream grpc.ServerStream, from Peer, x *exchanged) error {
-	if x.pinged { // first: its sender measures
+	if x.pinged { // reply first, because the sender measures the round trip
 		if err := stream.SendMsg(pongFrame(x.ping, t.clock.Now().UnixNano())); err != nil {
 			return err
 		}
@@ -161,7 +161,8 @@ func (t *Transport) take(stream grpc.ServerStream, from Peer, x *exchanged) erro
 	return nil
 }
 
-// mine leaves out what is not for this incarnation, or not from the one that sends: of a folder that was lost, or of a stranger.
+// dropMisdirected removes messages that are not addressed to this incarnation or not from the connected peer. They may
+// be meant for a lost data directory, or come from an unrelated node.
 func (t *Transport) mine(from Peer, ms []*raftpb.Message) []*raftpb.Message {
 	kept := ms[:0]
 	for _, m := range ms {

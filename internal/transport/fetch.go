@@ -18,16 +18,16 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// chunkBytes is how much of a file is under one checksum and in memory at once.
+// chunkBytes is how much of a file is checksummed and held in memory at a time.
 const chunkBytes = 256 * limits.KiB
 
-// largestIdentity bounds what a file is told apart by.
+// maxIdentityBytes limits the length of a file's identity.
 const largestIdentity = 256
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// File is a file of another node on its way here. It is used by one goroutine. What is not asked for with Next stays there, but for
-// a few chunks.
+// File is a file being fetched from another node. It is not safe for concurrent use. The peer sends only a few chunks
+// ahead of the calls to Next.
 type File struct {
 	name     string
 	size     int64
@@ -38,16 +38,17 @@ type File struct {
 	t        *Transport
 }
 
-// Resume says how a fetch goes on where an earlier one ended.
+// Resume continues a fetch where an earlier one stopped.
 type Resume struct {
 	Offset int64
-	// Identity is the earlier one's: a file that is another by now is gone. Empty: whatever it is.
+	// Identity is the identity from the earlier fetch. If the file has changed, Fetch fails with Gone. An empty
+	// identity accepts any content.
 	Identity []byte
 }
 
-// Fetch begins to read a file of a group at an incarnation, from an offset to its end. Errors are those of the peer's Open;
-// invalid for an offset beyond the end; gone when the file is another than it was; unavailable when the peer cannot be reached.
-// The context is for the beginning alone.
+// Fetch starts reading a group's file on a peer, from an offset to the end. It returns the error of the peer's
+// Handler.Open, Invalid for an offset beyond the end, Gone if the file has changed, or Unavailable if the peer is
+// unreachable. The context applies only to opening the file.
 func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name string, from Resume) (*File, error) {
 	q := &peerv1.FetchRequest{Group: group, Name: name, Offset: uint64(from.Offset), Identity: from.Identity}
 	p, err := t.pull(ctx, to, Bulk, peerv1.Peer_Fetch_FullMethodName, q)
@@ -62,7 +63,7 @@ func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name str
 	return f, nil
 }
 
-// begin reads what the file is.
+// readHeader receives the file's size, offset and identity.
 func (f *File) begin(from Resume) error {
 	var first peerv1.FetchResponse
 	if err := f.pull.stream.RecvMsg(&first); err != nil {
@@ -75,17 +76,18 @@ func (f *File) begin(from Resume) error {
 	return nil
 }
 
-// Size is that of the whole file.
+// Size returns the size of the whole file.
 func (f *File) Size() int64 { return f.size }
 
-// Identity tells this content from any other under the same name.
+// Identity returns a value that distinguishes this content from any other with the same name.
 func (f *File) Identity() []byte { return f.identity }
 
-// Offset is where the next chunk begins.
+// Offset returns the offset of the next chunk.
 func (f *File) Offset() int64 { return f.offset }
 
-// Next gives the next chunk, at most 256 KiB, valid until the next call; io.EOF after the last. A chunk that fails its checksum is
-// corrupt, and names file and offset: fetch again from Offset. A connection that breaks is unavailable: go on from Offset.
+// Next returns the next chunk of at most 256 KiB, which is valid until the next call, or io.EOF after the last. It
+// returns Corrupt, with the file and offset, if a chunk fails its checksum, and Unavailable if the connection breaks.
+// In both cases, fetch again from Offset.
 func (f *File) Next() ([]byte, error) {
 	f.held.Free()
 	if f.offset == f.size {
@@ -108,7 +110,7 @@ func (f *File) Next() ([]byte, error) {
 	return c.data, nil
 }
 
-// cutOff is why a file did not come to its end.
+// transferError returns the error for a transfer that ended early.
 func (f *File) cutOff(err error) error {
 	if err = f.pull.ended(err, "fetch"); errors.Is(err, io.EOF) {
 		return errs.New(errs.Unavailable, "node %s ended the transfer at byte %d of %d; retry from that offset", hex(f.pull.to), f.offset, f.size)
@@ -122,7 +124,7 @@ func (f *File) Close() {
 	f.held.Free()
 }
 
-// chunk is a FetchResponse after the first.
+// chunk is a FetchResponse other than the first.
 type chunk struct {
 	offset   uint64
 	data     []byte
@@ -154,10 +156,10 @@ func decodeChunk(b []byte) (c chunk, err error) {
 	return c, nil
 }
 
-// chunkTrailer is room for everything in a frame that is no data.
+// chunkTrailer is the space reserved for a frame's fields other than the data.
 const chunkTrailer = 64
 
-// Fetch serves a file.
+// Fetch streams a file to a peer.
 func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[peerv1.FetchResponse]) error {
 	src, err := s.t.o.Handler.Open(stream.Context(), q.GetGroup(), q.GetName())
 	if err != nil {
@@ -196,7 +198,7 @@ func fits(q *peerv1.FetchRequest, src Source) error {
 	return nil
 }
 
-// sendChunk reads the data to where the frame needs it.
+// sendChunk sends one chunk. It reads the data directly into the frame's buffer.
 func (t *Transport) sendChunk(stream grpc.ServerStream, src Source, offset int64, n int) error {
 	b := newFrame(n + chunkTrailer)
 	*b = protowire.AppendVarint(append(*b, 3<<3), uint64(offset))

@@ -16,24 +16,25 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// intake is one Forward stream at the leader: a goroutine that takes frames in and submits their calls, and the stream's own,
-// which sends the replies that have gathered since it last sent some.
+// forwardReceiver is the receiving side of a Forward stream. One goroutine receives frames and submits their calls,
+// while the gRPC handler's goroutine sends the accumulated replies.
 type intake struct {
 	t      *Transport
 	stream grpc.ServerStream
 	from   Peer
 
 	mu      sync.Mutex
-	replies []*[]byte // encoded, frames to be sent
-	waiting int       // calls without a reply
-	bytes   int64     // of calls without a reply, and of replies that were not sent
-	over    bool      // no call comes any more
-	gone    bool      // nobody sends replies any more
+	replies []*[]byte // encoded frames waiting to be sent
+	waiting int       // calls that have no reply yet
+	bytes   int64     // size of unanswered calls and unsent replies
+	over    bool      // no more calls will arrive
+	gone    bool      // sendLoop has returned
 	wake    chan struct{}
 	freed   chan struct{}
 }
 
-// arrived is a forwarded call; it is its event.Call's User, by which it is known not to be forwarded again.
+// receivedCall is a commit that a peer forwarded. It is stored in event.Call.User, which marks the call so that it is
+// not forwarded again.
 type arrived struct {
 	event.Call
 	in    *intake
@@ -47,7 +48,7 @@ func cameFromPeer(c *event.Call) bool {
 	return ok
 }
 
-// Forward takes commits for shards that this node leads, or commands for its host.
+// Forward receives commits for shards that this node leads, or commands for its handler.
 func (s server) Forward(stream grpc.BidiStreamingServer[peerv1.ForwardRequest, peerv1.ForwardResponse]) error {
 	if err := s.t.accept(stream); err != nil {
 		return err
@@ -62,7 +63,7 @@ func (s server) Forward(stream grpc.BidiStreamingServer[peerv1.ForwardRequest, p
 	return in.sendOut(ended)
 }
 
-// takeIn submits frames until the peer has no more.
+// receiveLoop submits the calls of each frame until the peer closes its side.
 func (in *intake) takeIn(ctx context.Context) error {
 	var calls []forwarded
 	for {
@@ -90,7 +91,7 @@ func (in *intake) takeFrame(ctx context.Context, calls []forwarded) error {
 		return err
 	}
 	var batch []*event.Call
-	var at *arrived // the batch's first
+	var at *arrived // first call of the batch
 	for i := range calls {
 		if calls[i].command != nil {
 			in.execute(&calls[i])
@@ -120,20 +121,20 @@ func (in *intake) submit(at *arrived, batch []*event.Call) {
 	}
 }
 
-// arrive counts a call in and makes it what the handler takes. It keeps nothing of the frame.
+// newCall registers a forwarded commit and decodes it for the handler. The result does not alias the frame.
 func (in *intake) arrive(w *forwarded) *arrived {
 	a := &arrived{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
 	in.open(a.size)
 	a.Done, a.User, a.Deadline = answer, a, in.deadline(w)
 	if in.t.draining.Err() != nil {
-		a.Err = errs.New(errs.NoLeader, "%w", in.t.errDraining()) // there will be another leader, and the caller can wait for it
+		a.Err = errs.New(errs.NoLeader, "%w", in.t.errDraining()) // the caller can wait for the next leader
 	} else {
 		a.Commit, a.Err = w.made(in.t.o.Limits, rand.Text)
 	}
 	return a
 }
 
-// open counts a call in.
+// track counts a call as in flight.
 func (in *intake) open(size int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -141,7 +142,7 @@ func (in *intake) open(size int) {
 	in.bytes += int64(size)
 }
 
-// deadline is when a call's caller stops waiting; zero: never.
+// deadline returns a call's deadline, or the zero time if it has none.
 func (in *intake) deadline(w *forwarded) (t time.Time) {
 	if w.timeout > 0 {
 		t = in.t.clock.Now().Add(w.timeout)
@@ -149,7 +150,7 @@ func (in *intake) deadline(w *forwarded) (t time.Time) {
 	return t
 }
 
-// answer is every forwarded commit's Done.
+// replyToCommit is the Done callback of every forwarded commit.
 func answer(c *event.Call) {
 	a := c.User.(*arrived)
 	a.in.reply(a.size, func(dst []byte) []byte {
@@ -157,8 +158,8 @@ func answer(c *event.Call) {
 	})
 }
 
-// room waits while too much is without a reply, or replies are not taken. The peer bounds itself by its own limit; this is for one with
-// another, and for large answers.
+// waitForCapacity blocks while unanswered calls and unsent replies exceed the in-flight limit. Senders normally enforce
+// that limit themselves; this protects against a peer with a larger limit and against large replies.
 func (in *intake) room(ctx context.Context) error {
 	for {
 		in.mu.Lock()
@@ -175,7 +176,7 @@ func (in *intake) room(ctx context.Context) error {
 	}
 }
 
-// reply puts the reply to a call of a size with those that are about to be sent. It does not block.
+// reply queues the reply to a call of the given size. It does not block.
 func (in *intake) reply(size int, encode func(dst []byte) []byte) {
 	in.mu.Lock()
 	in.waiting--
@@ -198,7 +199,7 @@ func tell(c chan struct{}) {
 	}
 }
 
-// frame gives the frame that the next reply goes into. in.mu is held.
+// frame returns the frame that receives the next reply. The caller must hold in.mu.
 func (in *intake) frame() *[]byte {
 	if n := len(in.replies); n > 0 && len(*in.replies[n-1]) < callsFrame {
 		return in.replies[n-1]
@@ -208,7 +209,7 @@ func (in *intake) frame() *[]byte {
 	return frame
 }
 
-// sendOut sends replies until the stream has ended and everything that came is answered.
+// sendLoop sends replies until the stream has ended and every received call has been answered.
 func (in *intake) sendOut(ended <-chan error) (err error) {
 	defer in.leave()
 	draining, gone := in.t.draining.Done(), in.stream.Context().Done()
@@ -254,7 +255,7 @@ func (in *intake) finish() {
 	in.over = true
 }
 
-// askToClose tells the peer, with the next frame, to send nothing more.
+// askToClose adds a flag to the next frame that asks the peer to stop sending.
 func (in *intake) askToClose() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -271,7 +272,7 @@ func (in *intake) gathered() (frames []*[]byte, done bool) {
 	return frames, in.over && in.waiting == 0
 }
 
-// leave lets replies go that nobody can be told.
+// abandon discards the replies that can no longer be sent.
 func (in *intake) leave() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -18,44 +18,45 @@ import (
 )
 
 const (
-	// callOverhead is what a call is taken to cost beside its bytes.
+	// callOverhead is the estimated memory cost of a call, in addition to its request bytes.
 	callOverhead = 512
-	// callsFrame is what a frame of calls gathers: while the peer looks at one, the next is on its way.
+	// forwardFrameBytes is the target size of a frame of calls or replies. It lets the peer process one frame while the
+	// next is in transit.
 	callsFrame = 256 * limits.KiB
 )
 
-// forwards carries calls to one peer, in their order, over one stream at a time. A call is first in queue, then in pending, then done;
-// whoever takes it out of either ends it.
+// forwarder sends calls to one peer, in order, over one stream at a time. A call moves from queue to pending and is
+// then done. The goroutine that removes it from either one, other than by sending it, must complete it.
 type forwards struct {
 	link   *link
-	whom   string    // the calls are for, as their callers are told
-	unsent errs.Code // of calls that were not sent: nothing was written
+	whom   string    // describes the peer in error messages
+	unsent errs.Code // error code for calls that were never sent
 
 	mu      sync.Mutex
 	queue   []*parcel
 	pending map[uint64]*parcel
-	bytes   int64 // of both
+	bytes   int64 // total size of queue and pending
 	next    uint64
 	running bool
 	closed  bool
-	idle    chan struct{} // closed when nothing is left after closed
+	idle    chan struct{} // closed once closed is set and no calls remain
 	wake    chan struct{}
 }
 
-// parcel is a call on its way. It is a part of its cargo, so that both are made at once.
+// outgoingCall is a call in flight to a peer. It is embedded in its payload, so that both need only one allocation.
 type parcel struct {
 	id       uint64
 	size     int
-	sent     bool // perhaps
+	sent     bool // the call may have reached the peer
 	deadline time.Time
 	cargo
 }
 
-// cargo is what a call is about.
+// callPayload is the content of an outgoing call: a commit or a command.
 type cargo interface {
-	// say puts it into the call that is sent.
+	// fill copies the payload into the wire message.
 	say(w *forwarded)
-	// end tells it, once, what came of it. What the reply holds may be gone afterwards.
+	// complete is called once with the result. The reply's contents are valid only during the call.
 	end(r *reply)
 }
 
@@ -63,7 +64,7 @@ func newForwards(l *link, whom string, unsent errs.Code) *forwards {
 	return &forwards{link: l, whom: whom, unsent: unsent, pending: map[uint64]*parcel{}, idle: make(chan struct{}), wake: make(chan struct{}, 1)}
 }
 
-// submit takes calls on. It does not block.
+// submit queues calls. It does not block.
 func (f *forwards) submit(parcels ...*parcel) {
 	var refused []*parcel
 	var why []error
@@ -98,7 +99,7 @@ func (f *forwards) nudge() {
 	}
 }
 
-// admit refuses what may not be sent. f.mu is held.
+// admit returns an error if the forwarder is closed or full. The caller must hold f.mu.
 func (f *forwards) admit(size int) error {
 	limit := f.link.t.o.Limits.InFlightBytes
 	switch {
@@ -116,7 +117,7 @@ func (f *forwards) notSent(why error) error {
 	return errs.New(f.unsent, "%s is unreachable; nothing was written, retry: %w", f.whom, why)
 }
 
-// run forwards until the stream breaks or the peer takes no more, and ends what is then left.
+// run forwards calls until the stream breaks or the peer stops accepting them, and then fails the remaining calls.
 func (f *forwards) run() {
 	defer f.link.wg.Done()
 	err := f.forward()
@@ -127,7 +128,7 @@ func (f *forwards) run() {
 	f.end(left, err)
 }
 
-// take takes calls out that are to be ended without an answer. f.mu is held.
+// remove removes and returns the matching calls, which the caller must fail. The caller must hold f.mu.
 func (f *forwards) take(which func(*parcel) bool) (taken []*parcel) {
 	of := func(p *parcel) bool {
 		if !which(p) {
@@ -143,7 +144,7 @@ func (f *forwards) take(which func(*parcel) bool) (taken []*parcel) {
 	return taken
 }
 
-// end ends calls without an answer. Those that were sent may have been written.
+// fail completes calls that got no reply. Those that were sent may have been written, so they fail with UnknownOutcome.
 func (f *forwards) end(left []*parcel, why error) {
 	for _, p := range left {
 		err := f.notSent(why)
@@ -154,7 +155,7 @@ func (f *forwards) end(left []*parcel, why error) {
 	}
 }
 
-// giveUp ends calls that are not to be waited for any more.
+// failMatching removes and fails the matching calls.
 func (f *forwards) giveUp(which func(*parcel) bool, why error) {
 	f.mu.Lock()
 	left := f.take(which)
@@ -162,7 +163,7 @@ func (f *forwards) giveUp(which func(*parcel) bool, why error) {
 	f.end(left, why)
 }
 
-// forward opens a stream and uses it until it ends. The error is never nil.
+// forward opens a stream and uses it until it ends. It never returns nil.
 func (f *forwards) forward() error {
 	conn, err := f.link.conn(Work)
 	if err != nil {
@@ -185,7 +186,7 @@ func (f *forwards) forward() error {
 	return err
 }
 
-// send sends what waits until the stream ends. When the leader is closing, or this side is, the rest of the replies is waited for.
+// send sends queued calls until the stream ends. If either side is closing, it waits for the outstanding replies.
 func (f *forwards) send(ctx context.Context, stream grpc.ClientStream, closing <-chan struct{}, ended chan error) error {
 	draining := f.link.t.draining.Done()
 	last := false
@@ -228,7 +229,7 @@ func (f *forwards) sendAll(stream grpc.ClientStream) error {
 	}
 }
 
-// frame moves the next frame's calls to pending: from here on they may have been sent.
+// nextBatch moves the calls of the next frame to pending. From then on, they count as possibly sent.
 func (f *forwards) frame() (batch []*parcel, size int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -244,7 +245,7 @@ func (f *forwards) frame() (batch []*parcel, size int) {
 	return batch, size
 }
 
-// receive takes replies until the stream ends; the error says why, and is never nil.
+// receive processes replies until the stream ends, and returns the reason. It never returns nil.
 func (f *forwards) receive(stream grpc.ClientStream, closing chan struct{}) error {
 	told := false
 	for {
@@ -267,7 +268,7 @@ func (f *forwards) receive(stream grpc.ClientStream, closing chan struct{}) erro
 	}
 }
 
-// replied ends the call that a reply is for. A late one, for a call that was given up, is nobody's.
+// handleReply completes the call that a reply belongs to. It ignores late replies to calls that have already failed.
 func (f *forwards) replied(r *reply) {
 	f.mu.Lock()
 	p, ok := f.pending[r.id]
@@ -282,12 +283,12 @@ func (f *forwards) replied(r *reply) {
 	}
 }
 
-// errUnclear is for an answer that is none.
+// errMalformedReply returns the error for a reply that does not match its call.
 func errUnclear() error {
 	return errs.New(errs.UnknownOutcome, "cannot decode the peer's response; the write may have been committed, so retry with the same ID, and check that all nodes run the same release")
 }
 
-// leave tells when nothing is left after the end. f.mu is held.
+// signalIfIdle closes f.idle if the forwarder is closed and no calls remain. The caller must hold f.mu.
 func (f *forwards) leave() {
 	if f.closed && len(f.queue) == 0 && len(f.pending) == 0 {
 		select {
@@ -304,13 +305,14 @@ func (f *forwards) isClosed() bool {
 	return f.closed
 }
 
-// expire ends calls whose callers no longer wait, a little after their deadline: the peer's own answer is better.
+// expire fails calls whose deadline has passed. It allows a short grace period, because the peer's own reply is more
+// informative.
 func (f *forwards) expire(now time.Time) {
 	before := now.Add(-pulseEvery)
 	f.giveUp(func(p *parcel) bool { return !p.deadline.IsZero() && p.deadline.Before(before) }, errNoAnswer)
 }
 
-// shut takes nothing more on.
+// close rejects new calls.
 func (f *forwards) shut() {
 	f.mu.Lock()
 	f.closed = true
@@ -319,7 +321,7 @@ func (f *forwards) shut() {
 	f.nudge()
 }
 
-// land takes nothing more on, and waits until all has its outcome.
+// drain rejects new calls and waits until all calls have completed or ctx ends.
 func (f *forwards) land(ctx context.Context) {
 	f.shut()
 	select {

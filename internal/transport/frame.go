@@ -9,14 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// envelope is a message on its way.
+// envelope is a queued Raft message.
 type envelope struct {
 	group uint32
 	m     *raftpb.Message
 	size  int
 }
 
-// sizeOf estimates what a message takes, in memory and on the wire, without walking all of it.
+// sizeOf cheaply estimates the size of a message in memory and on the wire.
 func sizeOf(m *raftpb.Message) int {
 	n := 96 + len(m.GetContext())
 	for _, e := range m.GetEntries() {
@@ -28,12 +28,12 @@ func sizeOf(m *raftpb.Message) int {
 	return n
 }
 
-// The parts of an ExchangeRequest are written one after another.
+// The following functions each append one part of an ExchangeRequest.
 
-// appendClass says for which messages a stream is.
+// appendClass appends the class of the stream's messages.
 func appendClass(dst []byte, class Class) []byte { return append(dst, 1<<3, byte(class)+1) }
 
-// appendEnvelope adds a message for a group.
+// appendEnvelope appends a message for a group.
 func appendEnvelope(dst []byte, e envelope) (_ []byte, err error) {
 	c, size := wire.Write(dst), proto.Size(e.m)
 	c.OpenAbout(2, size)
@@ -62,7 +62,7 @@ func appendHealth(dst, payload []byte) []byte {
 	return c.Bytes()
 }
 
-// pong describes an ExchangeResponse.
+// pongFields encodes or decodes an ExchangeResponse.
 func pong(c *wire.Codec, number, unixNanos *uint64) (there bool) {
 	for c.Fields("frame") {
 		if !c.Open(1, true) {
@@ -86,7 +86,7 @@ func pongFrame(number uint64, unixNanos int64) rpc.Encoded {
 	return sealed(b)
 }
 
-// decodePong takes an ExchangeResponse apart; ok is false when it holds no pong.
+// decodePong decodes an ExchangeResponse. The result ok is false if it contains no pong.
 func decodePong(b []byte) (number uint64, unixNanos int64, ok bool, err error) {
 	var at uint64
 	c := wire.Read(b, fromPeer)
@@ -94,7 +94,7 @@ func decodePong(b []byte) (number uint64, unixNanos int64, ok bool, err error) {
 	return number, int64(at), ok, readError(&c)
 }
 
-// exchanged is an ExchangeRequest taken apart. Nothing of it points into the frame.
+// exchangeFrame is a decoded ExchangeRequest. It does not alias the received buffer.
 type exchanged struct {
 	class    Class
 	ping     uint64
@@ -104,7 +104,7 @@ type exchanged struct {
 	messages int
 }
 
-// delivery is what a frame has for one group, in order.
+// groupMessages holds a frame's messages for one group, in order.
 type delivery struct {
 	group uint32
 	ms    []*raftpb.Message
@@ -114,8 +114,8 @@ func malformed(what string) error {
 	return errs.New(errs.Invalid, "cannot decode %s from a peer; check that all nodes run the same or consecutive releases", what)
 }
 
-// decodeExchange takes an ExchangeRequest apart. Unknown fields are passed over: what a message must be understood by
-// is Raft's.
+// decodeExchange decodes an ExchangeRequest. It skips unknown fields, because everything that the receiver must
+// understand is inside the Raft messages.
 func decodeExchange(b []byte) (x exchanged, err error) {
 	c := wire.Read(b, fromPeer)
 	for c.Fields("frame") {
@@ -166,7 +166,7 @@ func (x *exchanged) envelope(c *wire.Codec) {
 	x.add(group, m)
 }
 
-// add puts a message with those of its group: groups know no order among each other.
+// add appends a message to those of its group. Order across groups does not matter.
 func (x *exchanged) add(group uint32, m *raftpb.Message) {
 	x.messages++
 	for i := len(x.groups) - 1; i >= 0; i-- {
@@ -178,7 +178,7 @@ func (x *exchanged) add(group uint32, m *raftpb.Message) {
 	x.groups = append(x.groups, delivery{group, []*raftpb.Message{m}})
 }
 
-// mayTravel reports whether a message is one that replicas say to each other: others are of a replica with itself.
+// isPeerMessage reports whether m has a type that replicas send to each other, as opposed to a local message.
 func mayTravel(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp,
@@ -188,8 +188,8 @@ func mayTravel(m *raftpb.Message) bool {
 	return false
 }
 
-// classOf tells with which messages one travels. All of a leader's MsgApp keep their order, also those without entries:
-// one that overtakes would be refused by the follower and make the leader probe.
+// classOf returns the traffic class of a message. Every MsgApp uses the log class, even one without entries: if it
+// overtook an earlier one, the follower would reject it and the leader would start probing.
 func classOf(m *raftpb.Message) Class {
 	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgSnap {
 		return Log

@@ -9,58 +9,59 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Handler is what a host does with what comes in. Its methods are called by many goroutines at once.
+// Handler processes incoming traffic for the host node. Its methods are called concurrently.
 type Handler interface {
-	// Deliver takes messages for a group, in the order in which the peer sent those of their class. It must not block for long:
-	// what comes after waits.
+	// Deliver receives a group's messages, in the order in which the peer sent them within their class. It must not
+	// block for long, because later messages wait for it.
 	Deliver(group uint32, ms []*raftpb.Message)
-	// Unreachable tells that entries for the replica may be lost: they were dropped, or the connection broke. It is told at most
-	// every 50 ms for a group and a peer.
+	// Unreachable reports that entries for a replica may have been lost, because they were dropped or the connection
+	// broke. It is called at most once every 50 ms per group and peer.
 	Unreachable(group uint32, to uint64)
-	// SnapshotLost tells that a MsgSnap was dropped, or sent on a connection that then broke: Raft must be told (ReportSnapshot with
-	// failure), which else waits for ever.
+	// SnapshotLost reports that a MsgSnap was dropped, or sent on a connection that then broke. The handler must call
+	// Raft's ReportSnapshot with a failure, or Raft waits forever.
 	SnapshotLost(group uint32, to uint64)
-	// Health is what all peers are told of this node, once a second. It must be quick and at most 64 KiB.
+	// Health returns this node's health report, which is sent to all peers once a second. It must be fast and return at
+	// most 64 KiB.
 	Health() []byte
-	// Call answers a question. An error keeps its code, message and details on its way back.
+	// Call serves a peer's request. A returned error reaches the peer with its code, message and details.
 	Call(ctx context.Context, from Peer, method string, body []byte) ([]byte, error)
-	// Submit hands commits to this node's own replica of the shard, in their order, and returns when all are queued or done. It
-	// must never forward them: when this node does not lead, each ends with no_leader, and the detail "leader" when it is known.
-	// The calls belong to the handler until their Done; their User is not its own.
+	// Submit passes commits, in order, to this node's replica of the shard, and returns when each is queued or done. It
+	// must never forward them: if this node is not the leader, each call fails with NoLeader and, if known, the detail
+	// "leader". The handler owns the calls until their Done is called, but must not use their User field.
 	Submit(from Peer, shard uint32, calls []*event.Call)
-	// Execute takes a command from another node's host; done is called once, with the answer, or an error that is kept as it is.
-	// It must not block. The body is the transport's again when it returns. Commands of one node come in their order.
+	// Execute receives a command from another node. It must call done once, with the response or an error that reaches
+	// the peer unchanged. It must not block or retain body after it returns. Commands from one node arrive in order.
 	Execute(from Peer, body []byte, deadline time.Time, done func(answer []byte, err error))
-	// Read begins a read of this node's replica of the shard. The reader is closed by the caller.
+	// Read starts a read of this node's replica of the shard. The caller closes the reader.
 	Read(ctx context.Context, from Peer, shard uint32, spec event.ReadSpec) (event.Reader, error)
-	// Open opens a file of a group to be fetched.
+	// Open opens a group's file for a peer to fetch.
 	Open(ctx context.Context, group uint32, name string) (Source, error)
 }
 
-// Source is a file that is being fetched. It does not change while it is open.
+// Source is a file that a peer is fetching. It must not change while it is open.
 type Source interface {
 	Size() int64
-	// Identity tells this content from any other under the same name: at most 256 bytes.
+	// Identity returns at most 256 bytes that distinguish this content from any other with the same name.
 	Identity() []byte
-	// ReadAt is used by one goroutine.
+	// ReadAt is never called concurrently.
 	ReadAt(p []byte, offset int64) (n int, err error)
 	Close() error
 }
 
-// Peer is the other end of what came in.
+// Peer describes the node that sent a request.
 type Peer struct {
-	// Cluster is empty while the peer belongs to none.
+	// Cluster is empty if the peer has not joined a cluster yet.
 	Cluster     string
 	Node        string
 	Incarnation uint64
-	// Addressed is true when the caller meant this incarnation, and not whoever answers at an address.
+	// Addressed is true if the peer addressed this incarnation, rather than whichever node listens at an address.
 	Addressed bool
-	// Feature is the highest feature level the peer can take part in, Level the one it holds to be in force.
+	// Feature is the highest feature level that the peer supports, and Level is the one that it considers active.
 	Feature, Level uint32
-	// Version is the peer's release, for people.
+	// Version is the peer's release, for display.
 	Version string
-	// Addr is where the connection comes from.
+	// Addr is the remote address of the connection.
 	Addr string
-	// Name is what the certificate proves; empty without TLS.
+	// Name is the name in the peer's verified certificate. It is empty without TLS.
 	Name string
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// The versions of the protocol that this release speaks.
+// The range of protocol versions that this release supports.
 const (
 	protocol       = 1
 	oldestProtocol = 1
 )
 
-// helloHeader holds a Hello, in both directions.
+// helloHeader is the header that carries a Hello, in both directions.
 const helloHeader = "gesta-hello-bin"
 
-// hello is what this node says of itself to an incarnation; 0: to whoever answers.
+// hello returns this node's handshake for an incarnation, or for any node if to is 0.
 func (t *Transport) hello(to uint64) *peerv1.Hello {
 	self := t.self.Load()
 	return &peerv1.Hello{
@@ -42,17 +42,17 @@ func (t *Transport) level() uint32 {
 func (t *Transport) header(to uint64) metadata.MD {
 	b, err := proto.Marshal(t.hello(to))
 	if err != nil {
-		return nil // a node id that is not UTF-8; the other side refuses
+		return nil // the node ID is not valid UTF-8; the peer will reject the call
 	}
 	return metadata.MD{helloHeader: []string{string(b)}, processHeader: []string{t.process}}
 }
 
-// addressed is ctx with this node's hello to an incarnation.
+// withHello returns ctx with this node's handshake for an incarnation as outgoing metadata.
 func (t *Transport) addressed(ctx context.Context, to uint64) context.Context {
 	return metadata.NewOutgoingContext(ctx, t.header(to))
 }
 
-// helloOf reads the hello of a header.
+// helloOf decodes the handshake in md.
 func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 	told := md.Get(helloHeader)
 	h := new(peerv1.Hello)
@@ -62,17 +62,18 @@ func helloOf(md metadata.MD) (*peerv1.Hello, error) {
 	return h, nil
 }
 
-// reason is the detail that says what about a peer was refused.
+// reasonKey is the error detail that holds the reason why a peer was rejected.
 const reason = "reason"
 
-// forming is the reason while a cluster is being founded or joined: those who are in it already call those who are about to be. It ends
-// by itself, so nobody is warned of it.
+// reasonForming is the rejection reason during bootstrap or a join, when existing members call nodes that have not
+// joined yet. It resolves itself, so it is not logged as a warning.
 const forming = "forming"
 
-// successor is the detail of the reason "cluster" that names the cluster which gesta recover made of the other one.
+// successorKey is the detail of a "cluster" rejection that names the cluster which gesta recover created from the
+// other.
 const successor = "successor"
 
-// reasonOf is the reason why a peer refused this node, or was refused by it.
+// reasonOf returns the rejection reason in a handshake error from either side.
 func reasonOf(err error) string { return detailOf(err, reason) }
 
 func detailOf(err error, key string) string {
@@ -86,7 +87,8 @@ func refusal(c errs.Code, why, format string, args ...any) *errs.Error {
 	return errs.New(c, format, args...).With(reason, why)
 }
 
-// accepts reports whether this node and one that says h belong together. Open calls need no cluster yet.
+// checkCompatible verifies that this node may communicate with the sender of h. If unary is set, either node may still
+// lack a cluster, and feature levels are not compared.
 func (t *Transport) accepts(h *peerv1.Hello, open bool) error {
 	self := t.self.Load()
 	switch {
@@ -108,7 +110,8 @@ func (t *Transport) accepts(h *peerv1.Hello, open bool) error {
 	return nil
 }
 
-// successorOf is the one of two clusters of one origin that gesta recover made of the other; empty when it made both.
+// successorOf returns whichever of two clusters with a common origin gesta recover created from the other. It returns
+// "" if both were created by recovery.
 func successorOf(a, b string) string {
 	switch event.FoundedCluster(a) {
 	case a:
@@ -119,7 +122,7 @@ func successorOf(a, b string) string {
 	return ""
 }
 
-// meant reports whether this node is the one that h addresses.
+// checkAddressee verifies that h is addressed to this node.
 func (t *Transport) meant(h *peerv1.Hello, open bool) error {
 	self := t.self.Load()
 	if to := h.GetAddressee(); to != self.Incarnation && !(open && to == 0) {
@@ -128,10 +131,11 @@ func (t *Transport) meant(h *peerv1.Hello, open bool) error {
 	return nil
 }
 
-// hex is how people see an incarnation.
+// hex formats an incarnation for display.
 func hex(incarnation uint64) string { return strconv.FormatUint(incarnation, 16) }
 
-// welcome checks who calls, and notes and counts a refusal. Open is true for calls, which may come before there is a cluster.
+// checkCaller validates a caller's handshake, and logs and counts a rejection. Set unary for calls, which are allowed
+// before a cluster exists.
 func (t *Transport) welcome(ctx context.Context, open bool) (Peer, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	h, err := helloOf(md)
@@ -182,7 +186,7 @@ func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 	return p
 }
 
-// answered checks who answered a stream that was opened to an incarnation.
+// checkResponder validates the handshake of the node that accepted a stream to an incarnation.
 func (t *Transport) answered(md metadata.MD, to uint64) (*peerv1.Hello, error) {
 	h, err := helloOf(md)
 	if err != nil {

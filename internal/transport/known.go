@@ -8,7 +8,7 @@ import (
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 )
 
-// about changes what is known of an incarnation.
+// updatePeer applies a change to the recorded state of an incarnation.
 func (t *Transport) about(incarnation uint64, change func(*known)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -19,11 +19,11 @@ func (t *Transport) about(incarnation uint64, change func(*known)) {
 	}
 	change(k)
 	if k.lines == 0 && t.links[incarnation] == nil {
-		delete(t.known, incarnation) // strangers that left are not remembered
+		delete(t.known, incarnation) // forget non-members once they disconnect
 	}
 }
 
-// seen notes what a peer said of itself.
+// recordHello records a peer's handshake.
 func (t *Transport) seen(h *peerv1.Hello) {
 	t.about(h.GetIncarnation(), func(k *known) { k.hello, k.lastHeard = h, time.Now() })
 }
@@ -41,7 +41,7 @@ func (t *Transport) nodeOf(incarnation uint64) string {
 	return ""
 }
 
-// Peers lists the incarnations this node is connected with, or tries to be, in the order of their numbers.
+// Peers returns the status of every incarnation that this node is connected or connecting to, ordered by incarnation.
 func (t *Transport) Peers() []Status {
 	list := make([]Status, 0, 8)
 	for _, l := range t.all() {
@@ -71,8 +71,8 @@ func (t *Transport) Connected(to uint64) bool {
 	return l != nil && l.status().Connected
 }
 
-// Seceded tells that a member has refused this node because gesta recover made a cluster of its own of it, which continues the data of this
-// one. It holds until the member accepts this node again, or is no member any more.
+// Seceded reports whether a member has rejected this node because gesta recover turned it into a new cluster that
+// continues this cluster's data. It stays true until the member accepts this node again or is removed.
 func (t *Transport) Seceded(member uint64) bool {
 	t.mu.RLock()
 	l := t.links[member]

@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	// What waits for a peer at most. Control messages are small; entries are shared with the log's own cache, and Raft itself
-	// stops a little before.
+	// Queue limits per peer. Control messages are small. Queued entries share memory with the log's cache, and Raft's
+	// own flow control stops slightly below the limit.
 	controlQueue = 4 * limits.MiB
 	logQueue     = 64 * limits.MiB
-	// frameBytes is what a frame gathers: beyond it a larger one no longer pays. One message may be larger.
+	// frameBytes is the target frame size, beyond which batching brings no benefit. A single message may be larger.
 	frameBytes = 1 * limits.MiB
-	// frameMessages bounds a frame of small ones.
+	// frameMessages limits the number of messages in a frame.
 	frameMessages = 4096
-	// handshakeWait is how long a peer may take to connect and answer.
+	// handshakeTimeout is how long a peer may take to connect and respond.
 	handshakeWait = 2 * time.Second
 	firstBackoff  = 50 * time.Millisecond
 	lastBackoff   = time.Second
-	// largestHealth bounds what is told every second.
+	// maxHealthBytes limits the health report, which is sent every second.
 	largestHealth = 64 * limits.KiB
 )
 
-// lane sends the messages of one class to one peer.
+// lane sends the Raft messages of one class to one peer.
 type lane struct {
 	link  *link
 	class Class
@@ -44,18 +44,18 @@ type lane struct {
 	queue   []envelope
 	bytes   int64
 	dropped uint64
-	// due are what the next frame brings besides messages.
-	ping   uint64 // 0: none
-	health []byte // nil: none
-	// groups that were sent entries, and those that were sent a snapshot, since the connection stands
+	// Items to send with the next frame, in addition to messages.
+	ping   uint64 // 0 if none
+	health []byte // nil if none
+	// Groups that were sent entries or a snapshot on the current stream.
 	entries, snapshots map[uint32]bool
-	// cut ends the stream that stands; nil: none does
+	// cancel ends the current stream. It is nil while disconnected.
 	cut context.CancelCauseFunc
-	// addr is where the last attempt went
+	// addr is the address of the last connection attempt.
 	addr string
-	// waiting is since when a ping has no answer; zero: none is out
+	// pingPendingSince is the time of the oldest unanswered ping, or zero if there is none.
 	waiting time.Time
-	// the newest ping that was sent, and when
+	// Number and send time of the latest ping.
 	number uint64
 	sent   time.Time
 	wake   chan struct{}
@@ -72,7 +72,7 @@ func (n *lane) nudge() {
 	}
 }
 
-// put queues a message, or drops it when the queue is full.
+// put queues a message, or drops it if the queue is full or the message is too large.
 func (n *lane) put(group uint32, m *raftpb.Message) {
 	e := envelope{group, m, sizeOf(m)}
 	n.mu.Lock()
@@ -91,7 +91,7 @@ func (n *lane) put(group uint32, m *raftpb.Message) {
 	n.nudge()
 }
 
-// run keeps a stream to the peer until the link ends.
+// run maintains a stream to the peer, reconnecting with backoff, until the link is closed.
 func (n *lane) run() {
 	defer n.link.wg.Done()
 	wait := firstBackoff
@@ -112,7 +112,7 @@ func (n *lane) run() {
 	n.clear()
 }
 
-// errs of an attempt.
+// Reasons why a connection attempt or a stream ended.
 var (
 	errNoAnswer = errors.New("peer did not respond in time")
 	errSilent   = errors.New("peer stopped sending heartbeats")
@@ -123,7 +123,7 @@ var (
 	errMoved    = errors.New("peer advertised a new address")
 )
 
-// attempt connects and sends until the stream breaks. Stood tells that it was accepted.
+// attempt connects and sends until the stream breaks. It reports whether the peer accepted the stream.
 func (n *lane) attempt() (stood bool, err error) {
 	addr, ok := n.link.address()
 	if !ok {
@@ -160,7 +160,7 @@ func (n *lane) attempt() (stood bool, err error) {
 	return true, because(ctx, err)
 }
 
-// because is why a context was ended on purpose, or else what was returned.
+// causeOr returns the cause of ctx if it was canceled with one, and err otherwise.
 func because(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		return cause
@@ -181,7 +181,7 @@ func (n *lane) up(cut context.CancelCauseFunc) {
 	n.link.standing(n.class)
 }
 
-// down tells of what the end of a stream, or of an attempt, may have lost.
+// down handles the end of a stream or a failed attempt, and reports the messages that may have been lost.
 func (n *lane) down(stood bool, err error) {
 	n.mu.Lock()
 	n.cut, n.ping, n.health = nil, 0, nil
@@ -199,7 +199,7 @@ func (n *lane) down(stood bool, err error) {
 	n.link.fallen(n.class, stood, err)
 }
 
-// clear drops what waits.
+// clear drops all queued messages.
 func (n *lane) clear() {
 	n.mu.Lock()
 	queue := n.queue
@@ -211,7 +211,7 @@ func (n *lane) clear() {
 	}
 }
 
-// send sends frames of what has gathered until the stream breaks.
+// send sends queued messages in frames until the stream breaks.
 func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 	first := true
 	for {
@@ -232,7 +232,7 @@ func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 		if err := stream.SendMsg(sealed(frame)); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		} else if err != nil {
-			<-ctx.Done() // what receives knows why
+			<-ctx.Done() // receive cancels ctx with the actual error
 			return ctx.Err()
 		}
 		if told := n.link.t.o.Listener.Sent; told != nil && messages > 0 {
@@ -241,7 +241,8 @@ func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 	}
 }
 
-// take gives the next frame: what is due, and the messages that wait, up to a frame's size. Nil: there is nothing.
+// nextFrame encodes the pending ping and health report, and queued messages up to the frame size. It returns nil if
+// there is nothing to send.
 func (n *lane) take(first bool) (frame *[]byte, messages int, err error) {
 	batch, size, ping, health := n.due()
 	if len(batch) == 0 && ping == 0 && health == nil && !first {
@@ -264,7 +265,7 @@ func (n *lane) take(first bool) (frame *[]byte, messages int, err error) {
 		}
 	}
 	*frame = b
-	clear(batch) // the queue's array may live on
+	clear(batch) // the queue may still reference the array
 	return frame, len(batch), nil
 }
 
@@ -279,7 +280,7 @@ func (n *lane) due() (batch []envelope, size int, ping uint64, health []byte) {
 	}
 	batch, n.queue = n.queue[:k:k], n.queue[k:]
 	if len(n.queue) == 0 {
-		n.queue = nil // the batch keeps the array
+		n.queue = nil // leave the array to the batch
 	}
 	n.bytes -= int64(size)
 	ping, health = n.ping, n.health
@@ -302,7 +303,7 @@ func (n *lane) note(e envelope) {
 	}
 }
 
-// receive takes the answers to pings until the stream ends, and ends it for the sender.
+// receive processes pongs until the stream ends, and then cancels the sender.
 func (n *lane) receive(stream grpc.ClientStream, cut context.CancelCauseFunc) {
 	for {
 		var in rpc.Received
@@ -347,5 +348,5 @@ func (n *lane) load() (bytes int64, dropped uint64) {
 	return n.bytes, n.dropped
 }
 
-// bothWays is what a client tells gRPC of a stream.
+// bidiStreamDesc is the descriptor with which all client streams are opened.
 var bothWays = grpc.StreamDesc{ClientStreams: true, ServerStreams: true}

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// link is this node's way to one other incarnation: its lanes of messages, the connections for everything else, and what is
-// known of it.
+// link holds this node's outbound state for one peer incarnation: the lanes for Raft messages, the connections for all
+// other traffic, and the connection status.
 type link struct {
 	t       *Transport
 	to      uint64
@@ -23,16 +23,16 @@ type link struct {
 	wg      sync.WaitGroup
 	control *lane
 	log     *lane
-	// two ways for calls: commits do not wait for room that commands hold
+	// Separate forwarders, so that commands cannot use up the in-flight limit of commits.
 	commits, commands *forwards
 
 	mu sync.Mutex
-	// conns are those of work and bulk, made when they are first needed.
+	// conns holds the Work and Bulk connections, which are created on first use.
 	conns map[Class]connection
-	addr  string // where conns lead
-	// what Status tells
+	addr  string // address of conns
+	// Fields reported in Status.
 	connected bool
-	away      time.Time // when it was last lost, or not reached
+	away      time.Time // time of the last disconnect or failed attempt
 	since     time.Time
 	why       string
 	clock     estimate
@@ -40,7 +40,7 @@ type link struct {
 	process   string
 }
 
-// connection is one of work or bulk.
+// connection is a Work or Bulk connection.
 type connection struct {
 	*grpc.ClientConn
 	made time.Time
@@ -61,17 +61,17 @@ func (l *link) start() {
 	go l.log.run()
 }
 
-// close ends everything to the peer and waits until it has ended.
+// close ends all traffic to the peer and waits for the link's goroutines.
 func (l *link) close() {
 	l.commits.shut()
 	l.commands.shut()
 	l.end()
 	l.hangUp()
 	l.wg.Wait()
-	l.hangUp() // what began in between
+	l.hangUp() // close connections opened in the meantime
 }
 
-// address tells where the peer listens now, and drops connections that lead to where it no longer does.
+// address resolves the peer's current address. If it has changed, address closes the connections to the old one.
 func (l *link) address() (addr string, ok bool) {
 	addr, ok = l.t.o.Resolver(l.to)
 	l.mu.Lock()
@@ -84,7 +84,7 @@ func (l *link) address() (addr string, ok bool) {
 	return addr, ok
 }
 
-// conn gives the connection for a class.
+// conn returns the connection for a class.
 func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 	addr, ok := l.address()
 	if !ok {
@@ -106,10 +106,10 @@ func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 	return c, nil
 }
 
-// hangUp closes the connections of work and bulk: what is on them ends, and what comes next connects anew.
+// closeConns closes the Work and Bulk connections. Calls on them fail, and later calls reconnect.
 func (l *link) hangUp() { l.leave(time.Now()) }
 
-// leave closes those that were made up to a moment.
+// closeConnsUpTo closes the Work and Bulk connections that were created at or before a time.
 func (l *link) leave(upTo time.Time) {
 	var old []connection
 	l.mu.Lock()
@@ -125,13 +125,14 @@ func (l *link) leave(upTo time.Time) {
 	}
 }
 
-// open opens a stream and waits until the peer has accepted it. Question is all that is sent on one that only the peer sends on.
+// open opens a stream and waits until the peer accepts it. For a server-streaming call, request is its only message;
+// otherwise it is nil.
 func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, question any) (grpc.ClientStream, error) {
 	stream, err := conn.NewStream(l.t.addressed(ctx, l.to), &bothWays, method)
 	if err != nil {
 		return nil, err
 	}
-	if question != nil { // Header tells what went wrong
+	if question != nil { // Header reports any error
 		_ = stream.SendMsg(question)
 		_ = stream.CloseSend()
 	}
@@ -139,7 +140,7 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, q
 	if err != nil {
 		return nil, err
 	}
-	if md == nil { // it ended without one
+	if md == nil { // the stream ended without a header
 		return nil, stream.RecvMsg(&peerv1.Pong{})
 	}
 	h, err := l.t.answered(md, l.to)
@@ -164,14 +165,14 @@ func (l *link) sleep(d time.Duration) bool {
 	}
 }
 
-// standing tells that a lane's stream was accepted.
+// onConnected records that the peer accepted a lane's stream.
 func (l *link) standing(class Class) {
 	if class == Control {
 		l.mu.Lock()
 		away := l.away
 		l.connected, l.since, l.why, l.seceded = true, time.Now(), "", false
 		l.mu.Unlock()
-		l.leave(away) // it may lead to a process that is no more
+		l.leave(away) // older connections may lead to a process that has exited
 		l.t.once.forget("link " + hex(l.to))
 		l.t.once.forget("seceded " + hex(l.to))
 		l.t.log.Info("connected to peer", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
@@ -181,7 +182,7 @@ func (l *link) standing(class Class) {
 	}
 }
 
-// fallen tells that a lane's stream ended, or was not accepted.
+// onDisconnected records that a lane's stream ended or was not accepted.
 func (l *link) fallen(class Class, stood bool, err error) {
 	if told := l.t.o.Listener.Lost; told != nil && stood {
 		told(l.to, class, err)
@@ -196,12 +197,12 @@ func (l *link) fallen(class Class, stood bool, err error) {
 	l.away, l.why = time.Now(), trouble(err)
 	next := detailOf(err, successor)
 	seceded := next != "" && next != l.t.self.Load().Cluster
-	l.seceded = l.seceded || seceded // also while it is down
+	l.seceded = l.seceded || seceded // stays set while the peer is down
 	addr := l.addr
 	l.mu.Unlock()
 	who := append(named(l.t.nodeOf(l.to), l.to), "addr", addr, "error", trouble(err))
 	switch {
-	case reasonOf(err) == forming, errors.Is(err, errMoved): // it is tried there at once
+	case reasonOf(err) == forming, errors.Is(err, errMoved): // the new address is tried immediately
 		return
 	case seceded:
 		l.t.once.say(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(who, "cluster", next)...)
@@ -213,8 +214,8 @@ func (l *link) fallen(class Class, stood bool, err error) {
 	}
 }
 
-// said tells that the peer itself ended a stream. Otherwise its way here is broken, perhaps for all connections, and one on which
-// nothing waits to be sent, but answers are waited for, would not notice by itself.
+// endedByPeer reports whether the peer itself ended a stream. Otherwise the network path is broken, possibly for all
+// connections, and a connection that is only waiting for replies would not detect that.
 func said(err error) bool {
 	var word *errs.Error
 	return errors.Is(err, errEnded) || errors.As(err, &word)
@@ -222,7 +223,7 @@ func said(err error) bool {
 
 func (l *link) heard(now time.Time) { l.t.noteHeard(l.to, now) }
 
-// pulse keeps watch over the lanes. A peer that is silent on one connection is taken to be so on all.
+// heartbeat pings the lanes and expires calls. If the control lane times out, all connections to the peer are closed.
 func (l *link) pulse(now time.Time, paused time.Duration, number uint64, health []byte) {
 	if agreed := l.t.o.Agreed; agreed != nil {
 		if addr, known := agreed(l.to); known {
@@ -259,14 +260,14 @@ func (l *link) status() Status {
 	return s
 }
 
-// estimate is what the newest round trips tell of a peer's clock.
+// clockEstimate estimates a peer's clock offset from recent round trips.
 type estimate struct {
 	took, ahead [8]time.Duration
 	n           int
 }
 
-// add takes a round trip: the peer's clock was ahead by that much, give or take half of took. One that contradicts the best
-// before it tells that a clock was moved, and begins anew.
+// add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of took. A
+// sample that contradicts the best earlier one means that a clock has jumped, and resets the estimate.
 func (e *estimate) add(took, ahead time.Duration) {
 	if t, a := e.best(); e.n > 0 && (ahead-a).Abs() > (took+t)/2+time.Millisecond {
 		e.n = 0
@@ -276,7 +277,7 @@ func (e *estimate) add(took, ahead time.Duration) {
 	e.n++
 }
 
-// best is the shortest.
+// best returns the sample with the shortest round trip.
 func (e *estimate) best() (took, ahead time.Duration) {
 	for i := range min(e.n, len(e.took)) {
 		if i == 0 || e.took[i] < took {

@@ -8,10 +8,10 @@ import (
 	"sync"
 )
 
-// mostRemembered bounds what is remembered of what was said.
+// maxLoggedKeys limits the number of keys that a dedupLogger remembers.
 const mostRemembered = 1024
 
-// once logs what would else be logged with every attempt.
+// dedupLogger logs a message once per key instead of on every retry.
 type once struct {
 	log  *slog.Logger
 	mu   sync.Mutex
@@ -35,7 +35,7 @@ func (o *once) say(level slog.Level, key, text string, args ...any) {
 	}
 }
 
-// named are the log's fields for a peer, which may not have told its name yet.
+// peerLogFields returns the log fields for a peer, whose node ID may not be known yet.
 func named(node string, incarnation uint64) []any {
 	fields := []any{"incarnation", hex(incarnation)}
 	if node == "" {
@@ -44,7 +44,7 @@ func named(node string, incarnation uint64) []any {
 	return append([]any{"node", node}, fields...)
 }
 
-// forget lets what begins with key be said again.
+// forget allows messages whose keys have the given prefix to be logged again.
 func (o *once) forget(key string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

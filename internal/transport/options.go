@@ -12,66 +12,69 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Self is who a node is to its peers.
+// Self is the identity that a node presents to its peers.
 type Self struct {
-	// Cluster may be empty until SetCluster.
+	// Cluster may be empty until SetCluster is called.
 	Cluster string
 	Node    string
-	// Incarnation is the node's number in every Raft group, never 0.
+	// Incarnation is the node's ID in every Raft group. It is never 0.
 	Incarnation uint64
-	// Feature is the highest feature level this release can take part in.
+	// Feature is the highest feature level that this release supports.
 	Feature uint32
-	// Version is the release, for people.
+	// Version is the release, for display.
 	Version string
 }
 
-// Resolver tells where an incarnation listens, host:port. It is asked before every connection, and must be quick. What it does
-// not know is not a member: nothing is sent to it.
+// Resolver returns the host:port of an incarnation. It is called before every connection attempt and must be fast. An
+// incarnation that it does not know is not a member, and nothing is sent to it.
 type Resolver func(incarnation uint64) (addr string, ok bool)
 
-// Options is what a transport is made of.
+// Options configures a Transport.
 type Options struct {
 	Self     Self
 	Resolver Resolver
-	// Agreed, which may be nil, tells where an incarnation is by its own word and the cluster's: a connection to elsewhere is given up. The word
-	// of one that asks, who may be a copy, is not enough for that.
+	// Agreed optionally returns the address on which an incarnation and the cluster agree. Connections to any other
+	// address are closed. A caller's own claim is not enough for that, because the caller may be a clone.
 	Agreed  Resolver
 	Handler Handler
-	// TLS, which may be nil, gives, for each connection, this node's certificate and whom it trusts (ClientCAs, RootCAs; one serves for both). Both ends
-	// must have certificates.
+	// TLS optionally returns this node's certificate and trusted CAs, and is called for each connection. If only one of
+	// ClientCAs and RootCAs is set, it is used for both. Both ends must present certificates.
 	TLS func() *tls.Config
-	// Plain has plain text taken beside TLS, and peers reached so that have no TLS, unless Prove refuses it.
+	// Plain accepts plaintext connections in addition to TLS, and falls back to plaintext for peers without TLS, unless
+	// Prove rejects plaintext.
 	Plain  bool
 	Limits *limits.Limits
 	// Logger may be nil.
 	Logger   *slog.Logger
 	Listener *Listener
-	// Clock tells peers the time, and holds the deadlines of commits against it; nil: the machine's.
+	// Clock provides the time reported to peers and used for commit deadlines. It defaults to the system clock.
 	Clock clock.Clock
-	// Dial connects to where the resolver says; nil: by TCP.
+	// Dial connects to an address from the resolver. It defaults to TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Level is the feature level in force in the cluster, as this node knows it: a peer that cannot take part is refused. Nil: 0.
+	// Level returns the cluster's active feature level as this node knows it. Peers that do not support it are
+	// rejected. If nil, the level is 0.
 	Level func() uint32
-	// Admit, which may be nil, refuses a peer that means this incarnation: one that was removed, or one under another's node id.
+	// Admit optionally rejects a peer that addresses this incarnation, for example one that was removed or that uses
+	// another node's ID.
 	Admit func(Peer) error
-	// Prove, which may be nil, refuses a caller by what its connection has proved; shown is nil for one in plain text.
+	// Prove optionally rejects a caller based on its TLS state, which is nil for a plaintext connection.
 	Prove func(ctx context.Context, shown *tls.ConnectionState) error
-	// Heard, which may be nil, is given every peer's health as it comes. It must be quick.
+	// Heard optionally receives each peer's health report as it arrives. It must be fast.
 	Heard func(from uint64, health []byte, at time.Time)
-	// Where makes a condition of its text, for reads that peers ask for; nil: such reads are refused.
+	// Where compiles the filter expression of a peer's read. If nil, such reads are rejected.
 	Where func(text string) (event.Predicate, error)
-	// Latest migrates the events of reads that ask for it; nil: such reads are refused.
+	// Latest returns the migrator for reads that request the latest schema version. If nil, such reads are rejected.
 	Latest func() (event.Migrator, error)
 }
 
-// Class is what a connection between two nodes is for: what is in one never waits for what is in another.
+// Class is a traffic class. Each class has its own connection, so traffic in one never waits for another.
 type Class uint8
 
-// The classes.
+// Traffic classes.
 const (
-	// Control carries heartbeats, votes, acknowledgements and health.
+	// Control carries heartbeats, votes, acknowledgments and health reports.
 	Control Class = iota
-	// Log carries entries.
+	// Log carries log entries and snapshots.
 	Log
 	// Work carries calls, commits and reads.
 	Work
@@ -84,49 +87,50 @@ func (c Class) String() string {
 	return [...]string{"control", "log", "work", "bulk"}[c]
 }
 
-// Listener hears what a transport does. Every field may be nil; none may block.
+// Listener holds callbacks for metrics. Any of them may be nil, and none may block.
 type Listener struct {
-	// Connected and Lost tell of the streams of messages to a peer; err says why.
+	// Connected and Lost are called when a message stream to a peer is established and when it ends.
 	Connected func(to uint64, class Class)
 	Lost      func(to uint64, class Class, err error)
-	// Sent and Received tell of frames of messages.
+	// Sent and Received are called for each frame of messages.
 	Sent     func(to uint64, class Class, messages, bytes int)
 	Received func(from uint64, class Class, messages, bytes int)
-	// Dropped tells of messages that were not sent: the queue was full, or there was no connection.
+	// Dropped is called for messages that were not sent because the queue was full or there was no connection.
 	Dropped func(to uint64, class Class, messages int)
-	// Refused tells of a peer that was turned away: "cluster", "forming", "addressee", "node", "protocol", "feature", "certificate" or "admission".
+	// Refused is called when a peer is rejected. The reason is "cluster", "forming", "addressee", "node", "protocol",
+	// "feature", "certificate" or "admission".
 	Refused func(reason string)
-	// RoundTrip tells of each round trip on the control stream.
+	// RoundTrip is called for each ping round trip on the control stream.
 	RoundTrip func(to uint64, took time.Duration)
-	// Forwarded tells of a commit that was sent to a leader, and how it ended.
+	// Forwarded is called with the result of each commit forwarded to a leader.
 	Forwarded func(to uint64, bytes int, err error)
-	// Fetched and Served tell of the bytes of files.
+	// Fetched and Served are called with the number of file bytes received and sent.
 	Fetched func(bytes int)
 	Served  func(bytes int)
 }
 
-// Status is a peer as the transport sees it.
+// Status describes the transport's view of a peer.
 type Status struct {
 	Incarnation uint64
-	// Node, Feature, Level and Version are as the peer said last; empty before it did.
+	// Node, Feature, Level and Version come from the peer's latest handshake, and are empty before the first.
 	Node           string
 	Feature, Level uint32
 	Version        string
 	Addr           string
-	// Connected reports whether messages can be sent: the control stream stands.
+	// Connected reports whether the control stream is up, so that messages can be sent.
 	Connected bool
-	// Since is when Connected last changed; Reason why it is not connected, for people.
+	// Since is when Connected last changed. Reason is a human-readable cause of a disconnect.
 	Since  time.Time
 	Reason string
-	// RoundTrip is the shortest of the newest few round trips, ClockOffset how far the peer's clock was ahead then: right to within
-	// half of RoundTrip. Both are 0 before the first.
+	// RoundTrip is the shortest recent round trip. ClockOffset is how far the peer's clock was ahead during it,
+	// accurate to half of RoundTrip. Both are 0 before the first round trip.
 	RoundTrip, ClockOffset time.Duration
-	// QueuedBytes wait to be sent; Dropped messages were not.
+	// QueuedBytes is the size of the messages waiting to be sent. Dropped counts the messages that were discarded.
 	QueuedBytes int64
 	Dropped     uint64
-	// LastHeard is when anything came from the peer, zero for never.
+	// LastHeard is when anything was last received from the peer, or zero if never.
 	LastHeard time.Time
-	// Health is the newest that came, at HealthAt; nil for none.
+	// Health is the latest health report, received at HealthAt, or nil if there is none.
 	Health   []byte
 	HealthAt time.Time
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// What nodes say to each other is described as package wire does it; the messages are those of peer.proto.
+// The functions in this file use package wire to both encode and decode the messages of peer.proto.
 
-// place is a field with a position.
+// positionField encodes or decodes a position.
 func place(c *wire.Codec, number uint32, p *position.Position) {
 	if !c.Open(number, true) {
 		return
@@ -24,7 +24,7 @@ func place(c *wire.Codec, number uint32, p *position.Position) {
 	c.Close()
 }
 
-// small is a field with a number that must not be cut.
+// uint32Field encodes or decodes a uint32, and fails instead of truncating a larger value.
 func small(c *wire.Codec, number uint32, v *uint32) {
 	n := uint64(*v)
 	if wire.Number(c, number, &n); n > math.MaxUint32 {
@@ -33,7 +33,7 @@ func small(c *wire.Codec, number uint32, v *uint32) {
 	*v = uint32(n)
 }
 
-// payload is a field with one, if there is one.
+// payloadField encodes or decodes an optional payload.
 func payload(c *wire.Codec, number uint32, p **event.Payload) {
 	if c.Open(number, *p != nil) {
 		wire.Payload(c, wire.Made(c, p))
@@ -41,7 +41,7 @@ func payload(c *wire.Codec, number uint32, p **event.Payload) {
 	}
 }
 
-// carried is a field with a state, if there is one.
+// stateField encodes or decodes an optional snapshot.
 func carried(c *wire.Codec, number uint32, s **event.State) {
 	if !c.Open(number, *s != nil) {
 		return
@@ -61,7 +61,7 @@ func carriedState(c *wire.Codec, state *event.State) {
 	}
 }
 
-// fromPeer is how messages of peers are read.
+// peerDecodeOptions defines how unknown fields in peer messages are handled.
 var fromPeer = wire.Options{Unknown: func(message string, number, _ int) error {
 	switch message {
 	case "position", "payload", "state":
@@ -76,7 +76,7 @@ var fromPeer = wire.Options{Unknown: func(message string, number, _ int) error {
 	return nil
 }}
 
-// readError is the error about a message of a peer that cannot be read.
+// readError returns the decoding error of a peer message, if any.
 func readError(c *wire.Codec) error {
 	if c.Err() == wire.ErrMalformed {
 		return malformed("a message")

@@ -5,10 +5,10 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// pool holds frames: a few messages, a usual batch, a chunk of a file, and the largest that are common.
+// pool holds frame buffers, sized for a few messages, a typical batch, a file chunk and the largest common frames.
 var pool = buffers.New(4<<10, 16<<10, 64<<10, 320<<10, 1<<20+64<<10, 4<<20)
 
-// newFrame gives room for a frame of about n bytes; the frame may grow beyond.
+// newFrame returns an empty buffer for a frame of about n bytes. The frame may grow beyond that.
 func newFrame(n int) *[]byte {
 	b := pool.Get(n)
 	*b = (*b)[:0]

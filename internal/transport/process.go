@@ -9,11 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// processHeader names the process beside its hello, in both directions: a cloned machine runs with a copy of a node's
-// data folder, and says that it is that node. Nodes of the first release send none.
+// processHeader carries a random process ID with the handshake, in both directions. It detects a cloned machine that
+// runs on a copy of a node's data directory and claims to be that node. The first release does not send it.
 const processHeader = "gesta-process"
 
-// twice is the reason for which such a process is turned away.
+// reasonDuplicateNode is the reason with which such a clone is rejected.
 const twice = "node"
 
 func newProcess() string { return rand.Text() }
@@ -25,8 +25,8 @@ func processOf(md metadata.MD) string {
 	return ""
 }
 
-// alive refuses a process while another one answers as the same incarnation at the node's address. After a restart the
-// old one does not, or is noticed to be silent within a moment, and the new one tries again.
+// checkUniqueProcess rejects a process while a different one responds as the same incarnation at the node's address.
+// After a normal restart, the old process is gone or is soon detected as unresponsive, and the new one retries.
 func (t *Transport) alive(md metadata.MD, h *peerv1.Hello) error {
 	t.mu.RLock()
 	l := t.links[h.GetIncarnation()]

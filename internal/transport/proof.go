@@ -14,20 +14,20 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// reception are the credentials of the server's side, which know the connections that have come in.
+// trackingCredentials wraps server credentials to track the accepted connections.
 type reception struct {
 	credentials.TransportCredentials
-	open *sync.Map // of *visitor
+	open *sync.Map // set of *inboundConn
 }
 
-// visitor is a connection that has come in, with what it has proved.
+// inboundConn is an accepted connection with its authentication state.
 type visitor struct {
 	net.Conn
 	info credentials.AuthInfo
 	open *sync.Map
 }
 
-// Close is that of net.Conn.
+// Close implements net.Conn.
 func (v *visitor) Close() error {
 	v.open.Delete(v)
 	return v.Conn.Close()
@@ -44,7 +44,7 @@ func (t *Transport) reception() credentials.TransportCredentials {
 	return reception{by, &t.visitors}
 }
 
-// ServerHandshake remembers who has come.
+// ServerHandshake performs the handshake and registers the connection.
 func (i reception) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := i.TransportCredentials.ServerHandshake(raw)
 	if err != nil {
@@ -55,10 +55,10 @@ func (i reception) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo
 	return v, info, nil
 }
 
-// Clone has nothing to copy.
+// Clone returns the receiver, so that clones share the set of connections.
 func (i reception) Clone() credentials.TransportCredentials { return i }
 
-// Review ends the connections of those that Options.Prove refuses by now.
+// Review closes the inbound connections that Options.Prove now rejects.
 func (t *Transport) Review(ctx context.Context) {
 	if t.o.Prove == nil {
 		return
@@ -71,7 +71,7 @@ func (t *Transport) Review(ctx context.Context) {
 	})
 }
 
-// proved refuses a caller whose connection does not prove enough.
+// authenticate rejects a caller whose connection does not satisfy Options.Prove.
 func (t *Transport) proved(ctx context.Context) error {
 	if t.o.Prove == nil {
 		return nil
@@ -86,7 +86,7 @@ func (t *Transport) proved(ctx context.Context) error {
 	return nil
 }
 
-// secured is what TLS has proved; nil for plain text.
+// tlsState returns the TLS state of a connection, or nil for plaintext.
 func secured(info credentials.AuthInfo) *tls.ConnectionState {
 	if of, ok := info.(credentials.TLSInfo); ok {
 		return &of.State

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// pull is a stream that a peer sends after one request: a read or a file.
+// pull is a server-streaming call to a peer, used for reads and file transfers.
 type pull struct {
 	stream grpc.ClientStream
 	to     uint64
@@ -23,7 +23,8 @@ type pull struct {
 	once   sync.Once
 }
 
-// pull opens one and waits until the peer has accepted it, or ctx ends. It lives beyond ctx, until close, or the link's end.
+// openPull starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives ctx, and
+// ends when it or its link is closed.
 func (t *Transport) pull(ctx context.Context, to uint64, class Class, method string, q any) (*pull, error) {
 	l, err := t.way(to)
 	if err != nil {
@@ -55,7 +56,7 @@ func (t *Transport) pull(ctx context.Context, to uint64, class Class, method str
 
 func (p *pull) close() { p.once.Do(p.cancel) }
 
-// ended makes of a stream's end what a caller is told: io.EOF, what the peer said, or unavailable.
+// translateError converts the error that ended the stream to io.EOF, the peer's own error, TooLarge or Unavailable.
 func (p *pull) ended(err error, what string) error {
 	var e *errs.Error
 	switch {

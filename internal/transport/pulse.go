@@ -2,13 +2,13 @@ package transport
 
 import "time"
 
-// How long a ping may stay without an answer. Behind entries it waits for what is on its way before it.
+// Ping timeouts. The log lane's is longer because its pings queue behind entries.
 const (
 	controlSilence = 2 * time.Second
 	logSilence     = 5 * time.Second
 )
 
-// answered takes the answer to the newest ping; older ones do not count.
+// onPong handles a pong. Only a pong for the latest ping is used to measure the round trip.
 func (n *lane) answered(number uint64, unixNanos int64) {
 	now := time.Now()
 	n.mu.Lock()
@@ -22,7 +22,8 @@ func (n *lane) answered(number uint64, unixNanos int64) {
 	}
 }
 
-// pulse asks for a ping, and cuts a stream that is silent. Paused is how long this process itself stood still.
+// heartbeat schedules a ping, or cancels the stream if an earlier ping has timed out. The paused argument is how long
+// this process itself was stalled, which does not count toward the timeout.
 func (n *lane) pulse(now time.Time, paused time.Duration, number uint64, health []byte) (silent bool) {
 	n.mu.Lock()
 	cut := n.cut
@@ -54,7 +55,8 @@ func (n *lane) pulse(now time.Time, paused time.Duration, number uint64, health 
 	return silent
 }
 
-// follow ends a stream to where the peer was before: what it says of its address is tried at once, and not when a connection breaks.
+// reconnectIfMoved cancels a stream to the peer's previous address, so that the new address is tried immediately
+// instead of after the connection breaks.
 func (n *lane) follow(addr string) {
 	n.mu.Lock()
 	cut, moved := n.cut, n.addr != addr
@@ -64,7 +66,7 @@ func (n *lane) follow(addr string) {
 	}
 }
 
-// tell sends this node's health with what goes out next.
+// queueHealth schedules this node's health report for the next frame.
 func (n *lane) tell(health []byte) {
 	n.mu.Lock()
 	if n.cut != nil {

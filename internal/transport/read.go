@@ -16,9 +16,9 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// Read begins a read of a shard at an incarnation that has a replica of it. What the replica refuses is refused here. A
-// connection that breaks ends the reader with unavailable: the read can go on elsewhere from the last batch's position.
-// The context is for the beginning alone.
+// Read starts a read of a shard on a peer that has a replica of it, and returns the replica's error if it rejects the
+// read. If the connection breaks, the reader fails with Unavailable, and the read can resume on another node from the
+// last batch's position. The context applies only to starting the read.
 func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	q, err := readRequest(shard, &spec)
 	if err != nil {
@@ -33,7 +33,7 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 	return r, nil
 }
 
-// readRequest says a spec in the protocol's words.
+// readRequest converts a ReadSpec to its wire message.
 func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error) {
 	q := &peerv1.ReadRequest{
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
@@ -51,7 +51,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 	return q, nil
 }
 
-// readSpec is readRequest turned round.
+// readSpec is the inverse of readRequest.
 func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err error) {
 	if len(q.ProtoReflect().GetUnknown()) > 0 {
 		return spec, errs.New(errs.Unsupported, "read request has a field that this version does not support; upgrade this node")
@@ -124,7 +124,7 @@ func sendAll(ctx context.Context, stream grpc.ServerStream, r event.Reader) erro
 	}
 }
 
-// batch describes a ReadResponse.
+// batchFields encodes or decodes a ReadResponse.
 func batch(c *wire.Codec, b *event.Batch) {
 	for c.Fields("frame") {
 		c.List(1, &b.Events)
@@ -136,7 +136,7 @@ func batch(c *wire.Codec, b *event.Batch) {
 	}
 }
 
-// batchFrame is a ReadResponse. Each event's bytes are copied once, as they are.
+// batchFrame encodes a batch as a ReadResponse. Each event's bytes are copied once, unchanged.
 func batchFrame(b *event.Batch) rpc.Encoded {
 	size := 64 + len(b.Unmigrated.First)
 	for _, e := range b.Events {
@@ -149,7 +149,7 @@ func batchFrame(b *event.Batch) rpc.Encoded {
 	return sealed(f)
 }
 
-// decodeBatch reads a ReadResponse; the events are parts of b.
+// decodeBatch decodes a ReadResponse. The events alias b.
 func decodeBatch(b []byte, events [][]byte) (event.Batch, error) {
 	o := fromPeer
 	o.Share = true
@@ -158,15 +158,15 @@ func decodeBatch(b []byte, events [][]byte) (event.Batch, error) {
 	return read, readError(&c)
 }
 
-// reader gives the batches of a read that is elsewhere. A goroutine receives, one frame ahead, so that Next can end
-// with its context and be called again.
+// reader returns the batches of a remote read. A goroutine receives one frame ahead, so that Next can return when its
+// context ends and be called again.
 type reader struct {
 	pull   *pull
 	t      *Transport
 	frames chan rpc.Received
 	held   rpc.Received
 	events [][]byte
-	err    error // why frames was closed; read after it was
+	err    error // set before frames is closed
 }
 
 func (r *reader) start() {
@@ -207,7 +207,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	return b, err
 }
 
-// Close ends the read and waits until nothing of it is left.
+// Close ends the read and waits for its goroutine.
 func (r *reader) Close() {
 	r.pull.close()
 	for f := range r.frames {

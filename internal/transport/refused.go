@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	// refusedFor is how long a refusal is told of: a node that is refused tries again each second.
+	// refusalTTL is how long a rejection is listed. A rejected node retries every second.
 	refusedFor = 10 * time.Second
-	// mostRefused bounds how many are remembered.
+	// maxRefusals limits the number of rejections that are remembered.
 	mostRefused = 16
 )
 
-// Refusal is a node that was turned away lately.
+// Refusal describes a recently rejected node.
 type Refusal struct {
 	Node, Addr string
-	Why        string // with what to do
+	Why        string // includes the remedy
 	At         time.Time
 }
 
-// refusals are the newest, by node and reason.
+// refusals holds the latest rejection for each node and reason.
 type refusals struct {
 	mu  sync.Mutex
 	all map[string]Refusal
@@ -43,7 +43,7 @@ func (r *refusals) add(from Peer, why string) {
 	r.all[key] = Refusal{from.Node, from.Addr, why, now}
 }
 
-// Refused lists the nodes that this one has turned away lately, by name.
+// Refused returns the nodes that this node has recently rejected, ordered by node ID.
 func (t *Transport) Refused() []Refusal {
 	t.refused.mu.Lock()
 	defer t.refused.mu.Unlock()

@@ -12,18 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// remoteWait bounds questions that come without a context.
+// remoteTimeout limits requests from methods that take no context.
 const remoteWait = 5 * time.Second
 
-// RemoteShard is a shard whose replica is at another node. Its methods are those of a shard here; what they fail with besides is
-// no_leader when nobody is known to have it, and unavailable when that node cannot be reached.
+// RemoteShard implements event.Log for a shard whose replica is on another node. In addition to a local shard's errors,
+// its methods return NoLeader if no node is known to have the shard, and Unavailable if that node is unreachable.
 type RemoteShard struct {
 	t      *Transport
 	number uint32
 	at     func() (incarnation uint64, ok bool)
 }
 
-// RemoteShard gives a shard that is elsewhere; at tells, at every call, who leads it or has a replica. It must be quick.
+// RemoteShard returns a proxy for a shard on another node. Each request calls at, which must be fast, to find the
+// leader or another replica.
 func (t *Transport) RemoteShard(number uint32, at func() (incarnation uint64, ok bool)) event.Log {
 	return &RemoteShard{t: t, number: number, at: at}
 }
@@ -36,7 +37,7 @@ func (r *RemoteShard) where() (uint64, error) {
 	return to, nil
 }
 
-// Head tells where a stream ends, linearizably.
+// Head returns the end of a stream, linearizably.
 func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head, at position.Position, err error) {
 	a, err := r.ask(ctx, methodHead, &peerv1.ShardQuestion{Topic: topic, Key: key})
 	if err != nil {
@@ -48,7 +49,7 @@ func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head
 	return headOf(a.GetHeads()[0]).Head, placeOf(a.GetPlace()), nil
 }
 
-// Streams lists streams of a topic. An answer has a bound, so more may be true with fewer than limit.
+// Streams lists a topic's streams. Responses are limited in size, so more may be true with fewer than limit results.
 func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
 	defer cancel()
@@ -63,7 +64,7 @@ func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit 
 	return streams, a.GetMore(), nil
 }
 
-// TopicEvents counts the events a topic has now.
+// TopicEvents returns the current number of events in a topic.
 func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
 	defer cancel()
@@ -77,7 +78,7 @@ func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 	return a.GetCounts()[0], nil
 }
 
-// Counts tells how many events were recorded in each of some even parts of a time.
+// Counts returns the number of events recorded in each of the equal buckets of a time range.
 func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	a, err := r.ask(ctx, methodCounts, &peerv1.ShardQuestion{Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
 	if err != nil {
@@ -98,7 +99,8 @@ func (r *RemoteShard) ask(ctx context.Context, method string, q *peerv1.ShardQue
 	return a, nil
 }
 
-// exchange asks whoever has the shard. A question changes nothing, so one without an answer can be asked again.
+// exchange sends a request to the node that has the shard. Requests are read-only and safe to retry, so an unknown
+// outcome is reported as Unavailable.
 func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Message) error {
 	to, err := r.where()
 	if err != nil {

@@ -6,11 +6,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// reply is a ForwardReply, what came of a call: err, or the answer to a command, or a commit's outcome.
+// reply mirrors the ForwardReply message. It holds an error, a command's response or a commit's outcome.
 type reply struct {
 	id      uint64
 	err     error
-	answer  []byte // one that was read points into the frame
+	answer  []byte // aliases the frame when decoded
 	outcome event.Outcome
 }
 
@@ -25,7 +25,7 @@ func (r *reply) fields(c *wire.Codec) {
 			r.failure(c)
 			c.Close()
 		}
-		if r.err == nil { // else it is nobody's
+		if r.err == nil { // an error reply has no response
 			c.Part(4, &r.answer)
 		}
 	}
@@ -44,7 +44,7 @@ func outcome(c *wire.Codec, o *event.Outcome) {
 	}
 }
 
-// failure has the fields of a gesta.v1.Error.
+// errorFields encodes or decodes the reply's error as a gesta.v1.Error.
 func (r *reply) failure(c *wire.Codec) {
 	var m wire.Error
 	if !c.Reading() {
@@ -68,10 +68,10 @@ func (r *reply) append(dst []byte) []byte {
 	return c.Bytes()
 }
 
-// appendClosing asks, in a ForwardResponse, to send nothing more.
+// appendClosing appends the ForwardResponse flag that asks the peer to stop sending.
 func appendClosing(dst []byte) []byte { return append(dst, 2<<3, 1) }
 
-// decodeReplies takes a ForwardResponse apart, reply by reply.
+// decodeReplies decodes a ForwardResponse and passes each reply to the callback.
 func decodeReplies(b []byte, each func(*reply)) (closing bool, err error) {
 	c := wire.Read(b, fromPeer)
 	for c.Fields("frame") {

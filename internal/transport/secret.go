@@ -9,9 +9,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// renewable are credentials that are asked for anew with each connection: certificates change while nodes run.
+// reloadingCredentials fetches the TLS configuration for each connection, because certificates rotate while a node
+// runs.
 type renewable struct {
-	credentials.TransportCredentials // of the first moment: they tell of the protocol
+	credentials.TransportCredentials // initial credentials, used only for protocol information
 	now                              func() *tls.Config
 }
 
@@ -26,17 +27,17 @@ func serverCredentials(now func() *tls.Config) credentials.TransportCredentials 
 	return renewable{forServer(now()), now}
 }
 
-// ClientHandshake proves this node to the one that it dials.
+// ClientHandshake performs a mutual TLS handshake with the current configuration.
 func (r renewable) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return forClient(r.now()).ClientHandshake(ctx, authority, conn)
 }
 
-// ServerHandshake proves this node to the one that dials it.
+// ServerHandshake performs a mutual TLS handshake with the current configuration.
 func (r renewable) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	return forServer(r.now()).ServerHandshake(conn)
 }
 
-// Clone has nothing to copy.
+// Clone returns r, which is immutable.
 func (r renewable) Clone() credentials.TransportCredentials { return r }
 
 func forClient(c *tls.Config) credentials.TransportCredentials {
@@ -56,7 +57,7 @@ func forServer(c *tls.Config) credentials.TransportCredentials {
 	return credentials.NewTLS(atLeast13(c))
 }
 
-// atLeast13: both ends are of our making.
+// requireTLS13 raises the minimum version to TLS 1.3, which is safe because both ends are Gesta nodes.
 func atLeast13(c *tls.Config) *tls.Config {
 	c.MinVersion = max(c.MinVersion, tls.VersionTLS13)
 	return c

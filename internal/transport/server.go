@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// server is the transport as peers see it.
+// server implements the Peer gRPC service.
 type server struct {
 	peerv1.UnimplementedPeerServer
 	t *Transport
@@ -34,7 +34,7 @@ func (t *Transport) newServer() *grpc.Server {
 	return s
 }
 
-// callerKey is where a context keeps the Peer that calls.
+// callerKey is the context key of the calling Peer.
 type callerKey struct{}
 
 func caller(ctx context.Context) Peer {
@@ -42,7 +42,7 @@ func caller(ctx context.Context) Peer {
 	return p
 }
 
-// unary is around every call.
+// interceptUnary validates the handshake of every unary call.
 func (t *Transport) unary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	from, err := t.welcome(ctx, true)
 	if err != nil {
@@ -52,7 +52,7 @@ func (t *Transport) unary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, n
 	return a, toStatus(err)
 }
 
-// stream is around every stream.
+// interceptStream validates the handshake of every stream.
 func (t *Transport) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	from, err := t.welcome(s.Context(), false)
 	if err == nil && t.draining.Err() != nil {
@@ -64,7 +64,7 @@ func (t *Transport) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInf
 	return toStatus(next(srv, greeted{s, context.WithValue(s.Context(), callerKey{}, from)}))
 }
 
-// greeted is a stream whose context knows who calls.
+// peerStream is a stream whose context carries the calling Peer.
 type greeted struct {
 	grpc.ServerStream
 	ctx context.Context
@@ -72,7 +72,7 @@ type greeted struct {
 
 func (g greeted) Context() context.Context { return g.ctx }
 
-// accept tells the peer that its stream was accepted, and by whom. A refusal has no header.
+// accept signals that a stream was accepted by sending this node's handshake. Rejected streams get no header.
 func (t *Transport) accept(s grpc.ServerStream) error {
 	return s.SendHeader(t.header(caller(s.Context()).Incarnation))
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// statusRoom is for the texts of an error on its way to a peer, which gives it to its caller whole.
+// maxStatusBytes limits the strings of an error sent to a peer. It is large because the peer passes the whole error on.
 const statusRoom = 64 << 10
 
-// toStatus puts an error on the wire. That a wait has ended here says nothing of the peer's own, so it is no cancelled
-// call there.
+// toStatus converts an error for the wire. Context errors become coded errors, because a wait that ended on this node
+// does not mean that the peer's call was canceled.
 func toStatus(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		err = errs.As(err)
@@ -23,7 +23,7 @@ func toStatus(err error) error {
 	return rpc.ToStatusWithin(err, statusRoom)
 }
 
-// failure is an error as a peer told it.
+// remoteError rebuilds an error that a peer sent.
 func failure(code, message string, details map[string]string) *errs.Error {
 	e := &errs.Error{Code: errs.Code(code), Message: message}
 	if len(details) > 0 {
@@ -35,7 +35,7 @@ func failure(code, message string, details map[string]string) *errs.Error {
 	return e
 }
 
-// broken gives what a peer said, or an error of code c for a connection that failed.
+// callError returns the peer's own error if err carries one, and otherwise a connection error with code c.
 func broken(err error, c errs.Code, format string, args ...any) error {
 	if e, ok := rpc.FromStatus(err); ok {
 		return e
@@ -43,7 +43,7 @@ func broken(err error, c errs.Code, format string, args ...any) error {
 	return errs.New(c, format+": %w", append(args, plain(err))...)
 }
 
-// plain is a transport's error without the wrapping of gRPC's text.
+// unwrapStatus strips gRPC's "rpc error" prefix from a transport error.
 func plain(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
@@ -54,10 +54,10 @@ func plain(err error) error {
 	return err
 }
 
-// largestText keeps the parts of an error short that is in a frame with others.
+// maxErrorText limits each string of an error that shares a frame with other replies.
 const largestText = 4096
 
-// sentence makes any text fit for such a frame: valid UTF-8 and not too long.
+// sanitizeText returns s as valid UTF-8, truncated to maxErrorText.
 func sentence(s string) string {
 	s = rpc.Valid(s)
 	if len(s) <= largestText {

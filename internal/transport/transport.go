@@ -20,36 +20,36 @@ import (
 )
 
 const (
-	// pulseEvery is how often peers are pinged; every second one tells them this node's health.
+	// heartbeatInterval is how often peers are pinged. Every second ping carries this node's health report.
 	pulseEvery = 500 * time.Millisecond
-	// tellEvery bounds how often the handler is told that a replica cannot be reached.
+	// lossReportInterval is the minimum time between reports of lost messages to the handler.
 	tellEvery = 50 * time.Millisecond
 )
 
 // Transport connects a node with its peers.
 type Transport struct {
 	o Options
-	// process tells this process from others that run with a copy of its folder.
+	// process distinguishes this process from others that run on a copy of its data directory.
 	process string
 	log     *slog.Logger
 	clock   clock.Clock
 	once    once
 	server  *grpc.Server
 	self    atomic.Pointer[Self]
-	// largestMessage is what one message of a shard's group may have at most.
+	// maxShardMessage is the size limit of one Raft message of a shard's group.
 	largestMessage int
 
-	ctx context.Context // ends when nothing is sent any more
+	ctx context.Context // canceled when all sending must stop
 	end context.CancelFunc
-	// draining ends when nothing new is taken on.
+	// draining is canceled when the transport stops accepting new work.
 	draining context.Context
 	drain    context.CancelFunc
 	wg       sync.WaitGroup
 
-	visitors sync.Map // connections that have come in
+	visitors sync.Map // set of *inboundConn
 	refused  refusals
 
-	news chan struct{} // this node's health is to be told now
+	news chan struct{} // requests an immediate health report
 
 	mu      sync.RWMutex
 	links   map[uint64]*link
@@ -64,13 +64,13 @@ type Transport struct {
 	}
 }
 
-// known is what a peer said of itself.
+// peerState holds the information received from a peer.
 type known struct {
 	hello     *peerv1.Hello
 	lastHeard time.Time
 	health    []byte
 	healthAt  time.Time
-	lines     int // streams that it has open to this node
+	lines     int // number of message streams that the peer has open to this node
 }
 
 type lostKey struct {
@@ -79,7 +79,7 @@ type lostKey struct {
 	snapshot bool
 }
 
-// New gives a transport that connects to nobody yet. The error is invalid, for options that contradict.
+// New returns a Transport with no connections. It returns an Invalid error if a required option is missing.
 func New(o Options) (*Transport, error) {
 	if o.Self.Incarnation == 0 || o.Resolver == nil || o.Handler == nil || o.Limits == nil {
 		return nil, errs.New(errs.Invalid, "transport requires an incarnation, a resolver, a handler and limits")
@@ -109,7 +109,7 @@ func New(o Options) (*Transport, error) {
 	return t, nil
 }
 
-// Serve answers peers on l until Close; it closes l. It returns nil after Close.
+// Serve accepts peer connections on l until Close is called, and then closes l and returns nil.
 func (t *Transport) Serve(l net.Listener) error {
 	err := t.server.Serve(l)
 	if errors.Is(err, grpc.ErrServerStopped) {
@@ -118,15 +118,15 @@ func (t *Transport) Serve(l net.Listener) error {
 	return err
 }
 
-// SetCluster tells to which cluster the node belongs, once that is known.
+// SetCluster sets the node's cluster ID once it is known.
 func (t *Transport) SetCluster(id string) {
 	self := *t.self.Load()
 	self.Cluster = id
 	t.self.Store(&self)
 }
 
-// SetPeers connects to these incarnations, so that they hear of this node's health, and closes the connections to all others.
-// What is sent to another that the resolver knows connects to it again.
+// SetPeers connects to the given incarnations, so that they receive this node's health reports, and disconnects from
+// all others. Sending to another incarnation that the resolver knows reconnects to it.
 func (t *Transport) SetPeers(incarnations []uint64) {
 	for _, to := range incarnations {
 		if to != t.o.Self.Incarnation {
@@ -138,7 +138,7 @@ func (t *Transport) SetPeers(incarnations []uint64) {
 	}
 }
 
-// retire ends the way to an incarnation that nobody knows any more. It does not wait.
+// retire closes, asynchronously, the link to an incarnation that the resolver no longer knows.
 func (t *Transport) retire(l *link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -146,14 +146,14 @@ func (t *Transport) retire(l *link) {
 		return
 	}
 	t.drop(l)
-	t.wg.Add(1) // before l's own goroutines end, which Close waits for
+	t.wg.Add(1) // must precede the exit of l's goroutines, which Close waits for
 	go func() {
 		defer t.wg.Done()
 		l.close()
 	}()
 }
 
-// drop takes a link off the list. t.mu is held.
+// drop removes a link from t.links. The caller must hold t.mu.
 func (t *Transport) drop(l *link) {
 	delete(t.links, l.to)
 	if k := t.known[l.to]; k != nil && k.lines == 0 {
@@ -173,7 +173,7 @@ func (t *Transport) forget(but []uint64) (gone []*link) {
 	return gone
 }
 
-// link gives the way to an incarnation, or nil when nobody knows it.
+// link returns the link to an incarnation, creating it if necessary. It returns nil if the incarnation is unknown.
 func (t *Transport) link(to uint64) *link {
 	t.mu.RLock()
 	l, closed := t.links[to], t.closed
@@ -194,7 +194,7 @@ func (t *Transport) link(to uint64) *link {
 	return l
 }
 
-// way is link for those who need an error.
+// requireLink is like link, but returns an error instead of nil.
 func (t *Transport) way(to uint64) (*link, error) {
 	if l := t.link(to); l != nil {
 		return l, nil
@@ -202,8 +202,8 @@ func (t *Transport) way(to uint64) (*link, error) {
 	return nil, errs.New(errs.Unavailable, "incarnation %s: %w", hex(to), errUnknown)
 }
 
-// Send sends messages to the incarnations they are for. It never blocks: what does not fit into a queue, or has nowhere to go, is
-// dropped, as a network may; Raft sends again. The messages must not change any more.
+// Send sends Raft messages to their addressees and never blocks. Like a network, it drops messages if a queue is full
+// or the addressee is unknown; Raft retransmits them. The caller must not modify the messages afterward.
 func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	for _, m := range ms {
 		l := t.link(m.GetTo())
@@ -219,7 +219,7 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	}
 }
 
-// dropped counts messages that are not sent, and tells of entries among them.
+// dropped counts messages that were not sent, and reports lost entries among them.
 func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
 	if told := t.o.Listener.Dropped; told != nil {
 		told(to, class, len(es))
@@ -234,7 +234,7 @@ func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
 	}
 }
 
-// lost has the handler told that entries, or a snapshot, may be lost.
+// markLost schedules a report to the handler that entries or a snapshot may have been lost.
 func (t *Transport) lost(group uint32, to uint64, snapshot bool) {
 	t.tell.Lock()
 	t.tell.lost[lostKey{group, to, snapshot}] = struct{}{}
@@ -245,7 +245,7 @@ func (t *Transport) lost(group uint32, to uint64, snapshot bool) {
 	}
 }
 
-// teller tells the handler what was lost, each thing once in a while.
+// reportLossesLoop reports lost messages to the handler, at most once per lossReportInterval.
 func (t *Transport) teller() {
 	defer t.wg.Done()
 	rest := time.NewTimer(0)
@@ -280,7 +280,7 @@ func (t *Transport) tellLost() {
 	}
 }
 
-// pulse pings all peers, and finds those that are silent.
+// heartbeatLoop pings all peers and detects unresponsive ones.
 func (t *Transport) pulse() {
 	defer t.wg.Done()
 	tick := time.NewTicker(pulseEvery)
@@ -310,11 +310,12 @@ func (t *Transport) pulse() {
 	}
 }
 
-// Tell has all peers told this node's health now, and not only when it is due: something in it has changed that they wait for.
+// BroadcastHealth sends this node's health report to all peers immediately. Use it when the report has a change that
+// they are waiting for.
 func (t *Transport) Tell() {
 	select {
 	case t.news <- struct{}{}:
-	default: // it will be
+	default: // a broadcast is already pending
 	}
 }
 
@@ -349,8 +350,9 @@ func (t *Transport) all() []*link {
 	return list
 }
 
-// Close ends all: nothing new is taken on, what peers wait for is answered, and commits that were sent get their outcome. When ctx
-// ends first, what is left is cut off, and Close returns ctx's error. It may be called once.
+// Close shuts the transport down. It rejects new work, answers the peers' outstanding requests, and waits for the
+// outcomes of forwarded commits. If ctx ends first, Close aborts the remaining work and returns ctx's error. It must be
+// called at most once.
 func (t *Transport) Close(ctx context.Context) error {
 	t.mu.Lock()
 	t.closed = true

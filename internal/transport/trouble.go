@@ -8,7 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// kindOf tells causes apart of which each is worth a line in the log. A node that stops is soon not there, which is one cause.
+// errorKind classifies a connection error, so that each distinct cause is logged once. A draining peer is about to
+// become unreachable, so those two count as the same cause.
 func kindOf(err error) string {
 	if why := reasonOf(err); why != "" && why != "draining" {
 		return why
@@ -23,7 +24,7 @@ func byTLS(text string) bool {
 	return strings.Contains(text, "x509: ") || strings.Contains(text, "tls: ")
 }
 
-// trouble is why a peer is not reached, with what to do. What the peer itself said has its own way out.
+// describeError explains why a peer is unreachable and how to fix it. Errors from the peer already include a remedy.
 func trouble(err error) string {
 	var word *errs.Error
 	if errors.As(err, &word) {

@@ -11,10 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// room is how far the clocks of issuers and nodes may be apart.
+// clockSkew is the allowed difference between the clocks of an issuer and a node.
 const room = time.Minute
 
-// judge holds a token that the issuer signed to what is declared, and finds whose it is.
+// validateClaims checks the claims of a token with a verified signature against the issuer's configuration, and returns
+// the identity that they establish.
 func (i *issuer) judge(s *shown, now time.Time) (*Proof, error) {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
@@ -35,15 +36,15 @@ func (i *issuer) judge(s *shown, now time.Time) (*Proof, error) {
 	return p, err
 }
 
-// isFor reports whether a token is made for an audience that is declared.
+// acceptsAudience reports whether a token names one of the configured audiences.
 func (i *issuer) isFor(s *shown) bool {
 	return slices.ContainsFunc(s.Audience, func(a string) bool { return slices.Contains(i.spec.Audiences, a) })
 }
 
-// mostName bounds the name of a user or group.
+// maxNameLen limits the length of a user or group name.
 const mostName = 512
 
-// person says who the user is, and of which groups.
+// resolveUser sets the subject and groups of p from the claims.
 func (i *issuer) person(claims []byte, p *Proof) error {
 	claims, unverified, err := proved(claims)
 	if err != nil {
@@ -65,7 +66,7 @@ func (i *issuer) person(claims []byte, p *Proof) error {
 	return i.inGroups(claims, scope, p)
 }
 
-// inGroups finds the groups. What is uncertain is refused, since a group may also be blocked.
+// resolveGroups sets the groups of p. It rejects a token whose groups are uncertain, because a group may be blocked.
 func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 	if i.groups == nil {
 		return nil
@@ -100,7 +101,7 @@ func isName(s string) bool {
 	return s != "" && len(s) <= mostName && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// proved gives the claims without an address that nobody has verified.
+// dropUnverifiedEmail returns the claims without the email claim, unless the provider has verified the address.
 func proved(claims []byte) (_ []byte, unverified bool, err error) {
 	all := map[string]json.RawMessage{}
 	if err := json.Unmarshal(claims, &all); err != nil {
@@ -117,7 +118,7 @@ func proved(claims []byte) (_ []byte, unverified bool, err error) {
 	return claims, true, err
 }
 
-// leftOut reports whether Entra ID has left the groups out, as it does beyond some number of them.
+// groupsOmitted reports whether Entra ID omitted the groups claim, which it does for users in too many groups.
 func leftOut(claims []byte) bool {
 	var signs struct {
 		Has   bool                       `json:"hasgroups"`

@@ -1,17 +1,18 @@
-// Package oidc finds out whom a JSON Web Token of a declared OpenID Connect provider belongs to.
+// Package oidc authenticates JSON Web Tokens from the configured OpenID Connect providers, for package authn.
 //
-// # What it promises
+// It guarantees the following:
+//   - A token is valid only if a key of its issuer signed it with one of that key's algorithms; "none" and shared
+//     secrets are never accepted. It must name a configured audience and be within its validity period, allowing one
+//     minute of clock skew.
+//   - Subjects have the form user:NAME/… and group:NAME/…, where NAME is the issuer resource, so one issuer cannot
+//     impersonate another's users.
+//   - Keys are fetched every 15 minutes, and at most once a minute when a token names an unknown key. Concurrent
+//     callers
+//     share one fetch. If fetching fails, cached keys stay valid for one day, even across a restart.
+//   - Keys of unsupported types are skipped, and the others are used.
+//   - A token that cannot be validated because keys are missing fails with unavailable, never unauthenticated.
+//   - Errors state the cause, but reveal the issuer's configuration only for tokens that the issuer signed.
 //
-//   - A token counts when a key of its issuer has signed it, by an algorithm of that key: never by none, nor by a shared secret. It must name one of
-//     the declared audiences, and be within its time, for which clocks have a minute of room.
-//   - What it says of people becomes user:NAME/… and group:NAME/… with the name of the declaration: no issuer speaks for another.
-//   - Keys are fetched every quarter of an hour, and when a token names one that is not known: once for all who wait, and at most once a minute. When
-//     that fails, those that are there hold for a day, also over a restart.
-//   - A key of a sort that is not understood is passed over; the others count.
-//   - Who cannot be judged since keys are missing gets unavailable, never unauthenticated.
-//   - A refusal says what is wrong. What is declared is named only to who has a token that the issuer signed.
-//
-// # What it does not know
-//
-// Where declarations and files are kept, and what anybody may do.
+// The caller stores the issuer resources and cached keys, and package authz decides on permissions. Start reading at
+// [Issuers.Find].
 package oidc

@@ -18,10 +18,10 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// mostAnswer bounds what is read of a provider, and of files.
+// maxDocumentBytes limits the size of provider responses and local files.
 const mostAnswer = 1 << 20
 
-// fetch gets the set of an issuer's keys. The error is invalid for what the declaration says.
+// fetch downloads an issuer's JSON Web Key Set. It returns an Invalid error if the configuration is wrong.
 func fetch(ctx context.Context, spec *resource.Issuer) ([]byte, error) {
 	w, err := openWay(spec)
 	if err != nil {
@@ -38,11 +38,11 @@ func fetch(ctx context.Context, spec *resource.Issuer) ([]byte, error) {
 	return w.get(ctx, at)
 }
 
-// way leads to a provider.
+// providerClient is an HTTP client for one provider.
 type way struct {
 	client http.Client
 	token  string
-	home   *url.URL // which the token is for
+	home   *url.URL // the token is sent only to this origin
 }
 
 func openWay(spec *resource.Issuer) (*way, error) {
@@ -70,13 +70,14 @@ func openWay(spec *resource.Issuer) (*way, error) {
 	}
 	w.client = http.Client{
 		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: new(net.Dialer).DialContext, TLSClientConfig: trust, ForceAttemptHTTP2: true},
-		// Where an answer leads may be anywhere: people declare the place itself.
+		// A redirect could lead anywhere, so the final URL must be configured explicitly.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return w, nil
 }
 
-// readToken reads the token to send along. What is no JSON Web Token is some other file, and nobody's business.
+// readToken reads the bearer token to send to the provider. It rejects anything but a JSON Web Token, so that the
+// setting cannot be used to leak other files.
 func readToken(name string) (string, error) {
 	if name == "" {
 		return "", nil
@@ -114,7 +115,7 @@ func readFile(field, name string) ([]byte, error) {
 	return text, nil
 }
 
-// discover reads the provider's description of itself, which says where its keys are.
+// discover fetches the provider's discovery document and returns the URL of its keys.
 func (w *way) discover(ctx context.Context, name string) (string, error) {
 	at := strings.TrimSuffix(name, "/") + "/.well-known/openid-configuration"
 	text, err := w.get(ctx, at)
@@ -138,7 +139,7 @@ func (w *way) discover(ctx context.Context, name string) (string, error) {
 	return about.Keys, nil
 }
 
-// get reads a document.
+// get fetches a document.
 func (w *way) get(ctx context.Context, at string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {

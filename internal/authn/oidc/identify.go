@@ -7,8 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Identify gives the identity that a token proves, without where it comes from. The id tells the token from all others, and by which declaration it
-// was judged; it is no secret. The error is that of Find, or unauthenticated for what is no such token.
+// Identify returns the identity for a token, without Addr and Program. The id is unique to the token and the issuer
+// configuration that validated it, and is not secret. Identify returns the error from Find, or Unauthenticated if t is
+// not a JSON Web Token or no issuer is configured.
 func (s *Issuers) Identify(ctx context.Context, t authz.Token, wait bool) (who *authz.Identity, id string, err error) {
 	if !Is(t) || len(s.declared()) == 0 {
 		return nil, "", errs.New(errs.Unauthenticated, "unrecognized token: it is neither a Gesta token (prefix gesta_) nor a JWT from a configured issuer").With("reason", "unknown_token")

@@ -20,55 +20,55 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Options is what Issuers are made of.
+// Options configures Issuers.
 type Options struct {
 	Now func() time.Time
-	// Load and Keep read and write the text by which keys outlive a restart, by the issuer's name; Keep forgets it for nil. Without such a text,
-	// Load gives none.
+	// Load and Keep read and write an issuer's cached keys, which survive a restart. Keep deletes the entry if text is
+	// nil. Load returns nil if there is no entry.
 	Load   func(name string) []byte
 	Keep   func(name string, text []byte)
 	Logger *slog.Logger
 }
 
-// Issuers are those that are declared. They are safe for concurrent use.
+// Issuers is the set of configured issuers. It is safe for concurrent use.
 type Issuers struct {
 	Options
-	values func() *filter.Language // which takes long to make
+	values func() *filter.Language // built on first use, because that is slow
 
 	mu  sync.Mutex
-	all []*issuer // in the order of their names
+	all []*issuer // sorted by name
 
-	keeping sync.Mutex // held while Keep is called, and not within mu
+	keeping sync.Mutex // held while calling Keep; never acquire it while holding mu
 
 	known known
 }
 
-// issuer is one as it is declared.
+// issuer is one configured issuer.
 type issuer struct {
 	name, id     string
 	spec         *resource.Issuer
-	user, groups *filter.Value // groups: nil for none
+	user, groups *filter.Value // groups is nil if not configured
 	*ring
 }
 
-// Proof is what a token proves.
+// Proof is the identity that a validated token establishes.
 type Proof struct {
-	// Issuer is the name under which it is declared, ID that of the declaration in force.
+	// Issuer is the name of the issuer resource, and ID identifies its current version.
 	Issuer, ID string
-	// Token tells the token from all others, and is no secret.
+	// Token uniquely identifies the token. It is not secret.
 	Token string
-	// Subject and Groups are named as rules do.
+	// Subject and Groups are in the form that rules use.
 	Subject string
 	Groups  []string
 	Until   time.Time
 
-	keys time.Time // when those were fetched that it was judged by
+	keys time.Time // fetch time of the keys that verified the token
 }
 
-// New makes Issuers, of which none is declared.
+// New returns an empty set of issuers.
 func New(o Options) *Issuers { return &Issuers{Options: o, values: sync.OnceValue(filter.NewClaims)} }
 
-// Set has other declarations hold, and has the keys of new ones fetched.
+// Set replaces the configured issuers and starts fetching the keys of new ones.
 func (s *Issuers) Set(declared []resource.Resource) {
 	gone := s.replace(declared)
 	s.keeping.Lock()
@@ -78,7 +78,7 @@ func (s *Issuers) Set(declared []resource.Resource) {
 	}
 }
 
-// replace gives the names of those that are no longer declared.
+// replace installs the issuers and returns the names of those that were removed.
 func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +90,7 @@ func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
 			continue
 		}
 		one, err := s.open(r)
-		if err != nil { // of a newer version
+		if err != nil { // written by a newer version
 			s.Logger.Warn("ignoring an issuer that this version does not support", "issuer", r.Name, "error", err)
 			continue
 		}
@@ -127,7 +127,7 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 			s.keeping.Lock()
 			defer s.keeping.Unlock()
 			if !slices.Contains(s.declared(), i) {
-				return // it was declared anew, or deleted, while they were fetched
+				return // the issuer was changed or deleted during the fetch
 			}
 			k.Issuer, k.URL = i.spec.Issuer, i.spec.Keys.URL
 			text, err := json.Marshal(k)
@@ -147,7 +147,7 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 	return i, nil
 }
 
-// recall takes keys that were fetched before a restart, from the same place.
+// restoreKeys loads keys that were cached before a restart, if they came from the same issuer and URL.
 func (i *issuer) recall(text []byte) {
 	var k kept
 	if json.Unmarshal(text, &k) != nil || k.Issuer != i.spec.Issuer || k.URL != i.spec.Keys.URL || k.Fetched.After(i.now()) {
@@ -158,7 +158,7 @@ func (i *issuer) recall(text []byte) {
 	}
 }
 
-// Tick has keys fetched for which it is time. It is to be called every second or so.
+// Tick starts the key fetches that are due. Call it about once a second.
 func (s *Issuers) Tick() {
 	for _, i := range s.declared() {
 		i.due()
@@ -171,7 +171,7 @@ func (s *Issuers) declared() []*issuer {
 	return s.all
 }
 
-// Problems lists what is wrong with the keys of issuers.
+// Problems returns a description of each issuer whose keys cannot be fetched.
 func (s *Issuers) Problems() (all []string) {
 	for _, i := range s.declared() {
 		if what := i.problem(); what != "" {
@@ -181,7 +181,7 @@ func (s *Issuers) Problems() (all []string) {
 	return all
 }
 
-// unsafe reports whether an address is reached in plain text, and not on this machine.
+// isInsecureURL reports whether a URL uses plain HTTP to a host other than this machine.
 func unsafe(address string) bool {
 	at, err := url.Parse(address)
 	if err != nil || at.Scheme != "http" {
@@ -191,7 +191,8 @@ func unsafe(address string) bool {
 	return at.Hostname() != "localhost" && (ip == nil || !ip.IsLoopback())
 }
 
-// Try looks whether an issuer would work as it is declared. The error is invalid for what the declaration says.
+// Try tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid error if
+// the configuration is wrong.
 func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchFor)
 	defer cancel()
@@ -212,8 +213,8 @@ func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error)
 	return notes, nil
 }
 
-// Find says whose a token is. The error is unauthenticated for one that does not hold, and unavailable when keys are missing. Without wait,
-// nothing is waited for.
+// Find validates a token. It returns Unauthenticated for an invalid token, and Unavailable if keys are missing. If wait
+// is false, it does not wait for keys to be fetched.
 func (s *Issuers) Find(ctx context.Context, t authz.Token, wait bool) (*Proof, error) {
 	hash := sha256.Sum256([]byte(t))
 	if p := s.known.get(hash); p != nil && s.holds(p) {
@@ -236,7 +237,7 @@ func (s *Issuers) Find(ctx context.Context, t authz.Token, wait bool) (*Proof, e
 	return p, nil
 }
 
-// holds reports whether what was proved would be again: by the same declaration and keys, before the token ends.
+// stillValid reports whether a cached proof is unexpired and its issuer's configuration and keys are unchanged.
 func (s *Issuers) holds(p *Proof) bool {
 	now := s.Now()
 	return now.Before(p.Until) && slices.ContainsFunc(s.declared(), func(i *issuer) bool {
@@ -245,12 +246,12 @@ func (s *Issuers) holds(p *Proof) bool {
 	})
 }
 
-// signer finds the issuer that has signed a token.
+// signer returns the issuer that signed a token.
 func (s *Issuers) signer(ctx context.Context, t *shown, wait bool) (*issuer, error) {
 	if i := s.named(t); i != nil {
 		return i, i.signed(ctx, t, wait)
 	}
-	for _, i := range s.declared() { // it may call itself otherwise than it was declared
+	for _, i := range s.declared() { // the iss claim may differ from the configured value
 		if signed, _ := i.check(t); signed {
 			return i, nil
 		}
@@ -258,7 +259,8 @@ func (s *Issuers) signer(ctx context.Context, t *shown, wait bool) (*issuer, err
 	return nil, refuse("issuer", "the token's issuer (iss) %.200q is not configured in this cluster", t.Issuer)
 }
 
-// named finds the issuer that a token names. Several declarations may be of the same one, for other audiences.
+// claimedIssuer returns the issuer that a token's iss claim names. Several resources may configure the same issuer for
+// different audiences.
 func (s *Issuers) named(t *shown) (found *issuer) {
 	for _, i := range s.declared() {
 		switch {
@@ -272,14 +274,14 @@ func (s *Issuers) named(t *shown) (found *issuer) {
 	return found
 }
 
-// check holds a token against the keys that are there, and notes which those are.
+// check verifies a token with the cached keys, and records their fetch time in t.
 func (i *issuer) check(t *shown) (signed, named bool) {
 	keys, at := i.current()
 	t.keys = at
 	return t.signedBy(keys)
 }
 
-// signed reports why an issuer has not signed a token; nil: it has.
+// verifySignature returns an error unless the issuer signed the token. It may fetch keys if the token's key is unknown.
 func (i *issuer) signed(ctx context.Context, t *shown, wait bool) error {
 	signed, named := i.check(t)
 	if signed {

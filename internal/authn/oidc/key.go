@@ -15,17 +15,17 @@ import (
 	"strings"
 )
 
-// key checks signatures of its algorithms, and no others.
+// key is a public key and the only algorithms with which it may be used.
 type key struct {
 	id         string
 	algorithms []string
 	public     crypto.PublicKey
 }
 
-// mostKeys bounds those of one issuer.
+// maxKeys limits the keys of one issuer.
 const mostKeys = 100
 
-// readKeys takes the keys out of a set one by one. Those that are for something else, or not understood, are passed over and counted.
+// readKeys parses a JSON Web Key Set. It skips and counts keys that are unsupported or not meant for signatures.
 func readKeys(set []byte) (all []key, passed int, err error) {
 	var doc struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -47,7 +47,7 @@ func readKeys(set []byte) (all []key, passed int, err error) {
 	return all, passed, nil
 }
 
-// webKey is a key as RFC 7517 writes it.
+// webKey is a JSON Web Key (RFC 7517).
 type webKey struct {
 	Type       string   `json:"kty"`
 	ID         string   `json:"kid"`
@@ -90,7 +90,7 @@ func readKey(text []byte) (k key, err error) {
 	return k, err
 }
 
-// RSA keys outside of these bounds are too weak, or too slow to be used.
+// RSA keys outside these bounds are too weak or too slow.
 const leastBits, mostBits = 2048, 8192
 
 func (w *webKey) rsa() (crypto.PublicKey, error) {
@@ -128,7 +128,7 @@ func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
 	point[0] = 4 // uncompressed
 	copy(point[1+size-len(x):], x)
 	copy(point[1+2*size-len(y):], y)
-	public, err := ecdsa.ParseUncompressedPublicKey(c.curve, point) // which is on the curve then
+	public, err := ecdsa.ParseUncompressedPublicKey(c.curve, point) // also checks that the point is on the curve
 	return public, []string{c.algorithm}, err
 }
 
@@ -140,7 +140,7 @@ func (w *webKey) ed25519() (crypto.PublicKey, error) {
 	return ed25519.PublicKey(x), nil
 }
 
-// number reads bytes as RFC 7518 writes them; padding, which some write, is left out.
+// decodeParam decodes a base64url key parameter (RFC 7518). It tolerates padding, which some providers add.
 func number(text string) ([]byte, error) {
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
 	if err != nil || len(b) == 0 {

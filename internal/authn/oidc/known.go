@@ -2,13 +2,13 @@ package oidc
 
 import "sync"
 
-// known remembers what tokens proved, by their hashes: signatures take long to check.
+// proofCache caches validated tokens by hash, because verifying signatures is slow.
 type known struct {
 	mu  sync.Mutex
 	all map[[32]byte]*Proof
 }
 
-// mostKnown bounds them; when there are more, all are judged anew.
+// maxCachedProofs limits the cache. When it is full, it is cleared.
 const mostKnown = 4096
 
 func (k *known) get(hash [32]byte) *Proof {

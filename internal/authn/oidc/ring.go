@@ -10,40 +10,41 @@ import (
 )
 
 const (
-	// fetchEvery is how often keys are fetched, askEvery how often at most since a token names one that is not known.
+	// refreshInterval is how often keys are fetched. minFetchInterval is the minimum time between fetches caused by
+	// unknown keys.
 	fetchEvery = 15 * time.Minute
 	askEvery   = time.Minute
-	// holdFor is how long keys count after they were fetched.
+	// keyTTL is how long keys stay valid after they were fetched.
 	holdFor = 24 * time.Hour
-	// fetchFor is how long a fetch may take.
+	// fetchTimeout limits one fetch.
 	fetchFor = 10 * time.Second
 )
 
-// ring has the keys of an issuer. It is safe for concurrent use.
+// keyring holds and refreshes the keys of one issuer. It is safe for concurrent use.
 type ring struct {
 	now    func() time.Time
 	fetch  func(ctx context.Context) ([]byte, error)
 	keep   func(kept)
-	notify func(error) // called when fetches begin to fail, and when they no longer do (nil)
+	notify func(error) // called when fetches start failing, and with nil when they recover
 
 	mu      sync.Mutex
 	keys    []key
-	fetched time.Time // when the keys were
-	tried   time.Time // when they were to be, last
-	asked   time.Time // when they were to be for a token, last
-	err     error     // of the last fetch
+	fetched time.Time // time of the last successful fetch
+	tried   time.Time // start of the last fetch
+	asked   time.Time // start of the last fetch caused by an unknown key
+	err     error     // error of the last fetch
 	running chan struct{}
 }
 
-// kept is what is there after a restart.
+// storedKeys is the persisted form of an issuer's keys.
 type kept struct {
 	Issuer  string          `json:"issuer"`
 	URL     string          `json:"url,omitempty"`
 	Fetched time.Time       `json:"fetched"`
-	Keys    json.RawMessage `json:"keys"` // the set as it came
+	Keys    json.RawMessage `json:"keys"` // the key set as received
 }
 
-// current gives the keys that hold, and when they were fetched; nil: there are none.
+// current returns the valid keys, or nil if there are none, and their fetch time.
 func (r *ring) current() ([]key, time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,8 +58,8 @@ func (r *ring) holding() []key {
 	return r.keys
 }
 
-// more has keys fetched for a token, if that is not too soon, and reports whether they were. Who comes meanwhile waits for the same. Without wait,
-// they come later.
+// fetchOnDemand fetches keys for a token with an unknown key, subject to minFetchInterval, and reports whether a fetch
+// completed. Concurrent callers share one fetch. If wait is false, it returns without waiting.
 func (r *ring) more(ctx context.Context, wait bool) (fetched bool, err error) {
 	r.mu.Lock()
 	running := r.running
@@ -80,7 +81,7 @@ func (r *ring) more(ctx context.Context, wait bool) (fetched bool, err error) {
 	}
 }
 
-// start fetches in the background. r.mu is held, and nothing is running.
+// start fetches keys in the background. The caller must hold r.mu, and no fetch may be running.
 func (r *ring) start() chan struct{} {
 	done := make(chan struct{})
 	r.running, r.tried = done, r.now()
@@ -94,7 +95,7 @@ func (r *ring) start() chan struct{} {
 	return done
 }
 
-// take has fetched keys hold. When there are none, the old ones stay.
+// finishFetch installs the fetched keys. After an error, the old keys remain.
 func (r *ring) take(set []byte, err error) {
 	var keys []key
 	if err == nil {
@@ -116,7 +117,7 @@ func (r *ring) take(set []byte, err error) {
 	}
 }
 
-// due fetches when it is time: often at first, when there is nothing to go by.
+// refreshIfDue starts a fetch if one is due. After a failure, it retries at the shorter minFetchInterval.
 func (r *ring) due() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,7 +130,7 @@ func (r *ring) due() {
 	}
 }
 
-// problem says what is wrong with the keys; empty: nothing.
+// problem describes why the last fetch failed, or returns "" if it succeeded.
 func (r *ring) problem() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,23 +13,23 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostBytes bounds a token.
+// maxTokenBytes limits the size of a token.
 const mostBytes = 32 << 10
 
-// algorithms are those by which a public key can check what it signed.
+// algorithms lists the supported signature algorithms, all of which are asymmetric.
 var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 
-// shown is a token as it says of itself. Nothing of it is proved yet.
+// parsedToken is a decoded token that has not been verified.
 type shown struct {
 	text      string
 	key       string
 	algorithm string
 	claims    []byte    // a JSON object
-	keys      time.Time // when those were fetched that it was held against
+	keys      time.Time // fetch time of the keys that it was checked against
 	said
 }
 
-// said are the claims that every token has.
+// standardClaims holds the registered claims that are validated for every token.
 type said struct {
 	Issuer   text      `json:"iss"`
 	Audience audience  `json:"aud"`
@@ -37,7 +37,7 @@ type said struct {
 	Since    *unixTime `json:"nbf"`
 }
 
-// text is a claim; one that is none is empty, and so that of nobody.
+// stringClaim is a string claim. A value of any other type decodes as "", which matches nothing.
 type text string
 
 func (t *text) UnmarshalJSON(b []byte) error {
@@ -47,7 +47,7 @@ func (t *text) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// audience is a text or a list of them.
+// audience is the aud claim: a string or a list of strings.
 type audience []string
 
 func (a *audience) UnmarshalJSON(b []byte) error {
@@ -71,12 +71,12 @@ func (t *unixTime) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Is reports whether a credential is a JSON Web Token, whoever made it.
+// Is reports whether a token looks like a JSON Web Token, from any issuer.
 func Is(t authz.Token) bool {
 	return strings.Count(string(t), ".") == 2 && strings.HasPrefix(string(t), "ey")
 }
 
-// read takes a token apart.
+// parseToken decodes a token without verifying it.
 func read(t authz.Token) (*shown, error) {
 	if len(t) > mostBytes {
 		return nil, refuse("malformed", "the token has %d bytes, which exceeds the maximum of %d; configure the issuer to omit unneeded claims", len(t), mostBytes)
@@ -110,10 +110,10 @@ func read(t authz.Token) (*shown, error) {
 	return s, nil
 }
 
-// checked is what the library is asked for: signatures alone. What the claims must be is judged here.
+// signatureParser verifies only signatures. This package validates the claims itself.
 var checked = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
 
-// signedBy reports whether one of the keys has signed the token, and whether there is one that it names.
+// signedBy reports whether one of the keys signed the token, and whether any of them matches the token's key ID.
 func (s *shown) signedBy(all []key) (signed, named bool) {
 	for _, k := range all {
 		if s.key != "" && s.key != k.id {
@@ -130,7 +130,7 @@ func (s *shown) signedBy(all []key) (signed, named bool) {
 	return false, named
 }
 
-// refuse is the answer to who has shown a token that does not hold.
+// errInvalidToken returns an Unauthenticated error with the given reason.
 func refuse(reason, format string, args ...any) *errs.Error {
 	return errs.New(errs.Unauthenticated, format, args...).With("reason", reason)
 }
