@@ -14,8 +14,8 @@ import (
 // CheckAccess reports whether a subject would be allowed an action in enforced mode.
 func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest) (*gestav1.CheckAccessResponse, error) {
 	for _, one := range append([]string{q.GetSubject()}, q.GetGroups()...) {
-		if wrong := resource.CheckSubject(one); wrong != "" {
-			return nil, errs.New(errs.Invalid, "subject is %.80q, %s", one, wrong).With("field", "subject")
+		if problem := resource.CheckSubject(one); problem != "" {
+			return nil, errs.New(errs.Invalid, "subject is %.80q, %s", one, problem).With("field", "subject")
 		}
 	}
 	action := authz.ParseAction(q.GetAction())
@@ -41,14 +41,14 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1.WhoAmIResponse, error) {
 	p := s.Judge.Policy()
 	r := &gestav1.WhoAmIResponse{Closed: p.Closed}
-	who := admin.CallerOf(ctx).Identity
-	if who == nil {
+	identity := admin.CallerOf(ctx).Identity
+	if identity == nil {
 		return r, nil
 	}
-	r.Subject, r.Groups, r.By, r.Until = who.Subject, who.Groups, who.By, stamp(who.Until)
-	r.Rules, r.Actions = p.RulesOf(who), p.ActionsOf(who)
-	if who.Flaw != nil {
-		r.Problem = who.Flaw.Error()
+	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.By, timestampOrNil(identity.Until)
+	r.Rules, r.Actions = p.RulesOf(identity), p.ActionsOf(identity)
+	if identity.Flaw != nil {
+		r.Problem = identity.Flaw.Error()
 	}
 	return r, nil
 }

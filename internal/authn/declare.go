@@ -15,8 +15,8 @@ import (
 //
 // Even with force, it rejects a new or changed rule that appears to limit admin to some topics or subscriptions. Rules
 // that are already stored are reported instead; see overgrants.
-func (s *Server) Declare(who admin.Caller, rules, declared []authz.Rule, force bool) (map[string][]string, error) {
-	if err := s.MayChange(who); err != nil {
+func (s *Server) Declare(caller admin.Caller, rules, declared []authz.Rule, force bool) (map[string][]string, error) {
+	if err := s.MayChange(caller); err != nil {
 		return nil, err
 	}
 	for i := range declared {
@@ -27,8 +27,8 @@ func (s *Server) Declare(who admin.Caller, rules, declared []authz.Rule, force b
 	now := s.Judge.Policy()
 	next := now.Facts
 	next.Rules = rules
-	if !force && now.Closed && who.Identity != nil && !authz.NewPolicy(next).Decide(who.Identity, authz.Admin, nil).Allowed {
-		return nil, errs.New(errs.Conflict, "this change would remove your own admin permission (%s); correct the rules or pass --force. A user who can read a node's data directory always has admin access to that node", who.Identity)
+	if !force && now.Closed && caller.Identity != nil && !authz.NewPolicy(next).Decide(caller.Identity, authz.Admin, nil).Allowed {
+		return nil, errs.New(errs.Conflict, "this change would remove your own admin permission (%s); correct the rules or pass --force. A user who can read a node's data directory always has admin access to that node", caller.Identity)
 	}
 	notes := map[string][]string{}
 	for i := range declared {

@@ -17,30 +17,30 @@ const Prefix = authz.TokenPrefix
 // Identify authenticates a caller. A token takes precedence over a client certificate.
 func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	if c.Bearer == "" && c.Scheme == "" {
-		return s.known.of(key{name: c.Certificate, addr: c.Addr, program: c.Program}, func() *authz.Identity { return unproved(c) }), nil
+		return s.identities.getOrCreate(identityKey{name: c.Certificate, addr: c.Addr, program: c.Program}, func() *authz.Identity { return identityWithoutToken(c) }), nil
 	}
-	who, err := s.bearer(ctx, c)
+	identity, err := s.identifyBearer(ctx, c)
 	if err == nil {
-		return who, nil
+		return identity, nil
 	}
-	flawed := &authz.Identity{Flaw: err, Addr: c.Addr, Program: c.Program}
+	invalid := &authz.Identity{Flaw: err, Addr: c.Addr, Program: c.Program}
 	if s.Judge.Policy().Closed {
-		_ = s.Judge.Allow(flawed, authz.Enter, nil) // records the denial for logging
+		_ = s.Judge.Allow(invalid, authz.Enter, nil) // records the denial for logging
 		return nil, err
 	}
-	return flawed, nil // permissive mode only records the error
+	return invalid, nil // permissive mode only records the error
 }
 
 // identityWithoutToken returns the identity of a caller that presented only a certificate, or nothing.
-func unproved(c authz.Credential) *authz.Identity {
-	who := &authz.Identity{Addr: c.Addr, Program: c.Program}
+func identityWithoutToken(c authz.Credential) *authz.Identity {
+	identity := &authz.Identity{Addr: c.Addr, Program: c.Program}
 	if c.Certificate != "" {
-		who.Subject, who.By = "cert:"+c.Certificate, "a client certificate"
+		identity.Subject, identity.By = "cert:"+c.Certificate, "a client certificate"
 	}
-	return who
+	return identity
 }
 
-func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
+func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
 	if c.Bearer == "" && c.Scheme == "Bearer" {
 		return nil, errs.New(errs.Unauthenticated, "the Authorization header has an empty Bearer token; check that the token variable or file is not empty").
 			With("reason", "scheme")
@@ -56,7 +56,7 @@ func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identit
 			return &authz.Identity{Subject: "admin", By: by, Admin: true, Addr: c.Addr, Program: c.Program}, nil
 		}
 		if !strings.HasPrefix(string(c.Bearer), Prefix) {
-			return s.issued(ctx, c)
+			return s.identifyOIDC(ctx, c)
 		}
 	}
 	if t == nil && s.Judge.Policy().Closed { // another node may have just created the token
@@ -68,21 +68,21 @@ func (s *Server) bearer(ctx context.Context, c authz.Credential) (*authz.Identit
 	if t == nil {
 		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked or belongs to another cluster").With("reason", "unknown_token")
 	}
-	return s.known.of(key{name: t.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *authz.Identity {
+	return s.identities.getOrCreate(identityKey{name: t.Subject(), id: t.ID, addr: c.Addr, program: c.Program}, func() *authz.Identity {
 		return &authz.Identity{Subject: t.Subject(), By: "a token", TokenID: t.ID, Until: t.Expires, Addr: c.Addr, Program: c.Program}
 	}), nil
 }
 
 // identifyOIDC authenticates a token from an external issuer. In permissive mode, it does not wait for keys to be
 // fetched.
-func (s *Server) issued(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
-	who, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Judge.Policy().Closed)
+func (s *Server) identifyOIDC(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
+	identity, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Judge.Policy().Closed)
 	if err != nil {
 		return nil, err
 	}
-	return s.known.of(key{name: who.Subject, id: id, addr: c.Addr, program: c.Program}, func() *authz.Identity {
-		who.Addr, who.Program = c.Addr, c.Program
-		return who
+	return s.identities.getOrCreate(identityKey{name: identity.Subject, id: id, addr: c.Addr, program: c.Program}, func() *authz.Identity {
+		identity.Addr, identity.Program = c.Addr, c.Program
+		return identity
 	}), nil
 }
 
@@ -100,33 +100,33 @@ func hashOf(t authz.Token) string {
 }
 
 // identityCache reuses identities, because each one caches its own access decisions.
-type identities struct {
+type identityCache struct {
 	mu  sync.Mutex
-	all map[key]*authz.Identity
+	all map[identityKey]*authz.Identity
 }
 
-type key struct{ name, id, addr, program string }
+type identityKey struct{ name, id, addr, program string }
 
 // maxIdentities limits the cache. When it is full, it is cleared.
-const mostIdentities = 4096
+const maxIdentities = 4096
 
-func (i *identities) of(k key, find func() *authz.Identity) *authz.Identity {
+func (i *identityCache) getOrCreate(k identityKey, find func() *authz.Identity) *authz.Identity {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if who := i.all[k]; who != nil {
-		return who
+	if identity := i.all[k]; identity != nil {
+		return identity
 	}
-	if i.all == nil || len(i.all) >= mostIdentities {
-		i.all = map[key]*authz.Identity{}
+	if i.all == nil || len(i.all) >= maxIdentities {
+		i.all = map[identityKey]*authz.Identity{}
 	}
-	who := find()
-	i.all[k] = who
-	return who
+	identity := find()
+	i.all[k] = identity
+	return identity
 }
 
 // coalescer shares one run of a function among concurrent callers. Unlike singleflight, a caller only joins a run that
 // starts after its own call.
-type lookup struct {
+type coalescer struct {
 	mu      sync.Mutex
 	running *flight
 	next    *flight // starts when the current run ends; nil if no caller is waiting for it
@@ -137,14 +137,14 @@ type flight struct {
 	err  error
 }
 
-func (l *lookup) do(ctx context.Context, what func(context.Context) error) error {
+func (l *coalescer) do(ctx context.Context, fn func(context.Context) error) error {
 	l.mu.Lock()
 	f := l.next
 	if f == nil {
 		f = &flight{done: make(chan struct{})}
 		l.next = f
 		if l.running == nil {
-			l.start(what)
+			l.start(fn)
 		}
 	}
 	l.mu.Unlock()
@@ -157,17 +157,17 @@ func (l *lookup) do(ctx context.Context, what func(context.Context) error) error
 }
 
 // start starts the next flight, and any that follow it. The caller must hold l.mu.
-func (l *lookup) start(what func(context.Context) error) {
+func (l *coalescer) start(fn func(context.Context) error) {
 	l.running, l.next = l.next, nil
 	go func(f *flight) {
-		ctx, cancel := context.WithTimeout(context.Background(), lookupFor)
-		f.err = what(ctx)
+		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+		f.err = fn(ctx)
 		cancel()
 		close(f.done)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.running = nil; l.next != nil {
-			l.start(what)
+			l.start(fn)
 		}
 	}(l.running)
 }

@@ -29,7 +29,7 @@ type Issuers interface {
 	Set(declared []resource.Resource)
 	// Identify returns the identity for a token, without Addr and Program, and an ID that is unique to the token.
 	// Errors are Unauthenticated or Unavailable. If wait is false, it does not wait for keys to be fetched.
-	Identify(ctx context.Context, t authz.Token, wait bool) (who *authz.Identity, id string, err error)
+	Identify(ctx context.Context, t authz.Token, wait bool) (caller *authz.Identity, id string, err error)
 	// Tick must be called about once a second.
 	Tick()
 }
@@ -63,7 +63,7 @@ type Options struct {
 	// if it has them. It may be nil.
 	Unproved func() string
 	// MayChange returns an error if the caller may not change access control. It also applies in permissive mode.
-	MayChange func(who admin.Caller) error
+	MayChange func(caller admin.Caller) error
 	// Refused receives the denials in enforced mode, aggregated by caller and minute.
 	Refused func(authz.Refusal)
 	Logger  *slog.Logger
@@ -74,22 +74,22 @@ type Server struct {
 	gestav1.UnimplementedAccessServer
 	Options
 
-	known  identities
-	lookup lookup
-	began  time.Time
+	identities identityCache
+	lookup     coalescer
+	started    time.Time
 	// updateMu is held while a policy is built and installed, so that an older policy never replaces a newer one.
-	setting sync.Mutex
+	updateMu sync.Mutex
 }
 
 // New returns a Server. No policy is enforced until Update or Run is called.
-func New(o Options) *Server { return &Server{Options: o, began: o.Clock.Now()} }
+func New(o Options) *Server { return &Server{Options: o, started: o.Clock.Now()} }
 
 // tickInterval is how often credentials are checked for expiry.
-const tickEvery = time.Second
+const tickInterval = time.Second
 
 // Run keeps the policy up to date, revokes grants with expired credentials, and reports denials until ctx ends.
 func (s *Server) Run(ctx context.Context) {
-	tick := time.NewTicker(tickEvery)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	for {
 		changed := s.Update()
@@ -118,21 +118,21 @@ func (s *Server) tick() {
 
 // Update installs the stored policy on this node. The returned channel is closed when the stored policy changes.
 func (s *Server) Update() (changed <-chan struct{}) {
-	s.setting.Lock()
-	defer s.setting.Unlock()
+	s.updateMu.Lock()
+	defer s.updateMu.Unlock()
 	rules, _, changed := s.Store.Declared(resource.KindAccess)
 	issuers, _, _ := s.Store.Declared(resource.KindIssuer)
 	s.Issuers.Set(issuers)
-	was := s.Judge.Policy()
+	previous := s.Judge.Policy()
 	facts := s.Store.Access().Facts(resource.Rules(rules))
 	facts.Issuers = resource.IssuerIDs(issuers)
 	p := authz.NewPolicy(facts)
-	if p.Unknown = !s.Known(); p.Same(was) {
+	if p.Unknown = !s.Known(); p.Same(previous) {
 		return changed
 	}
-	s.logOvergrants(was.Rules, p.Rules)
+	s.logOvergrants(previous.Rules, p.Rules)
 	s.Judge.Tick(s.Clock.Now())
-	if s.Judge.Set(p); p.Closed != was.Closed {
+	if s.Judge.Set(p); p.Closed != previous.Closed {
 		s.Logger.Info("access control mode changed", "closed", p.Closed)
 	}
 	return changed

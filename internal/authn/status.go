@@ -21,8 +21,8 @@ import (
 
 // Peer methods.
 const (
-	askConfirm  = "access/confirm"  // responds once the latest state is in effect
-	askRefusals = "access/refusals" // takes a reportRequest and returns a report
+	methodConfirm  = "access/confirm"  // responds once the latest state is in effect
+	methodRefusals = "access/refusals" // takes a reportRequest and returns a report
 )
 
 // report holds a node's denials and its reasons against enabling enforced mode.
@@ -35,38 +35,38 @@ type report struct {
 }
 
 // reportRequest specifies how far back to report denials.
-type question struct {
+type reportRequest struct {
 	Since time.Duration `json:"since"`
 }
 
 const (
 	// defaultSince is how far back denials are listed by default.
-	usualSince = 24 * time.Hour
+	defaultSince = 24 * time.Hour
 	// peerTimeout limits requests to other nodes, and lookupTimeout the refresh for an unknown token.
-	askFor    = 3 * time.Second
-	lookupFor = 5 * time.Second
+	peerTimeout   = 3 * time.Second
+	lookupTimeout = 5 * time.Second
 )
 
 // AnswerPeer serves another node's request. The result handled is false if the method is not an access control method.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	switch method {
-	case askConfirm:
+	case methodConfirm:
 		return nil, true, s.refresh(ctx)
-	case askRefusals:
-		var q question
+	case methodRefusals:
+		var q reportRequest
 		if err := json.Unmarshal(body, &q); err != nil {
 			return nil, true, errs.New(errs.Invalid, "malformed peer request for denied callers: %w", err)
 		}
-		answer, err = json.Marshal(s.here(q.Since))
+		answer, err = json.Marshal(s.localReport(q.Since))
 		return answer, true, err
 	}
 	return nil, false, nil
 }
 
-func (s *Server) here(since time.Duration) (r report) {
+func (s *Server) localReport(since time.Duration) (r report) {
 	r.Refusals, r.Others = s.Judge.Refused(s.Clock.Now().Add(-since))
 	r.Obstacles = s.Obstacles()
-	if up := s.Clock.Now().Sub(s.began); s.Ran && up < since && !s.Judge.Policy().Closed {
+	if up := s.Clock.Now().Sub(s.started); s.Ran && up < since && !s.Judge.Policy().Closed {
 		r.Obstacles = append(r.Obstacles, fmt.Sprintf("node %s started %s ago and has no record of earlier denials; wait until all clients have connected again, or shorten --since",
 			s.Self, up.Truncate(time.Second)))
 	}
@@ -79,16 +79,16 @@ func (s *Server) here(since time.Duration) (r report) {
 }
 
 // clusterReport merges the reports of all nodes, and returns the nodes that did not respond.
-func (s *Server) everywhere(ctx context.Context, since time.Duration) (all report, silent []string) {
+func (s *Server) clusterReport(ctx context.Context, since time.Duration) (all report, unreachable []string) {
 	if since <= 0 {
-		since = usualSince
+		since = defaultSince
 	}
-	all = s.here(since)
-	body, _ := json.Marshal(question{since})
-	for _, a := range s.ask(ctx, askRefusals, body) {
+	all = s.localReport(since)
+	body, _ := json.Marshal(reportRequest{since})
+	for _, a := range s.broadcast(ctx, methodRefusals, body) {
 		var r report
 		if a.Err != nil || json.Unmarshal(a.Body, &r) != nil {
-			silent = append(silent, a.Node)
+			unreachable = append(unreachable, a.Node)
 			continue
 		}
 		all.Refusals = append(all.Refusals, r.Refusals...)
@@ -97,36 +97,36 @@ func (s *Server) everywhere(ctx context.Context, since time.Duration) (all repor
 		all.Others += r.Others
 	}
 	slices.SortFunc(all.Refusals, func(a, b authz.Refusal) int { return b.Last.Compare(a.Last) })
-	return all, silent
+	return all, unreachable
 }
 
-func (s *Server) ask(ctx context.Context, method string, body []byte) []Answer {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
+func (s *Server) broadcast(ctx context.Context, method string, body []byte) []Answer {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	return s.Others(ctx, method, body)
 }
 
 // change commits a change, puts it into effect on this node, and returns the nodes that have not confirmed it.
-func (s *Server) change(ctx context.Context, c authz.Change) (silent []string, err error) {
+func (s *Server) change(ctx context.Context, c authz.Change) (unreachable []string, err error) {
 	if err := s.Store.ChangeAccess(ctx, c); err != nil {
 		return nil, err
 	}
 	s.Update()
 	ctx = context.WithoutCancel(ctx) // the change may have revoked the caller's own permission
-	for _, a := range s.ask(ctx, askConfirm, nil) {
+	for _, a := range s.broadcast(ctx, methodConfirm, nil) {
 		if a.Err != nil {
-			silent = append(silent, a.Node)
+			unreachable = append(unreachable, a.Node)
 		}
 	}
-	return silent, nil
+	return unreachable, nil
 }
 
 // GetAccess returns the access control mode and the callers that are, or would be, denied.
 func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*gestav1.GetAccessResponse, error) {
 	_ = s.refresh(ctx) // without a leader, report the local state
 	state := s.Store.Access()
-	all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
-	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: stamp(state.Changed), MoreRefusals: all.Others, SilentNodes: silent}
+	all, unreachable := s.clusterReport(ctx, q.GetSince().AsDuration())
+	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: timestampOrNil(state.Changed), MoreRefusals: all.Others, SilentNodes: unreachable}
 	r.Warnings = overgrants(s.Judge.Policy().Rules)
 	for _, one := range all.Refusals {
 		r.Refusals = append(r.Refusals, &gestav1.AccessRefusal{
@@ -139,13 +139,13 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 		r.Blocks = append(r.Blocks, &gestav1.SubjectBlock{Subject: subject, Time: timestamppb.New(b.Time), Actor: b.Actor})
 	}
 	if r.Obstacles = all.Obstacles; !state.Closed {
-		r.Obstacles = s.obstacles(admin.CallerOf(ctx), &all, silent)
+		r.Obstacles = s.obstacles(admin.CallerOf(ctx), &all, unreachable)
 	}
 	return r, nil
 }
 
 // obstacles returns the reasons against enabling enforced mode.
-func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reasons []string) {
+func (s *Server) obstacles(caller admin.Caller, all *report, unreachable []string) (reasons []string) {
 	p := s.Judge.Policy()
 	if n := len(all.Refusals); n > 0 {
 		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since", n))
@@ -153,14 +153,14 @@ func (s *Server) obstacles(who admin.Caller, all *report, silent []string) (reas
 	if all.Others > 0 {
 		reasons = append(reasons, "more callers would be denied than the nodes can track; create rules for those listed, then check again later with --since")
 	}
-	if !slices.ContainsFunc(p.Admins(), s.canCome) {
+	if !slices.ContainsFunc(p.Admins(), s.canAuthenticate) {
 		reasons = append(reasons, "no subject has the admin permission except through a node's admin.token; create a token and a rule that grants it admin")
 	}
-	if len(silent) > 0 {
-		reasons = append(reasons, "unreachable nodes: "+strings.Join(silent, ", "))
+	if len(unreachable) > 0 {
+		reasons = append(reasons, "unreachable nodes: "+strings.Join(unreachable, ", "))
 	}
-	if who.Identity != nil && !who.Local && !s.Judge.Admits(who.Identity, authz.Admin, nil) {
-		reasons = append(reasons, "you would lose admin access ("+who.Identity.String()+"); use an admin token")
+	if caller.Identity != nil && !caller.Local && !s.Judge.Admits(caller.Identity, authz.Admin, nil) {
+		reasons = append(reasons, "you would lose admin access ("+caller.Identity.String()+"); use an admin token")
 	}
 	return slices.Concat(reasons, all.Unproved, all.Obstacles)
 }
@@ -177,7 +177,7 @@ func (s *Server) exists(subject string) bool {
 
 // canAuthenticate reports whether a caller could authenticate as the subject. A token must be valid, and a user's or
 // group's issuer must be configured.
-func (s *Server) canCome(subject string) bool {
+func (s *Server) canAuthenticate(subject string) bool {
 	kind, name, _ := strings.Cut(subject, ":")
 	if kind != "user" && kind != "group" {
 		return s.exists(subject)
@@ -188,26 +188,26 @@ func (s *Server) canCome(subject string) bool {
 
 // CloseAccess enables enforced mode.
 func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest) (*gestav1.CloseAccessResponse, error) {
-	who := admin.CallerOf(ctx)
-	if err := s.MayChange(who); err != nil {
+	caller := admin.CallerOf(ctx)
+	if err := s.MayChange(caller); err != nil {
 		return nil, err
 	}
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
 	if !s.Judge.Policy().Closed {
-		all, silent := s.everywhere(ctx, q.GetSince().AsDuration())
+		all, unreachable := s.clusterReport(ctx, q.GetSince().AsDuration())
 		slices.Sort(all.Unproved)
 		if all.Unproved = slices.Compact(all.Unproved); len(all.Unproved) > 0 {
 			return nil, errs.New(errs.Conflict, "cannot enable access control, even with --force, because nodes would be disconnected from the cluster: %s", strings.Join(all.Unproved, "; "))
 		}
-		if reasons := s.obstacles(who, &all, silent); len(reasons) > 0 && !q.GetForce() {
+		if reasons := s.obstacles(caller, &all, unreachable); len(reasons) > 0 && !q.GetForce() {
 			return nil, errs.New(errs.Conflict, "cannot enable access control: %s. See `gesta access status`, or pass --force to enable it anyway", strings.Join(reasons, "; "))
 		}
 	}
 	closed := true
-	silent, err := s.change(ctx, authz.Change{Close: &closed})
-	return &gestav1.CloseAccessResponse{SilentNodes: silent}, err
+	unreachable, err := s.change(ctx, authz.Change{Close: &closed})
+	return &gestav1.CloseAccessResponse{SilentNodes: unreachable}, err
 }
 
 // OpenAccess switches to permissive mode, which allows every request.
@@ -216,25 +216,25 @@ func (s *Server) OpenAccess(ctx context.Context, _ *gestav1.OpenAccessRequest) (
 		return nil, err
 	}
 	closed := false
-	silent, err := s.change(ctx, authz.Change{Close: &closed})
-	return &gestav1.OpenAccessResponse{SilentNodes: silent}, err
+	unreachable, err := s.change(ctx, authz.Change{Close: &closed})
+	return &gestav1.OpenAccessResponse{SilentNodes: unreachable}, err
 }
 
 // BlockSubject denies a subject all access.
 func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectRequest) (*gestav1.BlockSubjectResponse, error) {
-	who := admin.CallerOf(ctx)
-	if err := s.MayChange(who); err != nil {
+	caller := admin.CallerOf(ctx)
+	if err := s.MayChange(caller); err != nil {
 		return nil, err
 	}
 	subject := q.GetSubject()
-	if wrong := resource.CheckSubject(subject); wrong != "" || subject == authz.Anyone {
-		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(wrong, "which would block all callers; specify a single subject")).With("field", "subject")
+	if problem := resource.CheckSubject(subject); problem != "" || subject == authz.Anyone {
+		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(problem, "which would block all callers; specify a single subject")).With("field", "subject")
 	}
-	if who.Identity != nil && who.Identity.Is(subject) {
+	if caller.Identity != nil && caller.Identity.Is(subject) {
 		return nil, errs.New(errs.Conflict, "cannot block your own subject %s; ask another admin", subject).With("field", "subject")
 	}
-	silent, err := s.change(ctx, authz.Change{Block: &authz.Block{Subject: subject, Time: s.Clock.Now().UTC(), Actor: nameOf(who)}})
-	return &gestav1.BlockSubjectResponse{SilentNodes: silent}, err
+	unreachable, err := s.change(ctx, authz.Change{Block: &authz.Block{Subject: subject, Time: s.Clock.Now().UTC(), Actor: nameOf(caller)}})
+	return &gestav1.BlockSubjectResponse{SilentNodes: unreachable}, err
 }
 
 // UnblockSubject removes a block.

@@ -18,8 +18,8 @@ import (
 
 // CreateToken creates a token and returns its secret.
 func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest) (*gestav1.CreateTokenResponse, error) {
-	who := admin.CallerOf(ctx)
-	if err := s.MayChange(who); err != nil {
+	caller := admin.CallerOf(ctx)
+	if err := s.MayChange(caller); err != nil {
 		return nil, err
 	}
 	if err := event.CheckTopic(q.GetName()); err != nil {
@@ -30,15 +30,15 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 	}
 	secret := authz.Token(Prefix + strings.ToLower(rand.Text()+rand.Text()))
 	now := s.Clock.Now().UTC()
-	t := authz.Issued{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(who)}
+	t := authz.Issued{ID: strings.ToLower(rand.Text()[:12]), Name: q.GetName(), Hash: hashOf(secret), Created: now, Actor: nameOf(caller)}
 	if q.GetLifetime() != nil {
 		t.Expires = now.Add(q.GetLifetime().AsDuration())
 	}
-	silent, err := s.change(ctx, authz.Change{Issue: &t})
+	unreachable, err := s.change(ctx, authz.Change{Issue: &t})
 	if err != nil {
 		return nil, err
 	}
-	return &gestav1.CreateTokenResponse{Secret: string(secret), Token: s.tokenMessage(&t), SilentNodes: silent}, nil
+	return &gestav1.CreateTokenResponse{Secret: string(secret), Token: s.tokenMessage(&t), SilentNodes: unreachable}, nil
 }
 
 // ListTokens lists the tokens.
@@ -60,21 +60,21 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 		return nil, err
 	}
 	name := q.GetName()
-	if err := s.keepsAdmin(admin.CallerOf(ctx), "token:"+name); err != nil {
+	if err := s.checkNotLastAdmin(admin.CallerOf(ctx), "token:"+name); err != nil {
 		return nil, err
 	}
-	silent, err := s.change(ctx, authz.Change{Revoke: &name})
+	unreachable, err := s.change(ctx, authz.Change{Revoke: &name})
 	if err != nil {
 		return nil, err
 	}
-	return &gestav1.RevokeTokenResponse{SilentNodes: silent, Rules: s.rulesFor("token:" + name)}, nil
+	return &gestav1.RevokeTokenResponse{SilentNodes: unreachable, Rules: s.rulesFor("token:" + name)}, nil
 }
 
 // checkNotLastAdmin prevents the only admin from revoking their own token in enforced mode.
-func (s *Server) keepsAdmin(who admin.Caller, subject string) error {
+func (s *Server) checkNotLastAdmin(caller admin.Caller, subject string) error {
 	p := s.Judge.Policy()
-	another := func(one string) bool { return one != subject && s.canCome(one) }
-	if !p.Closed || who.Identity == nil || who.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
+	another := func(one string) bool { return one != subject && s.canAuthenticate(one) }
+	if !p.Closed || caller.Identity == nil || caller.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
 		return nil
 	}
 	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token", subject)
@@ -82,7 +82,7 @@ func (s *Server) keepsAdmin(who admin.Caller, subject string) error {
 
 func (s *Server) tokenMessage(t *authz.Issued) *gestav1.AccessToken {
 	return &gestav1.AccessToken{
-		Name: t.Name, Id: t.ID, Created: timestamppb.New(t.Created), Expires: stamp(t.Expires), Actor: t.Actor, Rules: s.rulesFor(t.Subject()),
+		Name: t.Name, Id: t.ID, Created: timestamppb.New(t.Created), Expires: timestampOrNil(t.Expires), Actor: t.Actor, Rules: s.rulesFor(t.Subject()),
 	}
 }
 
@@ -96,16 +96,16 @@ func (s *Server) rulesFor(subject string) (all []string) {
 	return all
 }
 
-func stamp(t time.Time) *timestamppb.Timestamp {
+func timestampOrNil(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}
 	return timestamppb.New(t)
 }
 
-func nameOf(who admin.Caller) string {
-	if who.Identity != nil && who.Identity.Subject != "" {
-		return who.Identity.Subject
+func nameOf(caller admin.Caller) string {
+	if caller.Identity != nil && caller.Identity.Subject != "" {
+		return caller.Identity.Subject
 	}
-	return who.Name
+	return caller.Name
 }

@@ -34,13 +34,13 @@ func TestWrongTokensKeepNobodyOut(t *testing.T) {
 	s, _ := node(t, &memory{})
 	right := create(t, s, "billing", 0)
 	closed(t, s)
-	for range 3 * mostIdentities {
+	for range 3 * maxIdentities {
 		if _, err := s.Identify(t.Context(), authz.Credential{Bearer: "gesta_wrong", Addr: "10.0.0.1"}); errs.CodeOf(err) != errs.Unauthenticated {
 			t.Fatal(err)
 		}
 	}
-	if who, err := s.Identify(t.Context(), authz.Credential{Bearer: right, Addr: "10.0.0.1"}); err != nil || who.Subject != "token:billing" {
-		t.Error(who, err)
+	if caller, err := s.Identify(t.Context(), authz.Credential{Bearer: right, Addr: "10.0.0.1"}); err != nil || caller.Subject != "token:billing" {
+		t.Error(caller, err)
 	}
 	if all, _ := s.Judge.Refused(time.Time{}); len(all) != 1 {
 		t.Errorf("%d entries for one caller", len(all))

@@ -33,19 +33,19 @@ const (
 )
 
 // actionNames lists the names of the grantable actions, in the order of their values.
-var names = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin"}
+var actionNames = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin"}
 
 // Actions returns the names of the actions that rules can grant.
-func Actions() []string { return slices.Clone(names) }
+func Actions() []string { return slices.Clone(actionNames) }
 
 // ParseAction returns the action with the given name, or 0 if there is none.
-func ParseAction(name string) Action { return Action(slices.Index(names, name) + 1) }
+func ParseAction(name string) Action { return Action(slices.Index(actionNames, name) + 1) }
 
 // String returns the action's name.
 func (a Action) String() string {
 	switch {
 	case a >= Read && a <= Admin:
-		return names[a-1]
+		return actionNames[a-1]
 	case a == Describe:
 		return "describe"
 	case a == Bookmark:

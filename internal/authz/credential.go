@@ -10,12 +10,12 @@ import (
 
 // NewCredential extracts a caller's credentials from a request's headers, its TLS state (nil for plaintext) and its
 // remote address. The header function returns the first value of a header, or "" if it is absent.
-func Shown(header func(name string) string, secured *tls.ConnectionState, addr string) Credential {
-	c := Credential{Certificate: certificateName(secured), Addr: addr, Program: brief(header("User-Agent"))}
+func Shown(header func(name string) string, tlsState *tls.ConnectionState, addr string) Credential {
+	c := Credential{Certificate: certificateName(tlsState), Addr: addr, Program: sanitizeProgram(header("User-Agent"))}
 	if host, _, err := net.SplitHostPort(addr); err == nil {
 		c.Addr = host
 	}
-	c.Bearer, c.Scheme = authorization(header("Authorization"))
+	c.Bearer, c.Scheme = parseAuthorization(header("Authorization"))
 	return c
 }
 
@@ -32,23 +32,23 @@ func (c Credential) WithoutForeign() Credential {
 
 // knownSchemes lists the authentication schemes that errors may name. Any other first word of the header could be a
 // secret.
-var schemes = []string{"Basic", "Bearer", "Digest", "Negotiate", "NTLM", "DPoP", "HOBA", "Mutual", "SCRAM-SHA-1", "SCRAM-SHA-256", "AWS4-HMAC-SHA256"}
+var knownSchemes = []string{"Basic", "Bearer", "Digest", "Negotiate", "NTLM", "DPoP", "HOBA", "Mutual", "SCRAM-SHA-1", "SCRAM-SHA-256", "AWS4-HMAC-SHA256"}
 
-const unnamed = "another scheme"
+const unknownScheme = "another scheme"
 
 // parseAuthorization returns the bearer token of an Authorization header or, if it has none, the scheme.
-func authorization(header string) (bearer Token, scheme string) {
+func parseAuthorization(header string) (bearer Token, scheme string) {
 	scheme, rest, _ := strings.Cut(strings.TrimSpace(header), " ")
 	rest = strings.TrimSpace(rest)
-	switch i := slices.IndexFunc(schemes, func(s string) bool { return strings.EqualFold(s, scheme) }); {
+	switch i := slices.IndexFunc(knownSchemes, func(s string) bool { return strings.EqualFold(s, scheme) }); {
 	case scheme == "":
 		return "", ""
 	case i < 0:
-		return "", unnamed
-	case schemes[i] == "Bearer" && rest != "":
+		return "", unknownScheme
+	case knownSchemes[i] == "Bearer" && rest != "":
 		return Token(rest), ""
 	default:
-		return "", schemes[i]
+		return "", knownSchemes[i]
 	}
 }
 
@@ -72,11 +72,11 @@ func nameIn(c *x509.Certificate) string {
 }
 
 // maxProgramLen is the length to which a client's User-Agent is truncated.
-const longestProgram = 80
+const maxProgramLen = 80
 
-func brief(program string) string {
-	if len(program) > longestProgram {
-		program = program[:longestProgram]
+func sanitizeProgram(program string) string {
+	if len(program) > maxProgramLen {
+		program = program[:maxProgramLen]
 	}
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {

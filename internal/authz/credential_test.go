@@ -22,8 +22,8 @@ func TestShownHeaders(t *testing.T) {
 		"Bearer":                   {Scheme: "Bearer"},
 		"Basic dXNlcjpwYXNzd29yZA": {Scheme: "Basic"},
 		"negotiate YII":            {Scheme: "Negotiate"},
-		"gesta_x":                  {Scheme: unnamed}, // somebody forgot the scheme: what is there is the secret
-		"Token gesta_x":            {Scheme: unnamed},
+		"gesta_x":                  {Scheme: unknownScheme}, // somebody forgot the scheme: what is there is the secret
+		"Token gesta_x":            {Scheme: unknownScheme},
 	} {
 		get := func(name string) string { return map[string]string{"Authorization": header}[name] }
 		if got := Shown(get, nil, ""); got != want {
@@ -33,7 +33,7 @@ func TestShownHeaders(t *testing.T) {
 	get := func(name string) string {
 		return map[string]string{"User-Agent": "a\nb" + strings.Repeat("c", 1000)}[name]
 	}
-	if got := Shown(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > longestProgram || !strings.HasPrefix(got.Program, "abc") {
+	if got := Shown(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > maxProgramLen || !strings.HasPrefix(got.Program, "abc") {
 		t.Errorf("%+v", got)
 	}
 }

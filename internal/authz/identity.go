@@ -43,28 +43,28 @@ type Identity struct {
 	// Addr and Program are the client's host and User-Agent, for listings and logs.
 	Addr, Program string
 
-	judged atomic.Pointer[rights]
+	cached atomic.Pointer[permissions]
 }
 
 // serverIdentity is the identity of the server's own workers.
-var server = Identity{Subject: "server", By: "internal server identity", Server: true}
+var serverIdentity = Identity{Subject: "server", By: "internal server identity", Server: true}
 
 // Server returns the identity used for the server's internal operations.
-func Server() *Identity { return &server }
+func Server() *Identity { return &serverIdentity }
 
 // Anyone is the subject that matches every caller, authenticated or not.
 const Anyone = "anyone"
 
 // Named returns an identity with the given subject and groups, for evaluating rules.
 func Named(subject string, groups ...string) *Identity {
-	who := &Identity{Groups: groups}
+	identity := &Identity{Groups: groups}
 	switch {
 	case strings.HasPrefix(subject, "group:"):
-		who.Groups = append([]string{subject}, groups...)
+		identity.Groups = append([]string{subject}, groups...)
 	case subject != Anyone:
-		who.Subject = subject
+		identity.Subject = subject
 	}
-	return who
+	return identity
 }
 
 // Is reports whether rules and blocks for the subject apply to the identity.

@@ -65,114 +65,114 @@ type Decision struct {
 	// By names the rule that allowed the request, or another reason for the decision.
 	By string
 
-	anew    bool                  // the caller must authenticate again; not recorded as a denial
-	err     error                 // set if the caller is denied everything; nil if merely no rule matches
-	refused atomic.Pointer[entry] // entry that counts these denials; nil before the first
+	reauthenticate bool                        // the caller must authenticate again; not recorded as a denial
+	err            error                       // set if the caller is denied everything; nil if merely no rule matches
+	refused        atomic.Pointer[denialEntry] // entry that counts these denials; nil before the first
 }
 
 // Decide checks whether an identity may perform an action on a topic, entity kind or subscription. An empty name means
 // all of them, or the cluster.
-func (p *Policy) Decide(who *Identity, a Action, what []byte) *Decision {
-	r := p.rightsOf(who)
-	if known := r.known.Load(); known != nil {
-		if d := (*known)[question{a, string(what)}]; d != nil {
+func (p *Policy) Decide(identity *Identity, a Action, target []byte) *Decision {
+	r := p.permissionsOf(identity)
+	if known := r.decisions.Load(); known != nil {
+		if d := (*known)[decisionKey{a, string(target)}]; d != nil {
 			return d
 		}
 	}
-	d := r.decide(who, a, what)
-	r.remember(question{a, string(what)}, d)
+	d := r.decide(identity, a, target)
+	r.cache(decisionKey{a, string(target)}, d)
 	return d
 }
 
 // Err returns the Unauthenticated or Forbidden error for a denial. It is built on demand, because permissive mode never
 // needs it.
-func (d *Decision) Err(who *Identity, a Action, what []byte) error {
+func (d *Decision) Err(identity *Identity, a Action, target []byte) error {
 	switch {
 	case d.Allowed:
 		return nil
 	case d.err != nil:
 		return d.err
 	}
-	return refusal(who, a, string(what))
+	return errDenied(identity, a, string(target))
 }
 
 // permissions caches one policy's matching rules and decisions for one identity.
-type rights struct {
+type permissions struct {
 	policy *Policy
 	// override, if not nil, is the decision for every request, regardless of the rules.
-	always *Decision
-	rules  []*Rule
-	known  atomic.Pointer[map[question]*Decision]
+	override  *Decision
+	rules     []*Rule
+	decisions atomic.Pointer[map[decisionKey]*Decision]
 }
 
-type question struct {
+type decisionKey struct {
 	action Action
-	what   string
+	target string
 }
 
 // maxCachedDecisions limits the decisions cached per identity. Further decisions are recomputed each time.
-const mostKnown = 1024
+const maxCachedDecisions = 1024
 
-func (r *rights) remember(q question, d *Decision) {
-	next := map[question]*Decision{}
-	was := r.known.Load()
-	if was != nil {
-		if len(*was) == mostKnown {
+func (r *permissions) cache(q decisionKey, d *Decision) {
+	next := map[decisionKey]*Decision{}
+	previous := r.decisions.Load()
+	if previous != nil {
+		if len(*previous) == maxCachedDecisions {
 			return
 		}
-		maps.Copy(next, *was)
+		maps.Copy(next, *previous)
 	}
 	next[q] = d
-	r.known.CompareAndSwap(was, &next) // after a lost race, the decision is simply recomputed
+	r.decisions.CompareAndSwap(previous, &next) // after a lost race, the decision is simply recomputed
 }
 
-func (r *rights) decide(who *Identity, a Action, what []byte) *Decision {
-	if r.always != nil {
-		return r.always
+func (r *permissions) decide(identity *Identity, a Action, target []byte) *Decision {
+	if r.override != nil {
+		return r.override
 	}
 	if a == Greet {
 		return &Decision{Allowed: true, By: "allowed for all callers"}
 	}
 	for _, rule := range r.rules {
-		if rule.allows(a, what) {
+		if rule.allows(a, target) {
 			return &Decision{Allowed: true, By: "rule " + rule.Name}
 		}
 	}
-	if a == Find && who.Subject != "" {
+	if a == Find && identity.Subject != "" {
 		return &Decision{Allowed: true, By: "allowed for all authenticated callers"}
 	}
 	return &Decision{By: "no rule allows it"}
 }
 
-func (p *Policy) rightsOf(who *Identity) *rights {
-	if r := who.judged.Load(); r != nil && r.policy == p {
+func (p *Policy) permissionsOf(identity *Identity) *permissions {
+	if r := identity.cached.Load(); r != nil && r.policy == p {
 		return r
 	}
-	r := &rights{policy: p, always: p.always(who)}
-	subjects := who.subjects()
+	r := &permissions{policy: p, override: p.override(identity)}
+	subjects := identity.subjects()
 	for i := range p.Rules {
 		if slices.ContainsFunc(p.Rules[i].Subjects, func(s string) bool { return slices.Contains(subjects, s) }) {
 			r.rules = append(r.rules, &p.Rules[i])
 		}
 	}
-	who.judged.Store(r)
+	identity.cached.Store(r)
 	return r
 }
 
 // override returns the decision for an identity to which the rules do not apply, or nil if they do.
-func (p *Policy) always(who *Identity) *Decision {
+func (p *Policy) override(identity *Identity) *Decision {
 	switch {
-	case who.Server, who.Admin:
-		return &Decision{Allowed: true, By: who.By}
-	case who.Flaw != nil:
-		return &Decision{By: who.Flaw.Error(), anew: errs.CodeOf(who.Flaw) == errs.Unavailable, err: who.Flaw}
-	case !strings.HasPrefix(who.Subject, "token:") && who.TokenID != "" && !p.ids[who.TokenID]:
-		return &Decision{By: "the token's issuer was modified", anew: true, err: errs.New(errs.Unavailable,
-			"the issuer of the token for %s was modified or deleted; nothing was written: retry to validate the token again", who.Subject)}
-	case who.TokenID != "" && !p.ids[who.TokenID]:
-		return &Decision{By: "the token was revoked", err: errRevoked(who)}
+	case identity.Server, identity.Admin:
+		return &Decision{Allowed: true, By: identity.By}
+	case identity.Flaw != nil:
+		return &Decision{By: identity.Flaw.Error(), reauthenticate: errs.CodeOf(identity.Flaw) == errs.Unavailable, err: identity.Flaw}
+	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !p.ids[identity.TokenID]:
+		return &Decision{By: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
+			"the issuer of the token for %s was modified or deleted; nothing was written: retry to validate the token again", identity.Subject)}
+	case identity.TokenID != "" && !p.ids[identity.TokenID]:
+		return &Decision{By: "the token was revoked", err: errRevoked(identity)}
 	}
-	for _, subject := range who.subjects() {
+	for _, subject := range identity.subjects() {
 		if p.blocked[subject] {
 			return &Decision{By: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %[1]s`", subject).
 				With("reason", "blocked")}
@@ -181,50 +181,50 @@ func (p *Policy) always(who *Identity) *Decision {
 	return nil
 }
 
-func errRevoked(who *Identity) error {
-	return errs.New(errs.Unauthenticated, "%s was revoked; request a new token", who.Subject).With("reason", "revoked")
+func errRevoked(identity *Identity) error {
+	return errs.New(errs.Unauthenticated, "%s was revoked; request a new token", identity.Subject).With("reason", "revoked")
 }
 
-func errExpired(who *Identity, now time.Time) error {
+func errExpired(identity *Identity, now time.Time) error {
 	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); get a new token and resume",
-		who.Subject, who.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).With("reason", "expired")
+		identity.Subject, identity.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).With("reason", "expired")
 }
 
 // errDenied returns an error that names the caller, action and topic. An anonymous caller is asked to authenticate.
-func refusal(who *Identity, a Action, what string) error {
-	doing := a.String()
+func errDenied(identity *Identity, a Action, target string) error {
+	operation := a.String()
 	switch {
 	case a == Admin:
-		doing = "perform admin operations"
-	case what != "":
-		doing += " " + what
+		operation = "perform admin operations"
+	case target != "":
+		operation += " " + target
 	case a.Topical():
-		doing += " all topics"
+		operation += " all topics"
 	}
-	if who.Subject == "" {
-		return errs.New(errs.Unauthenticated, "authentication is required to %s: provide a token (--token-file or GESTA_TOKEN) or a client certificate", doing).
+	if identity.Subject == "" {
+		return errs.New(errs.Unauthenticated, "authentication is required to %s: provide a token (--token-file or GESTA_TOKEN) or a client certificate", operation).
 			With("reason", "no_credentials")
 	}
-	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; an admin can add one, or inspect the rules with `gesta access check`", who.Subject, doing).
-		With("subject", who.Subject).With("action", a.String()).With("topic", what)
+	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; an admin can add one, or inspect the rules with `gesta access check`", identity.Subject, operation).
+		With("subject", identity.Subject).With("action", a.String()).With("topic", target)
 }
 
 // RulesOf returns the names of the rules that match an identity.
-func (p *Policy) RulesOf(who *Identity) (all []string) {
-	for _, r := range p.rightsOf(who).rules {
+func (p *Policy) RulesOf(identity *Identity) (all []string) {
+	for _, r := range p.permissionsOf(identity).rules {
 		all = append(all, r.Name)
 	}
 	return all
 }
 
 // ActionsOf returns the actions that an identity may perform on at least one resource.
-func (p *Policy) ActionsOf(who *Identity) (all []string) {
-	r := p.rightsOf(who)
-	for i, name := range names {
+func (p *Policy) ActionsOf(identity *Identity) (all []string) {
+	r := p.permissionsOf(identity)
+	for i, name := range actionNames {
 		a := Action(i + 1)
-		may := r.always != nil && r.always.Allowed
+		may := r.override != nil && r.override.Allowed
 		for _, rule := range r.rules {
-			may = may || r.always == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin))
+			may = may || r.override == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin))
 		}
 		if may {
 			all = append(all, name)

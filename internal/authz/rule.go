@@ -20,7 +20,7 @@ type Rule struct {
 
 // allows reports whether the rule grants an action on the named topic or subscription, or on all of them if the name is
 // empty.
-func (r *Rule) allows(a Action, what []byte) bool {
+func (r *Rule) allows(a Action, target []byte) bool {
 	switch {
 	case slices.Contains(r.Actions, Admin):
 		return true
@@ -29,22 +29,22 @@ func (r *Rule) allows(a Action, what []byte) bool {
 	case a == Bookmark:
 		return slices.Contains(r.Actions, Read) && len(r.Topics) > 0
 	case a == Describe:
-		return slices.Contains(r.Actions, Observe) || slices.ContainsFunc(r.Actions, Action.Topical) && covers(r.Topics, what)
+		return slices.Contains(r.Actions, Observe) || slices.ContainsFunc(r.Actions, Action.Topical) && covers(r.Topics, target)
 	case !slices.Contains(r.Actions, a):
 		return false
 	case a == Consume:
-		return covers(r.Subscriptions, what)
+		return covers(r.Subscriptions, target)
 	case a.Topical():
-		return covers(r.Topics, what)
+		return covers(r.Topics, target)
 	}
 	return true
 }
 
 // ReadersOf returns the subjects that may read a topic but not all of the topics that its events are derived from.
 func ReadersOf(rules []Rule, topic string, from []string) (all []string) {
-	reads := func(subject, what string) bool {
+	reads := func(subject, target string) bool {
 		return slices.ContainsFunc(rules, func(r Rule) bool {
-			return slices.Contains(r.Subjects, subject) && r.allows(Read, []byte(what))
+			return slices.Contains(r.Subjects, subject) && r.allows(Read, []byte(target))
 		})
 	}
 	for _, r := range rules {
@@ -70,13 +70,13 @@ func covers(patterns []string, name []byte) bool {
 // Matches reports whether a name matches a pattern, where * matches any string. It does not backtrack, so it runs in
 // about linear time.
 func Matches(pattern, name string) bool {
-	first, rest, any := strings.Cut(pattern, "*")
-	if !any {
+	first, rest, hasStar := strings.Cut(pattern, "*")
+	if !hasStar {
 		return pattern == name
 	}
 	name, ok := strings.CutPrefix(name, first)
-	for ok && any {
-		if first, rest, any = strings.Cut(rest, "*"); !any {
+	for ok && hasStar {
+		if first, rest, hasStar = strings.Cut(rest, "*"); !hasStar {
 			return strings.HasSuffix(name, first)
 		}
 		_, name, ok = strings.Cut(name, first)

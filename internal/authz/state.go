@@ -39,8 +39,8 @@ type Change struct {
 
 // Limits on the state, all of which every node keeps in memory.
 const (
-	mostTokens = 1000
-	mostBlocks = 1000
+	maxTokens = 1000
+	maxBlocks = 1000
 )
 
 // Apply returns the state after a change. It is deterministic. If it returns an error, the state is unchanged.
@@ -74,12 +74,12 @@ func (s State) Apply(c *Change) (State, error) {
 
 // issue adds a token. It may replace an expired token with the same name.
 func (s State) issue(t *Issued, now time.Time) (State, error) {
-	was, known := s.Tokens[t.Name]
+	previous, known := s.Tokens[t.Name]
 	switch {
-	case known && !was.Over(now):
+	case known && !previous.Over(now):
 		return s, errs.New(errs.Exists, "token %s already exists; revoke it first (`gesta tokens revoke %[1]s`) or choose another name", t.Name).With("token", t.Name)
-	case !known && len(s.Tokens) >= mostTokens:
-		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", mostTokens).With("limit", "tokens")
+	case !known && len(s.Tokens) >= maxTokens:
+		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", maxTokens).With("limit", "tokens")
 	}
 	if s.Tokens = maps.Clone(s.Tokens); s.Tokens == nil {
 		s.Tokens = map[string]Issued{}
@@ -92,8 +92,8 @@ func (s State) block(b *Block) (State, error) {
 	if _, known := s.Blocked[b.Subject]; known {
 		return s, nil
 	}
-	if len(s.Blocked) >= mostBlocks {
-		return s, errs.New(errs.TooLarge, "%d subjects are blocked, which is a fixed limit; revoke their tokens or remove their rules, then unblock them", mostBlocks).
+	if len(s.Blocked) >= maxBlocks {
+		return s, errs.New(errs.TooLarge, "%d subjects are blocked, which is a fixed limit; revoke their tokens or remove their rules, then unblock them", maxBlocks).
 			With("limit", "blocks")
 	}
 	if s.Blocked = maps.Clone(s.Blocked); s.Blocked == nil {

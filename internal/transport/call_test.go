@@ -57,10 +57,10 @@ func TestErrorsOfCallsKeepTheirCode(t *testing.T) {
 	if e := wantCode(t, err, errs.Internal); e.Message != "plain" {
 		t.Errorf("%+v", e)
 	}
-	b.h.call = func(context.Context, Peer, string, []byte) ([]byte, error) { return make([]byte, largestBody+1), nil }
+	b.h.call = func(context.Context, Peer, string, []byte) ([]byte, error) { return make([]byte, maxBodyBytes+1), nil }
 	_, err = a.Call(within(t), 2, "m", nil)
 	wantCode(t, err, errs.TooLarge)
-	_, err = a.Call(within(t), 2, "m", make([]byte, largestBody+1))
+	_, err = a.Call(within(t), 2, "m", make([]byte, maxBodyBytes+1))
 	wantCode(t, err, errs.TooLarge)
 }
 

@@ -8,7 +8,7 @@ import (
 
 // command is an entity command being forwarded to the node that will execute it.
 type command struct {
-	parcel
+	outgoingCall
 	body []byte
 	done func(answer []byte, err error)
 }
@@ -19,36 +19,36 @@ type command struct {
 // Transport errors are Unavailable if the command was not sent, Busy if too many bytes are in flight to that node, and
 // UnknownOutcome if the command may have been executed.
 func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done func(answer []byte, err error)) {
-	l, err := t.way(to)
+	l, err := t.requireLink(to)
 	if err != nil {
 		done(nil, err)
 		return
 	}
 	c := &command{body: body, done: done}
-	c.parcel = parcel{size: len(body), deadline: deadline, cargo: c}
-	l.commands.submit(&c.parcel)
+	c.outgoingCall = outgoingCall{size: len(body), deadline: deadline, callPayload: c}
+	l.commands.submit(&c.outgoingCall)
 }
 
-func (c *command) say(w *forwarded) {
+func (c *command) fill(w *forwardCall) {
 	if w.command = c.body; w.command == nil {
 		w.command = []byte{} // non-nil marks the call as a command
 	}
 }
 
-func (c *command) end(r *reply) {
+func (c *command) complete(r *reply) {
 	if r.err == nil && r.answer == nil {
-		r.err = errUnclear()
+		r.err = errMalformedReply()
 	}
 	c.done(r.answer, r.err)
 }
 
 // execute passes a received command to the handler.
-func (in *intake) execute(w *forwarded) {
+func (in *forwardReceiver) execute(w *forwardCall) {
 	id, size := w.id, len(w.command)+callOverhead
-	in.open(size)
+	in.track(size)
 	done := func(answer []byte, err error) {
-		if most := in.t.largestFrame() / 2; len(answer) > most {
-			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), most)
+		if limit := in.t.maxFrameSize() / 2; len(answer) > limit {
+			err = errs.New(errs.UnknownOutcome, "command was executed, but its response of %d bytes exceeds the peer limit of %d; request less data, or connect to the node that owns the entity", len(answer), limit)
 		}
 		if answer == nil {
 			answer = []byte{} // non-nil marks the reply as a command response
@@ -61,6 +61,6 @@ func (in *intake) execute(w *forwarded) {
 	case in.t.draining.Err() != nil:
 		done(nil, in.t.errDraining())
 	default:
-		in.t.o.Handler.Execute(in.from, w.command, in.deadline(w), done)
+		in.t.opts.Handler.Execute(in.from, w.command, in.deadline(w), done)
 	}
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// told is what came of a command.
-type told struct {
+// notify is what came of a command.
+type notify struct {
 	answer string
 	err    error
 }
 
 // execute sends commands; their ends come on the channel.
-func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan told {
-	ends := make(chan told, 2*len(bodies))
+func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan notify {
+	ends := make(chan notify, 2*len(bodies))
 	for _, body := range bodies {
-		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- told{string(answer), err} })
+		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- notify{string(answer), err} })
 	}
 	return ends
 }
@@ -81,7 +81,7 @@ func TestLargeAnswersToCommands(t *testing.T) {
 		}
 	}
 	ends = a.execute(2, time.Time{}, "too large by itself", "beside it")
-	receive(t, held)(make([]byte, b.largestFrame()), nil)
+	receive(t, held)(make([]byte, b.maxFrameSize()), nil)
 	receive(t, held)(nil, nil)
 	wantCode(t, receive(t, ends).err, errs.UnknownOutcome)
 	if e := receive(t, ends); e.err != nil {

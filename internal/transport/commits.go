@@ -9,7 +9,7 @@ import (
 
 // commit is an append being forwarded to the leader of its shard.
 type commit struct {
-	parcel
+	outgoingCall
 	t     *Transport
 	to    uint64
 	shard uint32
@@ -23,23 +23,23 @@ type commit struct {
 // leader if it is known. UnknownOutcome means that the commit may have been written, and Busy that too many bytes are
 // in flight to that node.
 func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
-	l, err := t.way(to)
-	var few [4]*parcel
-	parcels := few[:0]
+	l, err := t.requireLink(to)
+	var few [4]*outgoingCall
+	outgoing := few[:0]
 	for _, call := range calls {
 		c := &commit{t: t, to: to, shard: shard, call: call}
-		c.parcel = parcel{size: call.Commit.Bytes, deadline: call.Deadline, cargo: c}
+		c.outgoingCall = outgoingCall{size: call.Commit.Bytes, deadline: call.Deadline, callPayload: c}
 		switch {
 		case err != nil:
-			c.end(&reply{err: errs.New(errs.NoLeader, "shard leader is unreachable; nothing was written: %w", err)})
+			c.complete(&reply{err: errs.New(errs.NoLeader, "shard leader is unreachable; nothing was written: %w", err)})
 		case cameFromPeer(call):
-			c.end(&reply{err: errs.New(errs.NoLeader, "commit was forwarded to a node that no longer leads its shard; nothing was written, retry")})
+			c.complete(&reply{err: errs.New(errs.NoLeader, "commit was forwarded to a node that no longer leads its shard; nothing was written, retry")})
 		default:
-			parcels = append(parcels, &c.parcel)
+			outgoing = append(outgoing, &c.outgoingCall)
 		}
 	}
-	if len(parcels) > 0 {
-		l.commits.submit(parcels...)
+	if len(outgoing) > 0 {
+		l.commits.submit(outgoing...)
 	}
 }
 
@@ -48,13 +48,13 @@ func (t *Transport) Submit(to uint64, shard uint32, calls []*event.Call) {
 // may be unreachable.
 func (t *Transport) Recall(to uint64, shard uint32) {
 	if l := t.link(to); l != nil {
-		l.commits.giveUp(func(p *parcel) bool { return p.cargo.(*commit).shard == shard }, errors.New("shard leader changed"))
+		l.commits.failMatching(func(p *outgoingCall) bool { return p.callPayload.(*commit).shard == shard }, errors.New("shard leader changed"))
 	}
 }
 
-func (c *commit) say(w *forwarded) {
+func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
-	w.shard, w.commit, w.reply, w.rests, w.lives = c.shard, m, m.Reply, m.RestsOn, m.NewLife
+	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.RestsOn, m.NewLife
 	w.state, w.states = m.State, m.EarlierStates
 	if m.Request != nil {
 		w.digest = m.Request[:]
@@ -62,15 +62,15 @@ func (c *commit) say(w *forwarded) {
 }
 
 // complete finishes a forwarded commit. Every outcome goes through it.
-func (c *commit) end(r *reply) {
+func (c *commit) complete(r *reply) {
 	if r.err == nil && len(r.outcome.Streams) != len(c.call.Commit.Streams) {
-		r.err = errUnclear()
+		r.err = errMalformedReply()
 	}
 	if c.call.Err = r.err; r.err == nil {
 		c.call.Outcome = r.outcome
 	}
-	if told := c.t.o.Listener.Forwarded; told != nil {
-		told(c.to, c.call.Commit.Bytes, r.err)
+	if notify := c.t.opts.Listener.Forwarded; notify != nil {
+		notify(c.to, c.call.Commit.Bytes, r.err)
 	}
 	c.call.Done(c.call)
 }

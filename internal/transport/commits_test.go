@@ -189,7 +189,7 @@ func TestWhatIsOnItsWayIsBounded(t *testing.T) {
 	list, done := calls(commits...)
 	a.Submit(2, 1, list)
 	busy := 0
-	for range 100 - b.most(a, 1000) {
+	for range 100 - b.limit(a, 1000) {
 		wantCode(t, receive(t, done).Err, errs.Busy)
 		busy++
 	}
@@ -207,10 +207,10 @@ func TestWhatIsOnItsWayIsBounded(t *testing.T) {
 	}
 }
 
-// most is how many commits of a size may be on their way.
-func (n *node) most(from *node, size int) int {
+// limit is how many commits of a size may be on their way.
+func (n *node) limit(from *node, size int) int {
 	c := commitOf("10", event.Expect{}, size)
-	return int(from.o.Limits.InFlightBytes) / (c.Bytes + callOverhead)
+	return int(from.opts.Limits.InFlightBytes) / (c.Bytes + callOverhead)
 }
 
 // A commit is forwarded once: the one who gets it does not pass it on.

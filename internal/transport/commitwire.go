@@ -13,29 +13,29 @@ import (
 )
 
 // forwardCall mirrors the ForwardCall message, which carries either a commit or a command.
-type forwarded struct {
+type forwardCall struct {
 	id      uint64
 	shard   uint32
 	timeout time.Duration // 0 means no timeout
 	commit  *event.Commit // set when encoding
 	request []byte        // set when decoding: a gesta.v1.AppendRequest that aliases the frame
 	// Parts of the commit other than its events.
-	digest []byte
-	reply  *event.Payload
-	state  *event.State
-	states []event.State // snapshots after each event except the last
-	rests  []byte
-	lives  [][]byte // topics whose deleted streams the commit may recreate
+	digest  []byte
+	reply   *event.Payload
+	state   *event.State
+	states  []event.State // snapshots after each event except the last
+	restsOn []byte
+	newLife [][]byte // topics whose deleted streams the commit may recreate
 
 	command []byte
 	err     error // set if this call, but not the frame, is malformed
 }
 
-func (w *forwarded) fields(c *wire.Codec) {
+func (w *forwardCall) fields(c *wire.Codec) {
 	var caller []byte // unused field
 	for c.Fields("forwarded commit") {
 		wire.Number(c, 1, &w.id)
-		small(c, 2, &w.shard)
+		uint32Field(c, 2, &w.shard)
 		if w.commit != nil {
 			c.OpenAbout(3, w.commit.Bytes)
 			appendCommit(c, w.commit)
@@ -45,13 +45,13 @@ func (w *forwarded) fields(c *wire.Codec) {
 		wire.Number(c, 4, &w.timeout)
 		c.Part(5, &caller)
 		c.Part(6, &w.digest)
-		payload(c, 7, &w.reply)
-		carried(c, 8, &w.state)
-		c.Data(9, &w.rests)
+		payloadField(c, 7, &w.reply)
+		stateField(c, 8, &w.state)
+		c.Data(9, &w.restsOn)
 		c.Part(10, &w.command)
-		c.List(11, &w.lives)
+		c.List(11, &w.newLife)
 		for i := 0; c.Open(12, i < len(w.states)); i++ {
-			carriedState(c, wire.Item(c, &w.states, i))
+			stateFields(c, wire.Item(c, &w.states, i))
 			c.Close()
 		}
 	}
@@ -59,22 +59,22 @@ func (w *forwarded) fields(c *wire.Codec) {
 
 // encodeForwardRequest encodes a batch as a ForwardRequest. A call whose deadline has passed gets the minimum timeout,
 // so that the peer still reports its outcome.
-func frameOf(batch []*parcel, size int, now time.Time) rpc.Encoded {
+func encodeForwardRequest(batch []*outgoingCall, size int, now time.Time) rpc.Encoded {
 	b := newFrame(size)
-	var w forwarded // reused for all calls, because it escapes to the heap
+	var w forwardCall // reused for all calls, because it escapes to the heap
 	for _, p := range batch {
-		w = forwarded{id: p.id}
+		w = forwardCall{id: p.id}
 		if !p.deadline.IsZero() {
 			w.timeout = max(1, p.deadline.Sub(now))
 		}
-		p.say(&w)
+		p.logAt(&w)
 		c := wire.Write(*b)
 		c.OpenAbout(1, p.size)
 		w.fields(&c)
 		c.Close()
 		*b = c.Bytes()
 	}
-	return sealed(b)
+	return encoded(b)
 }
 
 // appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged.
@@ -99,10 +99,10 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // maxCallsPerFrame limits the calls in a frame, because each uses memory in addition to its bytes.
-const mostCalls = 65_536
+const maxCallsPerFrame = 65_536
 
 // splitCalls splits a ForwardRequest into its calls, which alias b.
-func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
+func splitCalls(b []byte, calls []forwardCall) ([]forwardCall, error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
 		switch {
@@ -111,8 +111,8 @@ func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
 		case !f.Is(1, wire.Bytes):
 			return calls, errs.New(errs.Unsupported,
 				"commit frame has a field that this version does not support; upgrade this node")
-		case len(calls) == mostCalls:
-			return calls, errs.New(errs.TooLarge, "frame exceeds the limit of %d commits", mostCalls)
+		case len(calls) == maxCallsPerFrame:
+			return calls, errs.New(errs.TooLarge, "frame exceeds the limit of %d commits", maxCallsPerFrame)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest
@@ -120,8 +120,8 @@ func splitCalls(b []byte, calls []forwarded) ([]forwarded, error) {
 	return calls, nil
 }
 
-func splitCall(b []byte) (w forwarded) {
-	c := wire.Read(b, fromPeer)
+func splitCall(b []byte) (w forwardCall) {
+	c := wire.Read(b, peerDecodeOptions)
 	w.fields(&c)
 	if w.err = readError(&c); w.err == nil && w.digest != nil && len(w.digest) != 32 {
 		w.err = malformed("a forwarded commit")
@@ -133,7 +133,7 @@ func splitCall(b []byte) (w forwarded) {
 }
 
 // decodeCommit decodes a forwarded commit, with the same validation as for a client's request.
-func (w *forwarded) made(lim *limits.Limits, newID func() string) (*event.Commit, error) {
+func (w *forwardCall) decodeCommit(lim *limits.Limits, newID func() string) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
 	}
@@ -141,32 +141,32 @@ func (w *forwarded) made(lim *limits.Limits, newID func() string) (*event.Commit
 	if err != nil {
 		return nil, err
 	}
-	return c, w.dress(c, lim)
+	return c, w.attachExtras(c, lim)
 }
 
 // attachExtras adds the call's digest, reply and snapshots to a commit, and checks their size limits.
-func (w *forwarded) dress(c *event.Commit, lim *limits.Limits) error {
+func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 	if w.digest != nil {
 		digest := [32]byte(w.digest)
 		c.Request = &digest
 	}
-	c.RestsOn, c.NewLife, c.Reply, c.State = w.rests, append(c.NewLife, w.lives...), w.reply, w.state
+	c.RestsOn, c.NewLife, c.Reply, c.State = w.restsOn, append(c.NewLife, w.newLife...), w.reply, w.state
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
-			return tooMuch("reply", n, "reply_bytes", lim.ReplyBytes)
+			return errTooLarge("reply", n, "reply_bytes", lim.ReplyBytes)
 		}
 		c.Bytes += len(c.Reply.Data)
 	}
 	if c.State != nil {
 		if n := len(c.State.Data); n > lim.StateBytes {
-			return tooMuch("state", n, "state_bytes", lim.StateBytes)
+			return errTooLarge("state", n, "state_bytes", lim.StateBytes)
 		}
 		c.Bytes += len(c.State.Data)
 	}
-	return w.dressEarlier(c, lim)
+	return w.attachEarlierStates(c, lim)
 }
 
-func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
+func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) error {
 	if len(w.states) == 0 {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
 	}
 	for i := range w.states {
 		if n := len(w.states[i].Data); n > lim.StateBytes {
-			return tooMuch("state", n, "state_bytes", lim.StateBytes)
+			return errTooLarge("state", n, "state_bytes", lim.StateBytes)
 		}
 	}
 	c.EarlierStates = w.states
@@ -183,6 +183,6 @@ func (w *forwarded) dressEarlier(c *event.Commit, lim *limits.Limits) error {
 	return nil
 }
 
-func tooMuch(what string, n int, limit string, most int) error {
-	return errs.New(errs.TooLarge, "%s has %d bytes, exceeding the %s limit of %d", what, n, limit, most).With("limit", limit)
+func errTooLarge(what string, n int, limit string, maxBytes int) error {
+	return errs.New(errs.TooLarge, "%s has %d bytes, exceeding the %s limit of %d", what, n, limit, maxBytes).With("limit", limit)
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	// connectTimeout limits one connection attempt.
-	connectWait = time.Second
+	connectTimeout = time.Second
 	// pingAfter is the shortest keepalive interval that gRPC allows a client; lanes send their own pings more often. A
 	// connection is closed if sent data stays unacknowledged for pingWait.
 	pingAfter = 10 * time.Second
@@ -37,17 +37,17 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 		buffer = bulkBuffer
 	}
 	var own []grpc.DialOption
-	if t.o.Dial != nil {
-		own = append(own, grpc.WithContextDialer(t.o.Dial))
+	if t.opts.Dial != nil {
+		own = append(own, grpc.WithContextDialer(t.opts.Dial))
 	}
 	c, err := grpc.NewClient("passthrough:///"+addr, append(own,
-		grpc.WithTransportCredentials(t.outward(addr)),
+		grpc.WithTransportCredentials(t.dialCredentials(addr)),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithIdleTimeout(0),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: firstBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: lastBackoff},
-			MinConnectTimeout: connectWait,
+			Backoff:           backoff.Config{BaseDelay: minBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: maxBackoff},
+			MinConnectTimeout: connectTimeout,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingWait, PermitWithoutStream: true}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
@@ -55,7 +55,7 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 		experimental.WithBufferPool(pool),
 		grpc.WithReadBufferSize(buffer),
 		grpc.WithWriteBufferSize(buffer),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rpc.NewCodec(pool)), grpc.MaxCallRecvMsgSize(t.largestFrame()), grpc.MaxCallSendMsgSize(int(limits.GiB))),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rpc.NewCodec(pool)), grpc.MaxCallRecvMsgSize(t.maxFrameSize()), grpc.MaxCallSendMsgSize(int(limits.GiB))),
 	)...)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "invalid peer address %q: %w", addr, err)
@@ -64,17 +64,17 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 }
 
 // maxFrameSize returns the size limit of a received frame. It leaves room for peers with slightly larger limits.
-func (t *Transport) largestFrame() int {
-	return max(2*t.largestMessage, t.largest(metaGroup)) + frameBytes
+func (t *Transport) maxFrameSize() int {
+	return max(2*t.maxShardMessage, t.maxMessageSize(metaGroup)) + frameBytes
 }
 
 // metaGroup is the number of the meta group, whose entire snapshot is sent in one message.
 const metaGroup = 0
 
 // maxMessageSize returns the size limit of one Raft message of a group.
-func (t *Transport) largest(group uint32) int {
+func (t *Transport) maxMessageSize(group uint32) int {
 	if group == metaGroup {
-		return max(t.largestMessage, limits.GroupBytes)
+		return max(t.maxShardMessage, limits.GroupBytes)
 	}
-	return t.largestMessage
+	return t.maxShardMessage
 }

@@ -24,7 +24,7 @@ func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Lo
 		return l, err
 	}
 	l = event.Loaded{
-		Head: headOf(a.GetHead()).Head, Base: a.GetBase(), Events: a.GetEvents(), Revision: a.GetRevision(), Position: placeOf(a.GetPlace()),
+		Head: headOf(a.GetHead()).Head, Base: a.GetBase(), Events: a.GetEvents(), Revision: a.GetRevision(), Position: positionOf(a.GetPlace()),
 		More: a.GetMore(), Deleted: a.GetDeleted(),
 	}
 	if s := a.GetCarried(); s != nil {
@@ -34,16 +34,16 @@ func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Lo
 	return l, nil
 }
 
-func answerLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv1.LoadAnswer, error) {
+func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv1.LoadAnswer, error) {
 	l, err := s.Load(ctx, event.LoadSpec{
 		Topic: q.GetTopic(), Key: q.GetKey(), AtMost: q.GetAtMost(), Accept: event.States{Type: q.GetStateType(), Versions: q.GetStateVersions()},
-		Below: q.GetBelow(), After: q.GetAfter(), Bytes: min(int(q.GetBytes()), largestBody/4), Barrier: q.GetBarrier(), StateAlone: q.GetStateAlone(),
+		Below: q.GetBelow(), After: q.GetAfter(), Bytes: min(int(q.GetBytes()), maxBodyBytes/4), Barrier: q.GetBarrier(), StateAlone: q.GetStateAlone(),
 	})
 	if err != nil {
 		return nil, err
 	}
 	a := &peerv1.LoadAnswer{
-		Head: streamHead(event.StreamHead{Head: l.Head}), Base: l.Base, Events: l.Events, Revision: l.Revision, Place: placeMessage(l.Position),
+		Head: streamHead(event.StreamHead{Head: l.Head}), Base: l.Base, Events: l.Events, Revision: l.Revision, Place: positionMessage(l.Position),
 		More: l.More, Deleted: l.Deleted,
 	}
 	if c := l.Carried; c != nil {
@@ -65,14 +65,14 @@ func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
 		return malformed("a stream lookup response")
 	}
 	for i, got := range a.GetLooked() {
-		if err := takeLooked(looks[i], got); err != nil {
+		if err := applyLookResult(looks[i], got); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func takeLooked(l *event.Look, got *peerv1.Looked) error {
+func applyLookResult(l *event.Look, got *peerv1.Looked) error {
 	l.Head, l.Known = got.GetRevision(), nil
 	for _, k := range got.GetKnown() {
 		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
@@ -84,7 +84,7 @@ func takeLooked(l *event.Look, got *peerv1.Looked) error {
 	return nil
 }
 
-func answerLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
+func serveLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
 	looks := make([]*event.Look, len(q.GetLooks()))
 	for i, l := range q.GetLooks() {
 		looks[i] = &event.Look{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
@@ -103,7 +103,7 @@ func answerLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peer
 }
 
 func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
-	m := &peerv1.Outcome{Place: placeMessage(o.Position), Repeated: o.Repeated, Overtaken: o.Overtaken}
+	m := &peerv1.Outcome{Place: positionMessage(o.Position), Repeated: o.Repeated, Overtaken: o.Overtaken}
 	for _, s := range o.Streams {
 		m.Streams = append(m.Streams, &peerv1.Written{FirstRevision: s.FirstRevision, LastRevision: s.LastRevision, FirstOffset: s.FirstOffset, LastOffset: s.LastOffset})
 	}
@@ -114,7 +114,7 @@ func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
 }
 
 func outcomeOf(m *peerv1.Outcome) event.Outcome {
-	o := event.Outcome{Position: placeOf(m.GetPlace()), Repeated: m.GetRepeated()}
+	o := event.Outcome{Position: positionOf(m.GetPlace()), Repeated: m.GetRepeated()}
 	for _, s := range m.GetStreams() {
 		o.Streams = append(o.Streams, event.StreamOutcome{FirstRevision: s.GetFirstRevision(), LastRevision: s.GetLastRevision(), FirstOffset: s.GetFirstOffset(), LastOffset: s.GetLastOffset()})
 	}
@@ -124,10 +124,10 @@ func outcomeOf(m *peerv1.Outcome) event.Outcome {
 	return o
 }
 
-func placeMessage(p position.Position) *peerv1.Place {
+func positionMessage(p position.Position) *peerv1.Place {
 	return &peerv1.Place{Shard: p.Shard, History: p.History, Offset: p.Offset}
 }
 
-func placeOf(p *peerv1.Place) position.Position {
+func positionOf(p *peerv1.Place) position.Position {
 	return position.Position{Shard: p.GetShard(), History: p.GetHistory(), Offset: p.GetOffset()}
 }

@@ -14,14 +14,14 @@ import (
 )
 
 // inboundKey identifies a Raft message stream that a peer has opened to this node.
-type lineKey struct {
+type inboundKey struct {
 	from  uint64
 	class Class
 }
 
 // inboundStream is a Raft message stream from a peer. A newer stream with the same key replaces it, but starts
 // delivering only after it has ended, so that messages stay in order.
-type line struct {
+type inboundStream struct {
 	from     Peer
 	replaced chan struct{}
 	ended    chan struct{}
@@ -33,8 +33,8 @@ var errReplaced = errors.New("connection was replaced by a newer one from the sa
 // Exchange receives the Raft messages of one class from one peer.
 func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest, peerv1.ExchangeResponse]) error {
 	t, from := s.t, caller(stream.Context())
-	if err := t.alone(from); err != nil {
-		t.turnedAway(from, err)
+	if err := t.checkUniqueNode(from); err != nil {
+		t.recordRefusal(from, err)
 		return err
 	}
 	if err := t.accept(stream); err != nil {
@@ -44,22 +44,22 @@ func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest,
 	if err != nil {
 		return err
 	}
-	me := &line{from: from, replaced: make(chan struct{}), ended: make(chan struct{})}
-	if old := t.enter(lineKey{from.Incarnation, first.class}, me); old != nil {
+	current := &inboundStream{from: from, replaced: make(chan struct{}), ended: make(chan struct{})}
+	if old := t.registerInbound(inboundKey{from.Incarnation, first.class}, current); old != nil {
 		<-old.ended
 	}
-	defer t.leave(lineKey{from.Incarnation, first.class}, me)
+	defer t.unregisterInbound(inboundKey{from.Incarnation, first.class}, current)
 	result := make(chan error, 1)
 	t.wg.Add(1)
 	go func() {
 		defer t.wg.Done()
-		defer close(me.ended)
-		result <- t.takeIn(stream, me, first)
+		defer close(current.ended)
+		result <- t.deliverLoop(stream, current, first)
 	}()
 	select {
 	case err := <-result:
 		return err
-	case <-me.replaced:
+	case <-current.replaced:
 		return errs.New(errs.Unavailable, "%w", errReplaced)
 	case <-t.draining.Done():
 		return t.errDraining()
@@ -67,7 +67,7 @@ func (s server) Exchange(stream grpc.BidiStreamingServer[peerv1.ExchangeRequest,
 }
 
 // checkUniqueNode rejects a peer if another incarnation with the same node ID is connected.
-func (t *Transport) alone(from Peer) error {
+func (t *Transport) checkUniqueNode(from Peer) error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for key, other := range t.inbound {
@@ -79,57 +79,57 @@ func (t *Transport) alone(from Peer) error {
 	return nil
 }
 
-func (t *Transport) enter(key lineKey, me *line) (old *line) {
+func (t *Transport) registerInbound(key inboundKey, current *inboundStream) (old *inboundStream) {
 	t.mu.Lock()
 	old = t.inbound[key]
-	t.inbound[key] = me
+	t.inbound[key] = current
 	t.mu.Unlock()
 	if old != nil {
 		close(old.replaced)
 	}
-	t.about(key.from, func(k *known) { k.lines, k.hello = k.lines+1, me.from.hello() })
+	t.updatePeer(key.from, func(k *peerState) { k.streams, k.hello = k.streams+1, current.from.hello() })
 	return old
 }
 
-func (t *Transport) leave(key lineKey, me *line) {
+func (t *Transport) unregisterInbound(key inboundKey, current *inboundStream) {
 	t.mu.Lock()
-	if t.inbound[key] == me {
+	if t.inbound[key] == current {
 		delete(t.inbound, key)
 	}
 	t.mu.Unlock()
-	t.about(key.from, func(k *known) { k.lines-- })
+	t.updatePeer(key.from, func(k *peerState) { k.streams-- })
 }
 
 // receiveExchange receives and decodes the next frame.
-func (t *Transport) receiveExchange(stream grpc.ServerStream, from Peer) (x exchanged, err error) {
+func (t *Transport) receiveExchange(stream grpc.ServerStream, from Peer) (x exchangeFrame, err error) {
 	var in rpc.Received
 	if err := stream.RecvMsg(&in); err != nil {
 		return x, err
 	}
 	defer in.Free()
 	x, err = decodeExchange(in.Bytes())
-	if told := t.o.Listener.Received; err == nil && told != nil && x.messages > 0 {
-		told(from.Incarnation, classIn(x), x.messages, len(in.Bytes()))
+	if notify := t.opts.Listener.Received; err == nil && notify != nil && x.messages > 0 {
+		notify(from.Incarnation, frameClass(x), x.messages, len(in.Bytes()))
 	}
 	return x, err
 }
 
 // frameClass returns the class of a frame's messages, which all have the same class.
-func classIn(x exchanged) Class { return classOf(x.groups[0].ms[0]) }
+func frameClass(x exchangeFrame) Class { return classOf(x.groups[0].ms[0]) }
 
 // deliverLoop delivers frames until the stream ends or is replaced.
-func (t *Transport) takeIn(stream grpc.ServerStream, me *line, first exchanged) error {
+func (t *Transport) deliverLoop(stream grpc.ServerStream, current *inboundStream, first exchangeFrame) error {
 	for x := first; ; {
 		select {
-		case <-me.replaced:
+		case <-current.replaced:
 			return nil
 		default:
 		}
-		if err := t.take(stream, me.from, &x); err != nil {
+		if err := t.deliverFrame(stream, current.from, &x); err != nil {
 			return err
 		}
 		var err error
-		if x, err = t.receiveExchange(stream, me.from); errors.Is(err, io.EOF) {
+		if x, err = t.receiveExchange(stream, current.from); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
@@ -137,25 +137,25 @@ func (t *Transport) takeIn(stream grpc.ServerStream, me *line, first exchanged) 
 	}
 }
 
-func (t *Transport) take(stream grpc.ServerStream, from Peer, x *exchanged) error {
+func (t *Transport) deliverFrame(stream grpc.ServerStream, from Peer, x *exchangeFrame) error {
 	if x.pinged { // reply first, because the sender measures the round trip
 		if err := stream.SendMsg(pongFrame(x.ping, t.clock.Now().UnixNano())); err != nil {
 			return err
 		}
 	}
 	now := time.Now()
-	t.about(from.Incarnation, func(k *known) {
+	t.updatePeer(from.Incarnation, func(k *peerState) {
 		k.lastHeard = now
 		if x.health != nil {
 			k.health, k.healthAt = x.health, now
 		}
 	})
-	if x.health != nil && t.o.Heard != nil {
-		t.o.Heard(from.Incarnation, x.health, now)
+	if x.health != nil && t.opts.Heard != nil {
+		t.opts.Heard(from.Incarnation, x.health, now)
 	}
 	for _, d := range x.groups {
-		if ms := t.mine(from, d.ms); len(ms) > 0 {
-			t.o.Handler.Deliver(d.group, ms)
+		if ms := t.dropMisdirected(from, d.ms); len(ms) > 0 {
+			t.opts.Handler.Deliver(d.group, ms)
 		}
 	}
 	return nil
@@ -163,15 +163,15 @@ func (t *Transport) take(stream grpc.ServerStream, from Peer, x *exchanged) erro
 
 // dropMisdirected removes messages that are not addressed to this incarnation or not from the connected peer. They may
 // be meant for a lost data directory, or come from an unrelated node.
-func (t *Transport) mine(from Peer, ms []*raftpb.Message) []*raftpb.Message {
+func (t *Transport) dropMisdirected(from Peer, ms []*raftpb.Message) []*raftpb.Message {
 	kept := ms[:0]
 	for _, m := range ms {
-		if m.GetTo() == t.o.Self.Incarnation && m.GetFrom() == from.Incarnation && mayTravel(m) {
+		if m.GetTo() == t.opts.Self.Incarnation && m.GetFrom() == from.Incarnation && isPeerMessage(m) {
 			kept = append(kept, m)
 		}
 	}
 	if len(kept) < len(ms) {
-		t.once.warn("misdirected "+hex(from.Incarnation), "dropped messages addressed to another replica", "node", from.Node, "incarnation", hex(from.Incarnation))
+		t.logOnce.warn("misdirected "+hex(from.Incarnation), "dropped messages addressed to another replica", "node", from.Node, "incarnation", hex(from.Incarnation))
 	}
 	return kept
 }

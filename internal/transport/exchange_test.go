@@ -58,7 +58,7 @@ func TestMessagesArriveInOrder(t *testing.T) {
 			}
 		}
 	}
-	if n := nodes[0].told(0, 2, false); n != 0 {
+	if n := nodes[0].notify(0, 2, false); n != 0 {
 		t.Errorf("unreachable %d times", n)
 	}
 }
@@ -72,9 +72,9 @@ func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 }
 
 // ahead is a clock that is wrong.
-type ahead struct{ by time.Duration }
+type ahead struct{ creds time.Duration }
 
-func (c ahead) Now() time.Time { return time.Now().Add(c.by) }
+func (c ahead) Now() time.Time { return time.Now().Add(c.creds) }
 
 func TestPeersTellHealthAndTime(t *testing.T) {
 	t.Parallel()
@@ -106,7 +106,7 @@ func TestPeersTellHealthAndTime(t *testing.T) {
 }
 
 func TestEstimateFollowsAMovedClock(t *testing.T) {
-	var e estimate
+	var e clockEstimate
 	for range 20 {
 		e.add(10*time.Millisecond, time.Second)
 	}
@@ -129,8 +129,8 @@ func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
 	a.Send(6, []*raftpb.Message{beat(1, 2, 1)})
 	testkit.Eventually(t, "the messages", func() bool { return b.count(4) == 1 && b.count(5) == 1 && b.count(6) == 1 })
 	b.kill(t)
-	testkit.Eventually(t, "unreachable", func() bool { return a.told(4, 2, false) > 0 && a.told(5, 2, true) > 0 && !a.peer(2).Connected })
-	if a.told(6, 2, false) != 0 || a.told(5, 2, false) != 0 {
+	testkit.Eventually(t, "unreachable", func() bool { return a.notify(4, 2, false) > 0 && a.notify(5, 2, true) > 0 && !a.peer(2).Connected })
+	if a.notify(6, 2, false) != 0 || a.notify(5, 2, false) != 0 {
 		t.Error("told of groups that were sent no entries")
 	}
 	again := start(t, a.book, 2, b.addr)
@@ -146,12 +146,12 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 	a, b := pair(t)
 	b.kill(t)
 	c := start(t, newBook(), 22, b.addr, func(o *Options) {
-		o.Self.Node, o.Listener = "n2", &Listener{Refused: func(why string) { refused.Store(why, true) }}
+		o.Self.Node, o.Listener = "n2", &Listener{Refused: func(reason string) { refused.Store(reason, true) }}
 	})
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
 	testkit.Eventually(t, "a refusal", func() bool { _, ok := refused.Load("addressee"); return ok })
 	testkit.Eventually(t, "the reason", func() bool { return strings.Contains(a.peer(2).Reason, "incarnation 16") })
-	testkit.Eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.notify(1, 2, false) > 0 })
 	if c.count(1) != 0 {
 		t.Error("messages for another incarnation were delivered")
 	}
@@ -188,7 +188,7 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 
 // A peer that is stopped, or behind a lost route, is noticed without the help of its kernel, in either direction.
 func TestSilentPeersAreNoticed(t *testing.T) {
-	for _, directions := range [][]int{{there}, {back}, {there, back}} {
+	for _, directions := range [][]int{{found}, {back}, {found, back}} {
 		t.Run(fmt.Sprint(directions), func(t *testing.T) {
 			t.Parallel()
 			a, b := pair(t)
@@ -199,7 +199,7 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 			testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 			wire.hold(directions...)
 			began := time.Now()
-			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.told(1, 2, false) > 0 })
+			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.notify(1, 2, false) > 0 })
 			if took := time.Since(began); took > 5*time.Second {
 				t.Errorf("it took %v", took)
 			}
@@ -244,7 +244,7 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 	if class := receive(t, dropped); class != Log {
 		t.Error("dropped", class)
 	}
-	testkit.Eventually(t, "unreachable", func() bool { return a.told(1, 2, false) > 0 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.notify(1, 2, false) > 0 })
 	lost := int(a.peer(2).Dropped)
 	if lost < many/2 || lost >= many {
 		t.Errorf("%d of %d were dropped", lost, many)
@@ -260,7 +260,7 @@ func TestMessagesForNobodyAreDropped(t *testing.T) {
 	t.Parallel()
 	a := start(t, newBook(), 1, "")
 	a.Send(3, []*raftpb.Message{app(1, 77, 1, 1), beat(1, 77, 1), snap(1, 77)})
-	testkit.Eventually(t, "unreachable", func() bool { return a.told(3, 77, false) == 1 && a.told(3, 77, true) == 1 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.notify(3, 77, false) == 1 && a.notify(3, 77, true) == 1 })
 	if len(a.Peers()) != 0 {
 		t.Error("a stranger is listed")
 	}
@@ -315,7 +315,7 @@ func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
 	a.Send(1, []*raftpb.Message{beat(1, 3, 1)})
 	testkit.Eventually(t, "the message", func() bool { return c.count(1) == 1 })
 	known.remove(3) // a member that was removed
-	a.link(3).control.cutNow(errSilent)
+	a.link(3).control.abort(errSilent)
 	testkit.Eventually(t, "retired", func() bool { return len(a.Peers()) == 0 })
 	known.remove(2)
 	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
@@ -337,5 +337,5 @@ func TestAWholeStateArrives(t *testing.T) {
 	a.Send(metaGroup, []*raftpb.Message{state})
 	a.Send(1, []*raftpb.Message{state})
 	testkit.Eventually(t, "the state is there", func() bool { return b.count(metaGroup) == 1 })
-	testkit.Eventually(t, "a shard's is refused", func() bool { return a.told(1, 2, true) == 1 })
+	testkit.Eventually(t, "a shard's is refused", func() bool { return a.notify(1, 2, true) == 1 })
 }

@@ -22,7 +22,7 @@ import (
 const chunkBytes = 256 * limits.KiB
 
 // maxIdentityBytes limits the length of a file's identity.
-const largestIdentity = 256
+const maxIdentityBytes = 256
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -51,12 +51,12 @@ type Resume struct {
 // unreachable. The context applies only to opening the file.
 func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name string, from Resume) (*File, error) {
 	q := &peerv1.FetchRequest{Group: group, Name: name, Offset: uint64(from.Offset), Identity: from.Identity}
-	p, err := t.pull(ctx, to, Bulk, peerv1.Peer_Fetch_FullMethodName, q)
+	p, err := t.openPull(ctx, to, Bulk, peerv1.Peer_Fetch_FullMethodName, q)
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", name, err)
 	}
 	f := &File{name: name, pull: p, t: t}
-	if err := f.begin(from); err != nil {
+	if err := f.readHeader(from); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -64,10 +64,10 @@ func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name str
 }
 
 // readHeader receives the file's size, offset and identity.
-func (f *File) begin(from Resume) error {
+func (f *File) readHeader(from Resume) error {
 	var first peerv1.FetchResponse
 	if err := f.pull.stream.RecvMsg(&first); err != nil {
-		return fmt.Errorf("fetch %s: %w", f.name, f.cutOff(err))
+		return fmt.Errorf("fetch %s: %w", f.name, f.transferError(err))
 	}
 	f.size, f.offset, f.identity = int64(first.GetSize()), int64(first.GetOffset()), first.GetIdentity()
 	if f.offset != from.Offset || f.size < f.offset || len(from.Identity) > 0 && !bytes.Equal(from.Identity, f.identity) {
@@ -94,7 +94,7 @@ func (f *File) Next() ([]byte, error) {
 		return nil, io.EOF
 	}
 	if err := f.pull.stream.RecvMsg(&f.held); err != nil {
-		return nil, fmt.Errorf("fetch %s: %w", f.name, f.cutOff(err))
+		return nil, fmt.Errorf("fetch %s: %w", f.name, f.transferError(err))
 	}
 	c, err := decodeChunk(f.held.Bytes())
 	if err != nil {
@@ -104,15 +104,15 @@ func (f *File) Next() ([]byte, error) {
 		return nil, errs.New(errs.Corrupt, "chunk of %s at byte %d was corrupted in transit; fetch again from that offset", f.name, f.offset).With("file", f.name).With("offset", strconv.FormatInt(f.offset, 10))
 	}
 	f.offset += int64(len(c.data))
-	if told := f.t.o.Listener.Fetched; told != nil {
-		told(len(c.data))
+	if notify := f.t.opts.Listener.Fetched; notify != nil {
+		notify(len(c.data))
 	}
 	return c.data, nil
 }
 
 // transferError returns the error for a transfer that ended early.
-func (f *File) cutOff(err error) error {
-	if err = f.pull.ended(err, "fetch"); errors.Is(err, io.EOF) {
+func (f *File) transferError(err error) error {
+	if err = f.pull.translateError(err, "fetch"); errors.Is(err, io.EOF) {
 		return errs.New(errs.Unavailable, "node %s ended the transfer at byte %d of %d; retry from that offset", hex(f.pull.to), f.offset, f.size)
 	}
 	return err
@@ -161,12 +161,12 @@ const chunkTrailer = 64
 
 // Fetch streams a file to a peer.
 func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[peerv1.FetchResponse]) error {
-	src, err := s.t.o.Handler.Open(stream.Context(), q.GetGroup(), q.GetName())
+	src, err := s.t.opts.Handler.Open(stream.Context(), q.GetGroup(), q.GetName())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = src.Close() }()
-	if err := fits(q, src); err != nil {
+	if err := checkFetchRequest(q, src); err != nil {
 		return err
 	}
 	if err := s.t.accept(stream); err != nil {
@@ -186,12 +186,12 @@ func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[
 	return nil
 }
 
-func fits(q *peerv1.FetchRequest, src Source) error {
+func checkFetchRequest(q *peerv1.FetchRequest, src Source) error {
 	switch {
 	case q.GetOffset() > uint64(src.Size()):
 		return errs.New(errs.Invalid, "%s has %d bytes, so offset %d is out of range", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
-	case len(src.Identity()) > largestIdentity:
-		return errs.New(errs.Internal, "%s has an identity of %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), largestIdentity)
+	case len(src.Identity()) > maxIdentityBytes:
+		return errs.New(errs.Internal, "%s has an identity of %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), maxIdentityBytes)
 	case len(q.GetIdentity()) > 0 && !bytes.Equal(q.GetIdentity(), src.Identity()):
 		return errs.New(errs.Gone, "%s has changed; restart the transfer", q.GetName()).With("file", q.GetName())
 	}
@@ -213,11 +213,11 @@ func (t *Transport) sendChunk(stream grpc.ServerStream, src Source, offset int64
 		return errs.New(errs.Corrupt, "cannot read at byte %d: %w", offset, err).With("offset", strconv.FormatInt(offset, 10))
 	}
 	*b = protowire.AppendFixed32(append(*b, 5<<3|5), crc32.Checksum((*b)[at:at+n], castagnoli))
-	if err := stream.SendMsg(sealed(b)); err != nil {
+	if err := stream.SendMsg(encoded(b)); err != nil {
 		return err
 	}
-	if told := t.o.Listener.Served; told != nil {
-		told(n)
+	if notify := t.opts.Listener.Served; notify != nil {
+		notify(n)
 	}
 	return nil
 }

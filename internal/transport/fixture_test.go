@@ -173,7 +173,7 @@ func (h *host) count(group uint32) int {
 	return len(h.got[group])
 }
 
-func (h *host) told(group uint32, to uint64, snapshot bool) int {
+func (h *host) notify(group uint32, to uint64, snapshot bool) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.unreachable[lostKey{group, to, snapshot}]
@@ -304,8 +304,8 @@ func (n *node) kill(t testing.TB) {
 	})
 }
 
-func (n *node) count(group uint32) int                      { return n.h.count(group) }
-func (n *node) told(group uint32, to uint64, snap bool) int { return n.h.told(group, to, snap) }
+func (n *node) count(group uint32) int                        { return n.h.count(group) }
+func (n *node) notify(group uint32, to uint64, snap bool) int { return n.h.notify(group, to, snap) }
 
 func newBook() *book { return &book{addr: map[uint64]string{}} }
 
@@ -358,7 +358,7 @@ func (n *node) connectTo(t testing.TB, others ...uint64) {
 	t.Helper()
 	n.SetPeers(others)
 	for _, id := range others {
-		testkit.Eventually(t, fmt.Sprintf("%d connected to %d", n.o.Self.Incarnation, id), func() bool { return n.peer(id).Connected })
+		testkit.Eventually(t, fmt.Sprintf("%d connected to %d", n.opts.Self.Incarnation, id), func() bool { return n.peer(id).Connected })
 	}
 }
 

@@ -63,49 +63,49 @@ func appendHealth(dst, payload []byte) []byte {
 }
 
 // pongFields encodes or decodes an ExchangeResponse.
-func pong(c *wire.Codec, number, unixNanos *uint64) (there bool) {
+func pongFields(c *wire.Codec, number, unixNanos *uint64) (found bool) {
 	for c.Fields("frame") {
 		if !c.Open(1, true) {
 			continue
 		}
-		there = true
+		found = true
 		for c.Fields("pong") {
 			wire.Number(c, 1, number)
 			c.Fixed(2, unixNanos)
 		}
 		c.Close()
 	}
-	return there
+	return found
 }
 
 func pongFrame(number uint64, unixNanos int64) rpc.Encoded {
 	b, at := newFrame(32), uint64(unixNanos)
 	c := wire.Write(*b)
-	pong(&c, &number, &at)
+	pongFields(&c, &number, &at)
 	*b = c.Bytes()
-	return sealed(b)
+	return encoded(b)
 }
 
 // decodePong decodes an ExchangeResponse. The result ok is false if it contains no pong.
 func decodePong(b []byte) (number uint64, unixNanos int64, ok bool, err error) {
 	var at uint64
-	c := wire.Read(b, fromPeer)
-	ok = pong(&c, &number, &at)
+	c := wire.Read(b, peerDecodeOptions)
+	ok = pongFields(&c, &number, &at)
 	return number, int64(at), ok, readError(&c)
 }
 
 // exchangeFrame is a decoded ExchangeRequest. It does not alias the received buffer.
-type exchanged struct {
+type exchangeFrame struct {
 	class    Class
 	ping     uint64
 	pinged   bool
 	health   []byte
-	groups   []delivery
+	groups   []groupMessages
 	messages int
 }
 
 // groupMessages holds a frame's messages for one group, in order.
-type delivery struct {
+type groupMessages struct {
 	group uint32
 	ms    []*raftpb.Message
 }
@@ -116,8 +116,8 @@ func malformed(what string) error {
 
 // decodeExchange decodes an ExchangeRequest. It skips unknown fields, because everything that the receiver must
 // understand is inside the Raft messages.
-func decodeExchange(b []byte) (x exchanged, err error) {
-	c := wire.Read(b, fromPeer)
+func decodeExchange(b []byte) (x exchangeFrame, err error) {
+	c := wire.Read(b, peerDecodeOptions)
 	for c.Fields("frame") {
 		class, given := uint64(0), false
 		if wire.Optional(&c, 1, &class, &given); given {
@@ -148,11 +148,11 @@ func decodeExchange(b []byte) (x exchanged, err error) {
 	return x, readError(&c)
 }
 
-func (x *exchanged) envelope(c *wire.Codec) {
+func (x *exchangeFrame) envelope(c *wire.Codec) {
 	var group uint32
 	var message []byte
 	for c.Fields("envelope") {
-		small(c, 1, &group)
+		uint32Field(c, 1, &group)
 		c.Part(2, &message)
 	}
 	if c.Err() != nil {
@@ -167,7 +167,7 @@ func (x *exchanged) envelope(c *wire.Codec) {
 }
 
 // add appends a message to those of its group. Order across groups does not matter.
-func (x *exchanged) add(group uint32, m *raftpb.Message) {
+func (x *exchangeFrame) add(group uint32, m *raftpb.Message) {
 	x.messages++
 	for i := len(x.groups) - 1; i >= 0; i-- {
 		if x.groups[i].group == group {
@@ -175,11 +175,11 @@ func (x *exchanged) add(group uint32, m *raftpb.Message) {
 			return
 		}
 	}
-	x.groups = append(x.groups, delivery{group, []*raftpb.Message{m}})
+	x.groups = append(x.groups, groupMessages{group, []*raftpb.Message{m}})
 }
 
 // isPeerMessage reports whether m has a type that replicas send to each other, as opposed to a local message.
-func mayTravel(m *raftpb.Message) bool {
+func isPeerMessage(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgSnap, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp,
 		raftpb.MsgTransferLeader, raftpb.MsgTimeoutNow, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp:

@@ -101,8 +101,8 @@ func whole() *event.Commit {
 
 func TestForwardFrames(t *testing.T) {
 	c := whole()
-	one := &parcel{id: 5, deadline: time.Now().Add(time.Hour), cargo: &commit{shard: 6, call: &event.Call{Commit: c}}}
-	f := frameOf([]*parcel{one, {id: 6, cargo: &commit{call: &event.Call{Commit: commitOf("2", event.Expect{}, 1)}}}}, 100, time.Now())
+	one := &outgoingCall{id: 5, deadline: time.Now().Add(time.Hour), callPayload: &commit{shard: 6, call: &event.Call{Commit: c}}}
+	f := encodeForwardRequest([]*outgoingCall{one, {id: 6, callPayload: &commit{call: &event.Call{Commit: commitOf("2", event.Expect{}, 1)}}}}, 100, time.Now())
 	var q peerv1.ForwardRequest
 	if err := proto.Unmarshal(f.Bytes(), &q); err != nil || len(q.GetCalls()) != 2 || q.GetCalls()[1].GetTimeoutNanos() != 0 {
 		t.Fatal(&q, err)
@@ -197,17 +197,17 @@ func TestReadFrames(t *testing.T) {
 }
 
 func TestErrorsOnTheWire(t *testing.T) {
-	long := errs.New(errs.Internal, "%s", bytes.Repeat([]byte("ä"), largestText)).With("offset", "9")
+	long := errs.New(errs.Internal, "%s", bytes.Repeat([]byte("ä"), maxErrorText)).With("offset", "9")
 	if e, ok := rpc.FromStatus(toStatus(long)); !ok || e.Message != long.Message || e.Details["offset"] != "9" {
 		t.Error("a long error does not come whole")
 	}
 	if e, ok := rpc.FromStatus(toStatus(context.DeadlineExceeded)); !ok || e.Code != errs.Unavailable {
 		t.Error("a wait that ended is", e)
 	}
-	if s := sentence(long.Message); len(s) > largestText+3 || len(s) < largestText-3 {
+	if s := sanitizeText(long.Message); len(s) > maxErrorText+3 || len(s) < maxErrorText-3 {
 		t.Error(len(s))
 	}
-	if failure("", "m", nil).Code != errs.Internal {
+	if remoteError("", "m", nil).Code != errs.Internal {
 		t.Error("no code")
 	}
 }
@@ -229,7 +229,7 @@ func FuzzExchange(f *testing.F) {
 		decodes(t, err)
 		for _, d := range x.groups {
 			for _, m := range d.ms {
-				_ = mayTravel(m)
+				_ = isPeerMessage(m)
 				_ = classOf(m)
 			}
 		}
@@ -239,8 +239,8 @@ func FuzzExchange(f *testing.F) {
 }
 
 func FuzzForward(f *testing.F) {
-	f.Add(frameOf([]*parcel{
-		{id: 1, deadline: time.Unix(1, 0), cargo: &commit{shard: 2, call: &event.Call{Commit: whole()}}}, {id: 2, cargo: &command{body: []byte("c")}},
+	f.Add(encodeForwardRequest([]*outgoingCall{
+		{id: 1, deadline: time.Unix(1, 0), callPayload: &commit{shard: 2, call: &event.Call{Commit: whole()}}}, {id: 2, callPayload: &command{body: []byte("c")}},
 	}, 100, time.Now()).Bytes())
 	f.Add((&reply{id: 1, answer: []byte("a")}).append(nil))
 	f.Add((&reply{id: 1, outcome: event.Outcome{Streams: make([]event.StreamOutcome, 2)}}).append(nil))
@@ -250,7 +250,7 @@ func FuzzForward(f *testing.F) {
 		list, err := splitCalls(b, nil)
 		decodes(t, err)
 		for i := range list {
-			c, err := list[i].made(&lim, func() string { return "id" })
+			c, err := list[i].decodeCommit(&lim, func() string { return "id" })
 			decodes(t, err)
 			if err == nil && len(c.Streams) == 0 {
 				t.Error("a commit of nothing")

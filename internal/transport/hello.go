@@ -33,10 +33,10 @@ func (t *Transport) hello(to uint64) *peerv1.Hello {
 }
 
 func (t *Transport) level() uint32 {
-	if t.o.Level == nil {
+	if t.opts.Level == nil {
 		return 0
 	}
-	return t.o.Level()
+	return t.opts.Level()
 }
 
 func (t *Transport) header(to uint64) metadata.MD {
@@ -48,33 +48,33 @@ func (t *Transport) header(to uint64) metadata.MD {
 }
 
 // withHello returns ctx with this node's handshake for an incarnation as outgoing metadata.
-func (t *Transport) addressed(ctx context.Context, to uint64) context.Context {
+func (t *Transport) withHello(ctx context.Context, to uint64) context.Context {
 	return metadata.NewOutgoingContext(ctx, t.header(to))
 }
 
 // helloOf decodes the handshake in md.
 func helloOf(md metadata.MD) (*peerv1.Hello, error) {
-	told := md.Get(helloHeader)
+	values := md.Get(helloHeader)
 	h := new(peerv1.Hello)
-	if len(told) != 1 || proto.Unmarshal([]byte(told[0]), h) != nil || h.GetIncarnation() == 0 {
+	if len(values) != 1 || proto.Unmarshal([]byte(values[0]), h) != nil || h.GetIncarnation() == 0 {
 		return nil, refusal(errs.Invalid, "protocol", "received a request without a peer handshake on the peer port; clients must use the client port")
 	}
 	return h, nil
 }
 
 // reasonKey is the error detail that holds the reason why a peer was rejected.
-const reason = "reason"
+const reasonKey = "reason"
 
 // reasonForming is the rejection reason during bootstrap or a join, when existing members call nodes that have not
 // joined yet. It resolves itself, so it is not logged as a warning.
-const forming = "forming"
+const reasonForming = "forming"
 
 // successorKey is the detail of a "cluster" rejection that names the cluster which gesta recover created from the
 // other.
-const successor = "successor"
+const successorKey = "successor"
 
 // reasonOf returns the rejection reason in a handshake error from either side.
-func reasonOf(err error) string { return detailOf(err, reason) }
+func reasonOf(err error) string { return detailOf(err, reasonKey) }
 
 func detailOf(err error, key string) string {
 	if e, ok := rpc.FromStatus(err); ok {
@@ -83,28 +83,28 @@ func detailOf(err error, key string) string {
 	return errs.As(err).Details[key]
 }
 
-func refusal(c errs.Code, why, format string, args ...any) *errs.Error {
-	return errs.New(c, format, args...).With(reason, why)
+func refusal(c errs.Code, reason, format string, args ...any) *errs.Error {
+	return errs.New(c, format, args...).With(reasonKey, reason)
 }
 
 // checkCompatible verifies that this node may communicate with the sender of h. If unary is set, either node may still
 // lack a cluster, and feature levels are not compared.
-func (t *Transport) accepts(h *peerv1.Hello, open bool) error {
+func (t *Transport) checkCompatible(h *peerv1.Hello, unary bool) error {
 	self := t.self.Load()
 	switch {
 	case h.GetProtocol() < oldestProtocol || h.GetOldestProtocol() > protocol:
 		return refusal(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
 			h.GetNode(), h.GetVersion(), h.GetOldestProtocol(), h.GetProtocol(), self.Node, self.Version, oldestProtocol, protocol)
-	case !open && (h.GetCluster() == "") != (self.Cluster == ""):
-		return refusal(errs.Unavailable, forming, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
+	case !unary && (h.GetCluster() == "") != (self.Cluster == ""):
+		return refusal(errs.Unavailable, reasonForming, "node %s or node %s has not joined a cluster yet; retrying", h.GetNode(), self.Node)
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "" && event.FoundedCluster(h.GetCluster()) == event.FoundedCluster(self.Cluster):
 		return refusal(errs.Forbidden, "cluster", "nodes %s and %s were split into separate clusters by gesta recover; keep one, and stop the other and rejoin it with an empty data directory",
-			h.GetNode(), self.Node).With(successor, successorOf(h.GetCluster(), self.Cluster))
+			h.GetNode(), self.Node).With(successorKey, successorOf(h.GetCluster(), self.Cluster))
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "":
 		return refusal(errs.Forbidden, "cluster", "node %s belongs to cluster %q, but node %s belongs to %q; check the member addresses", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
-	case !open && h.GetFeature() < t.level():
+	case !unary && h.GetFeature() < t.level():
 		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", t.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
-	case !open && h.GetLevel() > self.Feature:
+	case !unary && h.GetLevel() > self.Feature:
 		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
 	}
 	return nil
@@ -123,9 +123,9 @@ func successorOf(a, b string) string {
 }
 
 // checkAddressee verifies that h is addressed to this node.
-func (t *Transport) meant(h *peerv1.Hello, open bool) error {
+func (t *Transport) checkAddressee(h *peerv1.Hello, unary bool) error {
 	self := t.self.Load()
-	if to := h.GetAddressee(); to != self.Incarnation && !(open && to == 0) {
+	if to := h.GetAddressee(); to != self.Incarnation && !(unary && to == 0) {
 		return refusal(errs.Gone, "addressee", "request is addressed to incarnation %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
 	}
 	return nil
@@ -136,43 +136,43 @@ func hex(incarnation uint64) string { return strconv.FormatUint(incarnation, 16)
 
 // checkCaller validates a caller's handshake, and logs and counts a rejection. Set unary for calls, which are allowed
 // before a cluster exists.
-func (t *Transport) welcome(ctx context.Context, open bool) (Peer, error) {
+func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	h, err := helloOf(md)
 	if err == nil {
-		err = t.proved(ctx)
+		err = t.authenticate(ctx)
 	}
 	if err == nil {
-		err = t.accepts(h, open)
+		err = t.checkCompatible(h, unary)
 	}
 	if err == nil {
-		err = t.meant(h, open)
+		err = t.checkAddressee(h, unary)
 	}
 	if err == nil {
-		err = t.alive(md, h)
+		err = t.checkUniqueProcess(md, h)
 	}
 	from := peerOf(ctx, h)
-	if err == nil && from.Addressed && t.o.Admit != nil {
-		if err = t.o.Admit(from); err != nil {
-			err = errs.As(err).With(reason, "admission")
+	if err == nil && from.Addressed && t.opts.Admit != nil {
+		if err = t.opts.Admit(from); err != nil {
+			err = errs.As(err).With(reasonKey, "admission")
 		}
 	}
 	if err != nil {
-		t.turnedAway(from, err)
+		t.recordRefusal(from, err)
 	}
 	return from, err
 }
 
-func (t *Transport) turnedAway(from Peer, err error) {
-	why := errs.As(err).Details[reason]
-	if told := t.o.Listener.Refused; told != nil {
-		told(why)
+func (t *Transport) recordRefusal(from Peer, err error) {
+	reason := errs.As(err).Details[reasonKey]
+	if notify := t.opts.Listener.Refused; notify != nil {
+		notify(reason)
 	}
-	if why == forming {
+	if reason == reasonForming {
 		return
 	}
 	t.refused.add(from, errs.As(err).Message)
-	t.once.warn(why+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(named(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
+	t.logOnce.warn(reason+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(peerLogFields(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
 }
 
 func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
@@ -187,12 +187,12 @@ func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 }
 
 // checkResponder validates the handshake of the node that accepted a stream to an incarnation.
-func (t *Transport) answered(md metadata.MD, to uint64) (*peerv1.Hello, error) {
+func (t *Transport) checkResponder(md metadata.MD, to uint64) (*peerv1.Hello, error) {
 	h, err := helloOf(md)
 	if err != nil {
 		return nil, refusal(errs.Unavailable, "protocol", "the server at this address is not a Gesta peer; check the address")
 	}
-	if err := t.accepts(h, false); err != nil {
+	if err := t.checkCompatible(h, false); err != nil {
 		return nil, err
 	}
 	if h.GetIncarnation() != to {

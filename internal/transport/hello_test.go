@@ -26,7 +26,7 @@ func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	h := n.hello(to.o.Self.Incarnation)
+	h := n.hello(to.opts.Self.Incarnation)
 	change(h)
 	b, err := proto.Marshal(h)
 	if err != nil {
@@ -34,7 +34,7 @@ func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
 	}
 	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(within(t), metadata.Pairs(helloHeader, string(b))))
 	defer cancel()
-	s, err := conn.NewStream(ctx, &bothWays, peerv1.Peer_Exchange_FullMethodName)
+	s, err := conn.NewStream(ctx, &bidiStreamDesc, peerv1.Peer_Exchange_FullMethodName)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,10 +56,10 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 	known := newBook()
 	a := start(t, known, 1, "")
 	b := start(t, known, 2, "", func(o *Options) {
-		o.Listener = &Listener{Refused: func(why string) {
+		o.Listener = &Listener{Refused: func(reason string) {
 			mu.Lock()
 			defer mu.Unlock()
-			refused[why]++
+			refused[reason]++
 		}}
 		o.Level = func() uint32 { return 2 }
 		o.Admit = func(p Peer) error {
@@ -73,7 +73,7 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 		name   string
 		change func(*peerv1.Hello)
 		code   errs.Code
-		why    string
+		reason string
 	}{
 		{"as it is", func(*peerv1.Hello) {}, "", ""},
 		{"another cluster", func(h *peerv1.Hello) { h.Cluster = "d" }, errs.Forbidden, "cluster"},
@@ -95,8 +95,8 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 			continue
 		}
 		mu.Lock()
-		if err != nil && (errs.As(err).Details[reason] != c.why || refused[c.why] == 0) {
-			t.Errorf("%s: %+v, counted %v, want the reason %q", c.name, errs.As(err).Details, refused, c.why)
+		if err != nil && (errs.As(err).Details[reasonKey] != c.reason || refused[c.reason] == 0) {
+			t.Errorf("%s: %+v, counted %v, want the reason %q", c.name, errs.As(err).Details, refused, c.reason)
 		}
 		clear(refused)
 		mu.Unlock()

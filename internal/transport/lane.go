@@ -27,11 +27,11 @@ const (
 	// frameMessages limits the number of messages in a frame.
 	frameMessages = 4096
 	// handshakeTimeout is how long a peer may take to connect and respond.
-	handshakeWait = 2 * time.Second
-	firstBackoff  = 50 * time.Millisecond
-	lastBackoff   = time.Second
+	handshakeTimeout = 2 * time.Second
+	minBackoff       = 50 * time.Millisecond
+	maxBackoff       = time.Second
 	// maxHealthBytes limits the health report, which is sent every second.
-	largestHealth = 64 * limits.KiB
+	maxHealthBytes = 64 * limits.KiB
 )
 
 // lane sends the Raft messages of one class to one peer.
@@ -50,11 +50,11 @@ type lane struct {
 	// Groups that were sent entries or a snapshot on the current stream.
 	entries, snapshots map[uint32]bool
 	// cancel ends the current stream. It is nil while disconnected.
-	cut context.CancelCauseFunc
+	cancel context.CancelCauseFunc
 	// addr is the address of the last connection attempt.
 	addr string
 	// pingPendingSince is the time of the oldest unanswered ping, or zero if there is none.
-	waiting time.Time
+	pingPendingSince time.Time
 	// Number and send time of the latest ping.
 	number uint64
 	sent   time.Time
@@ -65,7 +65,7 @@ func newLane(l *link, class Class, limit int64) *lane {
 	return &lane{link: l, class: class, limit: limit, wake: make(chan struct{}, 1)}
 }
 
-func (n *lane) nudge() {
+func (n *lane) wakeUp() {
 	select {
 	case n.wake <- struct{}{}:
 	default:
@@ -76,7 +76,7 @@ func (n *lane) nudge() {
 func (n *lane) put(group uint32, m *raftpb.Message) {
 	e := envelope{group, m, sizeOf(m)}
 	n.mu.Lock()
-	full := e.size > n.link.t.largest(group) || n.bytes > 0 && n.bytes+int64(e.size) > n.limit
+	full := e.size > n.link.t.maxMessageSize(group) || n.bytes > 0 && n.bytes+int64(e.size) > n.limit
 	if full {
 		n.dropped++
 	} else {
@@ -88,26 +88,26 @@ func (n *lane) put(group uint32, m *raftpb.Message) {
 		n.link.t.dropped(n.link.to, n.class, e)
 		return
 	}
-	n.nudge()
+	n.wakeUp()
 }
 
 // run maintains a stream to the peer, reconnecting with backoff, until the link is closed.
 func (n *lane) run() {
 	defer n.link.wg.Done()
-	wait := firstBackoff
+	wait := minBackoff
 	for n.link.ctx.Err() == nil {
-		stood, err := n.attempt()
-		n.down(stood, err)
+		accepted, err := n.attempt()
+		n.down(accepted, err)
 		if errors.Is(err, errUnknown) {
 			n.link.t.retire(n.link)
 		}
-		if stood {
-			wait = firstBackoff
+		if accepted {
+			wait = minBackoff
 		}
 		if !n.link.sleep(wait/2 + rand.N(wait/2)) {
 			break
 		}
-		wait = min(2*wait, lastBackoff)
+		wait = min(2*wait, maxBackoff)
 	}
 	n.clear()
 }
@@ -124,7 +124,7 @@ var (
 )
 
 // attempt connects and sends until the stream breaks. It reports whether the peer accepted the stream.
-func (n *lane) attempt() (stood bool, err error) {
+func (n *lane) attempt() (accepted bool, err error) {
 	addr, ok := n.link.address()
 	if !ok {
 		return false, errUnknown
@@ -137,66 +137,66 @@ func (n *lane) attempt() (stood bool, err error) {
 		return false, err
 	}
 	defer func() { _ = conn.Close() }()
-	ctx, cut := context.WithCancelCause(n.link.ctx)
-	defer cut(errClosed)
-	late := time.AfterFunc(handshakeWait, func() { cut(errNoAnswer) })
+	ctx, cancel := context.WithCancelCause(n.link.ctx)
+	defer cancel(errClosed)
+	late := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
 	defer late.Stop()
 	stream, err := n.link.open(ctx, conn, peerv1.Peer_Exchange_FullMethodName, nil)
 	if err != nil {
-		return false, because(ctx, err)
+		return false, causeOr(ctx, err)
 	}
 	if !late.Stop() {
-		return false, because(ctx, errNoAnswer)
+		return false, causeOr(ctx, errNoAnswer)
 	}
-	n.up(cut)
+	n.up(cancel)
 	received := make(chan struct{})
 	go func() {
 		defer close(received)
-		n.receive(stream, cut)
+		n.receive(stream, cancel)
 	}()
 	err = n.send(ctx, stream)
-	cut(err)
+	cancel(err)
 	<-received
-	return true, because(ctx, err)
+	return true, causeOr(ctx, err)
 }
 
 // causeOr returns the cause of ctx if it was canceled with one, and err otherwise.
-func because(ctx context.Context, err error) error {
+func causeOr(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		return cause
 	}
 	return err
 }
 
-func (n *lane) up(cut context.CancelCauseFunc) {
+func (n *lane) up(cancel context.CancelCauseFunc) {
 	var health []byte
 	if n.class == Control {
 		health = n.link.t.health()
 	}
 	n.mu.Lock()
 	n.health = health
-	n.cut, n.waiting, n.number = cut, time.Time{}, 0
+	n.cancel, n.pingPendingSince, n.number = cancel, time.Time{}, 0
 	n.entries, n.snapshots = map[uint32]bool{}, map[uint32]bool{}
 	n.mu.Unlock()
-	n.link.standing(n.class)
+	n.link.onConnected(n.class)
 }
 
 // down handles the end of a stream or a failed attempt, and reports the messages that may have been lost.
-func (n *lane) down(stood bool, err error) {
+func (n *lane) down(accepted bool, err error) {
 	n.mu.Lock()
-	n.cut, n.ping, n.health = nil, 0, nil
+	n.cancel, n.ping, n.health = nil, 0, nil
 	entries, snapshots := n.entries, n.snapshots
 	n.entries, n.snapshots = nil, nil
 	n.mu.Unlock()
 	t := n.link.t
 	for group := range entries {
-		t.lost(group, n.link.to, false)
+		t.markLost(group, n.link.to, false)
 	}
 	for group := range snapshots {
-		t.lost(group, n.link.to, true)
+		t.markLost(group, n.link.to, true)
 	}
 	n.clear()
-	n.link.fallen(n.class, stood, err)
+	n.link.onDisconnected(n.class, accepted, err)
 }
 
 // clear drops all queued messages.
@@ -215,7 +215,7 @@ func (n *lane) clear() {
 func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 	first := true
 	for {
-		frame, messages, err := n.take(first)
+		frame, messages, err := n.nextFrame(first)
 		if err != nil {
 			return err
 		}
@@ -229,22 +229,22 @@ func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 		}
 		first = false
 		size := len(*frame)
-		if err := stream.SendMsg(sealed(frame)); err != nil && !errors.Is(err, io.EOF) {
+		if err := stream.SendMsg(encoded(frame)); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		} else if err != nil {
 			<-ctx.Done() // receive cancels ctx with the actual error
 			return ctx.Err()
 		}
-		if told := n.link.t.o.Listener.Sent; told != nil && messages > 0 {
-			told(n.link.to, n.class, messages, size)
+		if notify := n.link.t.opts.Listener.Sent; notify != nil && messages > 0 {
+			notify(n.link.to, n.class, messages, size)
 		}
 	}
 }
 
 // nextFrame encodes the pending ping and health report, and queued messages up to the frame size. It returns nil if
 // there is nothing to send.
-func (n *lane) take(first bool) (frame *[]byte, messages int, err error) {
-	batch, size, ping, health := n.due()
+func (n *lane) nextFrame(first bool) (frame *[]byte, messages int, err error) {
+	batch, size, ping, health := n.dequeue()
 	if len(batch) == 0 && ping == 0 && health == nil && !first {
 		return nil, 0, nil
 	}
@@ -269,13 +269,13 @@ func (n *lane) take(first bool) (frame *[]byte, messages int, err error) {
 	return frame, len(batch), nil
 }
 
-func (n *lane) due() (batch []envelope, size int, ping uint64, health []byte) {
+func (n *lane) dequeue() (batch []envelope, size int, ping uint64, health []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	k := 0
 	for k < len(n.queue) && k < frameMessages && (k == 0 || size+n.queue[k].size <= frameBytes) {
 		size += n.queue[k].size
-		n.note(n.queue[k])
+		n.trackSent(n.queue[k])
 		k++
 	}
 	batch, n.queue = n.queue[:k:k], n.queue[k:]
@@ -291,7 +291,7 @@ func (n *lane) due() (batch []envelope, size int, ping uint64, health []byte) {
 	return batch, size, ping, health
 }
 
-func (n *lane) note(e envelope) {
+func (n *lane) trackSent(e envelope) {
 	if n.entries == nil {
 		return
 	}
@@ -304,41 +304,41 @@ func (n *lane) note(e envelope) {
 }
 
 // receive processes pongs until the stream ends, and then cancels the sender.
-func (n *lane) receive(stream grpc.ClientStream, cut context.CancelCauseFunc) {
+func (n *lane) receive(stream grpc.ClientStream, cancel context.CancelCauseFunc) {
 	for {
 		var in rpc.Received
 		if err := stream.RecvMsg(&in); err != nil {
-			cut(n.ended(err))
+			cancel(n.streamError(err))
 			return
 		}
 		number, unixNanos, ok, err := decodePong(in.Bytes())
 		in.Free()
 		if err != nil {
-			cut(err)
+			cancel(err)
 			return
 		}
 		if ok {
-			n.answered(number, unixNanos)
+			n.onPong(number, unixNanos)
 		}
 	}
 }
 
-func (n *lane) ended(err error) error {
+func (n *lane) streamError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errEnded
 	}
 	if e, ok := rpc.FromStatus(err); ok {
 		return e
 	}
-	return plain(err)
+	return unwrapStatus(err)
 }
 
-func (n *lane) cutNow(why error) {
+func (n *lane) abort(reason error) {
 	n.mu.Lock()
-	cut := n.cut
+	cut := n.cancel
 	n.mu.Unlock()
 	if cut != nil {
-		cut(why)
+		cut(reason)
 	}
 }
 
@@ -349,4 +349,4 @@ func (n *lane) load() (bytes int64, dropped uint64) {
 }
 
 // bidiStreamDesc is the descriptor with which all client streams are opened.
-var bothWays = grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
+var bidiStreamDesc = grpc.StreamDesc{ClientStreams: true, ServerStreams: true}

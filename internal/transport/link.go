@@ -19,12 +19,12 @@ type link struct {
 	t       *Transport
 	to      uint64
 	ctx     context.Context
-	end     context.CancelFunc
+	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	control *lane
 	log     *lane
 	// Separate forwarders, so that commands cannot use up the in-flight limit of commits.
-	commits, commands *forwards
+	commits, commands *forwarder
 
 	mu sync.Mutex
 	// conns holds the Work and Bulk connections, which are created on first use.
@@ -32,10 +32,10 @@ type link struct {
 	addr  string // address of conns
 	// Fields reported in Status.
 	connected bool
-	away      time.Time // time of the last disconnect or failed attempt
+	lastDown  time.Time // time of the last disconnect or failed attempt
 	since     time.Time
-	why       string
-	clock     estimate
+	reason    string
+	clock     clockEstimate
 	seceded   bool // see Seceded
 	process   string
 }
@@ -43,15 +43,15 @@ type link struct {
 // connection is a Work or Bulk connection.
 type connection struct {
 	*grpc.ClientConn
-	made time.Time
+	created time.Time
 }
 
 func newLink(t *Transport, to uint64) *link {
-	l := &link{t: t, to: to, conns: map[Class]connection{}, since: time.Now(), why: "connecting"}
-	l.ctx, l.end = context.WithCancel(t.ctx)
+	l := &link{t: t, to: to, conns: map[Class]connection{}, since: time.Now(), reason: "connecting"}
+	l.ctx, l.cancel = context.WithCancel(t.ctx)
 	l.control, l.log = newLane(l, Control, controlQueue), newLane(l, Log, logQueue)
-	l.commits = newForwards(l, "the shard leader", errs.NoLeader)
-	l.commands = newForwards(l, "the node that owns the entity", errs.Unavailable)
+	l.commits = newForwarder(l, "the shard leader", errs.NoLeader)
+	l.commands = newForwarder(l, "the node that owns the entity", errs.Unavailable)
 	return l
 }
 
@@ -63,23 +63,23 @@ func (l *link) start() {
 
 // close ends all traffic to the peer and waits for the link's goroutines.
 func (l *link) close() {
-	l.commits.shut()
-	l.commands.shut()
-	l.end()
-	l.hangUp()
+	l.commits.close()
+	l.commands.close()
+	l.cancel()
+	l.closeConns()
 	l.wg.Wait()
-	l.hangUp() // close connections opened in the meantime
+	l.closeConns() // close connections opened in the meantime
 }
 
 // address resolves the peer's current address. If it has changed, address closes the connections to the old one.
 func (l *link) address() (addr string, ok bool) {
-	addr, ok = l.t.o.Resolver(l.to)
+	addr, ok = l.t.opts.Resolver(l.to)
 	l.mu.Lock()
 	moved := l.addr != "" && addr != l.addr
 	l.addr = addr
 	l.mu.Unlock()
 	if moved {
-		l.hangUp()
+		l.closeConns()
 	}
 	return addr, ok
 }
@@ -107,14 +107,14 @@ func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 }
 
 // closeConns closes the Work and Bulk connections. Calls on them fail, and later calls reconnect.
-func (l *link) hangUp() { l.leave(time.Now()) }
+func (l *link) closeConns() { l.closeConnsUpTo(time.Now()) }
 
 // closeConnsUpTo closes the Work and Bulk connections that were created at or before a time.
-func (l *link) leave(upTo time.Time) {
+func (l *link) closeConnsUpTo(upTo time.Time) {
 	var old []connection
 	l.mu.Lock()
 	for class, c := range l.conns {
-		if !c.made.After(upTo) {
+		if !c.created.After(upTo) {
 			old = append(old, c)
 			delete(l.conns, class)
 		}
@@ -127,13 +127,13 @@ func (l *link) leave(upTo time.Time) {
 
 // open opens a stream and waits until the peer accepts it. For a server-streaming call, request is its only message;
 // otherwise it is nil.
-func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, question any) (grpc.ClientStream, error) {
-	stream, err := conn.NewStream(l.t.addressed(ctx, l.to), &bothWays, method)
+func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, request any) (grpc.ClientStream, error) {
+	stream, err := conn.NewStream(l.t.withHello(ctx, l.to), &bidiStreamDesc, method)
 	if err != nil {
 		return nil, err
 	}
-	if question != nil { // Header reports any error
-		_ = stream.SendMsg(question)
+	if request != nil { // Header reports any error
+		_ = stream.SendMsg(request)
 		_ = stream.CloseSend()
 	}
 	md, err := stream.Header()
@@ -143,11 +143,11 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, q
 	if md == nil { // the stream ended without a header
 		return nil, stream.RecvMsg(&peerv1.Pong{})
 	}
-	h, err := l.t.answered(md, l.to)
+	h, err := l.t.checkResponder(md, l.to)
 	if err != nil {
 		return nil, err
 	}
-	l.t.seen(h)
+	l.t.recordHello(h)
 	l.mu.Lock()
 	l.process = processOf(md)
 	l.mu.Unlock()
@@ -166,26 +166,26 @@ func (l *link) sleep(d time.Duration) bool {
 }
 
 // onConnected records that the peer accepted a lane's stream.
-func (l *link) standing(class Class) {
+func (l *link) onConnected(class Class) {
 	if class == Control {
 		l.mu.Lock()
-		away := l.away
-		l.connected, l.since, l.why, l.seceded = true, time.Now(), "", false
+		away := l.lastDown
+		l.connected, l.since, l.reason, l.seceded = true, time.Now(), "", false
 		l.mu.Unlock()
-		l.leave(away) // older connections may lead to a process that has exited
-		l.t.once.forget("link " + hex(l.to))
-		l.t.once.forget("seceded " + hex(l.to))
+		l.closeConnsUpTo(away) // older connections may lead to a process that has exited
+		l.t.logOnce.forget("link " + hex(l.to))
+		l.t.logOnce.forget("seceded " + hex(l.to))
 		l.t.log.Info("connected to peer", "node", l.t.nodeOf(l.to), "incarnation", hex(l.to))
 	}
-	if told := l.t.o.Listener.Connected; told != nil {
-		told(l.to, class)
+	if notify := l.t.opts.Listener.Connected; notify != nil {
+		notify(l.to, class)
 	}
 }
 
 // onDisconnected records that a lane's stream ended or was not accepted.
-func (l *link) fallen(class Class, stood bool, err error) {
-	if told := l.t.o.Listener.Lost; told != nil && stood {
-		told(l.to, class, err)
+func (l *link) onDisconnected(class Class, accepted bool, err error) {
+	if notify := l.t.opts.Listener.Lost; notify != nil && accepted {
+		notify(l.to, class, err)
 	}
 	if class != Control || l.ctx.Err() != nil {
 		return
@@ -194,48 +194,48 @@ func (l *link) fallen(class Class, stood bool, err error) {
 	if l.connected {
 		l.connected, l.since = false, time.Now()
 	}
-	l.away, l.why = time.Now(), trouble(err)
-	next := detailOf(err, successor)
+	l.lastDown, l.reason = time.Now(), describeError(err)
+	next := detailOf(err, successorKey)
 	seceded := next != "" && next != l.t.self.Load().Cluster
 	l.seceded = l.seceded || seceded // stays set while the peer is down
 	addr := l.addr
 	l.mu.Unlock()
-	who := append(named(l.t.nodeOf(l.to), l.to), "addr", addr, "error", trouble(err))
+	fields := append(peerLogFields(l.t.nodeOf(l.to), l.to), "addr", addr, "error", describeError(err))
 	switch {
-	case reasonOf(err) == forming, errors.Is(err, errMoved): // the new address is tried immediately
+	case reasonOf(err) == reasonForming, errors.Is(err, errMoved): // the new address is tried immediately
 		return
 	case seceded:
-		l.t.once.say(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(who, "cluster", next)...)
+		l.t.logOnce.fill(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(fields, "cluster", next)...)
 	default:
-		l.t.once.warn("link "+hex(l.to)+" "+kindOf(err), "peer is unreachable; retrying", who...)
+		l.t.logOnce.warn("link "+hex(l.to)+" "+errorKind(err), "peer is unreachable; retrying", fields...)
 	}
-	if stood && !said(err) {
-		l.hangUp()
+	if accepted && !endedByPeer(err) {
+		l.closeConns()
 	}
 }
 
 // endedByPeer reports whether the peer itself ended a stream. Otherwise the network path is broken, possibly for all
 // connections, and a connection that is only waiting for replies would not detect that.
-func said(err error) bool {
-	var word *errs.Error
-	return errors.Is(err, errEnded) || errors.As(err, &word)
+func endedByPeer(err error) bool {
+	var coded *errs.Error
+	return errors.Is(err, errEnded) || errors.As(err, &coded)
 }
 
 func (l *link) heard(now time.Time) { l.t.noteHeard(l.to, now) }
 
 // heartbeat pings the lanes and expires calls. If the control lane times out, all connections to the peer are closed.
-func (l *link) pulse(now time.Time, paused time.Duration, number uint64, health []byte) {
-	if agreed := l.t.o.Agreed; agreed != nil {
+func (l *link) heartbeat(now time.Time, paused time.Duration, number uint64, health []byte) {
+	if agreed := l.t.opts.Agreed; agreed != nil {
 		if addr, known := agreed(l.to); known {
-			l.control.follow(addr)
-			l.log.follow(addr)
+			l.control.reconnectIfMoved(addr)
+			l.log.reconnectIfMoved(addr)
 		}
 	}
-	if l.control.pulse(now, paused, number, health) {
-		l.log.cutNow(errSilent)
-		l.hangUp()
+	if l.control.heartbeat(now, paused, number, health) {
+		l.log.abort(errSilent)
+		l.closeConns()
 	}
-	l.log.pulse(now, paused, number, nil)
+	l.log.heartbeat(now, paused, number, nil)
 	l.commits.expire(l.t.clock.Now())
 	l.commands.expire(l.t.clock.Now())
 }
@@ -245,8 +245,8 @@ func (l *link) roundTrip(took time.Duration, unixNanos int64) {
 	l.mu.Lock()
 	l.clock.add(took, ahead)
 	l.mu.Unlock()
-	if told := l.t.o.Listener.RoundTrip; told != nil {
-		told(l.to, took)
+	if notify := l.t.opts.Listener.RoundTrip; notify != nil {
+		notify(l.to, took)
 	}
 }
 
@@ -255,20 +255,20 @@ func (l *link) status() Status {
 	logBytes, logDropped := l.log.load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := Status{Incarnation: l.to, Addr: l.addr, Connected: l.connected, Since: l.since, Reason: l.why, QueuedBytes: controlBytes + logBytes, Dropped: controlDropped + logDropped}
+	s := Status{Incarnation: l.to, Addr: l.addr, Connected: l.connected, Since: l.since, Reason: l.reason, QueuedBytes: controlBytes + logBytes, Dropped: controlDropped + logDropped}
 	s.RoundTrip, s.ClockOffset = l.clock.best()
 	return s
 }
 
 // clockEstimate estimates a peer's clock offset from recent round trips.
-type estimate struct {
+type clockEstimate struct {
 	took, ahead [8]time.Duration
 	n           int
 }
 
 // add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of took. A
 // sample that contradicts the best earlier one means that a clock has jumped, and resets the estimate.
-func (e *estimate) add(took, ahead time.Duration) {
+func (e *clockEstimate) add(took, ahead time.Duration) {
 	if t, a := e.best(); e.n > 0 && (ahead-a).Abs() > (took+t)/2+time.Millisecond {
 		e.n = 0
 	}
@@ -278,7 +278,7 @@ func (e *estimate) add(took, ahead time.Duration) {
 }
 
 // best returns the sample with the shortest round trip.
-func (e *estimate) best() (took, ahead time.Duration) {
+func (e *clockEstimate) best() (took, ahead time.Duration) {
 	for i := range min(e.n, len(e.took)) {
 		if i == 0 || e.took[i] < took {
 			took, ahead = e.took[i], e.ahead[i]

@@ -57,10 +57,10 @@ func (e *ears) listener() *Listener {
 
 func TestListenersHearWhatIsDone(t *testing.T) {
 	t.Parallel()
-	at, there := &ears{heard: map[string]int{}}, &ears{heard: map[string]int{}}
+	at, found := &ears{heard: map[string]int{}}, &ears{heard: map[string]int{}}
 	known := newBook()
 	a := start(t, known, 1, "", func(o *Options) { o.Listener = at.listener() })
-	b := start(t, known, 2, "", func(o *Options) { o.Listener = there.listener() })
+	b := start(t, known, 2, "", func(o *Options) { o.Listener = found.listener() })
 	a.connectTo(t, 2)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1), beat(1, 2, 2), app(1, 2, 1, 10), beat(1, 99, 1)})
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", exactly(7), 1))
@@ -86,9 +86,9 @@ func TestListenersHearWhatIsDone(t *testing.T) {
 		}
 	}
 	for what, n := range map[string]int{"received control": 2, "received log": 1, "served": 1000} {
-		testkit.Eventually(t, what, func() bool { return there.of(what) == n })
+		testkit.Eventually(t, what, func() bool { return found.of(what) == n })
 	}
-	if at.of("sent bytes") == 0 || there.of("received bytes") == 0 {
+	if at.of("sent bytes") == 0 || found.of("received bytes") == 0 {
 		t.Error("no bytes")
 	}
 	b.kill(t)

@@ -58,7 +58,7 @@ type Options struct {
 	// another node's ID.
 	Admit func(Peer) error
 	// Prove optionally rejects a caller based on its TLS state, which is nil for a plaintext connection.
-	Prove func(ctx context.Context, shown *tls.ConnectionState) error
+	Prove func(ctx context.Context, state *tls.ConnectionState) error
 	// Heard optionally receives each peer's health report as it arrives. It must be fast.
 	Heard func(from uint64, health []byte, at time.Time)
 	// Where compiles the filter expression of a peer's read. If nil, such reads are rejected.

@@ -15,4 +15,4 @@ func newFrame(n int) *[]byte {
 	return b
 }
 
-func sealed(b *[]byte) rpc.Encoded { return rpc.Encode(b, pool) }
+func encoded(b *[]byte) rpc.Encoded { return rpc.Encode(b, pool) }

@@ -14,20 +14,20 @@ import (
 const processHeader = "gesta-process"
 
 // reasonDuplicateNode is the reason with which such a clone is rejected.
-const twice = "node"
+const reasonDuplicateNode = "node"
 
 func newProcess() string { return rand.Text() }
 
 func processOf(md metadata.MD) string {
-	if told := md.Get(processHeader); len(told) == 1 {
-		return told[0]
+	if values := md.Get(processHeader); len(values) == 1 {
+		return values[0]
 	}
 	return ""
 }
 
 // checkUniqueProcess rejects a process while a different one responds as the same incarnation at the node's address.
 // After a normal restart, the old process is gone or is soon detected as unresponsive, and the new one retries.
-func (t *Transport) alive(md metadata.MD, h *peerv1.Hello) error {
+func (t *Transport) checkUniqueProcess(md metadata.MD, h *peerv1.Hello) error {
 	t.mu.RLock()
 	l := t.links[h.GetIncarnation()]
 	t.mu.RUnlock()
@@ -40,5 +40,5 @@ func (t *Transport) alive(md metadata.MD, h *peerv1.Hello) error {
 	if !l.connected || l.process == "" || l.process == from {
 		return nil
 	}
-	return refusal(errs.Conflict, twice, "another process is running as node %s at %s with a copy of the same data directory; stop one of them, and never reuse its directory", h.GetNode(), l.addr)
+	return refusal(errs.Conflict, reasonDuplicateNode, "another process is running as node %s at %s with a copy of the same data directory; stop one of them, and never reuse its directory", h.GetNode(), l.addr)
 }

@@ -21,7 +21,7 @@ type proxy struct {
 }
 
 const (
-	there = 0
+	found = 0
 	back  = 1
 )
 
@@ -65,7 +65,7 @@ func (p *proxy) accept() {
 		p.conns[in], p.conns[out] = true, true
 		p.mu.Unlock()
 		p.wg.Add(2)
-		go p.carry(there, in, out)
+		go p.carry(found, in, out)
 		go p.carry(back, out, in)
 	}
 }

@@ -25,8 +25,8 @@ type pull struct {
 
 // openPull starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives ctx, and
 // ends when it or its link is closed.
-func (t *Transport) pull(ctx context.Context, to uint64, class Class, method string, q any) (*pull, error) {
-	l, err := t.way(to)
+func (t *Transport) openPull(ctx context.Context, to uint64, class Class, method string, q any) (*pull, error) {
+	l, err := t.requireLink(to)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (t *Transport) pull(ctx context.Context, to uint64, class Class, method str
 		if ctx.Err() != nil {
 			return nil, errs.New(errs.Unavailable, "request to node %s canceled: %w", hex(to), ctx.Err())
 		}
-		return nil, p.ended(err, "request")
+		return nil, p.translateError(err, "request")
 	}
 	return p, nil
 }
@@ -57,7 +57,7 @@ func (t *Transport) pull(ctx context.Context, to uint64, class Class, method str
 func (p *pull) close() { p.once.Do(p.cancel) }
 
 // translateError converts the error that ended the stream to io.EOF, the peer's own error, TooLarge or Unavailable.
-func (p *pull) ended(err error, what string) error {
+func (p *pull) translateError(err error, what string) error {
 	var e *errs.Error
 	switch {
 	case errors.Is(err, io.EOF):
@@ -65,9 +65,9 @@ func (p *pull) ended(err error, what string) error {
 	case errors.As(err, &e):
 		return err
 	case status.Code(err) == codes.ResourceExhausted:
-		if _, told := rpc.FromStatus(err); !told {
-			return errs.New(errs.TooLarge, "%s on node %s returned a message that exceeds this node's limit; configure the same limits on all nodes: %w", what, hex(p.to), plain(err))
+		if _, fromPeerHandler := rpc.FromStatus(err); !fromPeerHandler {
+			return errs.New(errs.TooLarge, "%s on node %s returned a message that exceeds this node's limit; configure the same limits on all nodes: %w", what, hex(p.to), unwrapStatus(err))
 		}
 	}
-	return broken(err, errs.Unavailable, "%s on node %s was interrupted; retry", what, hex(p.to))
+	return callError(err, errs.Unavailable, "%s on node %s was interrupted; retry", what, hex(p.to))
 }

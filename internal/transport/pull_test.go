@@ -193,7 +193,7 @@ func TestFollowersAreLetGo(t *testing.T) {
 	}
 	b.stop(t)
 	_, err = r.Next(within(t))
-	if e := wantCode(t, err, errs.Unavailable); e.Details[reason] != "draining" {
+	if e := wantCode(t, err, errs.Unavailable); e.Details[reasonKey] != "draining" {
 		t.Errorf("%+v", e)
 	}
 }

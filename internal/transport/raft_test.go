@@ -52,11 +52,11 @@ func startMember(t *testing.T, known *book, id uint64, peers []uint64) *member {
 		}
 	}
 	m.wg.Go(m.run)
-	t.Cleanup(m.end)
+	t.Cleanup(m.complete)
 	return m
 }
 
-func (m *member) end() {
+func (m *member) complete() {
 	m.once.Do(func() { close(m.stop) })
 	m.wg.Wait()
 }
@@ -64,7 +64,7 @@ func (m *member) end() {
 func (m *member) run() {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
-	told := map[uint64]int{}
+	notify := map[uint64]int{}
 	for {
 		select {
 		case <-m.stop:
@@ -72,8 +72,8 @@ func (m *member) run() {
 		case <-tick.C:
 			m.raft.Tick()
 			for _, to := range []uint64{1, 2, 3} { // what the transport told since
-				if n := m.told(1, to, false); n > told[to] {
-					told[to] = n
+				if n := m.notify(1, to, false); n > notify[to] {
+					notify[to] = n
 					m.raft.ReportUnreachable(to)
 				}
 			}
@@ -159,7 +159,7 @@ func TestAGroupLivesBesideBulk(t *testing.T) {
 	}
 	enough()
 	wg.Wait()
-	old.end()
+	old.complete()
 	old.kill(t)
 	delete(members, old.id)
 	next := leader()

@@ -24,7 +24,7 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 	if err != nil {
 		return nil, err
 	}
-	s, err := t.pull(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
+	s, err := t.openPull(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	if err != nil {
 		return nil, fmt.Errorf("read shard %d: %w", shard, err)
 	}
@@ -67,20 +67,20 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, err
 	}
 	if q.GetLatest() {
-		if t.o.Latest == nil {
+		if t.opts.Latest == nil {
 			return spec, errs.New(errs.Unsupported, "this node does not support schema migration; upgrade it").With("field", "latest")
 		}
-		if spec.Latest, err = t.o.Latest(); err != nil {
+		if spec.Latest, err = t.opts.Latest(); err != nil {
 			return spec, err
 		}
 	}
 	if q.GetWhere() == "" {
 		return spec, nil
 	}
-	if t.o.Where == nil {
+	if t.opts.Where == nil {
 		return spec, errs.New(errs.Unsupported, "this node does not support where filters; upgrade it").With("field", "where")
 	}
-	spec.Where, err = t.o.Where(q.GetWhere())
+	spec.Where, err = t.opts.Where(q.GetWhere())
 	return spec, err
 }
 
@@ -95,7 +95,7 @@ func (s server) Read(q *peerv1.ReadRequest, stream grpc.ServerStreamingServer[pe
 	if spec.Follow {
 		defer context.AfterFunc(s.t.draining, cancel)()
 	}
-	r, err := s.t.o.Handler.Read(ctx, caller(ctx), q.GetShard(), spec)
+	r, err := s.t.opts.Handler.Read(ctx, caller(ctx), q.GetShard(), spec)
 	if err != nil {
 		return err
 	}
@@ -125,10 +125,10 @@ func sendAll(ctx context.Context, stream grpc.ServerStream, r event.Reader) erro
 }
 
 // batchFields encodes or decodes a ReadResponse.
-func batch(c *wire.Codec, b *event.Batch) {
+func batchFields(c *wire.Codec, b *event.Batch) {
 	for c.Fields("frame") {
 		c.List(1, &b.Events)
-		place(c, 2, &b.Position)
+		positionField(c, 2, &b.Position)
 		c.Flag(3, &b.Live)
 		wire.Number(c, 4, &b.ResolvedOffset)
 		wire.Number(c, 5, &b.Unmigrated.Events)
@@ -144,17 +144,17 @@ func batchFrame(b *event.Batch) rpc.Encoded {
 	}
 	f := newFrame(size)
 	c := wire.Write(*f)
-	batch(&c, b)
+	batchFields(&c, b)
 	*f = c.Bytes()
-	return sealed(f)
+	return encoded(f)
 }
 
 // decodeBatch decodes a ReadResponse. The events alias b.
 func decodeBatch(b []byte, events [][]byte) (event.Batch, error) {
-	o := fromPeer
+	o := peerDecodeOptions
 	o.Share = true
 	c, read := wire.Read(b, o), event.Batch{Events: events[:0]}
-	batch(&c, &read)
+	batchFields(&c, &read)
 	return read, readError(&c)
 }
 
@@ -196,7 +196,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	select {
 	case f, ok := <-r.frames:
 		if !ok {
-			return event.Batch{}, r.pull.ended(r.err, "read")
+			return event.Batch{}, r.pull.translateError(r.err, "read")
 		}
 		r.held = f
 	case <-ctx.Done():

@@ -10,9 +10,9 @@ import (
 
 const (
 	// refusalTTL is how long a rejection is listed. A rejected node retries every second.
-	refusedFor = 10 * time.Second
+	refusalTTL = 10 * time.Second
 	// maxRefusals limits the number of rejections that are remembered.
-	mostRefused = 16
+	maxRefusals = 16
 )
 
 // Refusal describes a recently rejected node.
@@ -28,19 +28,19 @@ type refusals struct {
 	all map[string]Refusal
 }
 
-func (r *refusals) add(from Peer, why string) {
+func (r *refusals) add(from Peer, reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(r.all, func(_ string, old Refusal) bool { return now.Sub(old.At) > refusedFor })
-	key := from.Node + "\x00" + why
-	if _, known := r.all[key]; !known && len(r.all) >= mostRefused {
+	maps.DeleteFunc(r.all, func(_ string, old Refusal) bool { return now.Sub(old.At) > refusalTTL })
+	key := from.Node + "\x00" + reason
+	if _, known := r.all[key]; !known && len(r.all) >= maxRefusals {
 		return
 	}
 	if r.all == nil {
 		r.all = map[string]Refusal{}
 	}
-	r.all[key] = Refusal{from.Node, from.Addr, why, now}
+	r.all[key] = Refusal{from.Node, from.Addr, reason, now}
 }
 
 // Refused returns the nodes that this node has recently rejected, ordered by node ID.
@@ -48,7 +48,7 @@ func (t *Transport) Refused() []Refusal {
 	t.refused.mu.Lock()
 	defer t.refused.mu.Unlock()
 	list := slices.Collect(maps.Values(t.refused.all))
-	list = slices.DeleteFunc(list, func(r Refusal) bool { return time.Since(r.At) > refusedFor })
+	list = slices.DeleteFunc(list, func(r Refusal) bool { return time.Since(r.At) > refusalTTL })
 	slices.SortFunc(list, func(a, b Refusal) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Why, b.Why)) })
 	return list
 }

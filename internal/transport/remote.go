@@ -13,7 +13,7 @@ import (
 )
 
 // remoteTimeout limits requests from methods that take no context.
-const remoteWait = 5 * time.Second
+const remoteTimeout = 5 * time.Second
 
 // RemoteShard implements event.Log for a shard whose replica is on another node. In addition to a local shard's errors,
 // its methods return NoLeader if no node is known to have the shard, and Unavailable if that node is unreachable.
@@ -29,7 +29,7 @@ func (t *Transport) RemoteShard(number uint32, at func() (incarnation uint64, ok
 	return &RemoteShard{t: t, number: number, at: at}
 }
 
-func (r *RemoteShard) where() (uint64, error) {
+func (r *RemoteShard) target() (uint64, error) {
 	to, ok := r.at()
 	if !ok {
 		return 0, errs.New(errs.NoLeader, "shard %d has no known leader; retry", r.number)
@@ -39,21 +39,21 @@ func (r *RemoteShard) where() (uint64, error) {
 
 // Head returns the end of a stream, linearizably.
 func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head, at position.Position, err error) {
-	a, err := r.ask(ctx, methodHead, &peerv1.ShardQuestion{Topic: topic, Key: key})
+	a, err := r.query(ctx, methodHead, &peerv1.ShardQuestion{Topic: topic, Key: key})
 	if err != nil {
 		return h, at, err
 	}
 	if len(a.GetHeads()) != 1 {
 		return h, at, malformed("a stream head")
 	}
-	return headOf(a.GetHeads()[0]).Head, placeOf(a.GetPlace()), nil
+	return headOf(a.GetHeads()[0]).Head, positionOf(a.GetPlace()), nil
 }
 
 // Streams lists a topic's streams. Responses are limited in size, so more may be true with fewer than limit results.
 func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
+	ctx, cancel := context.WithTimeout(context.Background(), remoteTimeout)
 	defer cancel()
-	a, err := r.ask(ctx, methodStreams, &peerv1.ShardQuestion{Topic: topic, Prefix: prefix, After: after, HasAfter: hasAfter, Limit: uint32(limit)})
+	a, err := r.query(ctx, methodStreams, &peerv1.ShardQuestion{Topic: topic, Prefix: prefix, After: after, HasAfter: hasAfter, Limit: uint32(limit)})
 	if err != nil {
 		return nil, false, err
 	}
@@ -66,9 +66,9 @@ func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit 
 
 // TopicEvents returns the current number of events in a topic.
 func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), remoteWait)
+	ctx, cancel := context.WithTimeout(context.Background(), remoteTimeout)
 	defer cancel()
-	a, err := r.ask(ctx, methodEvents, &peerv1.ShardQuestion{Topic: topic})
+	a, err := r.query(ctx, methodEvents, &peerv1.ShardQuestion{Topic: topic})
 	if err != nil {
 		return 0, err
 	}
@@ -80,7 +80,7 @@ func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 
 // Counts returns the number of events recorded in each of the equal buckets of a time range.
 func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
-	a, err := r.ask(ctx, methodCounts, &peerv1.ShardQuestion{Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
+	a, err := r.query(ctx, methodCounts, &peerv1.ShardQuestion{Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Ti
 	return a.GetCounts(), nil
 }
 
-func (r *RemoteShard) ask(ctx context.Context, method string, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+func (r *RemoteShard) query(ctx context.Context, method string, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	q.Shard = r.number
 	a := new(peerv1.ShardAnswer)
 	if err := r.exchange(ctx, method, q, a); err != nil {
@@ -102,7 +102,7 @@ func (r *RemoteShard) ask(ctx context.Context, method string, q *peerv1.ShardQue
 // exchange sends a request to the node that has the shard. Requests are read-only and safe to retry, so an unknown
 // outcome is reported as Unavailable.
 func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Message) error {
-	to, err := r.where()
+	to, err := r.target()
 	if err != nil {
 		return err
 	}

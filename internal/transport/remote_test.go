@@ -67,7 +67,7 @@ func TestRemoteShard(t *testing.T) {
 func TestRemoteEntities(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	s, there := a.RemoteShard(1, func() (uint64, bool) { return 2, true }), countedShard{b.h.shard}
+	s, found := a.RemoteShard(1, func() (uint64, bool) { return 2, true }), countedShard{b.h.shard}
 	list, done := calls(commitOf("1", exactly(0), 1))
 	a.Submit(2, 1, list)
 	if c := receive(t, done); c.Err != nil {
@@ -78,7 +78,7 @@ func TestRemoteEntities(t *testing.T) {
 		{Topic: []byte("a"), Key: []byte("k"), AtMost: 9, Accept: event.States{Type: "S", Versions: []uint32{1, 3}}, Below: 4, After: 5, Bytes: 6, Barrier: true},
 		{Topic: []byte("a"), Key: []byte("k"), AtMost: 9, StateAlone: true},
 	} {
-		want, _ := there.Load(t.Context(), spec)
+		want, _ := found.Load(t.Context(), spec)
 		if got, err := s.Load(within(t), spec); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v %v, want %+v", got, err, want)
 		}
@@ -87,7 +87,7 @@ func TestRemoteEntities(t *testing.T) {
 		return []*event.Look{{Topic: []byte("a"), Key: []byte("k"), IDs: []string{"", "c1", "c2", "c3"}}, {Topic: []byte("a"), Key: []byte("none")}}
 	}
 	want, got := ask(), ask()
-	_ = there.Look(t.Context(), want)
+	_ = found.Look(t.Context(), want)
 	if err := s.Look(within(t), got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v %v, want %+v", got[0], err, want[0])
 	}

@@ -18,11 +18,11 @@ func (r *reply) fields(c *wire.Codec) {
 	for c.Fields("reply") {
 		wire.Number(c, 1, &r.id)
 		if c.Open(2, r.err == nil && r.answer == nil) {
-			outcome(c, &r.outcome)
+			outcomeFields(c, &r.outcome)
 			c.Close()
 		}
 		if c.Open(3, r.err != nil) {
-			r.failure(c)
+			r.errorFields(c)
 			c.Close()
 		}
 		if r.err == nil { // an error reply has no response
@@ -31,31 +31,31 @@ func (r *reply) fields(c *wire.Codec) {
 	}
 }
 
-func outcome(c *wire.Codec, o *event.Outcome) {
+func outcomeFields(c *wire.Codec, o *event.Outcome) {
 	for c.Fields("outcome") {
 		for i := 0; c.Open(1, i < len(o.Streams)); i++ {
 			wire.Written(c, wire.Item(c, &o.Streams, i))
 			c.Close()
 		}
-		place(c, 2, &o.Position)
+		positionField(c, 2, &o.Position)
 		c.Flag(3, &o.Repeated)
-		payload(c, 4, &o.Reply)
+		payloadField(c, 4, &o.Reply)
 		c.Flag(5, &o.Overtaken)
 	}
 }
 
 // errorFields encodes or decodes the reply's error as a gesta.v1.Error.
-func (r *reply) failure(c *wire.Codec) {
+func (r *reply) errorFields(c *wire.Codec) {
 	var m wire.Error
 	if !c.Reading() {
 		e := errs.As(r.err)
-		m = wire.Error{Code: string(e.Code), Message: sentence(e.Message), Details: make(map[string]string, len(e.Details))}
+		m = wire.Error{Code: string(e.Code), Message: sanitizeText(e.Message), Details: make(map[string]string, len(e.Details))}
 		for name, value := range e.Details {
-			m.Details[sentence(name)] = sentence(value)
+			m.Details[sanitizeText(name)] = sanitizeText(value)
 		}
 	}
 	if m.Fields(c); c.Reading() {
-		r.err = failure(m.Code, m.Message, m.Details)
+		r.err = remoteError(m.Code, m.Message, m.Details)
 	}
 }
 
@@ -73,7 +73,7 @@ func appendClosing(dst []byte) []byte { return append(dst, 2<<3, 1) }
 
 // decodeReplies decodes a ForwardResponse and passes each reply to the callback.
 func decodeReplies(b []byte, each func(*reply)) (closing bool, err error) {
-	c := wire.Read(b, fromPeer)
+	c := wire.Read(b, peerDecodeOptions)
 	for c.Fields("frame") {
 		for c.Open(1, false) {
 			var r reply

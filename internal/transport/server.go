@@ -19,16 +19,16 @@ type server struct {
 
 func (t *Transport) newServer() *grpc.Server {
 	settings := rpc.Settings{
-		Pool: pool, Largest: t.largestFrame(), Buffer: bulkBuffer, Streams: streamsPerConnection,
+		Pool: pool, Largest: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
 		PingAfter: time.Second, PingWait: pingWait, LeastPing: pingAfter / 2,
 	}
-	settings.Credentials = t.reception()
+	settings.Credentials = t.acceptCredentials()
 	s := grpc.NewServer(append(settings.Options(),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),
-		grpc.ConnectionTimeout(handshakeWait),
-		grpc.UnaryInterceptor(t.unary),
-		grpc.StreamInterceptor(t.stream),
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.UnaryInterceptor(t.interceptUnary),
+		grpc.StreamInterceptor(t.interceptStream),
 	)...)
 	peerv1.RegisterPeerServer(s, server{t: t})
 	return s
@@ -43,8 +43,8 @@ func caller(ctx context.Context) Peer {
 }
 
 // interceptUnary validates the handshake of every unary call.
-func (t *Transport) unary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	from, err := t.welcome(ctx, true)
+func (t *Transport) interceptUnary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	from, err := t.checkCaller(ctx, true)
 	if err != nil {
 		return nil, toStatus(err)
 	}
@@ -53,24 +53,24 @@ func (t *Transport) unary(ctx context.Context, q any, _ *grpc.UnaryServerInfo, n
 }
 
 // interceptStream validates the handshake of every stream.
-func (t *Transport) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	from, err := t.welcome(s.Context(), false)
+func (t *Transport) interceptStream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	from, err := t.checkCaller(s.Context(), false)
 	if err == nil && t.draining.Err() != nil {
 		err = t.errDraining()
 	}
 	if err != nil {
 		return toStatus(err)
 	}
-	return toStatus(next(srv, greeted{s, context.WithValue(s.Context(), callerKey{}, from)}))
+	return toStatus(next(srv, peerStream{s, context.WithValue(s.Context(), callerKey{}, from)}))
 }
 
 // peerStream is a stream whose context carries the calling Peer.
-type greeted struct {
+type peerStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
-func (g greeted) Context() context.Context { return g.ctx }
+func (g peerStream) Context() context.Context { return g.ctx }
 
 // accept signals that a stream was accepted by sending this node's handshake. Rejected streams get no header.
 func (t *Transport) accept(s grpc.ServerStream) error {
@@ -78,5 +78,5 @@ func (t *Transport) accept(s grpc.ServerStream) error {
 }
 
 func (t *Transport) errDraining() *errs.Error {
-	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.o.Self.Node).With(reason, "draining")
+	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.opts.Self.Node).With(reasonKey, "draining")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // maxStatusBytes limits the strings of an error sent to a peer. It is large because the peer passes the whole error on.
-const statusRoom = 64 << 10
+const maxStatusBytes = 64 << 10
 
 // toStatus converts an error for the wire. Context errors become coded errors, because a wait that ended on this node
 // does not mean that the peer's call was canceled.
@@ -20,11 +20,11 @@ func toStatus(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		err = errs.As(err)
 	}
-	return rpc.ToStatusWithin(err, statusRoom)
+	return rpc.ToStatusWithin(err, maxStatusBytes)
 }
 
 // remoteError rebuilds an error that a peer sent.
-func failure(code, message string, details map[string]string) *errs.Error {
+func remoteError(code, message string, details map[string]string) *errs.Error {
 	e := &errs.Error{Code: errs.Code(code), Message: message}
 	if len(details) > 0 {
 		e.Details = details
@@ -36,15 +36,15 @@ func failure(code, message string, details map[string]string) *errs.Error {
 }
 
 // callError returns the peer's own error if err carries one, and otherwise a connection error with code c.
-func broken(err error, c errs.Code, format string, args ...any) error {
+func callError(err error, c errs.Code, format string, args ...any) error {
 	if e, ok := rpc.FromStatus(err); ok {
 		return e
 	}
-	return errs.New(c, format+": %w", append(args, plain(err))...)
+	return errs.New(c, format+": %w", append(args, unwrapStatus(err))...)
 }
 
 // unwrapStatus strips gRPC's "rpc error" prefix from a transport error.
-func plain(err error) error {
+func unwrapStatus(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
@@ -55,15 +55,15 @@ func plain(err error) error {
 }
 
 // maxErrorText limits each string of an error that shares a frame with other replies.
-const largestText = 4096
+const maxErrorText = 4096
 
 // sanitizeText returns s as valid UTF-8, truncated to maxErrorText.
-func sentence(s string) string {
+func sanitizeText(s string) string {
 	s = rpc.Valid(s)
-	if len(s) <= largestText {
+	if len(s) <= maxErrorText {
 		return s
 	}
-	cut := largestText
+	cut := maxErrorText
 	for !utf8.RuneStart(s[cut]) {
 		cut--
 	}

@@ -40,15 +40,15 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-func sign(t *testing.T, template *x509.Certificate, by *authority) (*ecdsa.PrivateKey, []byte) {
+func sign(t *testing.T, template *x509.Certificate, creds *authority) (*ecdsa.PrivateKey, []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	parent, signer := template, key
-	if by != nil {
-		parent, signer = by.cert, by.key
+	if creds != nil {
+		parent, signer = creds.cert, creds.key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
 	if err != nil {
@@ -108,8 +108,8 @@ func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
 	t.Parallel()
 	ca, known := newAuthority(t), newBook()
 	var only atomic.Pointer[string]
-	prove := func(_ context.Context, shown *tls.ConnectionState) error {
-		if name := only.Load(); name != nil && (shown == nil || shown.PeerCertificates[0].Subject.CommonName != *name) {
+	prove := func(_ context.Context, state *tls.ConnectionState) error {
+		if name := only.Load(); name != nil && (state == nil || state.PeerCertificates[0].Subject.CommonName != *name) {
 			return errs.New(errs.Unavailable, "only %s is a node", *name)
 		}
 		return nil

@@ -21,56 +21,56 @@ import (
 
 const (
 	// heartbeatInterval is how often peers are pinged. Every second ping carries this node's health report.
-	pulseEvery = 500 * time.Millisecond
+	heartbeatInterval = 500 * time.Millisecond
 	// lossReportInterval is the minimum time between reports of lost messages to the handler.
-	tellEvery = 50 * time.Millisecond
+	lossReportInterval = 50 * time.Millisecond
 )
 
 // Transport connects a node with its peers.
 type Transport struct {
-	o Options
+	opts Options
 	// process distinguishes this process from others that run on a copy of its data directory.
 	process string
 	log     *slog.Logger
 	clock   clock.Clock
-	once    once
+	logOnce dedupLogger
 	server  *grpc.Server
 	self    atomic.Pointer[Self]
 	// maxShardMessage is the size limit of one Raft message of a shard's group.
-	largestMessage int
+	maxShardMessage int
 
-	ctx context.Context // canceled when all sending must stop
-	end context.CancelFunc
+	ctx    context.Context // canceled when all sending must stop
+	cancel context.CancelFunc
 	// draining is canceled when the transport stops accepting new work.
 	draining context.Context
 	drain    context.CancelFunc
 	wg       sync.WaitGroup
 
-	visitors sync.Map // set of *inboundConn
-	refused  refusals
+	inboundConns sync.Map // set of *inboundConn
+	refused      refusals
 
-	news chan struct{} // requests an immediate health report
+	healthChanged chan struct{} // requests an immediate health report
 
 	mu      sync.RWMutex
 	links   map[uint64]*link
-	known   map[uint64]*known
-	inbound map[lineKey]*line
+	peers   map[uint64]*peerState
+	inbound map[inboundKey]*inboundStream
 	closed  bool
 
-	tell struct {
+	losses struct {
 		sync.Mutex
-		lost map[lostKey]struct{}
-		wake chan struct{}
+		markLost map[lostKey]struct{}
+		wake     chan struct{}
 	}
 }
 
 // peerState holds the information received from a peer.
-type known struct {
+type peerState struct {
 	hello     *peerv1.Hello
 	lastHeard time.Time
 	health    []byte
 	healthAt  time.Time
-	lines     int // number of message streams that the peer has open to this node
+	streams   int // number of message streams that the peer has open to this node
 }
 
 type lostKey struct {
@@ -94,18 +94,18 @@ func New(o Options) (*Transport, error) {
 		o.Clock = clock.System()
 	}
 	t := &Transport{
-		process: newProcess(), o: o, log: o.Logger, clock: o.Clock, links: map[uint64]*link{}, known: map[uint64]*known{}, inbound: map[lineKey]*line{}, news: make(chan struct{}, 1),
-		largestMessage: int(2*o.Limits.LargestEntry()) + frameBytes,
+		process: newProcess(), opts: o, log: o.Logger, clock: o.Clock, links: map[uint64]*link{}, peers: map[uint64]*peerState{}, inbound: map[inboundKey]*inboundStream{}, healthChanged: make(chan struct{}, 1),
+		maxShardMessage: int(2*o.Limits.LargestEntry()) + frameBytes,
 	}
-	t.once.log = o.Logger
+	t.logOnce.log = o.Logger
 	t.self.Store(&o.Self)
-	t.tell.lost, t.tell.wake = map[lostKey]struct{}{}, make(chan struct{}, 1)
-	t.ctx, t.end = context.WithCancel(context.Background())
+	t.losses.markLost, t.losses.wake = map[lostKey]struct{}{}, make(chan struct{}, 1)
+	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.draining, t.drain = context.WithCancel(context.Background())
 	t.server = t.newServer()
 	t.wg.Add(2)
-	go t.pulse()
-	go t.teller()
+	go t.heartbeatLoop()
+	go t.reportLossesLoop()
 	return t, nil
 }
 
@@ -129,11 +129,11 @@ func (t *Transport) SetCluster(id string) {
 // all others. Sending to another incarnation that the resolver knows reconnects to it.
 func (t *Transport) SetPeers(incarnations []uint64) {
 	for _, to := range incarnations {
-		if to != t.o.Self.Incarnation {
+		if to != t.opts.Self.Incarnation {
 			t.link(to)
 		}
 	}
-	for _, l := range t.forget(incarnations) {
+	for _, l := range t.dropLinksExcept(incarnations) {
 		l.close()
 	}
 }
@@ -156,16 +156,16 @@ func (t *Transport) retire(l *link) {
 // drop removes a link from t.links. The caller must hold t.mu.
 func (t *Transport) drop(l *link) {
 	delete(t.links, l.to)
-	if k := t.known[l.to]; k != nil && k.lines == 0 {
-		delete(t.known, l.to)
+	if k := t.peers[l.to]; k != nil && k.streams == 0 {
+		delete(t.peers, l.to)
 	}
 }
 
-func (t *Transport) forget(but []uint64) (gone []*link) {
+func (t *Transport) dropLinksExcept(keep []uint64) (gone []*link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for to, l := range t.links {
-		if !slices.Contains(but, to) {
+		if !slices.Contains(keep, to) {
 			t.drop(l)
 			gone = append(gone, l)
 		}
@@ -178,10 +178,10 @@ func (t *Transport) link(to uint64) *link {
 	t.mu.RLock()
 	l, closed := t.links[to], t.closed
 	t.mu.RUnlock()
-	if l != nil || closed || to == t.o.Self.Incarnation {
+	if l != nil || closed || to == t.opts.Self.Incarnation {
 		return l
 	}
-	if _, ok := t.o.Resolver(to); !ok {
+	if _, ok := t.opts.Resolver(to); !ok {
 		return nil
 	}
 	t.mu.Lock()
@@ -195,7 +195,7 @@ func (t *Transport) link(to uint64) *link {
 }
 
 // requireLink is like link, but returns an error instead of nil.
-func (t *Transport) way(to uint64) (*link, error) {
+func (t *Transport) requireLink(to uint64) (*link, error) {
 	if l := t.link(to); l != nil {
 		return l, nil
 	}
@@ -221,32 +221,32 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 
 // dropped counts messages that were not sent, and reports lost entries among them.
 func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
-	if told := t.o.Listener.Dropped; told != nil {
-		told(to, class, len(es))
+	if notify := t.opts.Listener.Dropped; notify != nil {
+		notify(to, class, len(es))
 	}
 	for _, e := range es {
-		if most := t.largest(e.group); e.size > most {
-			t.once.warn("large "+hex(to), "dropped a peer message that exceeds the size limit", "incarnation", hex(to), "group", e.group, "bytes", e.size, "limit", most)
+		if limit := t.maxMessageSize(e.group); e.size > limit {
+			t.logOnce.warn("large "+hex(to), "dropped a peer message that exceeds the size limit", "incarnation", hex(to), "group", e.group, "bytes", e.size, "limit", limit)
 		}
 		if class == Log {
-			t.lost(e.group, to, e.m.GetType() == raftpb.MsgSnap)
+			t.markLost(e.group, to, e.m.GetType() == raftpb.MsgSnap)
 		}
 	}
 }
 
 // markLost schedules a report to the handler that entries or a snapshot may have been lost.
-func (t *Transport) lost(group uint32, to uint64, snapshot bool) {
-	t.tell.Lock()
-	t.tell.lost[lostKey{group, to, snapshot}] = struct{}{}
-	t.tell.Unlock()
+func (t *Transport) markLost(group uint32, to uint64, snapshot bool) {
+	t.losses.Lock()
+	t.losses.markLost[lostKey{group, to, snapshot}] = struct{}{}
+	t.losses.Unlock()
 	select {
-	case t.tell.wake <- struct{}{}:
+	case t.losses.wake <- struct{}{}:
 	default:
 	}
 }
 
 // reportLossesLoop reports lost messages to the handler, at most once per lossReportInterval.
-func (t *Transport) teller() {
+func (t *Transport) reportLossesLoop() {
 	defer t.wg.Done()
 	rest := time.NewTimer(0)
 	defer rest.Stop()
@@ -259,53 +259,53 @@ func (t *Transport) teller() {
 		select {
 		case <-t.ctx.Done():
 			return
-		case <-t.tell.wake:
+		case <-t.losses.wake:
 		}
-		t.tellLost()
-		rest.Reset(tellEvery)
+		t.reportLosses()
+		rest.Reset(lossReportInterval)
 	}
 }
 
-func (t *Transport) tellLost() {
-	t.tell.Lock()
-	lost := t.tell.lost
-	t.tell.lost = map[lostKey]struct{}{}
-	t.tell.Unlock()
+func (t *Transport) reportLosses() {
+	t.losses.Lock()
+	lost := t.losses.markLost
+	t.losses.markLost = map[lostKey]struct{}{}
+	t.losses.Unlock()
 	for k := range lost {
 		if k.snapshot {
-			t.o.Handler.SnapshotLost(k.group, k.to)
+			t.opts.Handler.SnapshotLost(k.group, k.to)
 		} else {
-			t.o.Handler.Unreachable(k.group, k.to)
+			t.opts.Handler.Unreachable(k.group, k.to)
 		}
 	}
 }
 
 // heartbeatLoop pings all peers and detects unresponsive ones.
-func (t *Transport) pulse() {
+func (t *Transport) heartbeatLoop() {
 	defer t.wg.Done()
-	tick := time.NewTicker(pulseEvery)
+	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	last, number := time.Now(), uint64(0)
 	for {
 		select {
 		case <-t.ctx.Done():
 			return
-		case <-t.news:
-			t.tellNews()
+		case <-t.healthChanged:
+			t.sendHealth()
 			continue
 		case <-tick.C:
 		}
 		now := time.Now()
 		number++
-		paused := max(0, now.Sub(last)-2*pulseEvery)
+		paused := max(0, now.Sub(last)-2*heartbeatInterval)
 		last = now
-		links := t.all()
+		links := t.allLinks()
 		var health []byte
 		if number%2 == 1 && len(links) > 0 {
 			health = t.health()
 		}
 		for _, l := range links {
-			l.pulse(now, paused, number, health)
+			l.heartbeat(now, paused, number, health)
 		}
 	}
 }
@@ -314,33 +314,33 @@ func (t *Transport) pulse() {
 // they are waiting for.
 func (t *Transport) Tell() {
 	select {
-	case t.news <- struct{}{}:
+	case t.healthChanged <- struct{}{}:
 	default: // a broadcast is already pending
 	}
 }
 
-func (t *Transport) tellNews() {
-	links := t.all()
+func (t *Transport) sendHealth() {
+	links := t.allLinks()
 	if len(links) == 0 {
 		return
 	}
 	if health := t.health(); health != nil {
 		for _, l := range links {
-			l.control.tell(health)
+			l.control.queueHealth(health)
 		}
 	}
 }
 
 func (t *Transport) health() []byte {
-	h := t.o.Handler.Health()
-	if len(h) > largestHealth {
-		t.once.warn("health", "health report exceeds the size limit and was not sent", "bytes", len(h), "limit", largestHealth)
+	h := t.opts.Handler.Health()
+	if len(h) > maxHealthBytes {
+		t.logOnce.warn("health", "health report exceeds the size limit and was not sent", "bytes", len(h), "limit", maxHealthBytes)
 		return nil
 	}
 	return h
 }
 
-func (t *Transport) all() []*link {
+func (t *Transport) allLinks() []*link {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	list := make([]*link, 0, len(t.links))
@@ -358,13 +358,13 @@ func (t *Transport) Close(ctx context.Context) error {
 	t.closed = true
 	t.mu.Unlock()
 	t.drain()
-	for _, l := range t.all() {
-		l.commits.land(ctx)
-		l.commands.land(ctx)
+	for _, l := range t.allLinks() {
+		l.commits.drain(ctx)
+		l.commands.drain(ctx)
 	}
 	err := rpc.Stop(ctx, t.server.GracefulStop, t.server.Stop)
-	t.end()
-	for _, l := range t.all() {
+	t.cancel()
+	for _, l := range t.allLinks() {
 		l.close()
 	}
 	t.wg.Wait()

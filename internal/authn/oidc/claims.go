@@ -12,71 +12,71 @@ import (
 )
 
 // clockSkew is the allowed difference between the clocks of an issuer and a node.
-const room = time.Minute
+const clockSkew = time.Minute
 
 // validateClaims checks the claims of a token with a verified signature against the issuer's configuration, and returns
 // the identity that they establish.
-func (i *issuer) judge(s *shown, now time.Time) (*Proof, error) {
+func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*Proof, error) {
 	at := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 	switch {
 	case string(s.Issuer) != i.spec.Issuer:
-		return nil, refuse("issuer", "the token's iss claim is %q, but issuer %s is configured as %q; they must match exactly", s.Issuer, i.name, i.spec.Issuer)
-	case !i.isFor(s):
-		return nil, refuse("audience", "the token's audience (aud) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
+		return nil, errInvalidToken("issuer", "the token's iss claim is %q, but issuer %s is configured as %q; they must match exactly", s.Issuer, i.name, i.spec.Issuer)
+	case !i.acceptsAudience(s):
+		return nil, errInvalidToken("audience", "the token's audience (aud) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
 			[]string(s.Audience), i.name, i.spec.Audiences)
 	case s.Expires == nil:
-		return nil, refuse("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
-	case !now.Before(s.Expires.Add(room)):
-		return nil, refuse("expired", "the token expired at %s (now %s); get a new token and resume", at(s.Expires.Time), at(now))
-	case s.Since != nil && now.Add(room).Before(s.Since.Time):
-		return nil, refuse("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.Since.Time), at(now))
+		return nil, errInvalidToken("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
+	case !now.Before(s.Expires.Add(clockSkew)):
+		return nil, errInvalidToken("expired", "the token expired at %s (now %s); get a new token and resume", at(s.Expires.Time), at(now))
+	case s.Since != nil && now.Add(clockSkew).Before(s.Since.Time):
+		return nil, errInvalidToken("early", "the token is not valid before %s (nbf; now %s); check the clocks of the issuer and this node", at(s.Since.Time), at(now))
 	}
-	p := &Proof{Issuer: i.name, ID: i.id, Until: s.Expires.Add(room)}
-	err := i.person(s.claims, p)
+	p := &Proof{Issuer: i.name, ID: i.id, Until: s.Expires.Add(clockSkew)}
+	err := i.resolveUser(s.claims, p)
 	return p, err
 }
 
 // acceptsAudience reports whether a token names one of the configured audiences.
-func (i *issuer) isFor(s *shown) bool {
+func (i *issuer) acceptsAudience(s *parsedToken) bool {
 	return slices.ContainsFunc(s.Audience, func(a string) bool { return slices.Contains(i.spec.Audiences, a) })
 }
 
 // maxNameLen limits the length of a user or group name.
-const mostName = 512
+const maxNameLen = 512
 
 // resolveUser sets the subject and groups of p from the claims.
-func (i *issuer) person(claims []byte, p *Proof) error {
-	claims, unverified, err := proved(claims)
+func (i *issuer) resolveUser(claims []byte, p *Proof) error {
+	claims, unverified, err := dropUnverifiedEmail(claims)
 	if err != nil {
-		return refuse("malformed", "cannot parse the token's claims")
+		return errInvalidToken("malformed", "cannot parse the token's claims")
 	}
 	scope := filter.Claims(claims)
 	user, err := i.user.Of(scope)
 	switch {
 	case err != nil:
-		return refuse("user", "issuer %s: the user expression (%s) failed for this token: %s", i.name, i.user, errs.As(err).Message)
+		return errInvalidToken("user", "issuer %s: the user expression (%s) failed for this token: %s", i.name, i.user, errs.As(err).Message)
 	case unverified && user.Text == "" && strings.Contains(i.user.String(), "email"):
-		return refuse("user", "issuer %s identifies users by %s, but the token does not have email_verified: true; verify the address or use another claim", i.name, i.user)
+		return errInvalidToken("user", "issuer %s identifies users by %s, but the token does not have email_verified: true; verify the address or use another claim", i.name, i.user)
 	case user.Kind != filter.Text && user.Kind != filter.Number || user.Text == "":
-		return refuse("user", "issuer %s identifies users by %s, which is missing from the token; configure the provider to include it, or change the user expression", i.name, i.user)
+		return errInvalidToken("user", "issuer %s identifies users by %s, which is missing from the token; configure the provider to include it, or change the user expression", i.name, i.user)
 	case !isName(user.Text):
-		return refuse("user", "issuer %s: %s is not a valid user name: it exceeds %d bytes or contains non-printable characters", i.name, i.user, mostName)
+		return errInvalidToken("user", "issuer %s: %s is not a valid user name: it exceeds %d bytes or contains non-printable characters", i.name, i.user, maxNameLen)
 	}
 	p.Subject = "user:" + i.name + "/" + user.Text
-	return i.inGroups(claims, scope, p)
+	return i.resolveGroups(claims, scope, p)
 }
 
 // resolveGroups sets the groups of p. It rejects a token whose groups are uncertain, because a group may be blocked.
-func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
+func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 	if i.groups == nil {
 		return nil
 	}
-	if strings.Contains(i.groups.String(), "groups") && leftOut(claims) {
-		return refuse("groups", "the provider omitted the groups claim because %s is in too many groups; use app roles (groups: claims.roles), or configure the provider to include only groups assigned to this application", p.Subject)
+	if strings.Contains(i.groups.String(), "groups") && groupsOmitted(claims) {
+		return errInvalidToken("groups", "the provider omitted the groups claim because %s is in too many groups; use app roles (groups: claims.roles), or configure the provider to include only groups assigned to this application", p.Subject)
 	}
 	groups, err := i.groups.Of(scope)
 	if err != nil {
-		return refuse("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
+		return errInvalidToken("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
 	}
 	all := []filter.Result{groups}
 	switch {
@@ -90,7 +90,7 @@ func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 	}
 	for _, g := range all {
 		if g.Kind != filter.Text && g.Kind != filter.Number || !isName(g.Text) {
-			return refuse("groups", "issuer %s: %s does not evaluate to a list of names for this token", i.name, i.groups)
+			return errInvalidToken("groups", "issuer %s: %s does not evaluate to a list of names for this token", i.name, i.groups)
 		}
 		p.Groups = append(p.Groups, "group:"+i.name+"/"+g.Text)
 	}
@@ -98,11 +98,11 @@ func (i *issuer) inGroups(claims []byte, scope *filter.Scope, p *Proof) error {
 }
 
 func isName(s string) bool {
-	return s != "" && len(s) <= mostName && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	return s != "" && len(s) <= maxNameLen && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 // dropUnverifiedEmail returns the claims without the email claim, unless the provider has verified the address.
-func proved(claims []byte) (_ []byte, unverified bool, err error) {
+func dropUnverifiedEmail(claims []byte) (_ []byte, unverified bool, err error) {
 	all := map[string]json.RawMessage{}
 	if err := json.Unmarshal(claims, &all); err != nil {
 		return nil, false, err
@@ -119,7 +119,7 @@ func proved(claims []byte) (_ []byte, unverified bool, err error) {
 }
 
 // groupsOmitted reports whether Entra ID omitted the groups claim, which it does for users in too many groups.
-func leftOut(claims []byte) bool {
+func groupsOmitted(claims []byte) bool {
 	var signs struct {
 		Has   bool                       `json:"hasgroups"`
 		Names map[string]json.RawMessage `json:"_claim_names"`

@@ -19,11 +19,11 @@ import (
 )
 
 // maxDocumentBytes limits the size of provider responses and local files.
-const mostAnswer = 1 << 20
+const maxDocumentBytes = 1 << 20
 
 // fetch downloads an issuer's JSON Web Key Set. It returns an Invalid error if the configuration is wrong.
 func fetch(ctx context.Context, spec *resource.Issuer) ([]byte, error) {
-	w, err := openWay(spec)
+	w, err := newProviderClient(spec)
 	if err != nil {
 		return nil, err
 	}
@@ -39,20 +39,20 @@ func fetch(ctx context.Context, spec *resource.Issuer) ([]byte, error) {
 }
 
 // providerClient is an HTTP client for one provider.
-type way struct {
+type providerClient struct {
 	client http.Client
 	token  string
-	home   *url.URL // the token is sent only to this origin
+	origin *url.URL // the token is sent only to this origin
 }
 
-func openWay(spec *resource.Issuer) (*way, error) {
-	w := &way{}
+func newProviderClient(spec *resource.Issuer) (*providerClient, error) {
+	w := &providerClient{}
 	at := spec.Keys.URL
 	if at == "" {
 		at = spec.Issuer
 	}
 	var err error
-	if w.home, err = url.Parse(at); err != nil {
+	if w.origin, err = url.Parse(at); err != nil {
 		return nil, errs.New(errs.Invalid, "invalid URL for the issuer's keys")
 	}
 	trust := &tls.Config{MinVersion: tls.VersionTLS12}
@@ -103,7 +103,7 @@ func readFile(field, name string) ([]byte, error) {
 		err = errors.New("not a regular file")
 	}
 	var text []byte
-	if err == nil && info.Size() > mostAnswer {
+	if err == nil && info.Size() > maxDocumentBytes {
 		err = errors.New("file is too large")
 	}
 	if err == nil {
@@ -116,37 +116,37 @@ func readFile(field, name string) ([]byte, error) {
 }
 
 // discover fetches the provider's discovery document and returns the URL of its keys.
-func (w *way) discover(ctx context.Context, name string) (string, error) {
+func (w *providerClient) discover(ctx context.Context, name string) (string, error) {
 	at := strings.TrimSuffix(name, "/") + "/.well-known/openid-configuration"
 	text, err := w.get(ctx, at)
 	if err != nil {
 		return "", err
 	}
-	var about struct {
+	var doc struct {
 		Issuer string `json:"issuer"`
 		Keys   string `json:"jwks_uri"`
 	}
-	if err := json.Unmarshal(text, &about); err != nil || about.Issuer == "" {
+	if err := json.Unmarshal(text, &doc); err != nil || doc.Issuer == "" {
 		return "", errs.New(errs.Unavailable, "%s is not an OpenID Connect discovery document; set keys.url to the JWKS URL", at)
 	}
-	if about.Issuer != name {
-		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s", about.Issuer)
+	if doc.Issuer != name {
+		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s", doc.Issuer)
 	}
-	keys, err := url.Parse(about.Keys)
-	if err != nil || keys.Host == "" || keys.User != nil || keys.Scheme != "https" && keys.Scheme != w.home.Scheme {
+	keys, err := url.Parse(doc.Keys)
+	if err != nil || keys.Host == "" || keys.User != nil || keys.Scheme != "https" && keys.Scheme != w.origin.Scheme {
 		return "", errs.New(errs.Unavailable, "%s has no usable jwks_uri; set keys.url to the JWKS URL", at)
 	}
-	return about.Keys, nil
+	return doc.Keys, nil
 }
 
 // get fetches a document.
-func (w *way) get(ctx context.Context, at string) ([]byte, error) {
+func (w *providerClient) get(ctx context.Context, at string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "invalid URL %s", at)
 	}
 	q.Header.Set("Accept", "application/json")
-	if w.token != "" && q.URL.Scheme == w.home.Scheme && q.URL.Host == w.home.Host {
+	if w.token != "" && q.URL.Scheme == w.origin.Scheme && q.URL.Host == w.origin.Host {
 		q.Header.Set("Authorization", "Bearer "+w.token)
 	}
 	a, err := w.client.Do(q)
@@ -162,9 +162,9 @@ func (w *way) get(ctx context.Context, at string) ([]byte, error) {
 	case a.StatusCode != http.StatusOK:
 		return nil, errs.New(errs.Unavailable, "%s returned %s", at, a.Status)
 	}
-	text, err := io.ReadAll(io.LimitReader(a.Body, mostAnswer+1))
-	if err == nil && len(text) > mostAnswer {
-		err = fmt.Errorf("response exceeds %d bytes", mostAnswer)
+	text, err := io.ReadAll(io.LimitReader(a.Body, maxDocumentBytes+1))
+	if err == nil && len(text) > maxDocumentBytes {
+		err = fmt.Errorf("response exceeds %d bytes", maxDocumentBytes)
 	}
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot read %s: %w", at, err)

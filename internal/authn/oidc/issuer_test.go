@@ -121,7 +121,7 @@ func TestSignatures(t *testing.T) {
 	for name, token := range map[string]authz.Token{
 		"another's key by the same name": other.sign(t, claims(p, nil)), "a shared secret": authz.Token(shared), "no signature": authz.Token(none),
 		"an algorithm that is not the key's": narrow.sign(t, claims(p, nil)), "other claims": authz.Token(changed),
-		"two parts": "ey.J", "nonsense": "eyJ.eyJ.x", "no JSON": authz.Token("eyJ" + good), "too long": authz.Token("eyJ." + strings.Repeat("a", mostBytes) + ".a"),
+		"two parts": "ey.J", "nonsense": "eyJ.eyJ.x", "no JSON": authz.Token("eyJ" + good), "too long": authz.Token("eyJ." + strings.Repeat("a", maxTokenBytes) + ".a"),
 	} {
 		if _, _, err := b.Identify(t.Context(), token, true); errs.CodeOf(err) != errs.Unauthenticated || strings.Contains(err.Error(), string(token)) {
 			t.Errorf("%s: %v", name, err)
@@ -142,7 +142,7 @@ func TestKeysRotate(t *testing.T) {
 	if err := find(first); err != nil {
 		t.Fatal(err)
 	}
-	b.clock.Advance(askEvery)
+	b.clock.Advance(minFetchInterval)
 	p.set(func() { p.keys = []any{first.public(), second.public()} })
 	before := p.fetches.Load()
 	var all sync.WaitGroup
@@ -166,14 +166,14 @@ func TestKeysRotate(t *testing.T) {
 	if n := p.fetches.Load() - before; n != 1 {
 		t.Errorf("%d fetches in a minute", n)
 	}
-	b.clock.Advance(askEvery)
+	b.clock.Advance(minFetchInterval)
 	if err := find(third); errs.CodeOf(err) != errs.Unauthenticated {
 		t.Error(err)
 	}
 
 	// A key that was withdrawn counts no longer, also for a token that was seen before.
 	p.set(func() { p.keys = []any{second.public()} })
-	b.clock.Advance(fetchEvery)
+	b.clock.Advance(refreshInterval)
 	b.Tick()
 	eventually(t, func() bool { return errs.CodeOf(find(first)) == errs.Unauthenticated })
 	if err := find(second); err != nil {
@@ -215,7 +215,7 @@ func TestAnIssuerIsAway(t *testing.T) {
 		t.Error(all)
 	}
 	p.set(func() { p.down = false })
-	b.clock.Advance(askEvery)
+	b.clock.Advance(minFetchInterval)
 	b.Tick() // nobody needs to ask for that
 	eventually(t, func() bool { return code(b.Issuers, false) == "" })
 
@@ -252,15 +252,15 @@ func TestIssuersAreApart(t *testing.T) {
 	b.Set([]resource.Resource{declared(t, "corp", of(corp, groups)), declared(t, "partner", of(partner, groups))})
 	admins := jwt.MapClaims{"groups": []string{"admins"}}
 	token := other.sign(t, claims(partner, admins))
-	who, id, err := b.Identify(t.Context(), token, true)
-	if err != nil || who.Subject != "user:partner/u1" || fmt.Sprint(who.Groups) != "[group:partner/admins]" || strings.Contains(id, string(token)) {
-		t.Fatal(who, err)
+	identity, id, err := b.Identify(t.Context(), token, true)
+	if err != nil || identity.Subject != "user:partner/u1" || fmt.Sprint(identity.Groups) != "[group:partner/admins]" || strings.Contains(id, string(token)) {
+		t.Fatal(identity, err)
 	}
 	if _, err := b.Find(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
 		t.Error("an issuer speaks for another:", err)
 	}
 	b.Set([]resource.Resource{declared(t, "partner", of(partner, ""))})
-	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == who.TokenID {
+	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == identity.TokenID {
 		t.Error("what was declared before counts:", again, err)
 	}
 }
@@ -268,7 +268,7 @@ func TestIssuersAreApart(t *testing.T) {
 func TestPlainText(t *testing.T) {
 	for address, want := range map[string]bool{"http://keycloak:8080/keys": true, "http://10.0.0.7": true, "https://idp.example.com": false,
 		"http://127.0.0.1:5556/dex": false, "http://localhost:80": false, "http://[::1]:80": false} {
-		if unsafe(address) != want {
+		if isInsecureURL(address) != want {
 			t.Error(address)
 		}
 	}

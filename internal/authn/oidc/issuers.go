@@ -38,9 +38,9 @@ type Issuers struct {
 	mu  sync.Mutex
 	all []*issuer // sorted by name
 
-	keeping sync.Mutex // held while calling Keep; never acquire it while holding mu
+	storeMu sync.Mutex // held while calling Keep; never acquire it while holding mu
 
-	known known
+	cache proofCache
 }
 
 // issuer is one configured issuer.
@@ -48,7 +48,7 @@ type issuer struct {
 	name, id     string
 	spec         *resource.Issuer
 	user, groups *filter.Value // groups is nil if not configured
-	*ring
+	*keyring
 }
 
 // Proof is the identity that a validated token establishes.
@@ -62,7 +62,7 @@ type Proof struct {
 	Groups  []string
 	Until   time.Time
 
-	keys time.Time // fetch time of the keys that verified the token
+	keysFetched time.Time // fetch time of the keys that verified the token
 }
 
 // New returns an empty set of issuers.
@@ -71,8 +71,8 @@ func New(o Options) *Issuers { return &Issuers{Options: o, values: sync.OnceValu
 // Set replaces the configured issuers and starts fetching the keys of new ones.
 func (s *Issuers) Set(declared []resource.Resource) {
 	gone := s.replace(declared)
-	s.keeping.Lock()
-	defer s.keeping.Unlock()
+	s.storeMu.Lock()
+	defer s.storeMu.Unlock()
 	for _, name := range gone {
 		s.Keep(name, nil)
 	}
@@ -94,7 +94,7 @@ func (s *Issuers) replace(declared []resource.Resource) (gone []string) {
 			s.Logger.Warn("ignoring an issuer that this version does not support", "issuer", r.Name, "error", err)
 			continue
 		}
-		one.due()
+		one.refreshIfDue()
 		all = append(all, one)
 	}
 	for _, was := range s.all {
@@ -120,12 +120,12 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 			return nil, err
 		}
 	}
-	i.ring = &ring{
+	i.keyring = &keyring{
 		now:   s.Now,
 		fetch: func(ctx context.Context) ([]byte, error) { return fetch(ctx, i.spec) },
-		keep: func(k kept) {
-			s.keeping.Lock()
-			defer s.keeping.Unlock()
+		keep: func(k storedKeys) {
+			s.storeMu.Lock()
+			defer s.storeMu.Unlock()
 			if !slices.Contains(s.declared(), i) {
 				return // the issuer was changed or deleted during the fetch
 			}
@@ -143,13 +143,13 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 			s.Logger.Warn("failed to fetch issuer keys; cached keys remain valid for one day", "issuer", i.name, "error", err)
 		},
 	}
-	i.recall(s.Load(i.name))
+	i.restoreKeys(s.Load(i.name))
 	return i, nil
 }
 
 // restoreKeys loads keys that were cached before a restart, if they came from the same issuer and URL.
-func (i *issuer) recall(text []byte) {
-	var k kept
+func (i *issuer) restoreKeys(text []byte) {
+	var k storedKeys
 	if json.Unmarshal(text, &k) != nil || k.Issuer != i.spec.Issuer || k.URL != i.spec.Keys.URL || k.Fetched.After(i.now()) {
 		return
 	}
@@ -161,7 +161,7 @@ func (i *issuer) recall(text []byte) {
 // Tick starts the key fetches that are due. Call it about once a second.
 func (s *Issuers) Tick() {
 	for _, i := range s.declared() {
-		i.due()
+		i.refreshIfDue()
 	}
 }
 
@@ -182,7 +182,7 @@ func (s *Issuers) Problems() (all []string) {
 }
 
 // isInsecureURL reports whether a URL uses plain HTTP to a host other than this machine.
-func unsafe(address string) bool {
+func isInsecureURL(address string) bool {
 	at, err := url.Parse(address)
 	if err != nil || at.Scheme != "http" {
 		return false
@@ -194,21 +194,21 @@ func unsafe(address string) bool {
 // Try tests an issuer's configuration by fetching its keys, and returns any warnings. It returns an Invalid error if
 // the configuration is wrong.
 func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchFor)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	set, err := fetch(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	_, passed, err := readKeys(set)
+	_, skipped, err := readKeys(set)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "%w", err)
 	}
-	if from := cmp.Or(spec.Keys.URL, spec.Issuer); unsafe(from) {
+	if from := cmp.Or(spec.Keys.URL, spec.Issuer); isInsecureURL(from) {
 		notes = append(notes, "keys are fetched without TLS from "+from+", so an attacker on the network could impersonate any user; use https")
 	}
-	if passed > 0 {
-		notes = append(notes, fmt.Sprintf("skipped %d keys that are not signing keys or have an unsupported type", passed))
+	if skipped > 0 {
+		notes = append(notes, fmt.Sprintf("skipped %d keys that are not signing keys or have an unsupported type", skipped))
 	}
 	return notes, nil
 }
@@ -217,55 +217,55 @@ func Try(ctx context.Context, spec *resource.Issuer) (notes []string, err error)
 // is false, it does not wait for keys to be fetched.
 func (s *Issuers) Find(ctx context.Context, t authz.Token, wait bool) (*Proof, error) {
 	hash := sha256.Sum256([]byte(t))
-	if p := s.known.get(hash); p != nil && s.holds(p) {
+	if p := s.cache.get(hash); p != nil && s.stillValid(p) {
 		return p, nil
 	}
-	shown, err := read(t)
+	parsed, err := parseToken(t)
 	if err != nil {
 		return nil, err
 	}
-	i, err := s.signer(ctx, shown, wait)
+	i, err := s.signer(ctx, parsed, wait)
 	if err != nil {
 		return nil, err
 	}
-	p, err := i.judge(shown, s.Now())
+	p, err := i.validateClaims(parsed, s.Now())
 	if err != nil {
 		return nil, err
 	}
-	p.keys, p.Token = shown.keys, hex.EncodeToString(hash[:16])
-	s.known.put(hash, p)
+	p.keysFetched, p.Token = parsed.keysFetched, hex.EncodeToString(hash[:16])
+	s.cache.put(hash, p)
 	return p, nil
 }
 
 // stillValid reports whether a cached proof is unexpired and its issuer's configuration and keys are unchanged.
-func (s *Issuers) holds(p *Proof) bool {
+func (s *Issuers) stillValid(p *Proof) bool {
 	now := s.Now()
 	return now.Before(p.Until) && slices.ContainsFunc(s.declared(), func(i *issuer) bool {
 		keys, at := i.current()
-		return i.id == p.ID && keys != nil && at.Equal(p.keys)
+		return i.id == p.ID && keys != nil && at.Equal(p.keysFetched)
 	})
 }
 
 // signer returns the issuer that signed a token.
-func (s *Issuers) signer(ctx context.Context, t *shown, wait bool) (*issuer, error) {
-	if i := s.named(t); i != nil {
-		return i, i.signed(ctx, t, wait)
+func (s *Issuers) signer(ctx context.Context, t *parsedToken, wait bool) (*issuer, error) {
+	if i := s.claimedIssuer(t); i != nil {
+		return i, i.verifySignature(ctx, t, wait)
 	}
 	for _, i := range s.declared() { // the iss claim may differ from the configured value
 		if signed, _ := i.check(t); signed {
 			return i, nil
 		}
 	}
-	return nil, refuse("issuer", "the token's issuer (iss) %.200q is not configured in this cluster", t.Issuer)
+	return nil, errInvalidToken("issuer", "the token's issuer (iss) %.200q is not configured in this cluster", t.Issuer)
 }
 
 // claimedIssuer returns the issuer that a token's iss claim names. Several resources may configure the same issuer for
 // different audiences.
-func (s *Issuers) named(t *shown) (found *issuer) {
+func (s *Issuers) claimedIssuer(t *parsedToken) (found *issuer) {
 	for _, i := range s.declared() {
 		switch {
 		case i.spec.Issuer != string(t.Issuer):
-		case i.isFor(t):
+		case i.acceptsAudience(t):
 			return i
 		case found == nil:
 			found = i
@@ -275,23 +275,23 @@ func (s *Issuers) named(t *shown) (found *issuer) {
 }
 
 // check verifies a token with the cached keys, and records their fetch time in t.
-func (i *issuer) check(t *shown) (signed, named bool) {
+func (i *issuer) check(t *parsedToken) (signed, named bool) {
 	keys, at := i.current()
-	t.keys = at
+	t.keysFetched = at
 	return t.signedBy(keys)
 }
 
 // verifySignature returns an error unless the issuer signed the token. It may fetch keys if the token's key is unknown.
-func (i *issuer) signed(ctx context.Context, t *shown, wait bool) error {
+func (i *issuer) verifySignature(ctx context.Context, t *parsedToken, wait bool) error {
 	signed, named := i.check(t)
 	if signed {
 		return nil
 	}
-	wrong := refuse("signature", "invalid token signature: no key of issuer %.200q matches", t.Issuer)
+	wrong := errInvalidToken("signature", "invalid token signature: no key of issuer %.200q matches", t.Issuer)
 	if named && t.key != "" {
 		return wrong
 	}
-	asked, err := i.more(ctx, wait)
+	asked, err := i.fetchOnDemand(ctx, wait)
 	if err != nil {
 		return err
 	}
@@ -305,7 +305,7 @@ func (i *issuer) signed(ctx context.Context, t *shown, wait bool) error {
 	case named:
 		return wrong
 	case asked && i.problem() == "":
-		return refuse("signature", "the token is signed with key %.80q, which issuer %.200q does not have", t.key, t.Issuer)
+		return errInvalidToken("signature", "the token is signed with key %.80q, which issuer %.200q does not have", t.key, t.Issuer)
 	}
 	return errs.New(errs.Unavailable, "the token is signed with unknown key %.80q; keys are refreshed at most once a minute, retry later", t.key)
 }

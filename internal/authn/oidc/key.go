@@ -23,10 +23,10 @@ type key struct {
 }
 
 // maxKeys limits the keys of one issuer.
-const mostKeys = 100
+const maxKeys = 100
 
 // readKeys parses a JSON Web Key Set. It skips and counts keys that are unsupported or not meant for signatures.
-func readKeys(set []byte) (all []key, passed int, err error) {
+func readKeys(set []byte) (all []key, skipped int, err error) {
 	var doc struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
@@ -35,16 +35,16 @@ func readKeys(set []byte) (all []key, passed int, err error) {
 	}
 	for _, one := range doc.Keys {
 		k, err := readKey(one)
-		if err != nil || len(all) == mostKeys {
-			passed++
+		if err != nil || len(all) == maxKeys {
+			skipped++
 			continue
 		}
 		all = append(all, k)
 	}
 	if len(all) == 0 {
-		return nil, passed, fmt.Errorf("no usable signing key found (%d keys skipped)", passed)
+		return nil, skipped, fmt.Errorf("no usable signing key found (%d keys skipped)", skipped)
 	}
-	return all, passed, nil
+	return all, skipped, nil
 }
 
 // webKey is a JSON Web Key (RFC 7517).
@@ -58,7 +58,7 @@ type webKey struct {
 	N, E, X, Y string
 }
 
-var errSort = errors.New("unsupported key type")
+var errUnsupportedKey = errors.New("unsupported key type")
 
 func readKey(text []byte) (k key, err error) {
 	var w webKey
@@ -66,7 +66,7 @@ func readKey(text []byte) (k key, err error) {
 		return k, err
 	}
 	if w.Use != "" && w.Use != "sig" || w.Operations != nil && !slices.Contains(w.Operations, "verify") {
-		return k, errSort
+		return k, errUnsupportedKey
 	}
 	k.id = w.ID
 	switch w.Type {
@@ -79,11 +79,11 @@ func readKey(text []byte) (k key, err error) {
 		k.algorithms = []string{"EdDSA"}
 		k.public, err = w.ed25519()
 	default:
-		err = errSort
+		err = errUnsupportedKey
 	}
 	if err == nil && w.Algorithm != "" {
 		if !slices.Contains(k.algorithms, w.Algorithm) {
-			return k, errSort
+			return k, errUnsupportedKey
 		}
 		k.algorithms = []string{w.Algorithm}
 	}
@@ -91,19 +91,19 @@ func readKey(text []byte) (k key, err error) {
 }
 
 // RSA keys outside these bounds are too weak or too slow.
-const leastBits, mostBits = 2048, 8192
+const minRSABits, maxRSABits = 2048, 8192
 
 func (w *webKey) rsa() (crypto.PublicKey, error) {
-	n, errN := number(w.N)
-	e, errE := number(w.E)
+	n, errN := decodeParam(w.N)
+	e, errE := decodeParam(w.E)
 	if err := errors.Join(errN, errE); err != nil {
 		return nil, err
 	}
-	of, exponent := new(big.Int).SetBytes(n), new(big.Int).SetBytes(e)
-	if bits := of.BitLen(); bits < leastBits || bits > mostBits || exponent.BitLen() > 31 || exponent.Int64() < 3 || exponent.Bit(0) == 0 {
-		return nil, errSort
+	modulus, exponent := new(big.Int).SetBytes(n), new(big.Int).SetBytes(e)
+	if bits := modulus.BitLen(); bits < minRSABits || bits > maxRSABits || exponent.BitLen() > 31 || exponent.Int64() < 3 || exponent.Bit(0) == 0 {
+		return nil, errUnsupportedKey
 	}
-	return &rsa.PublicKey{N: of, E: int(exponent.Int64())}, nil
+	return &rsa.PublicKey{N: modulus, E: int(exponent.Int64())}, nil
 }
 
 func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
@@ -113,16 +113,16 @@ func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
 	}{"P-256": {elliptic.P256(), "ES256"}, "P-384": {elliptic.P384(), "ES384"}, "P-521": {elliptic.P521(), "ES512"}}
 	c, known := curves[w.Curve]
 	if !known {
-		return nil, nil, errSort
+		return nil, nil, errUnsupportedKey
 	}
-	x, errX := number(w.X)
-	y, errY := number(w.Y)
+	x, errX := decodeParam(w.X)
+	y, errY := decodeParam(w.Y)
 	if err := errors.Join(errX, errY); err != nil {
 		return nil, nil, err
 	}
 	size := (c.curve.Params().BitSize + 7) / 8
 	if len(x) > size || len(y) > size {
-		return nil, nil, errSort
+		return nil, nil, errUnsupportedKey
 	}
 	point := make([]byte, 1+2*size)
 	point[0] = 4 // uncompressed
@@ -133,18 +133,18 @@ func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
 }
 
 func (w *webKey) ed25519() (crypto.PublicKey, error) {
-	x, err := number(w.X)
+	x, err := decodeParam(w.X)
 	if err != nil || w.Curve != "Ed25519" || len(x) != ed25519.PublicKeySize {
-		return nil, errSort
+		return nil, errUnsupportedKey
 	}
 	return ed25519.PublicKey(x), nil
 }
 
 // decodeParam decodes a base64url key parameter (RFC 7518). It tolerates padding, which some providers add.
-func number(text string) ([]byte, error) {
+func decodeParam(text string) ([]byte, error) {
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
 	if err != nil || len(b) == 0 {
-		return nil, errSort
+		return nil, errUnsupportedKey
 	}
 	return b, nil
 }

@@ -14,36 +14,36 @@ import (
 )
 
 // maxTokenBytes limits the size of a token.
-const mostBytes = 32 << 10
+const maxTokenBytes = 32 << 10
 
 // algorithms lists the supported signature algorithms, all of which are asymmetric.
 var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 
 // parsedToken is a decoded token that has not been verified.
-type shown struct {
-	text      string
-	key       string
-	algorithm string
-	claims    []byte    // a JSON object
-	keys      time.Time // fetch time of the keys that it was checked against
-	said
+type parsedToken struct {
+	text        string
+	key         string
+	algorithm   string
+	claims      []byte    // a JSON object
+	keysFetched time.Time // fetch time of the keys that it was checked against
+	standardClaims
 }
 
 // standardClaims holds the registered claims that are validated for every token.
-type said struct {
-	Issuer   text      `json:"iss"`
-	Audience audience  `json:"aud"`
-	Expires  *unixTime `json:"exp"`
-	Since    *unixTime `json:"nbf"`
+type standardClaims struct {
+	Issuer   stringClaim `json:"iss"`
+	Audience audience    `json:"aud"`
+	Expires  *unixTime   `json:"exp"`
+	Since    *unixTime   `json:"nbf"`
 }
 
 // stringClaim is a string claim. A value of any other type decodes as "", which matches nothing.
-type text string
+type stringClaim string
 
-func (t *text) UnmarshalJSON(b []byte) error {
+func (t *stringClaim) UnmarshalJSON(b []byte) error {
 	var s string
 	_ = json.Unmarshal(b, &s)
-	*t = text(s)
+	*t = stringClaim(s)
 	return nil
 }
 
@@ -77,17 +77,17 @@ func Is(t authz.Token) bool {
 }
 
 // parseToken decodes a token without verifying it.
-func read(t authz.Token) (*shown, error) {
-	if len(t) > mostBytes {
-		return nil, refuse("malformed", "the token has %d bytes, which exceeds the maximum of %d; configure the issuer to omit unneeded claims", len(t), mostBytes)
+func parseToken(t authz.Token) (*parsedToken, error) {
+	if len(t) > maxTokenBytes {
+		return nil, errInvalidToken("malformed", "the token has %d bytes, which exceeds the maximum of %d; configure the issuer to omit unneeded claims", len(t), maxTokenBytes)
 	}
 	parts := strings.Split(string(t), ".")
 	var header struct {
 		Algorithm string          `json:"alg"`
-		Key       text            `json:"kid"`
+		Key       stringClaim     `json:"kid"`
 		Critical  json.RawMessage `json:"crit"`
 	}
-	s := &shown{text: string(t)}
+	s := &parsedToken{text: string(t)}
 	head, err := base64.RawURLEncoding.DecodeString(parts[0])
 	if err == nil {
 		err = json.Unmarshal(head, &header)
@@ -96,25 +96,25 @@ func read(t authz.Token) (*shown, error) {
 		s.claims, err = base64.RawURLEncoding.DecodeString(parts[1])
 	}
 	if err == nil {
-		err = json.Unmarshal(s.claims, &s.said)
+		err = json.Unmarshal(s.claims, &s.standardClaims)
 	}
 	switch {
 	case err != nil:
-		return nil, refuse("malformed", "malformed token: expected an unmodified JSON Web Token")
+		return nil, errInvalidToken("malformed", "malformed token: expected an unmodified JSON Web Token")
 	case header.Critical != nil:
-		return nil, refuse("malformed", "the token has a crit header, which is not supported")
+		return nil, errInvalidToken("malformed", "the token has a crit header, which is not supported")
 	case !slices.Contains(algorithms, header.Algorithm):
-		return nil, refuse("algorithm", "unsupported token signing algorithm %.40q; supported algorithms are %s", header.Algorithm, strings.Join(algorithms, ", "))
+		return nil, errInvalidToken("algorithm", "unsupported token signing algorithm %.40q; supported algorithms are %s", header.Algorithm, strings.Join(algorithms, ", "))
 	}
 	s.key, s.algorithm = string(header.Key), header.Algorithm
 	return s, nil
 }
 
 // signatureParser verifies only signatures. This package validates the claims itself.
-var checked = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
+var signatureParser = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
 
 // signedBy reports whether one of the keys signed the token, and whether any of them matches the token's key ID.
-func (s *shown) signedBy(all []key) (signed, named bool) {
+func (s *parsedToken) signedBy(all []key) (signed, named bool) {
 	for _, k := range all {
 		if s.key != "" && s.key != k.id {
 			continue
@@ -123,7 +123,7 @@ func (s *shown) signedBy(all []key) (signed, named bool) {
 		if !slices.Contains(k.algorithms, s.algorithm) {
 			continue
 		}
-		if _, err := checked.Parse(s.text, func(*jwt.Token) (any, error) { return k.public, nil }); err == nil {
+		if _, err := signatureParser.Parse(s.text, func(*jwt.Token) (any, error) { return k.public, nil }); err == nil {
 			return true, true
 		}
 	}
@@ -131,6 +131,6 @@ func (s *shown) signedBy(all []key) (signed, named bool) {
 }
 
 // errInvalidToken returns an Unauthenticated error with the given reason.
-func refuse(reason, format string, args ...any) *errs.Error {
+func errInvalidToken(reason, format string, args ...any) *errs.Error {
 	return errs.New(errs.Unauthenticated, format, args...).With("reason", reason)
 }

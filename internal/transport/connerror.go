@@ -10,36 +10,36 @@ import (
 
 // errorKind classifies a connection error, so that each distinct cause is logged once. A draining peer is about to
 // become unreachable, so those two count as the same cause.
-func kindOf(err error) string {
-	if why := reasonOf(err); why != "" && why != "draining" {
-		return why
+func errorKind(err error) string {
+	if reason := reasonOf(err); reason != "" && reason != "draining" {
+		return reason
 	}
-	if byTLS(plain(err).Error()) {
+	if isTLSError(unwrapStatus(err).Error()) {
 		return "tls"
 	}
 	return "away"
 }
 
-func byTLS(text string) bool {
+func isTLSError(text string) bool {
 	return strings.Contains(text, "x509: ") || strings.Contains(text, "tls: ")
 }
 
 // describeError explains why a peer is unreachable and how to fix it. Errors from the peer already include a remedy.
-func trouble(err error) string {
-	var word *errs.Error
-	if errors.As(err, &word) {
-		return word.Message
+func describeError(err error) string {
+	var coded *errs.Error
+	if errors.As(err, &coded) {
+		return coded.Message
 	}
 	if e, ok := rpc.FromStatus(err); ok {
 		return e.Message
 	}
-	text := plain(err).Error()
+	text := unwrapStatus(err).Error()
 	if _, cause, ok := strings.Cut(text, `desc = "transport: `); ok {
 		text = strings.TrimSuffix(cause, `"`)
 	}
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "Error while dialing: "), "authentication handshake failed: ")
 	switch {
-	case byTLS(text):
+	case isTLSError(text):
 		return text + "; each node needs a valid certificate for its advertised host, signed by a CA in tls.peer_ca"
 	case strings.Contains(text, "server preface"):
 		return "connection accepted but no response: the node is hung, only one side has tls.peer_ca set, or another program is using the port"

@@ -17,8 +17,8 @@ import (
 func TestEveryCallIsForNodesAlone(t *testing.T) {
 	t.Parallel()
 	ca, known := newAuthority(t), newBook()
-	prove := func(_ context.Context, shown *tls.ConnectionState) error {
-		if shown == nil || shown.PeerCertificates[0].Subject.CommonName != "node-1" {
+	prove := func(_ context.Context, state *tls.ConnectionState) error {
+		if state == nil || state.PeerCertificates[0].Subject.CommonName != "node-1" {
 			return errs.New(errs.Unavailable, "only node-1 is a node")
 		}
 		return nil
@@ -33,15 +33,15 @@ func TestEveryCallIsForNodesAlone(t *testing.T) {
 		}
 		defer func() { _ = conn.Close() }()
 		for i := range calls.Len() {
-			ctx, cancel := context.WithCancel(from.addressed(within(t), to.o.Self.Incarnation))
-			s, err := conn.NewStream(metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer admin"), &bothWays, "/gesta.peer.v1.Peer/"+string(calls.Get(i).Name()))
+			ctx, cancel := context.WithCancel(from.withHello(within(t), to.opts.Self.Incarnation))
+			s, err := conn.NewStream(metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer admin"), &bidiStreamDesc, "/gesta.peer.v1.Peer/"+string(calls.Get(i).Name()))
 			if err == nil {
 				_ = s.SendMsg(&peerv1.CallRequest{}) // empty is a request of any call
 				_ = s.CloseSend()
 				err = s.RecvMsg(&peerv1.Pong{})
 			}
 			cancel()
-			if e, _ := rpc.FromStatus(err); (e != nil && e.Details[reason] == "certificate") != refused {
+			if e, _ := rpc.FromStatus(err); (e != nil && e.Details[reasonKey] == "certificate") != refused {
 				t.Errorf("%s by %s: %v", calls.Get(i).Name(), name, err)
 			}
 		}

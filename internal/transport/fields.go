@@ -12,12 +12,12 @@ import (
 // The functions in this file use package wire to both encode and decode the messages of peer.proto.
 
 // positionField encodes or decodes a position.
-func place(c *wire.Codec, number uint32, p *position.Position) {
+func positionField(c *wire.Codec, number uint32, p *position.Position) {
 	if !c.Open(number, true) {
 		return
 	}
 	for c.Fields("position") {
-		small(c, 1, &p.Shard)
+		uint32Field(c, 1, &p.Shard)
 		c.Fixed(2, &p.History)
 		wire.Number(c, 3, &p.Offset)
 	}
@@ -25,7 +25,7 @@ func place(c *wire.Codec, number uint32, p *position.Position) {
 }
 
 // uint32Field encodes or decodes a uint32, and fails instead of truncating a larger value.
-func small(c *wire.Codec, number uint32, v *uint32) {
+func uint32Field(c *wire.Codec, number uint32, v *uint32) {
 	n := uint64(*v)
 	if wire.Number(c, number, &n); n > math.MaxUint32 {
 		c.Fail(malformed("a number"))
@@ -34,7 +34,7 @@ func small(c *wire.Codec, number uint32, v *uint32) {
 }
 
 // payloadField encodes or decodes an optional payload.
-func payload(c *wire.Codec, number uint32, p **event.Payload) {
+func payloadField(c *wire.Codec, number uint32, p **event.Payload) {
 	if c.Open(number, *p != nil) {
 		wire.Payload(c, wire.Made(c, p))
 		c.Close()
@@ -42,18 +42,18 @@ func payload(c *wire.Codec, number uint32, p **event.Payload) {
 }
 
 // stateField encodes or decodes an optional snapshot.
-func carried(c *wire.Codec, number uint32, s **event.State) {
+func stateField(c *wire.Codec, number uint32, s **event.State) {
 	if !c.Open(number, *s != nil) {
 		return
 	}
-	carriedState(c, wire.Made(c, s))
+	stateFields(c, wire.Made(c, s))
 	c.Close()
 }
 
-func carriedState(c *wire.Codec, state *event.State) {
+func stateFields(c *wire.Codec, state *event.State) {
 	data := &state.Payload
 	for c.Fields("state") {
-		small(c, 1, &state.Version)
+		uint32Field(c, 1, &state.Version)
 		if c.Open(2, true) {
 			wire.Payload(c, data)
 			c.Close()
@@ -62,7 +62,7 @@ func carriedState(c *wire.Codec, state *event.State) {
 }
 
 // peerDecodeOptions defines how unknown fields in peer messages are handled.
-var fromPeer = wire.Options{Unknown: func(message string, number, _ int) error {
+var peerDecodeOptions = wire.Options{Unknown: func(message string, number, _ int) error {
 	switch message {
 	case "position", "payload", "state":
 		return malformed("a " + message)

@@ -145,12 +145,12 @@ func TestIdentify(t *testing.T) {
 			closed(t, s)
 		}
 		for name, c := range cases {
-			who, err := s.Identify(t.Context(), c.c)
+			caller, err := s.Identify(t.Context(), c.c)
 			if open && err != nil || !open && errs.CodeOf(err) != c.code {
 				t.Errorf("%s, open %v: %v", name, open, err)
 			}
-			if err == nil && (who.Subject != c.subject || (who.Flaw != nil) != (c.code != "")) {
-				t.Errorf("%s, open %v: %+v", name, open, who)
+			if err == nil && (caller.Subject != c.subject || (caller.Flaw != nil) != (c.code != "")) {
+				t.Errorf("%s, open %v: %+v", name, open, caller)
 			}
 		}
 	}
@@ -159,9 +159,9 @@ func TestIdentify(t *testing.T) {
 	}
 	at.Advance(time.Hour)
 	s.tick()
-	who, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
-	if err != nil || errs.As(s.Judge.Allow(who, authz.Find, nil)).Details["reason"] != "expired" {
-		t.Error("a token holds beyond its time", who, err)
+	caller, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
+	if err != nil || errs.As(s.Judge.Allow(caller, authz.Find, nil)).Details["reason"] != "expired" {
+		t.Error("a token holds beyond its time", caller, err)
 	}
 }
 
@@ -178,21 +178,21 @@ func TestTokensAreLookedUpWhereTheyWereMade(t *testing.T) {
 	if err != nil || len(r.GetSilentNodes()) != 1 || r.GetSilentNodes()[0] != "n2" {
 		t.Fatal(r, err)
 	}
-	if who, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || who.Subject != "token:a" {
-		t.Error(who, err)
+	if caller, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || caller.Subject != "token:a" {
+		t.Error(caller, err)
 	}
 	m.away = errs.New(errs.NoLeader, "nobody answers")
 	if _, err := second.Identify(t.Context(), authz.Credential{Bearer: "gesta_new"}); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("nobody can say whether the token is new: %v", err)
 	}
-	if who, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || who.Subject != "token:a" {
-		t.Error("a node that is cut off forgets a token", who, err)
+	if caller, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || caller.Subject != "token:a" {
+		t.Error("a node that is cut off forgets a token", caller, err)
 	}
 }
 
 func TestLookupsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l lookup
+		var l coalescer
 		runs, end := 0, make(chan struct{})
 		look := func(context.Context) error { runs++; <-end; return nil }
 		go func() { _ = l.do(t.Context(), look) }()
@@ -289,25 +289,25 @@ func TestAdminsStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	who := admin.Caller{Identity: ops}
-	if _, err := s.Declare(who, nil, nil, false); err != nil {
+	caller := admin.Caller{Identity: ops}
+	if _, err := s.Declare(caller, nil, nil, false); err != nil {
 		t.Errorf("nobody is shut out of an open cluster: %v", err)
 	}
 	closed(t, s)
-	if _, err := s.Declare(who, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
+	if _, err := s.Declare(caller, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the last rule is removed: %v", err)
 	}
-	if _, err := s.Declare(who, nil, nil, true); err != nil {
+	if _, err := s.Declare(caller, nil, nil, true); err != nil {
 		t.Errorf("by force: %v", err)
 	}
 	revoke := func() error {
-		_, err := s.RevokeToken(admin.WithCaller(t.Context(), who), &gestav1.RevokeTokenRequest{Name: "ops"})
+		_, err := s.RevokeToken(admin.WithCaller(t.Context(), caller), &gestav1.RevokeTokenRequest{Name: "ops"})
 		return err
 	}
 	if err := revoke(); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the last admin ends the own token: %v", err)
 	}
-	if _, err := s.BlockSubject(admin.WithCaller(t.Context(), who), &gestav1.BlockSubjectRequest{Subject: "token:ops"}); errs.CodeOf(err) != errs.Conflict {
+	if _, err := s.BlockSubject(admin.WithCaller(t.Context(), caller), &gestav1.BlockSubjectRequest{Subject: "token:ops"}); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("an admin blocks himself: %v", err)
 	}
 	m.allow(t, "others", "subjects: [token:other]\nactions: [admin]")

@@ -9,25 +9,25 @@ import (
 )
 
 // maxLoggedKeys limits the number of keys that a dedupLogger remembers.
-const mostRemembered = 1024
+const maxLoggedKeys = 1024
 
 // dedupLogger logs a message once per key instead of on every retry.
-type once struct {
-	log  *slog.Logger
-	mu   sync.Mutex
-	said map[string]bool
+type dedupLogger struct {
+	log    *slog.Logger
+	mu     sync.Mutex
+	logged map[string]bool
 }
 
-func (o *once) warn(key, text string, args ...any) { o.say(slog.LevelWarn, key, text, args...) }
+func (o *dedupLogger) warn(key, text string, args ...any) { o.fill(slog.LevelWarn, key, text, args...) }
 
-func (o *once) say(level slog.Level, key, text string, args ...any) {
+func (o *dedupLogger) fill(level slog.Level, key, text string, args ...any) {
 	o.mu.Lock()
-	known := o.said[key]
+	known := o.logged[key]
 	if !known {
-		if len(o.said) >= mostRemembered || o.said == nil {
-			o.said = map[string]bool{}
+		if len(o.logged) >= maxLoggedKeys || o.logged == nil {
+			o.logged = map[string]bool{}
 		}
-		o.said[key] = true
+		o.logged[key] = true
 	}
 	o.mu.Unlock()
 	if !known {
@@ -36,7 +36,7 @@ func (o *once) say(level slog.Level, key, text string, args ...any) {
 }
 
 // peerLogFields returns the log fields for a peer, whose node ID may not be known yet.
-func named(node string, incarnation uint64) []any {
+func peerLogFields(node string, incarnation uint64) []any {
 	fields := []any{"incarnation", hex(incarnation)}
 	if node == "" {
 		return fields
@@ -45,8 +45,8 @@ func named(node string, incarnation uint64) []any {
 }
 
 // forget allows messages whose keys have the given prefix to be logged again.
-func (o *once) forget(key string) {
+func (o *dedupLogger) forget(key string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	maps.DeleteFunc(o.said, func(k string, _ bool) bool { return strings.HasPrefix(k, key) })
+	maps.DeleteFunc(o.logged, func(k string, _ bool) bool { return strings.HasPrefix(k, key) })
 }

@@ -4,17 +4,17 @@ import "time"
 
 // Ping timeouts. The log lane's is longer because its pings queue behind entries.
 const (
-	controlSilence = 2 * time.Second
-	logSilence     = 5 * time.Second
+	controlPingTimeout = 2 * time.Second
+	logPingTimeout     = 5 * time.Second
 )
 
 // onPong handles a pong. Only a pong for the latest ping is used to measure the round trip.
-func (n *lane) answered(number uint64, unixNanos int64) {
+func (n *lane) onPong(number uint64, unixNanos int64) {
 	now := time.Now()
 	n.mu.Lock()
 	newest := number == n.number
 	took := now.Sub(n.sent)
-	n.waiting = time.Time{}
+	n.pingPendingSince = time.Time{}
 	n.mu.Unlock()
 	n.link.heard(now)
 	if newest && n.class == Control {
@@ -24,23 +24,23 @@ func (n *lane) answered(number uint64, unixNanos int64) {
 
 // heartbeat schedules a ping, or cancels the stream if an earlier ping has timed out. The paused argument is how long
 // this process itself was stalled, which does not count toward the timeout.
-func (n *lane) pulse(now time.Time, paused time.Duration, number uint64, health []byte) (silent bool) {
+func (n *lane) heartbeat(now time.Time, paused time.Duration, number uint64, health []byte) (silent bool) {
 	n.mu.Lock()
-	cut := n.cut
-	if cut == nil {
+	cancel := n.cancel
+	if cancel == nil {
 		n.mu.Unlock()
 		return false
 	}
-	if !n.waiting.IsZero() {
-		n.waiting = n.waiting.Add(paused)
+	if !n.pingPendingSince.IsZero() {
+		n.pingPendingSince = n.pingPendingSince.Add(paused)
 	}
-	limit := controlSilence
+	limit := controlPingTimeout
 	if n.class == Log {
-		limit = logSilence
+		limit = logPingTimeout
 	}
-	silent = !n.waiting.IsZero() && now.Sub(n.waiting) > limit
-	if n.waiting.IsZero() {
-		n.waiting = now
+	silent = !n.pingPendingSince.IsZero() && now.Sub(n.pingPendingSince) > limit
+	if n.pingPendingSince.IsZero() {
+		n.pingPendingSince = now
 	}
 	n.ping = number
 	if health != nil && n.class == Control {
@@ -48,30 +48,30 @@ func (n *lane) pulse(now time.Time, paused time.Duration, number uint64, health 
 	}
 	n.mu.Unlock()
 	if silent {
-		cut(errSilent)
+		cancel(errSilent)
 	} else {
-		n.nudge()
+		n.wakeUp()
 	}
 	return silent
 }
 
 // reconnectIfMoved cancels a stream to the peer's previous address, so that the new address is tried immediately
 // instead of after the connection breaks.
-func (n *lane) follow(addr string) {
+func (n *lane) reconnectIfMoved(addr string) {
 	n.mu.Lock()
-	cut, moved := n.cut, n.addr != addr
+	cancel, moved := n.cancel, n.addr != addr
 	n.mu.Unlock()
-	if cut != nil && moved {
-		cut(errMoved)
+	if cancel != nil && moved {
+		cancel(errMoved)
 	}
 }
 
 // queueHealth schedules this node's health report for the next frame.
-func (n *lane) tell(health []byte) {
+func (n *lane) queueHealth(health []byte) {
 	n.mu.Lock()
-	if n.cut != nil {
+	if n.cancel != nil {
 		n.health = health
 	}
 	n.mu.Unlock()
-	n.nudge()
+	n.wakeUp()
 }

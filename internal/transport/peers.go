@@ -9,33 +9,33 @@ import (
 )
 
 // updatePeer applies a change to the recorded state of an incarnation.
-func (t *Transport) about(incarnation uint64, change func(*known)) {
+func (t *Transport) updatePeer(incarnation uint64, change func(*peerState)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	k := t.known[incarnation]
+	k := t.peers[incarnation]
 	if k == nil {
-		k = new(known)
-		t.known[incarnation] = k
+		k = new(peerState)
+		t.peers[incarnation] = k
 	}
 	change(k)
-	if k.lines == 0 && t.links[incarnation] == nil {
-		delete(t.known, incarnation) // forget non-members once they disconnect
+	if k.streams == 0 && t.links[incarnation] == nil {
+		delete(t.peers, incarnation) // forget non-members once they disconnect
 	}
 }
 
 // recordHello records a peer's handshake.
-func (t *Transport) seen(h *peerv1.Hello) {
-	t.about(h.GetIncarnation(), func(k *known) { k.hello, k.lastHeard = h, time.Now() })
+func (t *Transport) recordHello(h *peerv1.Hello) {
+	t.updatePeer(h.GetIncarnation(), func(k *peerState) { k.hello, k.lastHeard = h, time.Now() })
 }
 
 func (t *Transport) noteHeard(incarnation uint64, now time.Time) {
-	t.about(incarnation, func(k *known) { k.lastHeard = now })
+	t.updatePeer(incarnation, func(k *peerState) { k.lastHeard = now })
 }
 
 func (t *Transport) nodeOf(incarnation uint64) string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if k := t.known[incarnation]; k != nil {
+	if k := t.peers[incarnation]; k != nil {
 		return k.hello.GetNode()
 	}
 	return ""
@@ -44,19 +44,19 @@ func (t *Transport) nodeOf(incarnation uint64) string {
 // Peers returns the status of every incarnation that this node is connected or connecting to, ordered by incarnation.
 func (t *Transport) Peers() []Status {
 	list := make([]Status, 0, 8)
-	for _, l := range t.all() {
+	for _, l := range t.allLinks() {
 		list = append(list, l.status())
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for incarnation := range t.known {
+	for incarnation := range t.peers {
 		if t.links[incarnation] == nil {
 			list = append(list, Status{Incarnation: incarnation, Reason: "inbound connection only"})
 		}
 	}
 	for i := range list {
-		if k := t.known[list[i].Incarnation]; k != nil {
-			k.tell(&list[i])
+		if k := t.peers[list[i].Incarnation]; k != nil {
+			k.fillStatus(&list[i])
 		}
 	}
 	slices.SortFunc(list, func(a, b Status) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
@@ -85,7 +85,7 @@ func (t *Transport) Seceded(member uint64) bool {
 	return l.seceded
 }
 
-func (k *known) tell(s *Status) {
+func (k *peerState) fillStatus(s *Status) {
 	s.Node, s.Feature, s.Level, s.Version = k.hello.GetNode(), k.hello.GetFeature(), k.hello.GetLevel(), k.hello.GetVersion()
 	s.LastHeard, s.Health, s.HealthAt = k.lastHeard, k.health, k.healthAt
 }

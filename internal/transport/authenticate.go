@@ -15,56 +15,56 @@ import (
 )
 
 // trackingCredentials wraps server credentials to track the accepted connections.
-type reception struct {
+type trackingCredentials struct {
 	credentials.TransportCredentials
 	open *sync.Map // set of *inboundConn
 }
 
 // inboundConn is an accepted connection with its authentication state.
-type visitor struct {
+type inboundConn struct {
 	net.Conn
 	info credentials.AuthInfo
 	open *sync.Map
 }
 
 // Close implements net.Conn.
-func (v *visitor) Close() error {
+func (v *inboundConn) Close() error {
 	v.open.Delete(v)
 	return v.Conn.Close()
 }
 
-func (t *Transport) reception() credentials.TransportCredentials {
-	if t.o.TLS == nil {
-		return reception{insecure.NewCredentials(), &t.visitors}
+func (t *Transport) acceptCredentials() credentials.TransportCredentials {
+	if t.opts.TLS == nil {
+		return trackingCredentials{insecure.NewCredentials(), &t.inboundConns}
 	}
-	by := serverCredentials(t.o.TLS)
-	if t.o.Plain {
-		by = rpc.Either(by)
+	creds := serverCredentials(t.opts.TLS)
+	if t.opts.Plain {
+		creds = rpc.Either(creds)
 	}
-	return reception{by, &t.visitors}
+	return trackingCredentials{creds, &t.inboundConns}
 }
 
 // ServerHandshake performs the handshake and registers the connection.
-func (i reception) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (i trackingCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := i.TransportCredentials.ServerHandshake(raw)
 	if err != nil {
 		return conn, info, err
 	}
-	v := &visitor{conn, info, i.open}
+	v := &inboundConn{conn, info, i.open}
 	i.open.Store(v, nil)
 	return v, info, nil
 }
 
 // Clone returns the receiver, so that clones share the set of connections.
-func (i reception) Clone() credentials.TransportCredentials { return i }
+func (i trackingCredentials) Clone() credentials.TransportCredentials { return i }
 
 // Review closes the inbound connections that Options.Prove now rejects.
 func (t *Transport) Review(ctx context.Context) {
-	if t.o.Prove == nil {
+	if t.opts.Prove == nil {
 		return
 	}
-	t.visitors.Range(func(key, _ any) bool {
-		if v := key.(*visitor); t.o.Prove(ctx, secured(v.info)) != nil {
+	t.inboundConns.Range(func(key, _ any) bool {
+		if v := key.(*inboundConn); t.opts.Prove(ctx, tlsState(v.info)) != nil {
 			_ = v.Close()
 		}
 		return true
@@ -72,22 +72,22 @@ func (t *Transport) Review(ctx context.Context) {
 }
 
 // authenticate rejects a caller whose connection does not satisfy Options.Prove.
-func (t *Transport) proved(ctx context.Context) error {
-	if t.o.Prove == nil {
+func (t *Transport) authenticate(ctx context.Context) error {
+	if t.opts.Prove == nil {
 		return nil
 	}
 	var info credentials.AuthInfo
 	if conn, ok := grpcpeer.FromContext(ctx); ok {
 		info = conn.AuthInfo
 	}
-	if err := t.o.Prove(ctx, secured(info)); err != nil {
-		return errs.As(err).With(reason, "certificate")
+	if err := t.opts.Prove(ctx, tlsState(info)); err != nil {
+		return errs.As(err).With(reasonKey, "certificate")
 	}
 	return nil
 }
 
 // tlsState returns the TLS state of a connection, or nil for plaintext.
-func secured(info credentials.AuthInfo) *tls.ConnectionState {
+func tlsState(info credentials.AuthInfo) *tls.ConnectionState {
 	if of, ok := info.(credentials.TLSInfo); ok {
 		return &of.State
 	}

@@ -6,9 +6,9 @@ import "context"
 // Only the most recently returned context is canceled on revocation. Call cancel when the call ends.
 func (g *Grant) While(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if g.judge != nil {
-		g.judge.mu.Lock()
-		defer g.judge.mu.Unlock()
+	if g.enforcer != nil {
+		g.enforcer.mu.Lock()
+		defer g.enforcer.mu.Unlock()
 		if g.end = cancel; g.err != nil {
 			cancel(g.err)
 		}

@@ -13,15 +13,15 @@ import (
 type Judge struct {
 	policy  atomic.Pointer[Policy]
 	now     atomic.Int64
-	refused refusals
+	refused denialLog
 
 	mu     sync.Mutex
 	grants map[*Grant]struct{}
 }
 
 var (
-	open   = NewPolicy(Facts{})
-	nobody = &Identity{}
+	permissivePolicy = NewPolicy(Facts{})
+	anonymous        = &Identity{}
 )
 
 // Policy returns the current policy.
@@ -29,39 +29,39 @@ func (j *Judge) Policy() *Policy {
 	if p := j.policy.Load(); p != nil {
 		return p
 	}
-	return open
+	return permissivePolicy
 }
 
 // Set installs a new policy and revokes the grants that it does not allow.
 func (j *Judge) Set(p *Policy) {
 	j.policy.Store(p)
-	j.review()
+	j.revokeStaleGrants()
 }
 
 // Tick sets the current time, revokes grants whose credentials have expired, and returns the denials that are due to be
 // reported. Call it about once a second.
 func (j *Judge) Tick(now time.Time) []Refusal {
 	j.now.Store(now.UnixNano())
-	j.review()
-	return j.refused.due(now, j.again)
+	j.revokeStaleGrants()
+	return j.refused.due(now, j.recheck)
 }
 
 // Allow returns an error if the caller may not perform the action in enforced mode. In permissive mode, it only records
 // the would-be denial. A nil identity is anonymous.
-func (j *Judge) Allow(who *Identity, a Action, what []byte) error {
-	if who == nil {
-		who = nobody
+func (j *Judge) Allow(identity *Identity, a Action, target []byte) error {
+	if identity == nil {
+		identity = anonymous
 	}
 	p := j.Policy()
 	if p.Unknown {
-		return errUnknown(who, a)
+		return checkBeforePolicy(identity, a)
 	}
-	what = what[:min(len(what), longestName)] // no valid name is longer, and the name is cached
-	d, over := p.Decide(who, a, what), j.over(who)
-	if d.Allowed && !over {
+	target = target[:min(len(target), maxNameLen)] // no valid name is longer, and the name is cached
+	d, expired := p.Decide(identity, a, target), j.expired(identity)
+	if d.Allowed && !expired {
 		return nil
 	}
-	if d.anew {
+	if d.reauthenticate {
 		if p.Closed {
 			return d.err
 		}
@@ -69,58 +69,58 @@ func (j *Judge) Allow(who *Identity, a Action, what []byte) error {
 	}
 	now := j.now.Load()
 	by := d.By
-	if over {
-		by = ended
+	if expired {
+		by = reasonExpired
 	}
-	j.refused.note(d, by, who, a, what, now)
+	j.refused.record(d, by, identity, a, target, now)
 	switch {
 	case !p.Closed:
 		return nil
-	case over:
-		return errExpired(who, time.Unix(0, now))
+	case expired:
+		return errExpired(identity, time.Unix(0, now))
 	}
-	return d.Err(who, a, what)
+	return d.Err(identity, a, target)
 }
 
 // checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that reveal no
 // events, so that operators can see what the node is waiting for.
-func errUnknown(who *Identity, a Action) error {
-	if who.Server || who.Admin || a == Observe || a > Admin {
+func checkBeforePolicy(identity *Identity, a Action) error {
+	if identity.Server || identity.Admin || a == Observe || a > Admin {
 		return nil
 	}
 	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written: retry, or use another node").With("reason", "access")
 }
 
 // May reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.
-func (j *Judge) May(who *Identity, a Action, what []byte) bool {
-	return !j.Policy().Closed || j.Admits(who, a, what)
+func (j *Judge) May(identity *Identity, a Action, target []byte) bool {
+	return !j.Policy().Closed || j.Admits(identity, a, target)
 }
 
 // Admits reports whether the rules allow an action, regardless of whether they are enforced.
-func (j *Judge) Admits(who *Identity, a Action, what []byte) bool {
-	if who == nil {
-		who = nobody
+func (j *Judge) Admits(identity *Identity, a Action, target []byte) bool {
+	if identity == nil {
+		identity = anonymous
 	}
-	return j.Policy().Decide(who, a, what).Allowed && !j.over(who)
+	return j.Policy().Decide(identity, a, target).Allowed && !j.expired(identity)
 }
 
 // expired reports whether an identity's credentials have expired.
-func (j *Judge) over(who *Identity) bool {
-	return !who.Until.IsZero() && who.Until.UnixNano() <= j.now.Load()
+func (j *Judge) expired(identity *Identity) bool {
+	return !identity.Until.IsZero() && identity.Until.UnixNano() <= j.now.Load()
 }
 
 // reasonExpired is the denial reason for a caller whose credentials have expired.
-const ended = "credentials expired"
+const reasonExpired = "credentials expired"
 
 // maxNameLen is the maximum length of a topic, kind or subscription name.
-const longestName = 255
+const maxNameLen = 255
 
 // recheck returns the reason why a recorded request would still be denied, or "" if it would now be allowed.
-func (j *Judge) again(e *entry) string {
-	switch d := j.Policy().Decide(e.who, e.action, []byte(e.what)); {
-	case j.over(e.who):
-		return ended
-	case d.Allowed, d.anew:
+func (j *Judge) recheck(e *denialEntry) string {
+	switch d := j.Policy().Decide(e.identity, e.action, []byte(e.target)); {
+	case j.expired(e.identity):
+		return reasonExpired
+	case d.Allowed, d.reauthenticate:
 		return ""
 	default:
 		return d.By
@@ -130,34 +130,34 @@ func (j *Judge) again(e *entry) string {
 // Refused returns the actual or would-be denials since a time that the current policy would repeat. The result others
 // counts denials that were not tracked because the table was full.
 func (j *Judge) Refused(since time.Time) (all []Refusal, others uint64) {
-	return j.refused.list(since, j.again)
+	return j.refused.list(since, j.recheck)
 }
 
 // Grant is the revocable permission of a long-lived call. The zero Grant is never revoked.
 type Grant struct {
-	judge  *Judge
-	who    *Identity
-	action Action
-	what   []byte
-	ended  chan struct{}
-	err    error                   // set under the enforcer's lock, before ended is closed
-	end    context.CancelCauseFunc // cancels the context from WithContext; nil if there is none
+	enforcer *Judge
+	identity *Identity
+	action   Action
+	target   []byte
+	ended    chan struct{}
+	err      error                   // set under the enforcer's lock, before ended is closed
+	end      context.CancelCauseFunc // cancels the context from WithContext; nil if there is none
 }
 
 // Grant authorizes a long-lived call, or returns the error from Allow. The caller must release the grant when the call
 // ends.
-func (j *Judge) Grant(who *Identity, a Action, what []byte) (*Grant, error) {
-	if who == nil {
-		who = nobody
+func (j *Judge) Grant(identity *Identity, a Action, target []byte) (*Grant, error) {
+	if identity == nil {
+		identity = anonymous
 	}
-	g := &Grant{judge: j, who: who, action: a, what: append([]byte(nil), what...), ended: make(chan struct{})}
+	g := &Grant{enforcer: j, identity: identity, action: a, target: append([]byte(nil), target...), ended: make(chan struct{})}
 	j.mu.Lock()
 	if j.grants == nil {
 		j.grants = map[*Grant]struct{}{}
 	}
 	j.grants[g] = struct{}{} // register before checking, so that no policy change is missed
 	j.mu.Unlock()
-	if err := j.Allow(who, a, what); err != nil {
+	if err := j.Allow(identity, a, target); err != nil {
 		g.Release()
 		return nil, err
 	}
@@ -180,23 +180,23 @@ func (g *Grant) Err() error {
 
 // Release unregisters the grant. It is idempotent.
 func (g *Grant) Release() {
-	if g.judge == nil {
+	if g.enforcer == nil {
 		return
 	}
-	g.judge.mu.Lock()
-	defer g.judge.mu.Unlock()
-	delete(g.judge.grants, g)
+	g.enforcer.mu.Lock()
+	defer g.enforcer.mu.Unlock()
+	delete(g.enforcer.grants, g)
 }
 
 // revokeStaleGrants revokes the grants that are no longer allowed.
-func (j *Judge) review() {
+func (j *Judge) revokeStaleGrants() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.Policy().Closed {
 		return
 	}
 	for g := range j.grants {
-		if err := j.Allow(g.who, g.action, g.what); err != nil {
+		if err := j.Allow(g.identity, g.action, g.target); err != nil {
 			g.err = err
 			close(g.ended)
 			delete(j.grants, g)

@@ -22,9 +22,9 @@ const (
 // AnswerShard serves the requests of a RemoteShard, and is meant to be called from Handler.Call. The result handled is
 // false for any other method. The find function returns this node's replica of a shard, or an error if it has none.
 func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error), method string, body []byte) (answer []byte, handled bool, err error) {
-	serve, ok := map[string]answerer{
-		methodHead: about(answerHead), methodStreams: about(answerStreams), methodEvents: about(answerEvents), methodCounts: about(answerCounts),
-		methodLoad: about(answerLoad), methodLook: about(answerLook),
+	serve, ok := map[string]shardHandler{
+		methodHead: newShardHandler(serveHead), methodStreams: newShardHandler(serveStreams), methodEvents: newShardHandler(serveEvents), methodCounts: newShardHandler(serveCounts),
+		methodLoad: newShardHandler(serveLoad), methodLook: newShardHandler(serveLook),
 	}[method]
 	if !ok {
 		return nil, false, nil
@@ -38,14 +38,14 @@ func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error)
 }
 
 // shardHandler serves one shard method.
-type answerer func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error)
+type shardHandler func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error)
 
 // newShardHandler returns a handler that decodes a request, finds the shard that it names, and calls serve.
-func about[Q any, A proto.Message, P interface {
+func newShardHandler[Q any, A proto.Message, P interface {
 	*Q
 	proto.Message
 	GetShard() uint32
-}](serve func(context.Context, event.Log, P) (A, error)) answerer {
+}](serve func(context.Context, event.Log, P) (A, error)) shardHandler {
 	return func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error) {
 		q := P(new(Q))
 		if proto.Unmarshal(body, q) != nil {
@@ -59,12 +59,12 @@ func about[Q any, A proto.Message, P interface {
 	}
 }
 
-func answerHead(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+func serveHead(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	h, at, err := s.Head(ctx, q.GetTopic(), q.GetKey())
 	if err != nil {
 		return nil, err
 	}
-	return &peerv1.ShardAnswer{Heads: []*peerv1.StreamHead{streamHead(event.StreamHead{Head: h})}, Place: placeMessage(at)}, nil
+	return &peerv1.ShardAnswer{Heads: []*peerv1.StreamHead{streamHead(event.StreamHead{Head: h})}, Place: positionMessage(at)}, nil
 }
 
 func streamHead(h event.StreamHead) *peerv1.StreamHead {
@@ -75,7 +75,7 @@ func streamHead(h event.StreamHead) *peerv1.StreamHead {
 const streamOverhead = 48
 
 // serveStreams lists as many streams as fit in one response.
-func answerStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+func serveStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	list, more, err := s.Streams(q.GetTopic(), q.GetPrefix(), q.GetAfter(), q.GetHasAfter(), int(q.GetLimit()))
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func answerStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*pe
 	a := &peerv1.ShardAnswer{More: more}
 	size := 0
 	for _, h := range list {
-		if size += len(h.Key) + streamOverhead; size > largestBody {
+		if size += len(h.Key) + streamOverhead; size > maxBodyBytes {
 			a.More = true
 			break
 		}
@@ -92,13 +92,13 @@ func answerStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*pe
 	return a, nil
 }
 
-func answerEvents(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+func serveEvents(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	n, err := s.TopicEvents(q.GetTopic())
 	return &peerv1.ShardAnswer{Counts: []uint64{n}}, err
 }
 
-func answerCounts(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
-	if q.GetBuckets() > largestBody/16 {
+func serveCounts(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
+	if q.GetBuckets() > maxBodyBytes/16 {
 		return nil, errs.New(errs.TooLarge, "%d buckets exceed the response size limit", q.GetBuckets())
 	}
 	counts, err := s.Counts(ctx, q.GetTopic(), time.Unix(0, int64(q.GetFromUnixNanos())).UTC(), time.Unix(0, int64(q.GetToUnixNanos())).UTC(), int(q.GetBuckets()))

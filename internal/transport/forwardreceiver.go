@@ -18,33 +18,33 @@ import (
 
 // forwardReceiver is the receiving side of a Forward stream. One goroutine receives frames and submits their calls,
 // while the gRPC handler's goroutine sends the accumulated replies.
-type intake struct {
+type forwardReceiver struct {
 	t      *Transport
 	stream grpc.ServerStream
 	from   Peer
 
-	mu      sync.Mutex
-	replies []*[]byte // encoded frames waiting to be sent
-	waiting int       // calls that have no reply yet
-	bytes   int64     // size of unanswered calls and unsent replies
-	over    bool      // no more calls will arrive
-	gone    bool      // sendLoop has returned
-	wake    chan struct{}
-	freed   chan struct{}
+	mu          sync.Mutex
+	replies     []*[]byte // encoded frames waiting to be sent
+	waiting     int       // calls that have no reply yet
+	bytes       int64     // size of unanswered calls and unsent replies
+	inputClosed bool      // no more calls will arrive
+	abandoned   bool      // sendLoop has returned
+	wake        chan struct{}
+	freed       chan struct{}
 }
 
 // receivedCall is a commit that a peer forwarded. It is stored in event.Call.User, which marks the call so that it is
 // not forwarded again.
-type arrived struct {
+type receivedCall struct {
 	event.Call
-	in    *intake
+	in    *forwardReceiver
 	id    uint64
 	size  int
 	shard uint32
 }
 
 func cameFromPeer(c *event.Call) bool {
-	_, ok := c.User.(*arrived)
+	_, ok := c.User.(*receivedCall)
 	return ok
 }
 
@@ -53,19 +53,19 @@ func (s server) Forward(stream grpc.BidiStreamingServer[peerv1.ForwardRequest, p
 	if err := s.t.accept(stream); err != nil {
 		return err
 	}
-	in := &intake{t: s.t, stream: stream, from: caller(stream.Context()), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	in := &forwardReceiver{t: s.t, stream: stream, from: caller(stream.Context()), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	ended := make(chan error, 1)
 	s.t.wg.Add(1)
 	go func() {
 		defer s.t.wg.Done()
-		ended <- in.takeIn(stream.Context())
+		ended <- in.receiveLoop(stream.Context())
 	}()
-	return in.sendOut(ended)
+	return in.sendLoop(ended)
 }
 
 // receiveLoop submits the calls of each frame until the peer closes its side.
-func (in *intake) takeIn(ctx context.Context) error {
-	var calls []forwarded
+func (in *forwardReceiver) receiveLoop(ctx context.Context) error {
+	var calls []forwardCall
 	for {
 		var f rpc.Received
 		err := in.stream.RecvMsg(&f)
@@ -76,7 +76,7 @@ func (in *intake) takeIn(ctx context.Context) error {
 			return err
 		}
 		if calls, err = splitCalls(f.Bytes(), calls[:0]); err == nil {
-			err = in.takeFrame(ctx, calls)
+			err = in.handleFrame(ctx, calls)
 		}
 		clear(calls)
 		f.Free()
@@ -86,20 +86,20 @@ func (in *intake) takeIn(ctx context.Context) error {
 	}
 }
 
-func (in *intake) takeFrame(ctx context.Context, calls []forwarded) error {
-	if err := in.room(ctx); err != nil {
+func (in *forwardReceiver) handleFrame(ctx context.Context, calls []forwardCall) error {
+	if err := in.waitForCapacity(ctx); err != nil {
 		return err
 	}
 	var batch []*event.Call
-	var at *arrived // first call of the batch
+	var at *receivedCall // first call of the batch
 	for i := range calls {
 		if calls[i].command != nil {
 			in.execute(&calls[i])
 			continue
 		}
-		a := in.arrive(&calls[i])
+		a := in.newCall(&calls[i])
 		if a.Err != nil {
-			answer(&a.Call)
+			replyToCommit(&a.Call)
 			continue
 		}
 		if len(batch) > 0 && a.shard != at.shard {
@@ -115,27 +115,27 @@ func (in *intake) takeFrame(ctx context.Context, calls []forwarded) error {
 	return nil
 }
 
-func (in *intake) submit(at *arrived, batch []*event.Call) {
+func (in *forwardReceiver) submit(at *receivedCall, batch []*event.Call) {
 	if len(batch) > 0 {
-		in.t.o.Handler.Submit(in.from, at.shard, batch)
+		in.t.opts.Handler.Submit(in.from, at.shard, batch)
 	}
 }
 
 // newCall registers a forwarded commit and decodes it for the handler. The result does not alias the frame.
-func (in *intake) arrive(w *forwarded) *arrived {
-	a := &arrived{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
-	in.open(a.size)
-	a.Done, a.User, a.Deadline = answer, a, in.deadline(w)
+func (in *forwardReceiver) newCall(w *forwardCall) *receivedCall {
+	a := &receivedCall{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
+	in.track(a.size)
+	a.Done, a.User, a.Deadline = replyToCommit, a, in.deadline(w)
 	if in.t.draining.Err() != nil {
 		a.Err = errs.New(errs.NoLeader, "%w", in.t.errDraining()) // the caller can wait for the next leader
 	} else {
-		a.Commit, a.Err = w.made(in.t.o.Limits, rand.Text)
+		a.Commit, a.Err = w.decodeCommit(in.t.opts.Limits, rand.Text)
 	}
 	return a
 }
 
 // track counts a call as in flight.
-func (in *intake) open(size int) {
+func (in *forwardReceiver) track(size int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.waiting++
@@ -143,7 +143,7 @@ func (in *intake) open(size int) {
 }
 
 // deadline returns a call's deadline, or the zero time if it has none.
-func (in *intake) deadline(w *forwarded) (t time.Time) {
+func (in *forwardReceiver) deadline(w *forwardCall) (t time.Time) {
 	if w.timeout > 0 {
 		t = in.t.clock.Now().Add(w.timeout)
 	}
@@ -151,8 +151,8 @@ func (in *intake) deadline(w *forwarded) (t time.Time) {
 }
 
 // replyToCommit is the Done callback of every forwarded commit.
-func answer(c *event.Call) {
-	a := c.User.(*arrived)
+func replyToCommit(c *event.Call) {
+	a := c.User.(*receivedCall)
 	a.in.reply(a.size, func(dst []byte) []byte {
 		return (&reply{id: a.id, err: a.Err, outcome: a.Outcome}).append(dst)
 	})
@@ -160,10 +160,10 @@ func answer(c *event.Call) {
 
 // waitForCapacity blocks while unanswered calls and unsent replies exceed the in-flight limit. Senders normally enforce
 // that limit themselves; this protects against a peer with a larger limit and against large replies.
-func (in *intake) room(ctx context.Context) error {
+func (in *forwardReceiver) waitForCapacity(ctx context.Context) error {
 	for {
 		in.mu.Lock()
-		full := in.bytes > in.t.o.Limits.InFlightBytes
+		full := in.bytes > in.t.opts.Limits.InFlightBytes
 		in.mu.Unlock()
 		if !full {
 			return nil
@@ -177,22 +177,22 @@ func (in *intake) room(ctx context.Context) error {
 }
 
 // reply queues the reply to a call of the given size. It does not block.
-func (in *intake) reply(size int, encode func(dst []byte) []byte) {
+func (in *forwardReceiver) reply(size int, encode func(dst []byte) []byte) {
 	in.mu.Lock()
 	in.waiting--
 	in.bytes -= int64(size)
-	if !in.gone {
+	if !in.abandoned {
 		frame := in.frame()
 		before := len(*frame)
 		*frame = encode(*frame)
 		in.bytes += int64(len(*frame) - before)
 	}
 	in.mu.Unlock()
-	tell(in.wake)
-	tell(in.freed)
+	signal(in.wake)
+	signal(in.freed)
 }
 
-func tell(c chan struct{}) {
+func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
@@ -200,8 +200,8 @@ func tell(c chan struct{}) {
 }
 
 // frame returns the frame that receives the next reply. The caller must hold in.mu.
-func (in *intake) frame() *[]byte {
-	if n := len(in.replies); n > 0 && len(*in.replies[n-1]) < callsFrame {
+func (in *forwardReceiver) frame() *[]byte {
+	if n := len(in.replies); n > 0 && len(*in.replies[n-1]) < forwardFrameBytes {
 		return in.replies[n-1]
 	}
 	frame := newFrame(1 << 10)
@@ -210,8 +210,8 @@ func (in *intake) frame() *[]byte {
 }
 
 // sendLoop sends replies until the stream has ended and every received call has been answered.
-func (in *intake) sendOut(ended <-chan error) (err error) {
-	defer in.leave()
+func (in *forwardReceiver) sendLoop(ended <-chan error) (err error) {
+	defer in.abandon()
 	draining, gone := in.t.draining.Done(), in.stream.Context().Done()
 	for {
 		select {
@@ -225,7 +225,7 @@ func (in *intake) sendOut(ended <-chan error) (err error) {
 		case <-gone:
 			return context.Cause(in.stream.Context())
 		}
-		frames, done := in.gathered()
+		frames, done := in.takeQueued()
 		for _, frame := range frames {
 			if err := in.send(frame); err != nil {
 				return err
@@ -237,26 +237,26 @@ func (in *intake) sendOut(ended <-chan error) (err error) {
 	}
 }
 
-func (in *intake) send(frame *[]byte) error {
+func (in *forwardReceiver) send(frame *[]byte) error {
 	size := len(*frame)
-	if err := in.stream.SendMsg(sealed(frame)); err != nil {
+	if err := in.stream.SendMsg(encoded(frame)); err != nil {
 		return err
 	}
 	in.mu.Lock()
 	in.bytes -= int64(size)
 	in.mu.Unlock()
-	tell(in.freed)
+	signal(in.freed)
 	return nil
 }
 
-func (in *intake) finish() {
+func (in *forwardReceiver) finish() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.over = true
+	in.inputClosed = true
 }
 
 // askToClose adds a flag to the next frame that asks the peer to stop sending.
-func (in *intake) askToClose() {
+func (in *forwardReceiver) askToClose() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	frame := in.frame()
@@ -265,16 +265,16 @@ func (in *intake) askToClose() {
 	in.bytes += int64(len(*frame) - before)
 }
 
-func (in *intake) gathered() (frames []*[]byte, done bool) {
+func (in *forwardReceiver) takeQueued() (frames []*[]byte, done bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	frames, in.replies = in.replies, nil
-	return frames, in.over && in.waiting == 0
+	return frames, in.inputClosed && in.waiting == 0
 }
 
 // abandon discards the replies that can no longer be sent.
-func (in *intake) leave() {
+func (in *forwardReceiver) abandon() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.gone, in.replies = true, nil
+	in.abandoned, in.replies = true, nil
 }

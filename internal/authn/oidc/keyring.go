@@ -12,32 +12,32 @@ import (
 const (
 	// refreshInterval is how often keys are fetched. minFetchInterval is the minimum time between fetches caused by
 	// unknown keys.
-	fetchEvery = 15 * time.Minute
-	askEvery   = time.Minute
+	refreshInterval  = 15 * time.Minute
+	minFetchInterval = time.Minute
 	// keyTTL is how long keys stay valid after they were fetched.
-	holdFor = 24 * time.Hour
+	keyTTL = 24 * time.Hour
 	// fetchTimeout limits one fetch.
-	fetchFor = 10 * time.Second
+	fetchTimeout = 10 * time.Second
 )
 
 // keyring holds and refreshes the keys of one issuer. It is safe for concurrent use.
-type ring struct {
+type keyring struct {
 	now    func() time.Time
 	fetch  func(ctx context.Context) ([]byte, error)
-	keep   func(kept)
+	keep   func(storedKeys)
 	notify func(error) // called when fetches start failing, and with nil when they recover
 
-	mu      sync.Mutex
-	keys    []key
-	fetched time.Time // time of the last successful fetch
-	tried   time.Time // start of the last fetch
-	asked   time.Time // start of the last fetch caused by an unknown key
-	err     error     // error of the last fetch
-	running chan struct{}
+	mu           sync.Mutex
+	keys         []key
+	fetched      time.Time // time of the last successful fetch
+	lastAttempt  time.Time // start of the last fetch
+	lastOnDemand time.Time // start of the last fetch caused by an unknown key
+	err          error     // error of the last fetch
+	running      chan struct{}
 }
 
 // storedKeys is the persisted form of an issuer's keys.
-type kept struct {
+type storedKeys struct {
 	Issuer  string          `json:"issuer"`
 	URL     string          `json:"url,omitempty"`
 	Fetched time.Time       `json:"fetched"`
@@ -45,14 +45,14 @@ type kept struct {
 }
 
 // current returns the valid keys, or nil if there are none, and their fetch time.
-func (r *ring) current() ([]key, time.Time) {
+func (r *keyring) current() ([]key, time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.holding(), r.fetched
+	return r.validKeys(), r.fetched
 }
 
-func (r *ring) holding() []key {
-	if r.now().Sub(r.fetched) >= holdFor {
+func (r *keyring) validKeys() []key {
+	if r.now().Sub(r.fetched) >= keyTTL {
 		return nil
 	}
 	return r.keys
@@ -60,12 +60,12 @@ func (r *ring) holding() []key {
 
 // fetchOnDemand fetches keys for a token with an unknown key, subject to minFetchInterval, and reports whether a fetch
 // completed. Concurrent callers share one fetch. If wait is false, it returns without waiting.
-func (r *ring) more(ctx context.Context, wait bool) (fetched bool, err error) {
+func (r *keyring) fetchOnDemand(ctx context.Context, wait bool) (fetched bool, err error) {
 	r.mu.Lock()
 	running := r.running
 	if running == nil {
-		if now := r.now(); now.Sub(r.asked) >= askEvery {
-			r.asked = now
+		if now := r.now(); now.Sub(r.lastOnDemand) >= minFetchInterval {
+			r.lastOnDemand = now
 			running = r.start()
 		}
 	}
@@ -82,21 +82,21 @@ func (r *ring) more(ctx context.Context, wait bool) (fetched bool, err error) {
 }
 
 // start fetches keys in the background. The caller must hold r.mu, and no fetch may be running.
-func (r *ring) start() chan struct{} {
+func (r *keyring) start() chan struct{} {
 	done := make(chan struct{})
-	r.running, r.tried = done, r.now()
+	r.running, r.lastAttempt = done, r.now()
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), fetchFor)
+		ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 		defer cancel()
 		set, err := r.fetch(ctx)
-		r.take(set, err)
+		r.finishFetch(set, err)
 		close(done)
 	}()
 	return done
 }
 
 // finishFetch installs the fetched keys. After an error, the old keys remain.
-func (r *ring) take(set []byte, err error) {
+func (r *keyring) finishFetch(set []byte, err error) {
 	var keys []key
 	if err == nil {
 		keys, _, err = readKeys(set)
@@ -110,7 +110,7 @@ func (r *ring) take(set []byte, err error) {
 	at := r.fetched
 	r.mu.Unlock()
 	if err == nil {
-		r.keep(kept{Fetched: at, Keys: set})
+		r.keep(storedKeys{Fetched: at, Keys: set})
 	}
 	if change {
 		r.notify(err)
@@ -118,26 +118,26 @@ func (r *ring) take(set []byte, err error) {
 }
 
 // refreshIfDue starts a fetch if one is due. After a failure, it retries at the shorter minFetchInterval.
-func (r *ring) due() {
+func (r *keyring) refreshIfDue() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	every := fetchEvery
+	every := refreshInterval
 	if r.err != nil {
-		every = askEvery
+		every = minFetchInterval
 	}
-	if r.running == nil && r.now().Sub(r.tried) >= every {
+	if r.running == nil && r.now().Sub(r.lastAttempt) >= every {
 		r.start()
 	}
 }
 
 // problem describes why the last fetch failed, or returns "" if it succeeded.
-func (r *ring) problem() string {
+func (r *keyring) problem() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case r.err == nil:
 		return ""
-	case r.holding() == nil:
+	case r.validKeys() == nil:
 		return "has no keys, so its tokens cannot be validated: " + r.err.Error()
 	}
 	return "failed to provide keys; the keys fetched at " + r.fetched.UTC().Format(time.RFC3339) + " remain valid for one day: " + r.err.Error()

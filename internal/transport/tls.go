@@ -11,41 +11,41 @@ import (
 
 // reloadingCredentials fetches the TLS configuration for each connection, because certificates rotate while a node
 // runs.
-type renewable struct {
+type reloadingCredentials struct {
 	credentials.TransportCredentials // initial credentials, used only for protocol information
-	now                              func() *tls.Config
+	config                           func() *tls.Config
 }
 
-func clientCredentials(now func() *tls.Config) credentials.TransportCredentials {
-	if now == nil {
+func clientCredentials(config func() *tls.Config) credentials.TransportCredentials {
+	if config == nil {
 		return insecure.NewCredentials()
 	}
-	return renewable{forClient(now()), now}
+	return reloadingCredentials{forClient(config()), config}
 }
 
-func serverCredentials(now func() *tls.Config) credentials.TransportCredentials {
-	return renewable{forServer(now()), now}
+func serverCredentials(config func() *tls.Config) credentials.TransportCredentials {
+	return reloadingCredentials{forServer(config()), config}
 }
 
 // ClientHandshake performs a mutual TLS handshake with the current configuration.
-func (r renewable) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return forClient(r.now()).ClientHandshake(ctx, authority, conn)
+func (r reloadingCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return forClient(r.config()).ClientHandshake(ctx, authority, conn)
 }
 
 // ServerHandshake performs a mutual TLS handshake with the current configuration.
-func (r renewable) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return forServer(r.now()).ServerHandshake(conn)
+func (r reloadingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return forServer(r.config()).ServerHandshake(conn)
 }
 
 // Clone returns r, which is immutable.
-func (r renewable) Clone() credentials.TransportCredentials { return r }
+func (r reloadingCredentials) Clone() credentials.TransportCredentials { return r }
 
 func forClient(c *tls.Config) credentials.TransportCredentials {
 	c = c.Clone()
 	if c.RootCAs == nil {
 		c.RootCAs = c.ClientCAs
 	}
-	return credentials.NewTLS(atLeast13(c))
+	return credentials.NewTLS(requireTLS13(c))
 }
 
 func forServer(c *tls.Config) credentials.TransportCredentials {
@@ -54,11 +54,11 @@ func forServer(c *tls.Config) credentials.TransportCredentials {
 		c.ClientCAs = c.RootCAs
 	}
 	c.ClientAuth = tls.RequireAndVerifyClientCert
-	return credentials.NewTLS(atLeast13(c))
+	return credentials.NewTLS(requireTLS13(c))
 }
 
 // requireTLS13 raises the minimum version to TLS 1.3, which is safe because both ends are Gesta nodes.
-func atLeast13(c *tls.Config) *tls.Config {
+func requireTLS13(c *tls.Config) *tls.Config {
 	c.MinVersion = max(c.MinVersion, tls.VersionTLS13)
 	return c
 }

@@ -29,11 +29,11 @@ func TestDecide(t *testing.T) {
 		Tokens: []Issued{{ID: "1", Name: "billing", Hash: "h"}}, Issuers: []string{"issuer:corp@7"}})
 	flawed := &Identity{Flaw: errs.New(errs.Unauthenticated, "the token is not known")}
 	for _, c := range []struct {
-		who  *Identity
-		does Action
-		what string
-		by   string // empty: it is refused
-		code errs.Code
+		identity *Identity
+		does     Action
+		target   string
+		by       string // empty: it is refused
+		code     errs.Code
 	}{
 		{known("token:billing"), Append, "invoices", "rule billing", ""},
 		{known("token:billing"), Append, "billing-2026", "rule billing", ""},
@@ -71,9 +71,9 @@ func TestDecide(t *testing.T) {
 		{Server(), Append, "orders", "internal server identity", ""},
 	} {
 		for range 2 { // the second answer is remembered
-			d := p.Decide(c.who, c.does, []byte(c.what))
-			if d.Allowed != (c.by != "") || d.Allowed && d.By != c.by || errs.CodeOf(d.Err(c.who, c.does, []byte(c.what))) != c.code {
-				t.Errorf("%s, %s %q: %v by %q, %v", c.who, c.does, c.what, d.Allowed, d.By, d.err)
+			d := p.Decide(c.identity, c.does, []byte(c.target))
+			if d.Allowed != (c.by != "") || d.Allowed && d.By != c.by || errs.CodeOf(d.Err(c.identity, c.does, []byte(c.target))) != c.code {
+				t.Errorf("%s, %s %q: %v by %q, %v", c.identity, c.does, c.target, d.Allowed, d.By, d.err)
 			}
 		}
 	}
@@ -169,9 +169,9 @@ func TestRefusalsAreReportedByTheMinute(t *testing.T) {
 		want  uint64
 	}{{0, 0, 0}, {0, 5, 5}, {time.Second, 2, 0}, {time.Minute, 1, 3}, {2 * time.Minute, 0, 0}} {
 		refuse(c.more)
-		news := j.Tick(now.Add(c.after))
+		reports := j.Tick(now.Add(c.after))
 		var got uint64
-		for _, r := range news {
+		for _, r := range reports {
 			if got += r.Count; r.Reason != "no rule allows it" {
 				t.Error(r)
 			}
@@ -185,17 +185,17 @@ func TestRefusalsAreReportedByTheMinute(t *testing.T) {
 // Wrong tokens may come in any number: what is kept of them is bounded, and the rest is counted.
 func TestRefusalsAreBounded(t *testing.T) {
 	var j Judge
-	for i := range mostRefusals + 10 {
+	for i := range maxDenials + 10 {
 		_ = j.Allow(known(fmt.Sprint("token:", i)), Read, []byte("x"))
 	}
-	if all, others := j.Refused(time.Time{}); len(all) != mostRefusals || others != 10 {
+	if all, others := j.Refused(time.Time{}); len(all) != maxDenials || others != 10 {
 		t.Error(len(all), others)
 	}
 	var reported uint64
 	for _, r := range j.Tick(time.Unix(1000, 0)) {
 		reported += r.Count
 	}
-	if reported != mostRefusals+10 {
+	if reported != maxDenials+10 {
 		t.Errorf("%d refusals are reported", reported)
 	}
 }
@@ -210,7 +210,7 @@ func TestRoomForMoreRefusals(t *testing.T) {
 			_ = j.Allow(known("token:"+name), Read, fmt.Append(nil, name, i))
 		}
 	}
-	refuse("a", mostRefusals)
+	refuse("a", maxDenials)
 	refuse("b", 1)
 	j.Tick(now.Add(time.Minute))
 	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
@@ -240,17 +240,17 @@ func TestOpenNotesWhoseTimeIsOver(t *testing.T) {
 	facts := Facts{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
 	j.Tick(now)
 	j.Set(NewPolicy(facts))
-	who := &Identity{Subject: "token:a", Until: now}
-	if err := j.Allow(who, Read, []byte("x")); err != nil {
+	identity := &Identity{Subject: "token:a", Until: now}
+	if err := j.Allow(identity, Read, []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if all, _ := j.Refused(now); len(all) != 1 || all[0].Reason != ended {
+	if all, _ := j.Refused(now); len(all) != 1 || all[0].Reason != reasonExpired {
 		t.Error(all)
 	}
 	facts.Closed = true
 	j.Set(NewPolicy(facts))
 	for _, topic := range []string{"x", "no rule's"} {
-		if err := errs.As(j.Allow(who, Read, []byte(topic))); err.Details["reason"] != "expired" {
+		if err := errs.As(j.Allow(identity, Read, []byte(topic))); err.Details["reason"] != "expired" {
 			t.Error(topic, err)
 		}
 	}
@@ -275,8 +275,8 @@ func TestGrantsEnd(t *testing.T) {
 		var j Judge
 		j.Tick(now)
 		j.Set(NewPolicy(Facts{Closed: true, Rules: read, Tokens: []Issued{token}}))
-		who := &Identity{Subject: "token:a", TokenID: "1", Until: now.Add(time.Minute)}
-		g, err := j.Grant(who, Read, []byte("x"))
+		identity := &Identity{Subject: "token:a", TokenID: "1", Until: now.Add(time.Minute)}
+		g, err := j.Grant(identity, Read, []byte("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -293,7 +293,7 @@ func TestGrantsEnd(t *testing.T) {
 		if err := errs.As(g.Err()); err.Details["reason"] != c.reason {
 			t.Errorf("%s: %v", name, err)
 		}
-		if err := j.Allow(who, Read, []byte("x")); err == nil {
+		if err := j.Allow(identity, Read, []byte("x")); err == nil {
 			t.Errorf("%s: the next call is allowed", name)
 		}
 		g.Release()
@@ -303,10 +303,10 @@ func TestGrantsEnd(t *testing.T) {
 // Who was found by an issuer that is declared anew is identified again, and is nobody to be refused.
 func TestAnIssuerDeclaredAnew(t *testing.T) {
 	var j Judge
-	who := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
+	identity := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
 	for _, closed := range []bool{false, true} {
 		j.Set(NewPolicy(Facts{Closed: closed, Issuers: []string{"issuer:corp@2"}}))
-		if err := j.Allow(who, Read, []byte("x")); closed != (errs.CodeOf(err) == errs.Unavailable) {
+		if err := j.Allow(identity, Read, []byte("x")); closed != (errs.CodeOf(err) == errs.Unavailable) {
 			t.Error(closed, err)
 		}
 	}
@@ -360,9 +360,9 @@ func TestADecisionIsRemembered(t *testing.T) {
 	}
 	var j Judge
 	j.Set(NewPolicy(Facts{Closed: true, Rules: many}))
-	who, topic := known("token:a"), []byte("t99")
+	identity, topic := known("token:a"), []byte("t99")
 	if n := testing.AllocsPerRun(100, func() {
-		if err := j.Allow(who, Append, topic); err != nil {
+		if err := j.Allow(identity, Append, topic); err != nil {
 			t.Fatal(err)
 		}
 	}); n != 0 {
@@ -373,10 +373,10 @@ func TestADecisionIsRemembered(t *testing.T) {
 func BenchmarkAllow(b *testing.B) {
 	var j Judge
 	j.Set(NewPolicy(Facts{Closed: true, Rules: rules}))
-	who, topic := known("token:billing"), []byte("billing-2026")
+	identity, topic := known("token:billing"), []byte("billing-2026")
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			_ = j.Allow(who, Append, topic)
+			_ = j.Allow(identity, Append, topic)
 		}
 	})
 }
