@@ -1,13 +1,13 @@
-// Package buffers gives out memory for frames, and takes it back to use it again.
+// Package buffers provides a pool of frame buffers that are not cleared between uses.
 //
-// gRPC's own pools clear each buffer in its full size before they give it out. That is prudent where a buffer may be read before it is
-// written, and takes a tenth of the processor where segments are sent: a chunk of 256 KiB clears 1 MiB on its way. Whoever takes a buffer
-// from here writes before it reads.
+// gRPC's own pools zero the full capacity of each buffer. That is safe for code that reads a buffer before writing it,
+// but costs 10% of the CPU time during segment transfers, where each 256 KiB chunk clears 1 MiB. Users of this pool
+// must write a buffer before reading it.
 package buffers
 
 import "sync"
 
-// Pool is a gRPC mem.BufferPool of several sizes. What it gives out holds what its last user left.
+// Pool is a gRPC mem.BufferPool with several size classes. Its buffers contain stale data.
 type Pool struct{ tiers []*tier }
 
 type tier struct {
@@ -15,7 +15,8 @@ type tier struct {
 	pool  sync.Pool
 }
 
-// New makes a pool of buffers of these sizes, which rise. gRPC gives back none of 1 KiB or less.
+// New returns a pool with the given size classes, which must be in ascending order. gRPC does not return buffers of 1
+// KiB or less to a pool.
 func New(sizes ...int) *Pool {
 	p := &Pool{}
 	for _, n := range sizes {
@@ -24,7 +25,7 @@ func New(sizes ...int) *Pool {
 	return p
 }
 
-// Get gives a buffer of a length. One that is longer than the largest size is made for this one use.
+// Get returns a buffer of the given length. It allocates one if length exceeds the largest size class.
 func (p *Pool) Get(length int) *[]byte {
 	for _, t := range p.tiers {
 		if t.bytes < length {
@@ -41,7 +42,8 @@ func (p *Pool) Get(length int) *[]byte {
 	return &b
 }
 
-// Put takes a buffer back. It goes to the largest size that it holds, for it may have grown; one that is much larger than all is dropped.
+// Put returns a buffer to the largest size class that its capacity covers, since it may have grown. A buffer of at
+// least twice the largest size is dropped.
 func (p *Pool) Put(b *[]byte) {
 	for i := len(p.tiers) - 1; i >= 0; i-- {
 		if t := p.tiers[i]; t.bytes <= cap(*b) {

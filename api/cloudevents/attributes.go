@@ -12,17 +12,18 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Attribute is one of an event, as protocols carry it beside the data (binary mode): datacontenttype is the content type.
+// Attribute is a CloudEvents attribute in binary content mode, where attributes travel separately from the data. The
+// content type is the attribute datacontenttype.
 type Attribute struct{ Name, Value string }
 
-// Attributes appends those of an event to dst: what MarshalJSON writes, but for the data.
+// Attributes appends the attributes of an event to dst. They are the members that MarshalJSON writes, except the data.
 func Attributes(dst []Attribute, r *eventwire.Recorded) ([]Attribute, error) {
 	_, err := EachAttribute(nil, r, func(name string, value []byte) { dst = append(dst, Attribute{name, string(value)}) })
 	return dst, err
 }
 
-// EachAttribute is Attributes for who writes many events: it appends the values to room, which it gives back, and calls
-// each with the parts. They stay as they are when room grows.
+// EachAttribute is like Attributes, but avoids allocations. It appends the values to buf, calls each for every
+// attribute, and returns the extended buffer. The values remain valid when the buffer grows.
 func EachAttribute(room []byte, r *eventwire.Recorded, each func(name string, value []byte)) ([]byte, error) {
 	w := attributes{room: room, each: each}
 	w.text(attrSpecVersion, "1.0")
@@ -47,14 +48,14 @@ func EachAttribute(room []byte, r *eventwire.Recorded, each func(name string, va
 	return w.room, w.err
 }
 
-// attributes writes the values of one event's.
+// attributes writes the attribute values of one event to a buffer.
 type attributes struct {
 	room []byte
 	each func(name string, value []byte)
 	err  error
 }
 
-// give takes the room with a value at its end.
+// emit adopts the grown buffer and reports its new tail as the value of an attribute.
 func (w *attributes) give(name string, grown []byte) {
 	begin := len(w.room)
 	w.room = grown
@@ -73,7 +74,7 @@ func (w *attributes) text(name, value string) {
 	w.give(name, grown)
 }
 
-// number leaves out 0, as MarshalJSON does.
+// number writes a numeric attribute. Like MarshalJSON, it omits 0.
 func (w *attributes) number(name string, value uint64) {
 	if value != 0 {
 		w.give(name, strconv.AppendUint(w.room, value, 10))
@@ -84,13 +85,13 @@ func (w *attributes) time(name string, t time.Time) {
 	if t.IsZero() || w.err != nil {
 		return
 	}
-	grown, err := t.UTC().AppendText(w.room) // RFC 3339, or an error when the year has not four digits
+	grown, err := t.UTC().AppendText(w.room) // RFC 3339; fails unless the year has four digits
 	if w.err = err; err == nil {
 		w.give(name, grown)
 	}
 }
 
-// source is appendSource.
+// source is the binary-mode equivalent of appendSource.
 func (w *attributes) source(r *eventwire.Recorded) {
 	if r.Source != "" {
 		w.text(attrSource, r.Source)
@@ -104,7 +105,7 @@ func (w *attributes) source(r *eventwire.Recorded) {
 	w.give(attrSource, grown)
 }
 
-// metadata is appendMetadata, where every value is a text.
+// metadata is the binary-mode equivalent of appendMetadata. All values are strings.
 func (w *attributes) metadata(metadata map[string]string) {
 	if len(metadata) == 0 {
 		return
@@ -140,7 +141,7 @@ func (w *attributes) metadata(metadata map[string]string) {
 	}
 }
 
-// place is appendPlace.
+// location is the binary-mode equivalent of appendLocation.
 func (w *attributes) place(r *eventwire.Recorded) {
 	w.text(attrTopic, r.Topic)
 	w.number(attrRevision, r.Revision)
@@ -159,7 +160,7 @@ func (w *attributes) place(r *eventwire.Recorded) {
 	w.time(attrRecorded, r.RecordedTime)
 }
 
-// ParseAttributes is the way back, with the data that came beside them. The error wraps ErrMalformed.
+// ParseAttributes builds an event from binary-mode attributes and its data. Errors wrap ErrMalformed.
 func ParseAttributes(all iter.Seq2[string, string], data []byte) (eventwire.Recorded, error) {
 	p := parser{seen: make(map[string]bool, 12), history: true}
 	for name, value := range all {

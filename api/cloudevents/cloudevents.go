@@ -1,34 +1,38 @@
-// Package cloudevents reads and writes events as CloudEvents 1.0 in JSON (structured mode), one a line: what import and
-// export speak.
+// Package cloudevents converts events to and from CloudEvents 1.0 in structured JSON mode, one event per line. This is
+// the format of import and export.
 //
-// What it promises. ParseJSON of what MarshalJSON wrote gives the same event: same id, content type, data, metadata and all, so
-// that what was exported can be imported over itself and changes nothing. JSON data stands in the line as its producer wrote it,
-// without the blanks around it, and without any when it has line breaks; any other data is carried exactly as text or in base64.
+// # Guarantees
 //
-// What is written is a valid CloudEvent, also when its numbers grow beyond the integers of CloudEvents, and its source and id name it
-// alone.
+// Parsing the output of MarshalJSON yields the same event, with the same ID, content type, data and metadata, so
+// importing an export into the same topic changes nothing. JSON data is embedded as its producer wrote it, without
+// surrounding whitespace, and is compacted only if it contains line breaks. Other data is preserved exactly, as text or
+// base64.
 //
-// How an event becomes a CloudEvent:
+// The output is a valid CloudEvent, even if a number exceeds the CloudEvents integer range, and its source and id
+// identify it uniquely.
 //
-//	key             subject; left out when empty
-//	id, type, time  the same; time is RFC 3339 in UTC with as many digits of the second as it needs
-//	source          source; an event without one gets "urn:gesta:unstated:" with its topic and key, among which its id is unique
+// # Mapping
+//
+//	key             subject; omitted if empty
+//	id, type, time  the same; time is RFC 3339 in UTC, with as many fractional digits as needed
+//	source          source; by default "urn:gesta:unstated:" with the topic and key, within which the ID is unique
 //	content type    datacontenttype
-//	data            data, when it is JSON, or text of a content type that is not JSON; else data_base64
-//	metadata        attributes of the same name; correlation_id is correlationid and causation_id is causationid; entries
-//	                whose names cannot be attributes travel together in gestametadata, a JSON object in a string
-//	schema version  gestaschemaversion, a number; like all numbers, text beyond 2147483647
-//	tags            gestatags, a JSON list in a string
+//	data            data for JSON, and for text of another content type; otherwise data_base64
+//	metadata        attributes of the same name, except correlationid for correlation_id and causationid for
+//	                causation_id; entries with invalid attribute names go in gestametadata, a JSON object in a string
+//	schema version  gestaschemaversion; like all numbers, it is a string above 2147483647
+//	tags            gestatags, a JSON array in a string
 //	topic, revision, offset, recorded time
-//	                gestatopic, gestarevision, gestaoffset, gestarecorded: written for readers, passed over by ParseJSON,
-//	                since a log gives its own
-//	begins, state   gestabegins: true where a stream begins above revision 1; gestastate: the state after the event, a JSON
-//	                object in a string, its data in base64; read by ParseRecorded alone, with gestarevision
+//	                gestatopic, gestarevision, gestaoffset, gestarecorded; ParseJSON ignores them, because the
+//	                destination log assigns its own
+//	begins, state   gestabegins is true if the stream starts above revision 1; gestastate is the state after the
+//	                event, a JSON object in a string with base64 data; only ParseRecorded reads them, with
+//	                gestarevision
 //
-// In the other direction an attribute that is not in this table becomes metadata of its name, as text. Which of them were integers or
-// booleans stands in the entry attribute_types, so that they are written as such again.
+// When parsing, any other attribute becomes a metadata entry with a string value. The entry attribute_types lists those
+// that were integers or booleans, so that they are written with the same types again.
 //
-// It does not know limits or the rules of names; the server checks those.
+// The package does not check limits or naming rules; the server does.
 package cloudevents
 
 import (
@@ -38,15 +42,15 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// unstated begins the source that stands for none.
+// unstated is the prefix of the placeholder source for events that have none.
 const unstated = "urn:gesta:unstated"
 
-// isUnstated reports whether a source stands for none: alone, or with the stream of the log that the event came from.
+// isUnstated reports whether source is the placeholder, with or without a stream suffix.
 func isUnstated(source string) bool {
 	return source == unstated || strings.HasPrefix(source, unstated+":")
 }
 
-// The attributes with a meaning of their own.
+// The reserved attributes.
 const (
 	attrSpecVersion   = "specversion"
 	attrID            = "id"
@@ -74,7 +78,7 @@ var reserved = []string{
 	attrBegins, attrState,
 }
 
-// attribute gives the attribute that carries a metadata entry; ok is false when none can.
+// attribute returns the attribute name for a metadata entry. ok is false if the entry cannot be an attribute.
 func attribute(name string) (attr string, ok bool) {
 	switch name {
 	case "correlation_id":
@@ -92,7 +96,7 @@ func attribute(name string) (attr string, ok bool) {
 	return name, !slices.Contains(reserved, name)
 }
 
-// metadataName is the other way around.
+// metadataName is the inverse of attribute.
 func metadataName(attr string) string {
 	switch attr {
 	case "correlationid":
@@ -103,5 +107,5 @@ func metadataName(attr string) string {
 	return attr
 }
 
-// isJSON reports whether a content type says that data is JSON; none says so by default.
+// isJSON reports whether a content type is JSON, which is the default.
 func isJSON(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }

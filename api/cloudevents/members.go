@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/api/jsonwalk"
 )
 
-// members gives each member of a valid JSON object with its value's bytes as they stand there, which encoding/json would only do
-// by way of a map, losing names that come twice.
+// members calls each for every member of a valid JSON object, with the raw bytes of its value. encoding/json would need
+// a map for this, which hides duplicate names.
 func members(line []byte, each func(name string, value []byte) error) error {
 	w, ok := jsonwalk.Object(bytes.TrimSpace(line))
 	if !ok {
@@ -21,7 +21,7 @@ func members(line []byte, each func(name string, value []byte) error) error {
 		}
 		if err := each(text, value); err != nil {
 			if !has(line, attrSpecVersion) {
-				return missing(attrSpecVersion) // it is something else altogether
+				return missing(attrSpecVersion) // not a CloudEvent at all
 			}
 			return err
 		}
@@ -29,7 +29,7 @@ func members(line []byte, each func(name string, value []byte) error) error {
 	return nil
 }
 
-// nameOf gives a name, which comes without quotes, its escapes decoded.
+// nameOf decodes the escapes in an unquoted member name.
 func nameOf(name []byte) (text string, err error) {
 	text = string(jsonwalk.UnquoteName(name))
 	if !utf8.ValidString(text) {
@@ -38,7 +38,7 @@ func nameOf(name []byte) (text string, err error) {
 	return text, nil
 }
 
-// has reports whether an object has a member of a plain name.
+// has reports whether an object has a member with the given unescaped name.
 func has(line []byte, name string) bool {
 	w, _ := jsonwalk.Object(bytes.TrimSpace(line))
 	for found, _, ok := w.Next(); ok; found, _, ok = w.Next() {

@@ -16,16 +16,16 @@ import (
 	"github.com/gesta-db/gesta/api/jsonwalk"
 )
 
-// ErrMalformed is what ParseJSON returns, wrapped with the attribute and what to do, for a line that is no CloudEvent 1.0.
+// ErrMalformed is wrapped by the errors for input that is not a valid CloudEvent 1.0.
 var ErrMalformed = errors.New("malformed CloudEvent")
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
 }
 
-// ParseJSON reads one CloudEvent 1.0 in JSON. It gives the subject as the stream's key, and the event; an event without id
-// has none (CloudEvents asks for one; what to derive it from is the caller's to decide). Nothing of line is kept.
-// The error wraps ErrMalformed.
+// ParseJSON parses one CloudEvent 1.0 in JSON, and returns its subject as the stream's key. Although CloudEvents
+// requires an id, a missing one is left empty for the caller to derive. The result shares no memory with line. Errors
+// wrap ErrMalformed.
 func ParseJSON(line []byte) (key string, e eventwire.Event, err error) {
 	p := parser{}
 	if err := p.parse(line); err != nil {
@@ -34,8 +34,8 @@ func ParseJSON(line []byte) (key string, e eventwire.Event, err error) {
 	return p.key, p.event, nil
 }
 
-// ParseRecorded is ParseJSON for lines that MarshalJSON wrote: it also gives what a history is brought in with, which are
-// State, and Begins with the Revision.
+// ParseRecorded is like ParseJSON, for lines written by MarshalJSON. It also returns the fields needed to import a
+// history: State, and Begins with its Revision.
 func ParseRecorded(line []byte) (eventwire.Recorded, error) {
 	p := parser{history: true}
 	if err := p.parse(line); err != nil {
@@ -60,15 +60,15 @@ func (p *parser) parse(line []byte) error {
 	return p.finish()
 }
 
-// parser gathers the attributes of one event.
+// parser collects the attributes of one event.
 type parser struct {
 	key   string
 	event eventwire.Event
 	seen  map[string]bool
-	data  []byte   // as it stands in the line; its meaning depends on the content type
-	typed []string // attributes that are no text
+	data  []byte   // raw JSON value; its interpretation depends on the content type
+	typed []string // names of attributes that are not strings
 
-	history  bool // the following are wanted
+	history  bool // whether to parse the fields below
 	begins   bool
 	revision uint64
 	state    *eventwire.State
@@ -79,7 +79,7 @@ func (p *parser) member(name string, value []byte) (err error) {
 		return malformed("duplicate attribute %s", name)
 	}
 	if string(value) == "null" && name != attrData {
-		return nil // an attribute that is not set
+		return nil // null means unset
 	}
 	p.seen[name] = true
 	switch name {
@@ -88,7 +88,7 @@ func (p *parser) member(name string, value []byte) (err error) {
 	case attrDataBase64:
 		p.event.Data, err = parseBase64(value)
 	case attrTopic, attrRevision, attrOffset, attrRecorded, attrBegins, attrState:
-		if p.history { // else they are another log's
+		if p.history { // otherwise ignore them, as they describe another log
 			err = p.past(name, value)
 		}
 	case attrSchemaVersion:
@@ -105,7 +105,7 @@ func (p *parser) member(name string, value []byte) (err error) {
 	return err
 }
 
-// past reads what only a history is brought in with.
+// historyAttribute parses an attribute that is used only when importing a history.
 func (p *parser) past(name string, value []byte) (err error) {
 	switch name {
 	case attrRevision:
@@ -147,7 +147,7 @@ func (p *parser) attribute(name string, value []byte) error {
 	return nil
 }
 
-// field gives where an attribute that is a string of the event goes; nil for any other.
+// field returns the destination of a string attribute, or nil if it has no field of its own.
 func (p *parser) field(attr string) *string {
 	switch attr {
 	case attrID:
@@ -197,7 +197,7 @@ func missing(name string) error {
 	return malformed("%s is missing: a line must be a CloudEvent 1.0 with specversion, source and type", name)
 }
 
-// finish checks what is required, and gives data its meaning.
+// finish checks the required attributes and decodes the data.
 func (p *parser) finish() error {
 	for _, name := range []string{attrSpecVersion, attrSource, attrType} {
 		if !p.seen[name] {
@@ -246,7 +246,7 @@ func parseBase64(value []byte) ([]byte, error) {
 	return data, nil
 }
 
-// parseWhole reads a number from 0 on, which may stand in a string.
+// parseUint parses an unsigned integer, which may be quoted.
 func parseWhole(name string, value []byte, bits int) (uint64, error) {
 	text, _, err := scalar(name, value)
 	if err != nil {
@@ -259,7 +259,7 @@ func parseWhole(name string, value []byte, bits int) (uint64, error) {
 	return v, nil
 }
 
-// inner reads JSON that stands in a string, or as it is.
+// parseEmbedded unmarshals JSON that is either embedded in a string or given directly.
 func inner(name string, value []byte, to any) error {
 	if value[0] == '"' {
 		var text string
@@ -274,7 +274,7 @@ func inner(name string, value []byte, to any) error {
 	return nil
 }
 
-// scalar gives the text of a string, number or boolean.
+// scalar returns the text of a string, number or boolean.
 func scalar(name string, value []byte) (text string, isString bool, err error) {
 	switch value[0] {
 	case '{', '[':

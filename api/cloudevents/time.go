@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ParseTime reads a time as RFC 3339 has it, with all that it lets applications write: small letters, a space or an underscore for the T,
-// and leap seconds, which become the second after them. The error goes on where a name ends.
+// ParseTime parses an RFC 3339 time, including its permitted variants: lowercase letters, a space or underscore instead
+// of T, and leap seconds, which map to the following second. The error text is meant to follow the name of the field.
 func ParseTime(text string) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
 		return t, nil

@@ -2,10 +2,10 @@ package cloudevents
 
 import "strconv"
 
-// Metadata is text, and attributes of CloudEvents may be integers and booleans. Those that CloudEvents defines are known by their names; of
-// the others the event remembers which were no text, in an entry of its metadata.
+// Metadata values are strings, but CloudEvents attributes can be integers and booleans. The types of standard
+// extensions are known by name. For other attributes, a metadata entry lists those that were not strings.
 
-// hasType reports whether a value is of the type that CloudEvents gives to an extension, where that is not text.
+// hasType reports whether attr is a standard integer or boolean extension and value has that type.
 func hasType(attr, value string) bool {
 	switch attr {
 	case "sampledrate", "severitynumber":
@@ -16,12 +16,12 @@ func hasType(attr, value string) bool {
 	return false
 }
 
-// isLiteral reports whether a value can stand without quotes.
+// isLiteral reports whether a value can be written without quotes.
 func isLiteral(value string) bool { return isInteger(value) || isBoolean(value) }
 
 func isBoolean(value string) bool { return value == "true" || value == "false" }
 
-// isInteger reports whether a value is an Integer of CloudEvents, which has 32 bits, as JSON writes it.
+// isInteger reports whether a value is a 32-bit CloudEvents Integer in canonical form.
 func isInteger(value string) bool {
 	n, err := strconv.ParseInt(value, 10, 32)
 	return err == nil && strconv.FormatInt(n, 10) == value

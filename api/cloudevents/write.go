@@ -16,13 +16,13 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// MarshalJSON gives the event as one line of JSON, without a line break at its end. It fails only for a time outside of the
-// years 0 to 9999, which no log has.
+// MarshalJSON encodes an event as one line of JSON, without a trailing newline. It fails only for a time outside the
+// years 0 to 9999, which no log contains.
 func MarshalJSON(r *eventwire.Recorded) ([]byte, error) {
 	return AppendJSON(make([]byte, 0, 512+len(r.Data)*4/3), r)
 }
 
-// AppendJSON is MarshalJSON that appends to dst.
+// AppendJSON is like MarshalJSON, but appends to dst.
 func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	dst = append(dst, `{"specversion":"1.0"`...)
 	dst = appendText(dst, attrID, r.ID)
@@ -46,7 +46,8 @@ func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	return append(appendData(dst, &r.Event), '}'), nil
 }
 
-// appendSource writes who states the event. Where nobody does, the event's id is unique among those of its stream.
+// appendSource writes the event's source. The placeholder for a missing source names the stream, within which the ID is
+// unique.
 func appendSource(dst []byte, r *eventwire.Recorded) []byte {
 	if r.Source != "" {
 		return appendText(dst, attrSource, r.Source)
@@ -59,7 +60,7 @@ func appendSource(dst []byte, r *eventwire.Recorded) []byte {
 	return append(dst, '"')
 }
 
-// appendEscaped writes a text as a part of a URI.
+// appendEscaped appends text with percent-encoding, for use in a URI.
 func appendEscaped(dst []byte, text string) []byte {
 	for i := range len(text) {
 		switch c := text[i]; {
@@ -72,7 +73,7 @@ func appendEscaped(dst []byte, text string) []byte {
 	return dst
 }
 
-// appendOwn writes what CloudEvents has no attribute for.
+// appendExtensions writes the schema version and tags, for which CloudEvents has no attributes.
 func appendOwn(dst []byte, e *eventwire.Event) []byte {
 	dst = appendNumber(dst, attrSchemaVersion, uint64(e.SchemaVersion))
 	if len(e.Tags) == 0 {
@@ -81,7 +82,7 @@ func appendOwn(dst []byte, e *eventwire.Event) []byte {
 	return appendText(dst, attrTags, string(appendList(nil, e.Tags)))
 }
 
-// appendList writes texts as a JSON list.
+// appendList writes strings as a JSON array.
 func appendList(dst []byte, all []string) []byte {
 	dst = append(dst, '[')
 	for i, text := range all {
@@ -93,10 +94,10 @@ func appendList(dst []byte, all []string) []byte {
 	return append(dst, ']')
 }
 
-// appendPlace writes where the log keeps the event.
+// appendLocation writes the attributes that describe the event's location in the log.
 func appendPlace(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	if r.Offset == 0 {
-		return dst, nil // it was not read from a log
+		return dst, nil // not read from a log
 	}
 	dst = appendText(dst, attrTopic, r.Topic)
 	dst = appendNumber(dst, attrRevision, r.Revision)
@@ -114,7 +115,7 @@ func appendPlace(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	return appendTime(dst, attrRecorded, r.RecordedTime)
 }
 
-// writtenState is the form of a state in its attribute.
+// writtenState is the JSON form of the gestastate attribute.
 type writtenState struct {
 	Type        string `json:"type,omitempty"`
 	Version     uint32 `json:"version,omitempty"`
@@ -131,7 +132,7 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	var others []byte
 	remembered, some := metadata[eventwire.AttributeTypes]
 	typed := strings.Fields(remembered)
-	var bare []string // of those, what the line shows
+	var bare []string // typed attributes that were written unquoted
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
 		value := metadata[name]
 		attr, ok := attribute(name)
@@ -149,7 +150,8 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 		}
 	}
 	slices.Sort(bare)
-	if some && (bare == nil || strings.Join(bare, " ") != remembered) { // somebody's own, which the line does not show
+	// parsing could not reconstruct this entry, so write it out
+	if some && (bare == nil || strings.Join(bare, " ") != remembered) {
 		others = appendQuoted(append(others, ','), eventwire.AttributeTypes)
 		others = appendQuoted(append(others, ':'), remembered)
 	}
@@ -160,7 +162,7 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	return appendText(dst, attrMetadata, string(append(others, '}')))
 }
 
-// appendData chooses the form of which ParseJSON makes the same data again.
+// appendData writes the data in a form from which ParseJSON recovers it.
 func appendData(dst []byte, e *eventwire.Event) []byte {
 	if len(e.Data) == 0 {
 		return dst
@@ -177,7 +179,7 @@ func appendData(dst []byte, e *eventwire.Event) []byte {
 	return append(dst, '"')
 }
 
-// isText tells whether data reads well as a string: UTF-8 without control characters other than those of text.
+// isText reports whether data is UTF-8 without control characters other than tabs and line breaks.
 func isText(data []byte) bool {
 	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(r rune) bool {
 		return r < ' ' && r != '\n' && r != '\r' && r != '\t'
@@ -192,7 +194,8 @@ func appendText(dst []byte, attr, value string) []byte {
 	return appendQuoted(appendName(dst, attr), value)
 }
 
-// appendNumber writes a number from 1. Integers of CloudEvents have 32 bits: what is larger is text.
+// appendNumber writes a numeric attribute unless it is 0. A value beyond the 32-bit CloudEvents Integer is written as a
+// string.
 func appendNumber(dst []byte, attr string, v uint64) []byte {
 	switch {
 	case v == 0:
@@ -207,14 +210,14 @@ func appendTime(dst []byte, attr string, t time.Time) ([]byte, error) {
 	if t.IsZero() {
 		return dst, nil
 	}
-	text, err := t.UTC().MarshalText() // RFC 3339, or an error when the year has not four digits
+	text, err := t.UTC().MarshalText() // RFC 3339; fails unless the year has four digits
 	if err != nil {
 		return nil, err
 	}
 	return appendText(dst, attr, string(text)), nil
 }
 
-// appendQuoted writes a JSON string, escaping only what JSON asks for. Bytes that are not UTF-8 become U+FFFD.
+// appendQuoted writes a JSON string with minimal escaping. Invalid UTF-8 becomes U+FFFD.
 func appendQuoted(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	for _, r := range s {

@@ -1,5 +1,5 @@
 package eventwire
 
-// Cluster is the name of the metadata by which a caller says which cluster it works with, and the reason with which a node of another one
-// refuses it.
+// Cluster is the gRPC metadata key with which a client names the cluster that it expects. It is also the "reason"
+// detail with which a node of another cluster rejects the call.
 const Cluster = "gesta-cluster"

@@ -8,23 +8,23 @@ import (
 	"unsafe"
 )
 
-// DecodeEvent sets e to the event that b encodes. It copies b once: e's strings and Data share that copy, so that keeping one
-// of them keeps the whole event, and nothing of e changes when b does. Metadata and Tags are nil when there are none.
-// The error wraps ErrMalformed; e is then without meaning.
+// DecodeEvent decodes b into e. It copies b once, and e's strings and Data share that copy, so retaining any of them
+// retains the whole event. Metadata and Tags are nil if empty. Errors wrap ErrMalformed and leave e undefined.
 func DecodeEvent(b []byte, e *Event) error { return AliasEvent(bytes.Clone(b), e) }
 
-// DecodeRecorded sets r to the recorded event that b encodes; it copies as DecodeEvent does. One allocation for an event
-// without metadata and tags.
+// DecodeRecorded decodes b into r, copying as DecodeEvent does. It allocates once for an event without metadata and
+// tags.
 func DecodeRecorded(b []byte, r *Recorded) error { return AliasRecorded(bytes.Clone(b), r) }
 
-// AliasEvent is DecodeEvent without the copy: e's strings and Data are parts of b, so b must never change again.
+// AliasEvent is like DecodeEvent, but does not copy. The strings and Data of e point into b, which must never be
+// modified afterwards.
 func AliasEvent(b []byte, e *Event) error {
 	*e = Event{}
 	return mergeEvent(b, 0, len(b), e)
 }
 
-// AliasRecorded is DecodeRecorded without the copy: r's strings and Data are parts of b, so b must never change again. It
-// does not allocate for an event without metadata and tags.
+// AliasRecorded is like DecodeRecorded, but does not copy. The strings and Data of r point into b, which must never be
+// modified afterwards. It does not allocate for an event without metadata and tags.
 func AliasRecorded(b []byte, r *Recorded) error {
 	*r = Recorded{RecordedTime: time.Unix(0, 0).UTC()}
 	for i := 0; i < len(b); {
@@ -40,7 +40,8 @@ func AliasRecorded(b []byte, r *Recorded) error {
 	return nil
 }
 
-// mergeRecorded reads the value at b[i:] of the field that tag names; -1 when it is malformed.
+// mergeRecorded decodes the value at b[i:] of the field with the given tag. It returns the next index, or -1 if the
+// value is malformed.
 func mergeRecorded(b []byte, i int, tag uint64, r *Recorded) (next int) {
 	switch tag {
 	case tagEvent:
@@ -82,7 +83,7 @@ func mergeRecorded(b []byte, i int, tag uint64, r *Recorded) (next int) {
 	return next
 }
 
-// mergeState reads the state at b[i:], up to the end of b; -1 when it is malformed.
+// mergeState decodes the state in b[i:]. It returns the next index, or -1 if the state is malformed.
 func mergeState(b []byte, i int, s *State) (next int) {
 	for i >= 0 && i < len(b) {
 		tag, at := varint(b, i)
@@ -107,7 +108,7 @@ func mergeState(b []byte, i int, s *State) (next int) {
 	return i
 }
 
-// mergeEvent adds the fields in b[i:end] to e: a field that comes twice counts the last time, as protobuf says.
+// mergeEvent merges the fields in b[i:end] into e. As in Protobuf, the last value of a duplicate field wins.
 func mergeEvent(b []byte, i, end int, e *Event) error {
 	b = b[:end]
 	for i < end {
@@ -123,7 +124,8 @@ func mergeEvent(b []byte, i, end int, e *Event) error {
 	return nil
 }
 
-// mergeField reads the value at b[i:] of the field that tag names; -1 when it is malformed.
+// mergeField decodes the value at b[i:] of the field with the given tag. It returns the next index, or -1 if the value
+// is malformed.
 func mergeField(b []byte, i int, tag uint64, e *Event) (next int) {
 	switch tag {
 	case tagID:
@@ -159,7 +161,7 @@ func mergeField(b []byte, i int, tag uint64, e *Event) (next int) {
 	return next
 }
 
-// text reads a string that is part of b.
+// text decodes a string that points into b.
 func text(b []byte, i int) (s string, next int) {
 	from, to := span(b, i)
 	if to <= from {
@@ -168,8 +170,8 @@ func text(b []byte, i int) (s string, next int) {
 	if !utf8.Valid(b[from:to]) {
 		return "", -1
 	}
-	// The caller owns b and has promised that these bytes never change: DecodeEvent's own copy, or AliasEvent's caller. The
-	// spans of the strings and of Data never overlap, so writing to Data changes no string.
+	// These bytes never change: b is either DecodeEvent's private copy or guaranteed by the caller of AliasEvent.
+	// Strings and Data never overlap, so writing to Data cannot change a string.
 	return unsafe.String(&b[from], to-from), to
 }
 

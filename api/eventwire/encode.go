@@ -32,7 +32,7 @@ func AppendEvent(dst []byte, e *Event) []byte {
 	return dst
 }
 
-// SizeEvent gives the length of e's canonical encoding in bytes.
+// SizeEvent returns the length of e's canonical encoding in bytes.
 func SizeEvent(e *Event) int {
 	n := sizeString(e.ID) + sizeString(e.Type) + sizeString(e.ContentType) + sizeString(e.Source)
 	if e.SchemaVersion != 0 {
@@ -53,8 +53,9 @@ func SizeEvent(e *Event) int {
 	return n
 }
 
-// AppendRecorded appends the canonical encoding of a recorded event to dst. The event is given as its canonical encoding and
-// copied as it is; recorded is in nanoseconds since 1970 UTC. It allocates only to grow dst; SizeRecorded tells by how much.
+// AppendRecorded appends the canonical encoding of a recorded event to dst. event is the canonical encoding of the
+// inner event and is copied as is. recorded is in Unix nanoseconds. It allocates only to grow dst, by the size that
+// SizeRecorded returns.
 func AppendRecorded(dst, event []byte, offset, revision uint64, topic, key []byte, recorded int64) []byte {
 	dst = binary.AppendUvarint(append(dst, tagEvent), uint64(len(event)))
 	dst = append(dst, event...)
@@ -76,10 +77,10 @@ func AppendRecorded(dst, event []byte, offset, revision uint64, topic, key []byt
 	return dst
 }
 
-// AppendBegins appends to the encoding of a recorded event that its stream begins with it.
+// AppendBegins marks an encoded recorded event as the first of its stream.
 func AppendBegins(recorded []byte) []byte { return append(recorded, tagBegins, 1) }
 
-// AppendState appends to the encoding of a recorded event the state after it.
+// AppendState adds the state after the event to an encoded recorded event.
 func AppendState(recorded []byte, s *State) []byte {
 	size := sizeString(s.Type) + sizeString(s.ContentType)
 	if s.Version != 0 {
@@ -100,7 +101,7 @@ func AppendState(recorded []byte, s *State) []byte {
 	return dst
 }
 
-// SizeRecorded gives the length of what AppendRecorded writes, in bytes, from the lengths of the event, topic and key.
+// SizeRecorded returns the number of bytes that AppendRecorded writes, given the lengths of the event, topic and key.
 func SizeRecorded(event int, offset, revision uint64, topic, key int, recorded int64) int {
 	n := 1 + sizeSpan(event)
 	if offset != 0 {
@@ -129,7 +130,7 @@ func appendString(dst []byte, tag byte, s string) []byte {
 }
 
 func appendTime(dst []byte, t time.Time) []byte {
-	dst = append(dst, tagTime, byte(sizeTime(t))) // at most 17: the length is one byte
+	dst = append(dst, tagTime, byte(sizeTime(t))) // at most 17, so the length fits in one byte
 	if s := t.Unix(); s != 0 {
 		dst = binary.AppendUvarint(append(dst, tagSeconds), uint64(s))
 	}
@@ -140,7 +141,7 @@ func appendTime(dst []byte, t time.Time) []byte {
 }
 
 func appendMetadata(dst []byte, metadata map[string]string) []byte {
-	var room [64]string // on the stack: the default limit on entries
+	var room [64]string // stack-allocated, sized for the default limit on entries
 	names := room[:0]
 	for name := range metadata {
 		names = append(names, name)
@@ -172,7 +173,7 @@ func sizeString(s string) int {
 	return 1 + sizeSpan(len(s))
 }
 
-// sizeSpan is n bytes with their length before them.
+// sizeSpan returns the size of n bytes with their length prefix.
 func sizeSpan(n int) int { return sizeVarint(uint64(n)) + n }
 
 func sizeVarint(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }

@@ -1,15 +1,14 @@
-// Package eventwire is the hot codec of events: it reads and writes gesta.v1.Event and gesta.v1.RecordedEvent without the
-// generated code, several times faster and with one allocation or none.
+// Package eventwire is the hand-written codec for gesta.v1.Event and gesta.v1.RecordedEvent. It is several times faster
+// than the generated code, and typically allocates once or not at all.
 //
-// What it promises. What it writes is byte for byte the deterministic protobuf encoding of the generated messages: fields in
-// ascending order, default values left out, map entries sorted by key. What it reads is what the generated code reads: any
-// valid encoding, in any order, unknown fields skipped; an encoding the generated code refuses is refused here
-// (ErrMalformed). Fuzz tests hold both against the generated code.
+// Its output is identical to the deterministic Protobuf encoding of the generated messages: fields in ascending order,
+// default values omitted, and map entries sorted by key. It accepts the same input as the generated code, with fields
+// in any order and unknown fields skipped, and returns ErrMalformed for the rest. Fuzz tests compare both directions
+// with the generated code.
 //
-// What it does not know: limits, names that are required, or anything about a commit; the server checks those. The
-// functions do not check that the strings they write are valid UTF-8; the server refuses those that are not.
+// It does not check limits, required fields, or that the strings it writes are valid UTF-8; the server does.
 //
-// Nothing here keeps state; everything may be used by many goroutines at once.
+// The package has no state and is safe for concurrent use.
 package eventwire
 
 import (
@@ -17,52 +16,55 @@ import (
 	"time"
 )
 
-// ErrMalformed is what every decoder returns, wrapped with the place, for bytes that are no valid encoding.
+// ErrMalformed is wrapped, with the byte offset, by the errors for invalid encodings.
 var ErrMalformed = errors.New("malformed event encoding")
 
-// Event is a fact as its producer states it (gesta.v1.Event).
+// Event is an event as submitted by its producer (gesta.v1.Event).
 type Event struct {
-	// ID is unique within its stream; empty asks the server for one.
+	// ID is unique within the event's stream. If it is empty, one is assigned.
 	ID string
-	// Type says what happened, for instance OrderPlaced.
+	// Type is the event type, for example OrderPlaced.
 	Type string
-	// SchemaVersion is the version of the type's schema; 0: not versioned.
+	// SchemaVersion is the version of the type's schema, or 0 if it is not versioned.
 	SchemaVersion uint32
-	// ContentType is the media type of Data; empty: application/json when Data is JSON, else application/octet-stream.
+	// ContentType is the media type of Data. The default is application/json if Data is JSON, and
+	// application/octet-stream otherwise.
 	ContentType string
 	Data        []byte
-	// Time is when it happened, as the producer says, to the nanosecond; the zero time means not said.
+	// Time is when the event occurred according to its producer, with nanosecond precision. It is optional.
 	Time time.Time
-	// Source is a URI reference that says who states it.
+	// Source is a URI reference that identifies the producer.
 	Source string
-	// Metadata carries what is about the event; standard names: correlation_id, causation_id, actor, traceparent.
+	// Metadata holds additional information about the event. The standard names are correlation_id, causation_id, actor
+	// and traceparent.
 	Metadata map[string]string
 	Tags     []string
 }
 
-// Recorded is a fact as the log keeps it (gesta.v1.RecordedEvent).
+// Recorded is an event as stored in the log (gesta.v1.RecordedEvent).
 type Recorded struct {
 	Event
-	// Offset is the event's place in its shard, from 1.
+	// Offset is the event's number in its shard, starting at 1.
 	Offset uint64
-	// Revision is the event's place in its stream, from 1.
+	// Revision is the event's number in its stream, starting at 1.
 	Revision uint64
 	Topic    string
 	Key      string
-	// RecordedTime is when the log recorded it, in UTC to the nanosecond.
+	// RecordedTime is when the event was stored, in UTC with nanosecond precision.
 	RecordedTime time.Time
-	// Begins: the stream begins with this event, although Revision is above 1.
+	// Begins is true if this is the first event of its stream although Revision is above 1.
 	Begins bool
-	// State is what the event's commit carried as the state after it; nil unless a read asks for it and there is one.
+	// State is the snapshot that was stored with the event. It is nil unless the read requested states and there is
+	// one.
 	State *State
 }
 
-// State is what a stream's events amount to, in the words of who wrote it (gesta.v1.CarriedState).
+// State is a snapshot of a stream's state, as encoded by its writer (gesta.v1.CarriedState).
 type State struct {
-	// Type is any name, for Protobuf the message's full name; Version that of its schema.
+	// Type is the name of the state's type (for Protobuf, the full message name), and Version is its schema version.
 	Type    string
 	Version uint32
-	// ContentType is a media type; empty: JSON.
+	// ContentType is the media type of Data. The default is JSON.
 	ContentType string
 	Data        []byte
 }
@@ -93,7 +95,7 @@ const (
 	tagStateContentType = 3<<3 | 2
 	tagStateData        = 4<<3 | 2
 
-	// Of google.protobuf.Timestamp and of a map's entry.
+	// Tags of google.protobuf.Timestamp and of a map entry.
 	tagSeconds = 1 << 3
 	tagNanos   = 2 << 3
 	tagName    = 1<<3 | 2

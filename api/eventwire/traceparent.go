@@ -2,19 +2,19 @@ package eventwire
 
 import "strings"
 
-// Traceparent is the name of the metadata that says in which trace an event was caused: a W3C traceparent.
+// Traceparent is the metadata key for the W3C traceparent of the trace that produced an event.
 const Traceparent = "traceparent"
 
-// AttributeTypes is the name of the metadata that lists, with spaces between them, which attributes of a CloudEvent were integers or
-// booleans: metadata is text.
+// AttributeTypes is the metadata key for a space-separated list of the CloudEvents attributes that were integers or
+// booleans. It is needed because metadata values are strings.
 const AttributeTypes = "attribute_types"
 
 // TraceparentSize is the length of a traceparent: version-trace-span-flags, as in
 // 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01.
 const TraceparentSize = 55
 
-// CheckTraceparent gives a caller's traceparent as it is kept with an event, or "" when it is none: the standard says to go on
-// as if it were not there. Of a version after 00 the fields of 00 are kept, in that version.
+// CheckTraceparent returns the normalized form of a traceparent, or "" if it is invalid, in which case the W3C standard
+// says to ignore it. A later version is truncated to version 00.
 func CheckTraceparent(s string) string {
 	s = strings.TrimSpace(s)
 	if len(s) < TraceparentSize || s[2] != '-' || s[35] != '-' || s[52] != '-' {

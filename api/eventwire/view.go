@@ -2,24 +2,24 @@ package eventwire
 
 import "encoding/binary"
 
-// View is a recorded event's parts where they lie in its encoding: nothing is copied, so it is valid as long as the bytes are.
+// View holds the fields of an encoded recorded event without copying them. It is valid as long as the encoding is.
 type View struct {
-	// Event is the encoding of the gesta.v1.Event; ID and Type are parts of it.
+	// Event is the encoded gesta.v1.Event. ID and Type point into it.
 	Event, ID, Type  []byte
 	Topic, Key       []byte
 	Offset, Revision uint64
-	// Recorded is in nanoseconds since 1970 UTC.
+	// Recorded is the recorded time in Unix nanoseconds.
 	Recorded int64
-	// Begins: the stream begins with this event, although Revision is above 1.
+	// Begins is true if this is the first event of its stream although Revision is above 1.
 	Begins bool
-	// JSON, which ViewRecorded leaves nil, gives the event's data as JSON where they are of another form; nil: they are not.
-	// An empty, non-nil result means that the data is too large to convert.
+	// JSON optionally converts the event's data to JSON, and returns nil if no conversion applies. An empty, non-nil
+	// result means that the data is too large to convert. ViewRecorded leaves JSON nil.
 	JSON func(*View) []byte
 }
 
-// ViewRecorded sets v to the parts of the recorded event that b encodes. It is for encodings this package wrote, as the log
-// keeps them: fields must ascend, none twice (unknown ones are skipped), and of the event only id and type are looked at.
-// The error wraps ErrMalformed. It does not allocate.
+// ViewRecorded sets v to the fields of the recorded event in b, without allocating. It requires the canonical encoding
+// that the log stores: ascending fields without duplicates. It skips unknown fields, and parses only the ID and type of
+// the inner event. Errors wrap ErrMalformed.
 func ViewRecorded(b []byte, v *View) error {
 	*v = View{}
 	last := uint64(0)
@@ -67,8 +67,8 @@ func viewField(b []byte, i int, tag uint64, v *View) (next int) {
 	return next
 }
 
-// ViewEvent gives the id and type of an event in the canonical encoding, where they lie in b; the rest is not looked at.
-// The error wraps ErrMalformed.
+// ViewEvent returns the ID and type of a canonically encoded event, as slices of b. It ignores the other fields. Errors
+// wrap ErrMalformed.
 func ViewEvent(b []byte) (id, typ []byte, err error) {
 	i := 0
 	if i < len(b) && b[i] == tagID {
@@ -84,7 +84,7 @@ func ViewEvent(b []byte) (id, typ []byte, err error) {
 	return id, typ, nil
 }
 
-// ViewVersion gives the schema version of an event in the canonical encoding; 0 also where the encoding is broken.
+// ViewVersion returns the schema version of a canonically encoded event, or 0 if the encoding is malformed.
 func ViewVersion(b []byte) uint32 {
 	for i := 0; i >= 0 && i < len(b); {
 		tag, next := varint(b, i)
@@ -100,8 +100,8 @@ func ViewVersion(b []byte) uint32 {
 	return 0
 }
 
-// ViewPayload gives the schema version, content type and data of an event in the canonical encoding, where they lie in b; nothing where the
-// encoding is broken.
+// ViewPayload returns the schema version, content type and data of a canonically encoded event. The slices point into
+// b. Fields after a malformed one are returned as zero values.
 func ViewPayload(b []byte) (version uint32, contentType, data []byte) {
 	for i := 0; i >= 0 && i < len(b); {
 		tag, next := varint(b, i)
@@ -123,7 +123,7 @@ func ViewPayload(b []byte) (version uint32, contentType, data []byte) {
 	return version, contentType, data
 }
 
-// Tags walks the tags of an encoded event.
+// Tags is an iterator over the tags of an encoded event.
 type Tags struct {
 	b   []byte
 	at  int
@@ -131,10 +131,10 @@ type Tags struct {
 	bad bool
 }
 
-// WalkTags begins before the first tag of an event in the canonical encoding (View.Event). It does not allocate.
+// WalkTags returns an iterator over the tags of a canonically encoded event (View.Event). It does not allocate.
 func WalkTags(event []byte) Tags { return Tags{b: event} }
 
-// Next moves to the next tag; false at the end, or where the encoding is broken (see Err).
+// Next advances to the next tag. It returns false at the end, or if the encoding is malformed (see Err).
 func (t *Tags) Next() bool {
 	for t.at < len(t.b) && !t.bad {
 		tag, next := varint(t.b, t.at)
@@ -155,10 +155,10 @@ func (t *Tags) Next() bool {
 	return false
 }
 
-// Tag is the tag moved to, where it lies in the event's encoding.
+// Tag returns the current tag, as a slice of the event's encoding.
 func (t *Tags) Tag() []byte { return t.tag }
 
-// Err wraps ErrMalformed when the walk ended before the event did.
+// Err returns an error that wraps ErrMalformed if the iteration stopped early, and nil otherwise.
 func (t *Tags) Err() error {
 	if t.bad {
 		return malformed("a field of an event", t.at)
@@ -166,7 +166,7 @@ func (t *Tags) Err() error {
 	return nil
 }
 
-// part gives the bytes whose length is at b[i:].
+// part returns the length-prefixed bytes at b[i:].
 func part(b []byte, i int) (p []byte, next int) {
 	from, to := span(b, i)
 	if to < 0 {

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// varint reads the varint at b[i:]; next is where it ends, or -1 when it is cut off or too long.
+// varint decodes the varint at b[i:]. next is the index after it, or -1 if it is truncated or too long.
 func varint(b []byte, i int) (v uint64, next int) {
 	if i < len(b) && b[i] < 0x80 {
 		return uint64(b[i]), i + 1
@@ -23,7 +23,7 @@ func longVarint(b []byte, i int) (uint64, int) {
 	return v, i + n
 }
 
-// span reads the length at b[i:] and gives the bounds of the bytes that follow it; to is -1 when they are cut off.
+// span returns the bounds of the length-prefixed bytes at b[i:]. to is -1 if they are truncated.
 func span(b []byte, i int) (from, to int) {
 	if i < len(b) && b[i] < 0x80 {
 		if to = i + 1 + int(b[i]); to > len(b) {
@@ -38,7 +38,7 @@ func span(b []byte, i int) (from, to int) {
 	return from, from + int(n)
 }
 
-// skip passes over the value of an unknown field, or of a known one with another wire type, as the generated code does.
+// skip skips the value of an unknown field, or of a known field with the wrong wire type, as the generated code does.
 func skip(b []byte, i int, tag uint64) (next int) {
 	if number := tag >> 3; number < uint64(protowire.MinValidNumber) || number > uint64(protowire.MaxValidNumber) || i > len(b) {
 		return -1

@@ -1,8 +1,9 @@
-// Package handling has what a node and a handler in the same process say to each other: gesta.v1.Runtime in Go values.
+// Package handling defines the handler protocol (gesta.v1.Runtime) as Go values, for a node and a handler in the same
+// process.
 //
-// A program has no use for it: package client makes handlers of entities, package gesta brings them together with a node. The
-// messages mean what those of runtime.proto mean, where more is said of them. What is handed over belongs to the receiver, and is
-// not changed by the sender any more; texts and data may share memory with each other.
+// Applications do not use it directly. Package client turns entities into handlers, and package gesta connects them to
+// a node. runtime.proto documents the messages in detail. A message belongs to its receiver once it is passed, and the
+// sender must not modify it. Its strings and byte slices may share memory.
 package handling
 
 import (
@@ -10,133 +11,135 @@ import (
 	"time"
 )
 
-// Link is a handler's side of an attachment. Receive is called by one goroutine at a time, the others by any.
+// Link is the handler's side of an attachment. Calls of Receive must be serialized; the other methods are safe for
+// concurrent use.
 type Link interface {
-	// Receive waits for what there is to do, and puts it into the frame, whose slices it uses again. io.EOF: nothing more comes; another
-	// error tells why nothing does.
+	// Receive waits for work and stores it in f, reusing its slices. It returns io.EOF after a normal end, and another
+	// error if the attachment failed.
 	Receive(f *Frame) error
-	// Results gives results, and takes so many more commands than before.
+	// Results submits results and grants credit for that many more commands.
 	Results(rs []*Result, credit int)
-	// Drain asks for no more tasks, and to be told behind the last one.
+	// Drain asks the node to stop sending tasks, and to confirm this after the last one.
 	Drain(reason string)
-	// Detach ends the attachment: what is in hand goes to others. Receive ends.
+	// Detach ends the attachment and unblocks Receive. Tasks in flight are reassigned to other handlers.
 	Detach(reason string)
 }
 
-// Frame is what a handler is given at once.
+// Frame is a batch of messages for a handler.
 type Frame struct {
 	Evicts []Evict
 	Tasks  []*Task
 	Faults []Fault
-	// Drain asks the handler to finish and go, and says why; empty: it does not.
+	// Drain, if not empty, is the reason why the handler should finish its tasks and detach.
 	Drain string
 }
 
-// Empty tells that there is nothing in it.
+// Empty reports whether the frame has no content.
 func (f *Frame) Empty() bool {
 	return len(f.Evicts) == 0 && len(f.Tasks) == 0 && len(f.Faults) == 0 && f.Drain == ""
 }
 
-// Evict tells a handler to forget a session.
+// Evict instructs a handler to discard a session.
 type Evict struct {
 	Kind, Key string
 	Session   uint64
 }
 
-// Fault is what was wrong with a result.
+// Fault describes an invalid result.
 type Fault struct {
 	TaskID    uint64
 	Kind, Key string
 	Err       error
 }
 
-// Task is what a handler is asked to do.
+// Task is a unit of work for one entity: events to fold, followed by commands to decide or a request for the state.
 type Task struct {
 	ID        uint64
 	Kind, Key string
 	Session   uint64
 	Revision  uint64
 	Base      Base
-	// Carried is the state to begin with, at CarriedAt; nil: none.
+	// Carried is the snapshot to start from, or nil. CarriedAt is its revision.
 	Carried   *State
 	CarriedAt uint64
-	// Events are encodings of gesta.v1.RecordedEvent.
+	// Events are encoded gesta.v1.RecordedEvent messages.
 	Events [][]byte
 	More   bool
-	// Follows tells that the task began in an earlier frame.
+	// Follows is true for the second and later parts of a multipart task.
 	Follows   bool
 	Commands  []*Command
 	StateAt   uint64
 	WantState bool
-	// EveryState asks for the state after each event that is decided.
+	// EveryState requests the state after each decided event.
 	EveryState bool
 }
 
-// Base is what a task builds on; the values are those of gesta.v1.TaskBase.
+// Base describes the state from which a task starts. The values are those of gesta.v1.TaskBase.
 type Base uint8
 
-// The bases.
+// Hot uses the cached session, Warm first adds events to it, and Cold starts a new session.
 const (
 	Hot Base = iota + 1
 	Warm
 	Cold
 )
 
-// Command is what a handler is told of a call.
+// Command is a command as presented to a handler.
 type Command struct {
 	ID      string
 	Name    string
 	Payload *Payload
-	// Metadata are sorted by their names, no name twice.
+	// Metadata is sorted by name and has no duplicate names.
 	Metadata    []Pair
 	ReturnState bool
-	Received    int64 // nanoseconds since 1970
-	// Deadline is when the caller stops waiting, in nanoseconds since 1970; 0: it is not known.
+	Received    int64 // Unix nanoseconds
+	// Deadline is when the caller stops waiting, in Unix nanoseconds, or 0 if unknown.
 	Deadline int64
-	// Aside is what the caller's door tells a handler in this process beside the command.
+	// Aside is opaque request context that the receiving server passes to an in-process handler.
 	Aside []byte
 }
 
-// Pair is an entry of metadata.
+// Pair is a metadata entry.
 type Pair struct{ Name, Value string }
 
-// Payload is data in the words of the user, with its media type and the name of its type.
+// Payload is application data, with its media type and type name.
 type Payload struct {
 	ContentType, Type string
 	Data              []byte
 }
 
-// State is what an entity's events amount to, as its handler wrote it. Type is the state's, Version that of its schema.
+// State is an entity's state, as encoded by its handler. Version is the schema version of the state's type.
 type State struct {
 	Version uint32
 	Payload
 }
 
-// Result is what a handler answers to a task.
+// Result is a handler's response to a task.
 type Result struct {
 	TaskID    uint64
 	Decisions []Decision
 	Kept      bool
 	Revision  uint64
-	// State is the state that was wanted, StateRevision that of the event after which it is.
+	// State is the requested state, and StateRevision is its revision.
 	State         *State
 	StateRevision uint64
 	Missing       bool
-	// Failed tells that the task as a whole failed, for the reason in Failure.
+	// Failed is true if the whole task failed. Failure gives the reason.
 	Failed  bool
 	Failure string
-	// Err is, with Failed, an error with a code that callers get in place of Failure; nil: there is none.
+	// Err optionally accompanies Failed. It is a coded error that callers receive instead of Failure.
 	Err error
-	// Lost reports, with Failed, that the handler broke off or hung while it had the task. It is asked again, but not for ever.
+	// Lost accompanies Failed if the handler crashed or hung during the task. The task is retried a limited number of
+	// times.
 	Lost bool
-	// Away tells, with Failed, that the handler was not there to decide: the same may succeed later.
+	// Away accompanies Failed if the handler was unavailable, so a retry may succeed.
 	Away bool
 }
 
-// Verdict is what kind of decision one is.
+// Verdict classifies a decision.
 type Verdict uint8
 
-// The verdicts. The zero value is none of them: a decision without an outcome is a fault.
+// The verdicts. The zero value is invalid, and a decision that has it is a fault.
 const (
 	Accepted Verdict = iota + 1
 	Rejected
@@ -144,7 +147,7 @@ const (
 	Failed
 )
 
-// String tells of a verdict, for messages.
+// String returns the verdict's name, for use in messages.
 func (v Verdict) String() string {
 	switch v {
 	case Accepted:
@@ -159,20 +162,20 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("verdict %d", uint8(v))
 }
 
-// Decision is what came of a command.
+// Decision is a handler's response to one command.
 type Decision struct {
 	Verdict Verdict
-	// Events are encodings of gesta.v1.Event.
+	// Events are encoded gesta.v1.Event messages.
 	Events [][]byte
 	Reply  *Payload
-	// State is the state afterwards, StateRevision that of its event.
+	// State is the state after the decision, and StateRevision is its revision.
 	State         *State
 	StateRevision uint64
-	// EarlierStates are those after the events before the last, one for each, or none.
+	// EarlierStates is empty, or has the state after each event but the last.
 	EarlierStates []State
 	Delete        bool
 	Actions       int
-	// Code, Message and Details are those of a rejection; Message also of a retry or failure.
+	// Code, Message and Details describe a rejection. Message also describes a retry or a failure.
 	Code, Message string
 	Details       map[string]string
 	After         time.Duration

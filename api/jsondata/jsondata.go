@@ -1,12 +1,12 @@
-// Package jsondata reads data that is meant as JSON as people save and send it, and says what data is when nobody has said so.
+// Package jsondata normalizes JSON input and detects the content type of unlabeled data.
 //
-// What it promises. JSON is JSON whatever its file looks like: with a byte-order mark, in UTF-16 (which its mark tells), with blanks
-// and line breaks around and inside. What comes out is UTF-8 without a mark, and otherwise the bytes that came in: nothing is
-// reformatted. Bytes that are not text in the encoding that they claim are refused, and never replaced.
+// It accepts JSON with a byte order mark, in UTF-16 (identified by its mark), and with any whitespace. The output is
+// UTF-8 without a mark, and is otherwise not reformatted. Bytes that are invalid in their encoding are rejected, never
+// replaced.
 //
-// Errors are texts that go on where a name ends: "is not valid UTF-8: …" comes after "the data", or the name of a file.
+// Error texts such as "is not valid UTF-8: …" are meant to follow a subject, for example "the data" or a file name.
 //
-// It does not know where data comes from, its limits, or events.
+// The package does not enforce size limits.
 package jsondata
 
 import (
@@ -19,14 +19,14 @@ import (
 	"unicode/utf8"
 )
 
-// The content types that Classify gives to data that has none.
+// The content types that Classify assigns to unlabeled data.
 const (
 	TypeJSON  = "application/json"
 	TypeText  = "text/plain"
 	TypeBytes = "application/octet-stream"
 )
 
-// IsType reports whether a content type says that data is JSON. An empty one says nothing.
+// IsType reports whether a content type denotes JSON. It returns false for the empty string.
 func IsType(contentType string) bool {
 	media := mediaType(contentType)
 	return media == TypeJSON || media == "text/json" || strings.HasSuffix(media, "+json")
@@ -37,7 +37,7 @@ func mediaType(contentType string) string {
 	return strings.ToLower(strings.TrimSpace(media))
 }
 
-// Parse gives a JSON document in UTF-8 without a byte-order mark, or says why data is none.
+// Parse validates a JSON document and returns it in UTF-8 without a byte order mark.
 func Parse(data []byte) ([]byte, error) {
 	text, err := Text(data)
 	if err != nil {
@@ -49,9 +49,9 @@ func Parse(data []byte) ([]byte, error) {
 	return text, nil
 }
 
-// Classify gives data as it is to be kept, and its content type. The one that was declared decides: data that is declared to be JSON
-// must be JSON, and text must be text in its charset. With none, data that is JSON, or whose first character that is not blank
-// is { or [, is meant as JSON; other text is text, and anything else bytes. Without data there is no type to be found.
+// Classify returns the data to store and its content type. A declared type is authoritative: JSON must be valid, and
+// text must match its charset. Without one, data is treated as JSON if it is valid JSON or its first non-whitespace
+// character is { or [. Other text is text/plain, and anything else is binary. Empty data gets no content type.
 func Classify(data []byte, declared string) (kept []byte, contentType string, err error) {
 	switch {
 	case IsType(declared):
@@ -75,13 +75,13 @@ func Classify(data []byte, declared string) (kept []byte, contentType string, er
 	case err != nil:
 		return data, TypeBytes, nil
 	case utf8.Valid(data):
-		return data, TypeText, nil // a mark is a character of the text
+		return data, TypeText, nil // plain text keeps its byte order mark
 	}
 	return text, TypeText, nil
 }
 
-// isUnicode reports whether a content type is that of a text in UTF-8: one that names no other charset, and is no format whose
-// documents name theirs inside.
+// isUnicode reports whether a content type denotes UTF-8 text. It excludes other charsets, and formats whose documents
+// declare their own.
 func isUnicode(contentType string) bool {
 	media, parameters, _ := mime.ParseMediaType(contentType)
 	switch media {
@@ -92,7 +92,7 @@ func isUnicode(contentType string) bool {
 	return strings.HasPrefix(media, "text/") && (charset == "" || charset == "utf-8" || charset == "us-ascii")
 }
 
-// beginsLikeJSON looks at the first character that is not blank, in whatever encoding.
+// beginsLikeJSON reports whether the first non-whitespace character is { or [, in any supported encoding.
 func beginsLikeJSON(data []byte) bool {
 	for _, mark := range [][]byte{markUTF8, markLittle, markBig} {
 		data = bytes.TrimPrefix(data, mark)
@@ -101,7 +101,7 @@ func beginsLikeJSON(data []byte) bool {
 	return len(data) > 0 && (data[0] == '{' || data[0] == '[')
 }
 
-// invalidJSON says where text stops being JSON.
+// invalidJSON returns an error that locates the syntax error in text.
 func invalidJSON(text []byte) error {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return errors.New("is not valid JSON: it is empty")

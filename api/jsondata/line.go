@@ -6,11 +6,11 @@ import (
 	"unicode/utf8"
 )
 
-// Value gives a JSON document as it can stand among other JSON: without the blanks around it, and without a byte-order mark. It is
-// nil when data is no JSON.
+// Value returns a JSON document in a form that can be embedded in other JSON, without surrounding whitespace or a byte
+// order mark. It returns nil if data is not JSON.
 func Value(data []byte) []byte {
 	if !utf8.Valid(data) || !json.Valid(data) {
-		text, err := Parse(data) // with a mark, or in UTF-16
+		text, err := Parse(data) // handles a byte order mark and UTF-16
 		if err != nil {
 			return nil
 		}
@@ -19,8 +19,8 @@ func Value(data []byte) []byte {
 	return bytes.TrimSpace(data)
 }
 
-// AppendLine writes a JSON document as a value in a line of JSON: as Value gives it when that is possible, without any blanks when it
-// has line breaks inside. It reports whether data is JSON; when it is not, dst is unchanged.
+// AppendLine appends a JSON document as a single-line value. It uses the result of Value, compacted if it contains line
+// breaks. If data is not JSON, it returns dst unchanged and false.
 func AppendLine(dst, data []byte) ([]byte, bool) {
 	value := Value(data)
 	if value == nil || !bytes.ContainsAny(value, "\r\n") {
@@ -31,8 +31,8 @@ func AppendLine(dst, data []byte) ([]byte, bool) {
 	return line.Bytes(), err == nil
 }
 
-// Same reports whether two documents are the same but for blanks between their parts, byte-order marks and encodings. What is not JSON
-// is the same as nothing.
+// Same reports whether two JSON documents are equal apart from insignificant whitespace, byte order marks and encoding.
+// It returns false if either is not JSON.
 func Same(a, b []byte) bool {
 	x, okX := compact(a)
 	y, okY := compact(b)

@@ -9,15 +9,15 @@ import (
 	"unicode/utf8"
 )
 
-// The byte-order marks by which an encoding is known.
+// The byte order marks that identify an encoding.
 var (
 	markUTF8   = []byte("\xef\xbb\xbf")
 	markLittle = []byte("\xff\xfe")
 	markBig    = []byte("\xfe\xff")
 )
 
-// Text gives a text in UTF-8 without a byte-order mark, or says why data is none. It is data itself, but for the mark, when that is
-// in UTF-8 already.
+// Text validates text and returns it in UTF-8 without a byte order mark. For UTF-8 input, the result is a slice of
+// data.
 func Text(data []byte) ([]byte, error) {
 	switch {
 	case bytes.HasPrefix(data, markLittle):

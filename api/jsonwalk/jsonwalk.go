@@ -1,17 +1,17 @@
-// Package jsonwalk goes through JSON where it lies: members of objects and elements of lists are found without being decoded, so that
-// a value keeps the bytes its writer wrote, a name that comes twice is seen twice, and nothing is allocated.
+// Package jsonwalk iterates over JSON objects and arrays in place, without decoding them. Values keep their original
+// bytes, duplicate names are visible, and nothing is allocated.
 //
-// What is walked must be known to be valid JSON, without white space around it, as json.Valid and bytes.TrimSpace leave it: then
-// finding the ends of its parts needs no checks. Anything else may panic.
+// The input must be valid JSON without surrounding whitespace, as ensured by json.Valid and bytes.TrimSpace. The
+// package does no validation of its own, and may panic on other input.
 package jsonwalk
 
-// Members goes through the members of an object.
+// Members is an iterator over the members of an object.
 type Members struct {
 	doc []byte
 	at  int
 }
 
-// Object begins at an object; ok is false when v is something else.
+// Object returns an iterator for v. ok is false if v is not an object.
 func Object(v []byte) (w Members, ok bool) {
 	if len(v) == 0 || v[0] != '{' {
 		return w, false
@@ -19,14 +19,14 @@ func Object(v []byte) (w Members, ok bool) {
 	return Members{doc: v, at: skipSpace(v, 1)}, true
 }
 
-// Next gives a member's name, without its quotes but with its escapes, and its value.
+// Next returns the next member. The name is unquoted but not unescaped.
 func (w *Members) Next() (name, value []byte, ok bool) {
 	if w.doc[w.at] == '}' {
 		return nil, nil, false
 	}
 	end := endOfValue(w.doc, w.at)
 	name = w.doc[w.at+1 : end-1]
-	from := skipSpace(w.doc, skipSpace(w.doc, end)+1) // behind the colon
+	from := skipSpace(w.doc, skipSpace(w.doc, end)+1) // skip the colon
 	end = endOfValue(w.doc, from)
 	value = w.doc[from:end]
 	if w.at = skipSpace(w.doc, end); w.doc[w.at] == ',' {
@@ -35,13 +35,13 @@ func (w *Members) Next() (name, value []byte, ok bool) {
 	return name, value, true
 }
 
-// Elements goes through the elements of a list.
+// Elements is an iterator over the elements of an array.
 type Elements struct {
 	doc []byte
 	at  int
 }
 
-// List begins at a list; ok is false when v is something else.
+// List returns an iterator for v. ok is false if v is not an array.
 func List(v []byte) (w Elements, ok bool) {
 	if len(v) == 0 || v[0] != '[' {
 		return w, false
@@ -49,7 +49,7 @@ func List(v []byte) (w Elements, ok bool) {
 	return Elements{doc: v, at: skipSpace(v, 1)}, true
 }
 
-// Next gives an element.
+// Next returns the next element.
 func (w *Elements) Next() (value []byte, ok bool) {
 	if w.doc[w.at] == ']' {
 		return nil, false
@@ -69,7 +69,7 @@ func skipSpace(doc []byte, i int) int {
 	return i
 }
 
-// endOfValue gives the end of the value at i, which stands in an object or list.
+// endOfValue returns the index after the value at i, which must be inside an object or array.
 func endOfValue(doc []byte, i int) int {
 	depth := 0
 	for ; ; i++ {
@@ -83,7 +83,7 @@ func endOfValue(doc []byte, i int) int {
 			depth++
 		case '}', ']':
 			if depth--; depth <= 0 {
-				return i + 1 + depth // a number is ended by the bracket around it, which is not its own
+				return i + 1 + depth // exclude the enclosing bracket that ends a number or literal
 			}
 		case ',', ' ', '\t', '\n', '\r':
 			if depth == 0 {

@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// Unquote gives the text of a string: in place when it has no escapes. JSON can write half of a character (\ud83d alone); that becomes
-// bytes that are not UTF-8, so that two such texts stay different, and whoever wants text refuses them.
+// Unquote returns the contents of a JSON string, without copying if it has no escapes. An unpaired surrogate (such as
+// \ud83d) becomes invalid UTF-8, so that distinct strings stay distinct and callers that require text can reject it.
 func Unquote(v []byte) []byte { return unescape(v[1 : len(v)-1]) }
 
-// UnquoteName is Unquote for a name as Members gives it.
+// UnquoteName is like Unquote, for a name returned by Members.Next.
 func UnquoteName(name []byte) []byte { return unescape(name) }
 
 func unescape(s []byte) []byte {
@@ -35,7 +35,7 @@ func unescape(s []byte) []byte {
 
 var escapes = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
 
-// character reads what stands behind a backslash: u and four digits, and the second half of a pair when it follows.
+// character decodes a uXXXX escape, together with the second half of a surrogate pair if one follows.
 func character(s []byte) (r rune, n int) {
 	const half = len("uXXXX")
 	r = unit(s)
@@ -48,11 +48,11 @@ func character(s []byte) (r rune, n int) {
 }
 
 func unit(s []byte) rune {
-	n, _ := strconv.ParseUint(string(s[1:5]), 16, 16) // it is valid
+	n, _ := strconv.ParseUint(string(s[1:5]), 16, 16) // the input is valid JSON
 	return rune(n)
 }
 
-// appendRune writes half of a character as if it were one.
+// appendRune is like utf8.AppendRune, but encodes a surrogate as if it were a character.
 func appendRune(text []byte, r rune) []byte {
 	if utf16.IsSurrogate(r) {
 		return append(text, 0xe0|byte(r>>12), 0x80|byte(r>>6)&0xbf, 0x80|byte(r)&0x3f)

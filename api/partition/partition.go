@@ -1,15 +1,15 @@
-// Package partition tells in which of a topic's partitions a key lies. Who knows a topic's shards can find the shard of a stream by it,
-// in any language:
+// Package partition maps a key to one of a topic's partitions. Given the topic's shards, a client in any language can
+// compute the shard of a stream:
 //
 //	shard = partitions[XXH64(key, seed 0) mod len(partitions)]
 //
-// The key's bytes are those of its UTF-8 text, the hash is taken as an unsigned number of 64 bits, and the partitions stand in the order
-// in which the topic tells them. It promises never to give another answer: what is stored could not be found any more.
+// The key is hashed as UTF-8, the hash is an unsigned 64-bit integer, and the partitions are in the order that the
+// topic reports. The mapping never changes, because stored streams could otherwise not be found.
 package partition
 
 import "github.com/cespare/xxhash/v2"
 
-// Of gives the place of a key's partition among n, from 0; n is at least 1.
+// Of returns the zero-based index of a key's partition among n, which must be at least 1.
 func Of(key []byte, n int) int {
 	if n == 1 {
 		return 0

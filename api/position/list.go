@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// List is a place in several shards at once: one position in each, in ascending order of the shards' numbers, no shard twice. It has at
-// most MaxShards. One of a single shard has the same token as its position.
+// List is a position in up to MaxShards shards. It is sorted by shard and has no duplicates. A List with one element
+// has the same token as that Position.
 type List []Position
 
-// MaxShards is how many shards a token can name.
+// MaxShards is the maximum number of shards in a token.
 const MaxShards = math.MaxUint8
 
 const maxListToken = ((2+MaxShards*placeSize+checkSize)*8 + 5) / 6
 
-// String gives the token; an empty list has none.
+// String returns the token, or "" for an empty list.
 func (l List) String() string {
 	if len(l) == 0 {
 		return ""
@@ -23,7 +23,7 @@ func (l List) String() string {
 	return string(l.Append(nil))
 }
 
-// Append appends the token to dst; nothing for an empty list.
+// Append appends the token to dst. It appends nothing for an empty list.
 func (l List) Append(dst []byte) []byte {
 	if len(l) == 0 {
 		return dst
@@ -31,8 +31,8 @@ func (l List) Append(dst []byte) []byte {
 	return l[0].AppendAmong(dst, l[1:])
 }
 
-// AppendAmong appends the token of a place in the position's shard and in those of others, which is a List without that shard. It
-// allocates nothing when there are no others, as Append does.
+// AppendAmong appends the token for p combined with others, which must not contain p's shard. If others is empty, it is
+// equivalent to Append and has the same allocation behavior.
 func (p Position) AppendAmong(dst []byte, others List) []byte {
 	if len(others) == 0 {
 		return p.Append(dst)
@@ -51,7 +51,7 @@ func (p Position) AppendAmong(dst []byte, others List) []byte {
 	return seal(dst, b)
 }
 
-// ParseList reads a token of any number of shards. The error wraps ErrMalformed or ErrVersion.
+// ParseList parses a token for any number of shards. Errors wrap ErrMalformed or ErrVersion.
 func ParseList(token string) (List, error) {
 	if len(token) > maxListToken {
 		return nil, refuse(token)
@@ -79,7 +79,7 @@ func ParseList(token string) (List, error) {
 	return l, nil
 }
 
-// In gives the place in a shard.
+// In returns the position in a shard, and whether the list has one.
 func (l List) In(shard uint32) (Position, bool) {
 	i, ok := slices.BinarySearchFunc(l, shard, func(p Position, shard uint32) int { return cmp.Compare(p.Shard, shard) })
 	if !ok {

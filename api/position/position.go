@@ -1,21 +1,21 @@
-// Package position is the token that names a place in the log: it is handed to readers, kept by them, and given back to
-// continue. To them it is opaque.
+// Package position implements the tokens that identify a position in the log. Readers store a token and pass it back to
+// resume; to them it is opaque.
 //
-// A token is base64url without padding over
+// A token is the unpadded base64url encoding of:
 //
-//	byte     what
+//	byte     content
 //	0        version: 1
-//	1        how many shards follow, 1 to 255; for each, in ascending order of their numbers:
+//	1        number of shards, 1 to 255; then for each shard, in ascending order:
 //	…          shard, uvarint
 //	+8         history, little endian
 //	…          offset, uvarint
-//	last 4   CRC32C of all before it, little endian
+//	last 4   CRC32C of all preceding bytes, little endian
 //
-// Most are of one shard: a Position. That of a topic which is spread over several is a List.
+// Most tokens are a [Position] in one shard. A token for a partitioned topic is a [List].
 //
-// It promises that String and Parse are each other's inverse, that a position has exactly one token, and that a token with
-// any one character changed, lost or added is refused. It does not know whether the place exists: the log says so, and
-// refuses a token whose history is not its own.
+// String and Parse are inverses, each position has exactly one token, and changing, removing or adding any one
+// character makes a token invalid. The package does not check that a position exists. The log does, and rejects a token
+// from a different history.
 package position
 
 import (
@@ -28,30 +28,31 @@ import (
 	"slices"
 )
 
-// Position is the place just after one event: reading from it continues with the next one; offset 0 is before the first.
+// Position is the point just after an event, so a read from it continues with the next event. Offset 0 is before the
+// first event.
 type Position struct {
 	Shard uint32
-	// History tells apart what a shard's log was before and after a forced recovery or a restore.
+	// History distinguishes a shard's log before and after a forced recovery or a restore.
 	History uint64
 	Offset  uint64
 }
 
 // The errors of Parse.
 var (
-	// ErrMalformed: the text is no token, or was changed on the way.
+	// ErrMalformed means that the string is not a token, or has been altered.
 	ErrMalformed = errors.New("invalid position: copy the complete token unchanged")
-	// ErrVersion: the token is whole, but of a version that this release does not read.
+	// ErrVersion means that the token is intact, but has a version that this release cannot read.
 	ErrVersion = errors.New("position was created by a newer version: upgrade to read it")
-	// ErrSeveral: the token is that of a place in several shards, and one of one shard was asked for.
+	// ErrSeveral means that the token covers several shards, but a single-shard position is required.
 	ErrSeveral = errors.New("position covers several shards, but a single-shard position is required")
 )
 
 const (
 	version   = 1
 	checkSize = 4
-	// placeSize is the most bytes of one shard's part before base64: two uvarints and the history.
+	// entrySize is the maximum size of one shard's entry before base64: two uvarints and the history.
 	placeSize = binary.MaxVarintLen32 + 8 + binary.MaxVarintLen64
-	// maxSize is the most bytes before base64 of a token of one shard: version, count, place, check.
+	// maxSize is the maximum size of a single-shard token before base64: version, count, entry and checksum.
 	maxSize  = 2 + placeSize + checkSize
 	maxToken = (maxSize*8 + 5) / 6
 )
@@ -61,14 +62,14 @@ var (
 	encoding   = base64.RawURLEncoding.Strict()
 )
 
-// String gives the token. The zero position has one too.
+// String returns the token. The zero Position also has one.
 func (p Position) String() string { return string(p.Append(make([]byte, 0, maxToken+maxSize))) }
 
-// Append appends the token to dst. It allocates only when dst has no room for 68 bytes: a token has at most 39, and the rest
-// is where it is put together.
+// Append appends the token to dst. It allocates only if dst has less than 68 bytes of spare capacity: up to 39 for the
+// token, and the rest as scratch space.
 func (p Position) Append(dst []byte) []byte {
 	dst = slices.Grow(dst, maxToken+maxSize)
-	scratch := len(dst) + maxToken // behind the longest token, so that encoding never overtakes what it reads
+	scratch := len(dst) + maxToken // past the longest token, so that the output never overwrites the input
 	b := append(dst[scratch:scratch], version, 1)
 	return seal(dst, p.appendPlace(b))
 }
@@ -79,13 +80,13 @@ func (p Position) appendPlace(b []byte) []byte {
 	return binary.AppendUvarint(b, p.Offset)
 }
 
-// seal appends the check to what a token is made of, and its text to dst.
+// seal adds the checksum to the raw token b, and appends its base64 encoding to dst.
 func seal(dst, b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	return encoding.AppendEncode(dst, b)
 }
 
-// Parse reads a token of one shard. The error wraps ErrMalformed, ErrVersion or ErrSeveral.
+// Parse parses a single-shard token. Errors wrap ErrMalformed, ErrVersion or ErrSeveral.
 func Parse(token string) (Position, error) {
 	var room [maxSize + 2]byte
 	if len(token) > maxToken {
@@ -109,8 +110,8 @@ func Parse(token string) (Position, error) {
 	return p, nil
 }
 
-// open checks what a token was made of, and gives all but the check: version, count, places. Decoding passes over line breaks: a token
-// with one is another spelling, and refused.
+// open verifies the raw token b and returns it without the checksum. The base64 decoder skips line breaks, so it also
+// compares lengths to reject such non-canonical tokens.
 func open(token string, b []byte) ([]byte, error) {
 	if len(b) < 2+checkSize || encoding.EncodedLen(len(b)) != len(token) {
 		return nil, refuse(token)
@@ -125,7 +126,7 @@ func open(token string, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// parsePlace reads one shard's part. A number that is written longer than it needs is another spelling, and refused.
+// parseEntry parses one shard's entry. It rejects non-minimal varints, which would give a position a second token.
 func parsePlace(b []byte) (p Position, rest []byte, ok bool) {
 	shard, n := binary.Uvarint(b)
 	if n <= 0 || shard > math.MaxUint32 || len(b) < n+8 {
@@ -141,10 +142,10 @@ func parsePlace(b []byte) (p Position, rest []byte, ok bool) {
 	return p, b[n+8+m:], shortest(b[:n]) && shortest(b[n+8:n+8+m])
 }
 
-// shortest tells whether a uvarint is written with as few bytes as there can be: its last has something to say.
+// shortest reports whether a uvarint has its minimal encoding, with no trailing zero byte.
 func shortest(b []byte) bool { return len(b) == 1 || b[len(b)-1] != 0 }
 
-// severalOr says of a token that is not of one shard what it is instead.
+// severalOr returns ErrSeveral for a valid multi-shard token, and the parse error otherwise.
 func severalOr(token string) error {
 	l, err := ParseList(token)
 	if err != nil {
@@ -157,8 +158,8 @@ func refuse(token string) error {
 	return fmt.Errorf("%w (got %.60q)", ErrMalformed, token)
 }
 
-// Compare tells whether p is before (-1), at (0) or after (+1) q. ok is false when they are not of the same shard and
-// history: then neither is before the other.
+// Compare returns -1, 0 or +1 if p is before, at or after q. ok is false if they differ in shard or history and are
+// therefore not comparable.
 func (p Position) Compare(q Position) (order int, ok bool) {
 	switch {
 	case p.Shard != q.Shard || p.History != q.History:

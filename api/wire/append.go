@@ -5,18 +5,18 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// A gesta.v1.AppendRequest is written stream by stream and event by event, since everybody has events in a form of
-// their own: BeginStream, its events, Close; at last EndAppend. It is read by package event of the server alone, which
-// checks each field on the way.
+// A gesta.v1.AppendRequest is written incrementally, because each caller has its own representation of events. For each
+// stream, call BeginStream, write the events and call Close; then call EndAppend. Only the server's package event
+// decodes the request, validating each field as it goes.
 
-// Expectation is a gesta.v1.Expectation: of a revision when Exact, else of a state.
+// Expectation is a gesta.v1.Expectation. It expects Revision if Exact is set, and State otherwise.
 type Expectation struct {
 	Exact    bool
 	Revision uint64
 	State    gestav1.StreamState
 }
 
-// BeginStream begins what is appended to a stream, about so many bytes. Close ends it.
+// BeginStream starts the append to one stream, whose size is about size bytes. Close ends it.
 func (c *Codec) BeginStream(topic, key string, e Expectation, size int) {
 	c.OpenAbout(1, size)
 	c.Text(1, &topic)
@@ -24,7 +24,7 @@ func (c *Codec) BeginStream(topic, key string, e Expectation, size int) {
 	c.Expect(e)
 }
 
-// Expect writes what is expected of a stream.
+// Expect writes the stream's expectation.
 func (c *Codec) Expect(e Expectation) {
 	if c.Open(3, e.Exact || e.State != gestav1.StreamState_STREAM_STATE_UNSPECIFIED) {
 		if Optional(c, 1, &e.Revision, &e.Exact); !e.Exact {
@@ -34,21 +34,21 @@ func (c *Codec) Expect(e Expectation) {
 	}
 }
 
-// BeginAt writes the revision at which the append begins its stream; 0: it says nothing of that.
+// BeginAt writes the revision at which the append starts a new stream. It writes nothing for 0.
 func (c *Codec) BeginAt(revision uint64) { Number(c, 5, &revision) }
 
-// CarriedState writes a state that comes with the events.
+// CarriedState writes a snapshot that accompanies the events.
 func (c *Codec) CarriedState(s *handling.State) {
-	var revision uint64 // it follows from the place
+	var revision uint64 // implied by the state's index
 	c.OpenAbout(6, len(s.Data))
 	State(c, s, &revision)
 	c.Close()
 }
 
-// Event writes an event, of about so many bytes, whose encoding encode appends.
+// Event writes an event of about size bytes, which encode appends.
 func (c *Codec) Event(size int, encode func(dst []byte) []byte) { c.Encoded(4, size, encode) }
 
-// EndAppend writes what is said of the whole request.
+// EndAppend writes the fields that apply to the whole request.
 func (c *Codec) EndAppend(commandID string, noCreate, newLife bool) {
 	c.Text(2, &commandID)
 	c.Flag(3, &noCreate)

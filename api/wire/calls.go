@@ -6,7 +6,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// AppendCall adds a call to a frame of an AppendStream or an ExecuteStream, whose calls differ in the request alone.
+// AppendCall appends a call to a frame of an AppendStream or an ExecuteStream. Their calls differ only in the request
+// type.
 func AppendCall(dst []byte, id uint64, request []byte, timeout time.Duration) []byte {
 	c := Write(dst)
 	c.OpenAbout(1, len(request)+16)
@@ -19,11 +20,11 @@ func AppendCall(dst []byte, id uint64, request []byte, timeout time.Duration) []
 	return c.Bytes()
 }
 
-// Reply is one of a frame of an AppendStream or an ExecuteStream.
+// Reply is one reply in a frame of an AppendStream or an ExecuteStream.
 type Reply struct {
 	ID uint64
-	// Error is nil when the call succeeded. Then one of these is written, and Response is what is read: a part of the
-	// frame.
+	// Error is nil if the call succeeded. In that case, encoding uses Appended or Executed, and decoding sets Response
+	// to a slice of the frame.
 	Error    *Error
 	Appended *AppendResponse
 	Executed *ExecuteResponse
@@ -45,7 +46,7 @@ func (r *Reply) Append(dst []byte) []byte {
 	return c.Bytes()
 }
 
-// ReadReplies reads a frame of replies into list, whose memory it uses again.
+// ReadReplies decodes a frame of replies into list, reusing its memory.
 func ReadReplies(frame []byte, list []Reply) ([]Reply, error) {
 	clear(list)
 	list = list[:0]
@@ -80,7 +81,7 @@ func (r *Reply) fields(c *Codec) {
 	}
 }
 
-// Fields are those of the message.
+// Fields encodes or decodes the message.
 func (e *Error) Fields(c *Codec) {
 	for c.Fields("error") {
 		c.Text(1, &e.Code)

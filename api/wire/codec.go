@@ -9,78 +9,77 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// ErrMalformed is why bytes are no message.
+// ErrMalformed is returned for bytes that are not a valid message.
 var ErrMalformed = errors.New("the message is malformed")
 
-// TooMany is why a message is not read to its end that has more parts than it may: it says which, and how many those
-// are.
+// TooMany is the error for a message that exceeds a limit on its number of elements. Its text describes the limit.
 type TooMany string
 
-// Error is the text.
+// Error returns the text.
 func (t TooMany) Error() string { return string(t) }
 
-// deepest is how many messages may stand in each other.
+// maxDepth is the maximum nesting depth of messages.
 const deepest = 8
 
-// Codec reads a message, or writes one. See the package's comment for how a message is described to it.
+// Codec encodes or decodes one message. The package comment explains how to describe a message to it.
 type Codec struct {
-	b       []byte // what is read, or what was written
+	b       []byte // the input, or the output so far
 	writing bool
-	// visited: when writing, the fields of the message at hand are written; when reading, one was taken since Fields
-	// began.
+	// visited is true, when writing, once the current message's fields have been written. When reading, it is true if a
+	// field has been consumed since the last call of Fields.
 	visited bool
 
-	// Of reading.
-	tag     uint32 // number and wire type of the field at hand; 0: the message at hand has no more
-	at, end int    // where the field's value begins, and where the message ends
+	// The fields below are used for reading.
+	tag     uint32 // number and wire type of the current field; 0 at the end of the message
+	at, end int    // start of the field's value, and end of the message
 	err     error
 	// elements counts the nested messages and list elements read so far.
 	elements int
 
 	depth int
-	marks [deepest]mark // of the messages around
+	marks [deepest]mark // stack of enclosing messages
 
 	options Options
 }
 
-// mark remembers a message around the one at hand: when reading where it ends, when writing where the one at hand
-// begins and how many bytes there are for its length.
+// mark is an entry of the nesting stack. When reading, at is the end of the enclosing message. When writing, at is the
+// start of the nested message and length is the space reserved for its length prefix.
 type mark struct{ at, length int }
 
-// Options say how a message is read. The zero value copies what it keeps, and passes over unknown fields.
+// Options configures decoding. The zero value copies strings and bytes, and skips unknown fields.
 type Options struct {
-	// Share lets texts and data be parts of the bytes that are read, which must then not change any more.
+	// Share makes strings and bytes point into the input, which must not be modified afterwards.
 	Share bool
-	// Names keeps names that come again and again.
+	// Names interns frequently repeated names.
 	Names Names
-	// MostPairs is how many entries of metadata may come; 0: any number.
+	// MostPairs is the maximum number of metadata entries; 0 means no limit.
 	MostPairs int
 	// MaxElements is how many nested messages and list elements the message can have in total; 0 means no limit.
 	MaxElements int
-	// Unknown says what is wrong with a field that the message does not have in this wire type; nil: nothing is.
+	// Unknown, if set, is called for each field with an unknown number or wire type. An error stops decoding.
 	Unknown func(message string, number, wireType int) error
 }
 
-// Read begins to read a message.
+// Read returns a Codec that decodes b.
 func Read(b []byte, o Options) Codec {
 	c := Codec{b: b, end: len(b), visited: true, options: o}
 	c.next()
 	return c
 }
 
-// Write begins to write a message behind dst.
+// Write returns a Codec that appends a message to dst.
 func Write(dst []byte) Codec { return Codec{b: dst, writing: true} }
 
-// Bytes is what was written, behind what stood there before.
+// Bytes returns dst with the encoded bytes appended.
 func (c *Codec) Bytes() []byte { return c.b }
 
-// Reading reports whether the message is read.
+// Reading reports whether the Codec is decoding.
 func (c *Codec) Reading() bool { return !c.writing }
 
-// Err is why a message could not be read.
+// Err returns the first decoding error.
 func (c *Codec) Err() error { return c.err }
 
-// Fail ends the reading, with the first error that it was given.
+// Fail stops decoding. Only the first error is kept.
 func (c *Codec) Fail(err error) {
 	if c.err == nil {
 		c.err = err
@@ -88,8 +87,8 @@ func (c *Codec) Fail(err error) {
 	c.tag, c.at = 0, c.end
 }
 
-// Fields reports whether the fields of a message are to be gone through: once to write them, and to read them until
-// none is left.
+// Fields is the condition of the loop over a message's fields. It returns true once when writing, and until no field
+// remains when reading.
 func (c *Codec) Fields(message string) bool {
 	if c.writing {
 		again := c.visited
@@ -103,7 +102,7 @@ func (c *Codec) Fields(message string) bool {
 	return c.tag != 0
 }
 
-// pass goes over a field that nobody took.
+// skipUnknown skips a field that the message's description did not consume.
 func (c *Codec) pass(message string) {
 	number, kind := protowire.Number(c.tag>>3), protowire.Type(c.tag&7)
 	n := protowire.ConsumeFieldValue(number, kind, c.b[c.at:c.end])
@@ -156,7 +155,7 @@ func (c *Codec) number() uint64 {
 	return v
 }
 
-// part reads bytes behind their length, where they lie.
+// part reads length-prefixed bytes without copying them.
 func (c *Codec) part() []byte {
 	n := c.number()
 	if n > uint64(c.end-c.at) {
@@ -168,8 +167,8 @@ func (c *Codec) part() []byte {
 	return c.b[from:c.at:c.at]
 }
 
-// Open begins a message in a field; Close ends it. When writing it does so if there is one; when reading, if one comes,
-// for each that comes.
+// Open starts a nested message and reports whether it did; Close ends it. When writing, it starts one if present is
+// true. When reading, it starts one if the current field has this number.
 func (c *Codec) Open(number uint32, there bool) bool {
 	if c.writing {
 		return there && c.begin(number)
@@ -177,7 +176,8 @@ func (c *Codec) Open(number uint32, there bool) bool {
 	return c.tag == number<<3|2 && c.enter()
 }
 
-// OpenAbout is Open for writing a message of about so many bytes: it need not be moved when its length is known.
+// OpenAbout starts writing a nested message of about size bytes. A good estimate avoids moving the message when its
+// length is filled in.
 func (c *Codec) OpenAbout(number uint32, size int) {
 	length := protowire.SizeVarint(uint64(size))
 	c.b = append(append(c.b, byte(number<<3|2)), make([]byte, length)...)
@@ -186,7 +186,7 @@ func (c *Codec) OpenAbout(number uint32, size int) {
 	c.visited = false
 }
 
-// Encoded writes a message of about so many bytes, whose encoding encode appends.
+// Encoded writes a nested message of about size bytes, which encode appends.
 func (c *Codec) Encoded(number uint32, size int, encode func(dst []byte) []byte) {
 	c.OpenAbout(number, size)
 	c.b = encode(c.b)
@@ -227,7 +227,7 @@ func (c *Codec) enter() bool {
 	return true
 }
 
-// Close ends the message that Open began.
+// Close ends the message that Open started.
 func (c *Codec) Close() {
 	c.depth--
 	if c.writing {
@@ -242,8 +242,8 @@ func (c *Codec) Close() {
 	c.next()
 }
 
-// closeLength writes the length of what stands behind the mark before it, and moves it when that takes more or fewer
-// bytes.
+// closeLength fills in the length prefix of the message at m, moving the message if the prefix does not match the
+// reserved space.
 func closeLength(b []byte, m mark) []byte {
 	n := len(b) - m.at
 	if n < 0x80 && m.length == 1 {
@@ -259,12 +259,12 @@ func closeLength(b []byte, m mark) []byte {
 	return b
 }
 
-// Whole are the types of fields that are varints.
+// Whole is the set of integer types that are encoded as varints.
 type Whole interface {
 	~int | ~int32 | ~int64 | ~uint8 | ~uint32 | ~uint64
 }
 
-// Number is a field with a whole number. One that is read is cut to its type.
+// Number encodes or decodes an integer field. A decoded value is truncated to T.
 func Number[T Whole](c *Codec, number uint32, v *T) {
 	if c.writing {
 		if *v != 0 {
@@ -276,7 +276,7 @@ func Number[T Whole](c *Codec, number uint32, v *T) {
 	}
 }
 
-// Flag is a field that is true or false.
+// Flag encodes or decodes a bool field.
 func (c *Codec) Flag(number uint32, v *bool) {
 	if c.writing {
 		if *v {
@@ -288,7 +288,7 @@ func (c *Codec) Flag(number uint32, v *bool) {
 	}
 }
 
-// Optional is a field with a whole number that is written also when it is 0, if it is there.
+// Optional encodes or decodes an integer field with explicit presence, so 0 is written if present is true.
 func Optional(c *Codec, number uint32, v *uint64, there *bool) {
 	if c.writing {
 		if *there {
@@ -300,7 +300,7 @@ func Optional(c *Codec, number uint32, v *uint64, there *bool) {
 	}
 }
 
-// Fixed is a field of eight bytes. It reports whether one was read.
+// Fixed encodes or decodes a fixed64 field, and reports whether it decoded one.
 func (c *Codec) Fixed(number uint32, v *uint64) (read bool) {
 	if c.writing {
 		if *v != 0 {
@@ -321,7 +321,7 @@ func (c *Codec) Fixed(number uint32, v *uint64) (read bool) {
 	return true
 }
 
-// Text is a field with a text.
+// Text encodes or decodes a string field.
 func (c *Codec) Text(number uint32, v *string) {
 	if c.writing {
 		if *v != "" {
@@ -333,7 +333,7 @@ func (c *Codec) Text(number uint32, v *string) {
 	}
 }
 
-// Texts is a repeated field with texts, none of them empty.
+// Texts encodes or decodes a repeated string field. Empty strings are not written.
 func (c *Codec) Texts(number uint32, v *[]string) {
 	if c.writing {
 		for i := range *v {
@@ -354,7 +354,7 @@ func (c *Codec) text(b []byte) string {
 	return string(b)
 }
 
-// Name is a field with a text that comes again and again.
+// Name is like Text, but interns frequently repeated values.
 func (c *Codec) Name(number uint32, v *string) {
 	if c.writing || c.tag != number<<3|2 {
 		c.Text(number, v)
@@ -381,7 +381,7 @@ const (
 	typeProtobuf = "application/protobuf"
 )
 
-// Data is a field with bytes.
+// Data encodes or decodes a bytes field.
 func (c *Codec) Data(number uint32, v *[]byte) {
 	if c.writing {
 		if len(*v) > 0 {
@@ -400,8 +400,7 @@ func (c *Codec) data(b []byte) []byte {
 	return bytes.Clone(b)
 }
 
-// Part is a field with a message that is encoded already, or decoded later: what is read is never copied. It is written
-// when it is not nil.
+// Part encodes or decodes a nested message as raw bytes. Decoding never copies them. Encoding omits nil.
 func (c *Codec) Part(number uint32, v *[]byte) {
 	if c.writing {
 		if *v != nil {
@@ -413,7 +412,7 @@ func (c *Codec) Part(number uint32, v *[]byte) {
 	}
 }
 
-// List is a repeated field with bytes.
+// List encodes or decodes a repeated bytes field.
 func (c *Codec) List(number uint32, v *[][]byte) {
 	if c.writing {
 		dst := c.b
@@ -429,8 +428,8 @@ func (c *Codec) List(number uint32, v *[][]byte) {
 	}
 }
 
-// Item is the element of a list of messages that Open has begun: the i-th when writing, when reading another behind the
-// last. What stood in the list's room behind its end is the element's beginning.
+// Item returns the element of a repeated message field that Open has started. When writing, this is element i. When
+// reading, it extends the list by one element, which keeps any value already in the spare capacity.
 func Item[T any](c *Codec, list *[]T, i int) *T {
 	if !c.writing {
 		if i = len(*list); i < cap(*list) {
@@ -443,7 +442,7 @@ func Item[T any](c *Codec, list *[]T, i int) *T {
 	return &(*list)[i]
 }
 
-// Made is the message that a pointer is to, when reading a new one.
+// Made returns *p, after pointing it to a new value when reading.
 func Made[T any](c *Codec, p **T) *T {
 	if !c.writing {
 		*p = new(T)

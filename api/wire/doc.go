@@ -1,14 +1,14 @@
-// Package wire writes and reads the messages of the protocol that every append, command and read goes through, without
-// the generated code and with no memory but what the result takes. It is for those who speak the protocol; programs use
-// package client.
+// Package wire is the hand-written codec for the messages on the hot paths of appends, commands and reads. It does not
+// use the generated code, and allocates only for its results. It is intended for implementations of the protocol;
+// applications use package client.
 //
-// What it promises. What it writes is what the generated code writes: fields in ascending order, default values left
-// out. What it reads is what the generated code reads: fields in any order, of one that comes twice the last, unknown
-// ones passed over unless Options say otherwise; texts are not checked for being UTF-8. Tests hold both against the
-// generated code. Nobody keeps state here: the server checks what is said, against its limits.
+// Its output matches that of the generated code: fields in ascending order, with default values omitted. Like the
+// generated code, it accepts fields in any order, keeps the last value of a duplicate field, and skips unknown fields
+// unless [Options] says otherwise. It does not validate UTF-8. Tests compare both directions with the generated code.
+// The package has no state; the server validates messages against its limits.
 //
-// Each message is described once, by a function that goes through its fields in ascending order and both reads and
-// writes them:
+// Each message is described once, by a function that lists its fields in ascending order and serves for both encoding
+// and decoding:
 //
 //	func Payload(c *Codec, p *handling.Payload) {
 //		for c.Fields("payload") {
@@ -18,7 +18,7 @@
 //		}
 //	}
 //
-// When writing, the fields are gone through once. When reading, each takes what is for it if that is what comes next,
-// and they are gone through again until nothing is left: once, for a message written as they all are. A field whose
-// number and wire type nobody takes is unknown. Field numbers are below 16, so a tag is one byte.
+// When encoding, the loop runs once. When decoding, each call consumes the current field if its tag matches, and the
+// loop repeats until the message is exhausted, which takes one pass if the fields are in order. A field that no call
+// consumes is unknown. Field numbers must be below 16, so that a tag is one byte.
 package wire

@@ -2,10 +2,10 @@ package wire
 
 import "time"
 
-// longest is what a longer duration is read as.
+// maxDuration is the value to which longer durations are clamped when decoding.
 const longest = 1 << 32 * time.Second
 
-// Duration is a google.protobuf.Duration. One that is negative, or no duration, is read as -1.
+// Duration encodes or decodes a google.protobuf.Duration. A negative or invalid one decodes as -1.
 func Duration(c *Codec, d *time.Duration) {
 	var seconds, nanos int64
 	if c.writing {
@@ -24,7 +24,7 @@ func Duration(c *Codec, d *time.Duration) {
 	}
 }
 
-// Duration is a field with a google.protobuf.Duration.
+// Duration encodes or decodes a google.protobuf.Duration field.
 func (c *Codec) Duration(number uint32, d *time.Duration) {
 	if c.Open(number, true) {
 		Duration(c, d)

@@ -2,7 +2,7 @@ package wire
 
 import "github.com/gesta-db/gesta/api/handling"
 
-// Payload is a gesta.v1.Payload.
+// Payload encodes or decodes a gesta.v1.Payload.
 func Payload(c *Codec, p *handling.Payload) {
 	for c.Fields("payload") {
 		c.Name(1, &p.ContentType)
@@ -11,7 +11,7 @@ func Payload(c *Codec, p *handling.Payload) {
 	}
 }
 
-// State is a gesta.v1.EntityState: the state at a revision.
+// State encodes or decodes a gesta.v1.EntityState, which is a state and its revision.
 func State(c *Codec, s *handling.State, revision *uint64) {
 	for c.Fields("state") {
 		c.Text(1, &s.Type)
@@ -27,21 +27,21 @@ type ExecuteRequest struct {
 	Kind, Key, Command string
 	Payload            handling.Payload
 	ID                 string
-	// Expected is the revision that the entity must have, when Expects.
+	// Expected is the revision that the entity must have, if Expects is set.
 	Expected            uint64
 	Expects             bool
 	ReturnState, AsJSON bool
 	Metadata            []handling.Pair
 }
 
-// Append writes the request behind dst.
+// Append appends the encoded request to dst.
 func (r *ExecuteRequest) Append(dst []byte) []byte {
 	c := Write(dst)
 	r.fields(&c)
 	return c.Bytes()
 }
 
-// Read reads a request.
+// Read decodes a request.
 func (r *ExecuteRequest) Read(b []byte, o Options) error {
 	c := Read(b, o)
 	r.fields(&c)
@@ -71,15 +71,15 @@ type ExecuteResponse struct {
 	Revision uint64
 	Place
 	State *handling.State
-	// StateRevision is that of the event after which State is.
+	// StateRevision is the revision of State.
 	StateRevision uint64
 	Repeated      bool
 	Events        int
-	// Overtaken: others had written meanwhile.
+	// Overtaken is true if another producer wrote to the stream concurrently.
 	Overtaken bool
 }
 
-// Read reads the response.
+// Read decodes a response.
 func (r *ExecuteResponse) Read(b []byte) error {
 	c := Read(b, Options{})
 	r.fields(&c)

@@ -9,13 +9,13 @@ const (
 	Bytes   = protowire.BytesType
 )
 
-// Field is one field of a message as it lies in its bytes, for readers to whom it matters where each of them stands. It
-// is used for one field after another.
+// Field is one raw field of a message, for decoders that need the location of each field. It can be reused for
+// consecutive fields.
 type Field struct {
 	Number protowire.Number
 	Type   protowire.Type
-	Value  uint64 // of a Varint
-	Bytes  []byte // of Bytes
+	Value  uint64 // set for type Varint
+	Bytes  []byte // set for type Bytes
 }
 
 // Is reports whether the field has this number and wire type.
@@ -23,9 +23,10 @@ func (f *Field) Is(number protowire.Number, typ protowire.Type) bool {
 	return f.Number == number && f.Type == typ
 }
 
-// Next reads the field that b begins with and gives what follows it; ok is false when it is malformed.
+// Next decodes the first field of b and returns the remaining bytes. ok is false if the field is malformed.
 func (f *Field) Next(b []byte) (rest []byte, ok bool) {
-	if len(b) > 1 && b[0] >= 1<<3 && b[0] < 0x80 && b[0]&7 == uint8(Bytes) { // most fields: a tag of one byte, a text
+	// fast path: one-byte tag, length-delimited
+	if len(b) > 1 && b[0] >= 1<<3 && b[0] < 0x80 && b[0]&7 == uint8(Bytes) {
 		f.Number, f.Type = protowire.Number(b[0]>>3), Bytes
 		if n := int(b[1]); n < 0x80 && n <= len(b)-2 {
 			f.Bytes = b[2 : 2+n]
@@ -42,7 +43,7 @@ func (f *Field) Next(b []byte) (rest []byte, ok bool) {
 	return f.take(b)
 }
 
-// take reads the value behind the tag.
+// take decodes the value that follows the tag.
 func (f *Field) take(b []byte) (rest []byte, ok bool) {
 	var n int
 	switch f.Type {

@@ -6,41 +6,41 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// HandlerFrame is a gesta.v1.HandlerFrame. Parts of one may be appended one after another.
+// HandlerFrame is a gesta.v1.HandlerFrame. Concatenated encodings form one merged frame.
 type HandlerFrame struct {
-	Hello   []byte // an encoding of gesta.v1.Hello; a part of the bytes that were read
+	Hello   []byte // an encoded gesta.v1.Hello; points into the input
 	Results []*handling.Result
 	Credit  uint64
-	// Drain and Goodbye are reasons; nil: there is none of them.
+	// Drain and Goodbye hold the reasons of those messages, or nil if they are absent.
 	Drain, Goodbye *string
 }
 
-// Why a frame of a handler is not read to its end.
+// Limits on a handler's frame, and their errors.
 const (
-	mostResults  = 65_536 // each costs memory beyond its bytes
+	mostResults  = 65_536 // each takes more memory than its encoding
 	errResults   = TooMany("a frame has at most 65536 results; send several frames")
 	errDecisions = TooMany("a result has at most 65536 decisions")
 	errStates    = TooMany("a decision has at most 65536 states")
 )
 
-// ErrOutcomes is why a decision with more than one outcome is not read.
+// ErrOutcomes is returned for a decision with more than one outcome.
 var ErrOutcomes = errors.New("a decision has more than one outcome")
 
-// Append writes the frame behind dst.
+// Append appends the encoded frame to dst.
 func (f *HandlerFrame) Append(dst []byte) []byte {
 	c := Write(dst)
 	f.fields(&c)
 	return c.Bytes()
 }
 
-// Read adds what b has to the frame.
+// Read decodes b and merges it into the frame.
 func (f *HandlerFrame) Read(b []byte, o Options) error {
 	c := Read(b, o)
 	f.fields(&c)
 	return c.Err()
 }
 
-// AppendResult writes a frame of one result behind dst, or adds the result to the frame that is there.
+// AppendResult appends a result to the encoded frame in dst, which may be empty.
 func AppendResult(dst []byte, r *handling.Result) []byte {
 	c := Write(dst)
 	c.Open(2, true)
@@ -68,7 +68,7 @@ func (f *HandlerFrame) fields(c *Codec) {
 	}
 }
 
-// newResult has room for one decision of one event, in one piece of memory: most have no more.
+// newResult returns a Result with space for one decision with one event, the common case, in a single allocation.
 func newResult() *handling.Result {
 	r := &struct {
 		handling.Result
@@ -80,7 +80,7 @@ func newResult() *handling.Result {
 	return &r.Result
 }
 
-// reason is a message with a text alone, of which it matters whether it is there.
+// reason encodes or decodes an optional message with a single string field.
 func reason(c *Codec, number uint32, text **string) {
 	if c.Open(number, *text != nil) {
 		message(c, Made(c, text))
@@ -88,7 +88,7 @@ func reason(c *Codec, number uint32, text **string) {
 	}
 }
 
-// message is the one field of gesta.v1.Failure, Drain and Goodbye.
+// message encodes or decodes the only field of gesta.v1.Failure, Drain and Goodbye.
 func message(c *Codec, text *string) {
 	for c.Fields("message") {
 		c.Text(1, text)
@@ -119,7 +119,7 @@ func result(c *Codec, r *handling.Result) {
 	}
 }
 
-// decision has one of its outcomes, whose numbers are those of the verdicts.
+// decision encodes or decodes a Decision. The field numbers of its outcomes equal the Verdict values.
 func decision(c *Codec, d *handling.Decision) {
 	for c.Fields("decision") {
 		for v := handling.Accepted; v <= handling.Failed; v++ {
@@ -167,12 +167,12 @@ func acceptance(c *Codec, d *handling.Decision) {
 			c.Close()
 		}
 		c.Flag(4, &d.Delete)
-		for c.Open(5, false) { // an action: there are none yet
+		for c.Open(5, false) { // actions are not supported yet, so only count them
 			d.Actions++
 			c.Close()
 		}
 		for i := 0; c.Open(6, i < len(d.EarlierStates)); i++ {
-			var revision uint64 // it follows from the place
+			var revision uint64 // implied by the state's index
 			if State(c, Item(c, &d.EarlierStates, i), &revision); c.Reading() && len(d.EarlierStates) > mostResults {
 				c.Fail(errStates)
 			}

@@ -2,13 +2,13 @@ package wire
 
 import "github.com/gesta-db/gesta/api/position"
 
-// StreamOutcome is where the events of one stream were written.
+// StreamOutcome locates the committed events of one stream.
 type StreamOutcome struct {
 	FirstRevision, LastRevision uint64
 	FirstOffset, LastOffset     uint64
 }
 
-// Written is a gesta.v1.StreamOutcome.
+// Written encodes or decodes a gesta.v1.StreamOutcome.
 func Written(c *Codec, o *StreamOutcome) {
 	for c.Fields("stream outcome") {
 		Number(c, 1, &o.FirstRevision)
@@ -24,11 +24,11 @@ type AppendResponse struct {
 	Place
 	Repeated bool
 	Created  []string
-	// Overtaken: the stream was not as the append expected it.
+	// Overtaken is true if the events were written although the expectation no longer held.
 	Overtaken bool
 }
 
-// Place is a position: it is written as the token of At among Others, and read as that token.
+// Place is a position field. Encoding writes the token for At and Others, and decoding sets Token.
 type Place struct {
 	At     position.Position
 	Others position.List
@@ -45,14 +45,14 @@ func (p *Place) field(c *Codec, number uint32) {
 	c.Close()
 }
 
-// Read reads the response.
+// Read decodes a response.
 func (r *AppendResponse) Read(b []byte) error {
 	c := Read(b, Options{})
 	r.fields(&c)
 	return c.Err()
 }
 
-// Append writes the response behind dst.
+// Append appends the encoded response to dst.
 func (r *AppendResponse) Append(dst []byte) []byte {
 	c := Write(dst)
 	r.fields(&c)
@@ -74,7 +74,7 @@ func (r *AppendResponse) fields(c *Codec) {
 
 // ReadResponse is a gesta.v1.ReadResponse, a frame of events.
 type ReadResponse struct {
-	Events [][]byte // encodings of gesta.v1.RecordedEvent
+	Events [][]byte // encoded gesta.v1.RecordedEvent messages
 	Place
 	Live           bool
 	ResolvedOffset uint64
@@ -82,19 +82,19 @@ type ReadResponse struct {
 	Named   bool
 	Shard   uint32
 	History uint64
-	// Unmigrated counts events that came as they are stored, and FirstUnmigrated says why the first did.
+	// Unmigrated counts the events whose migration failed, and FirstUnmigrated describes the first of them.
 	Unmigrated      uint64
 	FirstUnmigrated string
 }
 
-// Append writes the frame behind dst.
+// Append appends the encoded frame to dst.
 func (r *ReadResponse) Append(dst []byte) []byte {
 	c := Write(dst)
 	r.fields(&c)
 	return c.Bytes()
 }
 
-// Read reads a frame, whose events and texts are parts of b; the list of events is used again.
+// Read decodes a frame, reusing r.Events. The events and strings point into b.
 func (r *ReadResponse) Read(b []byte) error {
 	*r = ReadResponse{Events: r.Events[:0]}
 	c := Read(b, Options{Share: true})

@@ -8,10 +8,10 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// ErrPairs is why a message with more than Options.MostPairs entries of metadata is not read to its end.
+// ErrPairs is returned for a message with more than Options.MostPairs metadata entries.
 const ErrPairs = TooMany("too many metadata entries")
 
-// Pairs is a map of texts, as a list sorted by name. Of two entries with one name the last counts.
+// Pairs encodes or decodes a string map as a list sorted by name. The last value of a duplicate name wins.
 func (c *Codec) Pairs(number uint32, list *[]handling.Pair) {
 	for i := 0; c.Open(number, i < len(*list)); i++ {
 		if c.writing {
@@ -37,7 +37,7 @@ func (c *Codec) readPair(list *[]handling.Pair) {
 	}
 }
 
-// entry is one of a map: both its fields are written, also when they are empty.
+// entry encodes or decodes a map entry. Both fields are written even if they are empty.
 func (c *Codec) entry(p *handling.Pair) {
 	if c.writing {
 		c.b = append(binary.AppendUvarint(append(c.b, 1<<3|2), uint64(len(p.Name))), p.Name...)
@@ -51,13 +51,13 @@ func (c *Codec) entry(p *handling.Pair) {
 	}
 }
 
-// mostEntries is how many entries of a Map are read; what comes after them is passed over.
+// maxEntries is the number of entries that Map decodes. It skips the rest.
 const mostEntries = 1024
 
-// Map is a map of texts, written in the order of its names.
+// Map encodes or decodes a string map. Entries are written in order of their names.
 func (c *Codec) Map(number uint32, m *map[string]string) {
 	if c.writing {
-		var room [8]string // on the stack
+		var room [8]string // stack-allocated
 		names := room[:0]
 		for name := range *m {
 			names = append(names, name)
@@ -83,10 +83,11 @@ func (c *Codec) Map(number uint32, m *map[string]string) {
 	}
 }
 
-// Names keeps texts that come again and again: kinds, commands and media types. It is used by one goroutine.
+// Names interns frequently repeated strings, such as kinds, commands and media types. It is not safe for concurrent
+// use.
 type Names map[string]string
 
-// Past these each is copied: so many are kept, and none of more bytes than a topic's name.
+// Limits on the number and length of interned strings. Strings beyond them are copied.
 const (
 	mostNames   = 256
 	longestName = 128

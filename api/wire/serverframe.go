@@ -8,11 +8,11 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// ServerFrame is a gesta.v1.ServerFrame. What one has read lies in memory that it uses again for the next.
+// ServerFrame is a gesta.v1.ServerFrame. Its decoded contents are valid until the next call of Read.
 type ServerFrame struct {
-	Welcome []byte // an encoding of gesta.v1.Welcome
+	Welcome []byte // an encoded gesta.v1.Welcome
 	handling.Frame
-	*memory // of what was read
+	*memory // backing arrays of the decoded contents
 }
 
 type memory struct {
@@ -23,23 +23,23 @@ type memory struct {
 	orders   []*handling.Command
 }
 
-// Fault is the error of a handling.Fault, as it is on the wire.
+// Fault is the wire form of the error in a handling.Fault.
 type Fault struct{ Code, Message string }
 
-// Error gives both.
+// Error returns the code and the message.
 func (f *Fault) Error() string { return f.Code + ": " + f.Message }
 
-// unsaid is why a handler is asked to go when the server does not say why.
+// defaultDrainReason is used for a drain request that has no reason.
 const unsaid = "requested by the server"
 
-// Append writes the frame behind dst. Its faults have errors of type *Fault.
+// Append appends the encoded frame to dst. The errors of its faults must be of type *Fault.
 func (f *ServerFrame) Append(dst []byte) []byte {
 	c := Write(dst)
 	f.fields(&c)
 	return c.Bytes()
 }
 
-// Read reads a frame, whose texts and data are parts of b but for the metadata of commands, which handlers keep.
+// Read decodes a frame. Its strings and bytes point into b, except for command metadata, which handlers retain.
 func (f *ServerFrame) Read(b []byte) error {
 	f.reset()
 	c := Read(b, Options{Share: true})
@@ -47,7 +47,7 @@ func (f *ServerFrame) Read(b []byte) error {
 	return c.Err()
 }
 
-// reset leaves nothing behind in the memory that is used again.
+// reset clears the reusable memory, so that no value survives from the previous frame.
 func (f *ServerFrame) reset() {
 	if f.memory == nil {
 		f.memory = &memory{}
@@ -143,7 +143,7 @@ func (f *ServerFrame) task(c *Codec, t *handling.Task) {
 	}
 }
 
-// taskOf is for which entity a task is, and what it begins with: the parts that follow a first one do not repeat it.
+// taskOf encodes or decodes a task's entity and base state, which only the first part of a multipart task has.
 func taskOf(c *Codec, t *handling.Task) {
 	c.Text(2, &t.Kind)
 	c.Text(3, &t.Key)

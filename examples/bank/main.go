@@ -1,8 +1,7 @@
-// Command bank keeps accounts: "serve" is the handler that decides about them, the other commands are its callers. The accounts
-// themselves are package account, which knows nothing of this one.
+// Command bank manages accounts. "serve" runs the handler, and the other subcommands are its clients. The domain logic
+// is in package account, which does not depend on this one.
 //
-// It promises that a command may be repeated under its id: the second time it changes nothing. It talks to the server that
-// GESTA_ADDR names.
+// Repeating a command with the same ID changes nothing. The program connects to the server in GESTA_ADDR.
 package main
 
 import (
@@ -71,15 +70,15 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return send(ctx, c, rest[0], command, id, out)
 }
 
-// serve decides about accounts until it is interrupted.
+// serve runs the account handler until it is interrupted.
 func serve(ctx context.Context, c *client.Client) error {
 	return c.Serve(ctx, client.Service{
 		Name: "bank", Build: "v1", Kinds: []client.Kind{account.Entity}, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	})
 }
 
-// parse makes a command of words. What moves money has an id of the caller's, so that it can be repeated when its answer was lost;
-// the others can be as they are: a second time they are refused.
+// parse builds a command from arguments. Deposits and withdrawals take an ID, so that they can be retried after a lost
+// response. The other commands need none, because the account rejects a second attempt.
 func parse(name string, words []string) (command account.Command, id string, err error) {
 	word := func(i int) string {
 		if i < len(words) {
@@ -116,7 +115,7 @@ func parse(name string, words []string) (command account.Command, id string, err
 	return command, id, err
 }
 
-// send lets an account decide, and prints what came of it.
+// send executes a command and prints its outcome.
 func send(ctx context.Context, c *client.Client, key string, command account.Command, id string, out io.Writer) error {
 	outcome, err := account.Entity.Send(ctx, c, key, command, id)
 	if no := client.RejectionOf(err); no != nil {
@@ -141,7 +140,7 @@ func send(ctx context.Context, c *client.Client, key string, command account.Com
 	return nil
 }
 
-// audit tells an account's state, now or as it was at a point: a revision, a time, -2h.
+// audit prints an account's current state, or its state at a point such as a revision, a time or -2h.
 func audit(ctx context.Context, c *client.Client, args []string, out io.Writer) error {
 	var when []client.StateOption
 	if len(args) == 2 {
@@ -155,14 +154,14 @@ func audit(ctx context.Context, c *client.Client, args []string, out io.Writer) 
 	return nil
 }
 
-// totals is a read model: it follows the events of all accounts and keeps what a bank wants to see at once. It keeps it in memory,
-// and reads everything each time; docs/concepts/reading-and-cursors.md shows how to continue from where it was.
+// totals is an in-memory read model that sums the balances of all accounts. It reads all events on each run;
+// docs/concepts/reading-and-cursors.md shows how to resume from a position.
 func totals(ctx context.Context, c *client.Client, follow bool, out io.Writer) error {
 	accounts := map[string]account.Account{}
 	options := client.ReadOptions{Follow: follow}
 	for r, err := range c.Read(ctx, client.TopicScope(account.Kind), options).All() {
 		if client.CodeOf(err) == client.CodeNotFound {
-			break // no account was opened yet
+			break // no account has been opened yet
 		}
 		if err != nil {
 			return err

@@ -1,7 +1,7 @@
-// Command embedded counts votes, with a node of Gesta inside: there is no server to start. Each run votes for what it is given, and
-// prints what that has now.
+// Command embedded counts votes with an embedded Gesta node, so it needs no server. Each run casts the given votes and
+// prints the new counts.
 //
-// It promises that a vote that was printed is on stable storage. Two runs at once on one folder are refused.
+// A vote is on stable storage before it is printed. Only one process can use the data directory at a time.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Count is the state of something that can be voted for; Vote is the command, and Voted what happens on it.
+// Count is the state of a poll option, Vote is its command, and Voted is the resulting event.
 type (
 	Count struct{ Votes int }
 	Vote  struct{ By string }

@@ -1,7 +1,8 @@
-// Command search finds accounts by their owners: "serve" keeps a table of them in accounts.db, "find" looks into it.
+// Command search finds accounts by owner. "serve" maintains a table of accounts in accounts.db, and "find" queries it.
 //
-// It is a read side. The subscription account-search brings each event with the state after it, at least once and in
-// order, so the table is right whatever crashes. It talks to the server that GESTA_ADDR names.
+// It is an example of a read model. The subscription account-search delivers each event with the resulting state, at
+// least once and in order, so the table stays correct after any crash. The program connects to the server in
+// GESTA_ADDR.
 package main
 
 import (
@@ -22,8 +23,8 @@ import (
 const table = `create table if not exists accounts
 	(key text primary key, restart integer, revision integer, owner text, balance integer)`
 
-// write changes nothing when the event came before: it may come again, even after later ones. So a closed account keeps
-// its row, without owner.
+// write ignores duplicates, which can arrive even after later events. A closed account therefore keeps its row, without
+// an owner.
 const write = `insert into accounts values (?, ?, ?, ?, ?) on conflict do update
 	set restart = excluded.restart, revision = excluded.revision, owner = excluded.owner, balance = excluded.balance
 	where (excluded.restart, excluded.revision) > (restart, revision)`
@@ -55,7 +56,7 @@ func run(ctx context.Context, args []string) error {
 	return errors.New("usage: search serve | find OWNER")
 }
 
-// serve writes a row for each event, which is done when the function returns.
+// serve writes a row for each event. The event is acknowledged when the callback returns.
 func serve(ctx context.Context, db *sql.DB) error {
 	var addrs []string
 	if a := os.Getenv("GESTA_ADDR"); a != "" {
@@ -72,7 +73,7 @@ func serve(ctx context.Context, db *sql.DB) error {
 			Owner   *string
 			Balance *int64
 		}
-		if d.State != nil { // else it was closed
+		if d.State != nil { // nil for a closed account
 			if err := d.State.Into(&account); err != nil {
 				return err
 			}

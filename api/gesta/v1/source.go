@@ -2,7 +2,8 @@ package gestav1
 
 import "embed"
 
-// Source has the .proto files of this package, with their comments: for whoever generates a client, or shows what the protocol says.
+// Source contains the .proto files of this package with their comments, for generating clients and documenting the
+// protocol.
 //
 //go:embed *.proto
 var Source embed.FS

@@ -1,7 +1,7 @@
-// Package account is a bank account: what may be asked of it, what has happened to it, and what that adds up to.
+// Package account models a bank account: its commands, its events and its state.
 //
-// It performs nothing and knows neither clock nor database: Decide and Fold are all there is, so that the tests need nothing else.
-// Amounts are in the smallest unit of the currency.
+// It has no side effects and uses no clock or database, so its tests need only Decide and Fold. Amounts are in the
+// smallest unit of the currency.
 package account
 
 import (
@@ -11,18 +11,18 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Kind is the kind of the entities, and the topic of their events.
+// Kind is the entity kind, which is also the topic of its events.
 const Kind = "account"
 
 // Account is the state of one account.
 type Account struct {
 	Owner   string           `json:"owner"`
-	Limit   int64            `json:"limit"` // how far the balance may be below zero
+	Limit   int64            `json:"limit"` // overdraft limit
 	Balance int64            `json:"balance"`
-	Holds   map[string]int64 `json:"holds"` // reserved, and not yet taken
+	Holds   map[string]int64 `json:"holds"` // reserved amounts, by hold ID
 }
 
-// Available is what may be withdrawn or held.
+// Available returns the amount that can be withdrawn or held.
 func (a Account) Available() int64 {
 	n := a.Balance + a.Limit
 	for _, amount := range a.Holds {
@@ -31,7 +31,7 @@ func (a Account) Available() int64 {
 	return n
 }
 
-// Command is one of those below.
+// Command is implemented by all commands.
 type Command interface {
 	decide(Account) (Decision, error)
 }
@@ -48,24 +48,24 @@ type (
 	Withdraw struct {
 		Amount int64 `json:"amount"`
 	}
-	// Hold reserves an amount, under an id of the caller's.
+	// Hold reserves an amount under an ID that the caller chooses.
 	Hold struct {
 		ID     string `json:"id"`
 		Amount int64  `json:"amount"`
 	}
-	// Capture takes what was held.
+	// Capture withdraws a held amount.
 	Capture struct {
 		ID string `json:"id"`
 	}
-	// Release gives what was held free.
+	// Release cancels a hold.
 	Release struct {
 		ID string `json:"id"`
 	}
-	// Close ends an account that is empty.
+	// Close closes an empty account.
 	Close struct{}
 )
 
-// Event is one of those below.
+// Event is implemented by all events.
 type Event interface{ fold(Account) Account }
 
 // The events.
@@ -74,7 +74,7 @@ type (
 		Owner string `json:"owner"`
 		Limit int64  `json:"limit"`
 	}
-	// OpenedV1 is how accounts were opened before they had limits.
+	// OpenedV1 is the version of Opened from before accounts had limits.
 	OpenedV1 struct {
 		Owner string `json:"owner"`
 	}
@@ -97,16 +97,16 @@ type (
 	Closed struct{}
 )
 
-// Summary is the reply to every command but Close.
+// Summary is the reply to every command except Close.
 type Summary struct {
 	Balance   int64 `json:"balance"`
 	Available int64 `json:"available"`
 }
 
-// Decision is what a command causes.
+// Decision is the result of a command.
 type Decision = client.Decision[Event]
 
-// Entity is the account as the server is told of it.
+// Entity defines the account for the server.
 var Entity = &client.Entity[Account, Command, Event]{
 	Kind:   Kind,
 	Decide: func(a Account, c Command, _ *client.About) (Decision, error) { return c.decide(a) },
@@ -123,7 +123,7 @@ var Entity = &client.Entity[Account, Command, Event]{
 
 func fold(a Account, e Event) Account { return e.fold(a) }
 
-// accept says that something happens, and answers with what the account then holds.
+// accept emits an event and replies with the resulting balance.
 func accept(a Account, e Event) (Decision, error) {
 	after := e.fold(a)
 	return Decision{Events: []Event{e}, Reply: Summary{after.Balance, after.Available()}}, nil
@@ -237,7 +237,7 @@ func (e Withdrawn) fold(a Account) Account {
 }
 
 func (e Held) fold(a Account) Account {
-	a.Holds = maps.Clone(a.Holds) // decide folds too, and must not change what it was given
+	a.Holds = maps.Clone(a.Holds) // decide also calls fold, and must not modify the state
 	if a.Holds == nil {
 		a.Holds = map[string]int64{}
 	}

@@ -1,8 +1,9 @@
-// Package local serves handlers in the node's own process: tasks and results are handed over as they are.
+// Package local connects handlers that run in the node's own process. Tasks and results pass through a queue as Go
+// values, without encoding.
 //
-// It promises what handler/remote does: frames reach the handler in the order in which the dispatcher gave them; a handler that does
-// not receive holds up nobody else; and what it does wrong ends at worst its own attachment. Between the two sides is a queue, and no
-// encoding. It knows neither the user's code, which is behind api/handling, nor entities, which the dispatcher runs.
+// It has the same guarantees as package remote: frames reach the handler in the dispatcher's order, a handler that
+// stops receiving blocks no other, and a misbehaving handler can at worst end its own attachment. User code sees only
+// the interfaces of api/handling.
 package local
 
 import (
@@ -15,21 +16,21 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
-// Attach lets a handler serve; it is the gateway's.
+// Attach registers a handler. The gateway provides it.
 type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error)
 
-// link is one attachment; its end for the dispatcher is an entity.Handler, that for the user's code a handling.Link.
+// link is one attachment. It is an entity.Handler to the dispatcher and a handling.Link to user code.
 type link struct {
-	out *entity.Attached // set before anybody receives
+	out *entity.Attached // set before the first Receive
 
 	mu     sync.Mutex
 	frames []entity.Frame
 	ended  error
-	over   bool // no frame is added any more
+	over   bool // no more frames are accepted
 	wake   chan struct{}
 }
 
-// Open attaches a handler, whose side of the attachment is the link.
+// Open attaches a handler and returns the handler's side of the attachment.
 func Open(ctx context.Context, hello *gestav1.Hello, attach Attach) (handling.Link, *gestav1.Welcome, error) {
 	l := &link{wake: make(chan struct{}, 1)}
 	out, w, err := attach(ctx, hello, l)
@@ -40,7 +41,7 @@ func Open(ctx context.Context, hello *gestav1.Hello, attach Attach) (handling.Li
 	return l, w, nil
 }
 
-// Send takes a frame for the handler.
+// Send queues a frame for the handler.
 func (l *link) Send(f entity.Frame) {
 	l.mu.Lock()
 	if !l.over {
@@ -69,13 +70,13 @@ func (l *link) nudge() {
 	}
 }
 
-// Receive gives what has gathered.
+// Receive waits for frames and merges all queued ones into f.
 func (l *link) Receive(f *handling.Frame) error {
 	for {
 		frames, err := l.take()
 		if len(frames) > 0 {
 			if merge(f, frames) {
-				l.out.Sent() // the next parts may be read: these are in the handler's hands
+				l.out.Sent() // the handler has these parts, so the next ones may be read
 			}
 			return nil
 		}
@@ -86,20 +87,20 @@ func (l *link) Receive(f *handling.Frame) error {
 	}
 }
 
-// take gives the frames that have gathered, and why no more come.
+// take returns the queued frames and, if the attachment has ended, the reason.
 func (l *link) take() (frames []entity.Frame, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	frames = l.frames
 	l.frames = nil
 	if l.over {
-		l.nudge() // for the next to receive
+		l.nudge() // wake the next receiver
 		return frames, l.ended
 	}
 	return frames, nil
 }
 
-// merge makes one frame of several; parts tells that some of its tasks are parts of one.
+// merge combines frames into f. It reports whether any task has more parts to come.
 func merge(f *handling.Frame, frames []entity.Frame) (parts bool) {
 	*f = handling.Frame{Evicts: f.Evicts[:0], Tasks: f.Tasks[:0], Faults: f.Faults[:0]}
 	for i := range frames {
@@ -117,10 +118,10 @@ func merge(f *handling.Frame, frames []entity.Frame) (parts bool) {
 	return parts
 }
 
-// Results gives results to the dispatcher.
+// Results passes results and credit to the dispatcher.
 func (l *link) Results(rs []*handling.Result, credit int) { l.out.Results(rs, credit) }
 
-// Drain asks for no more tasks.
+// Drain asks the dispatcher to stop sending tasks.
 func (l *link) Drain(reason string) { l.out.Drain(reason) }
 
 // Detach ends the attachment from the handler's side.

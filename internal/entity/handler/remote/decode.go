@@ -17,7 +17,7 @@ import (
 // wire and up to 200 in memory.
 const maxFrameElements = 1 << 19
 
-// decodeFrame takes a frame apart. What it gives, but for hello, does not point into b. An error ends the attachment.
+// decodeFrame decodes a frame and applies size limits. Only its Hello points into b. An error ends the attachment.
 func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 	f := &wire.HandlerFrame{}
 	if err := f.Read(b, wire.Options{Unknown: unknown, MaxElements: maxFrameElements}); err != nil {
@@ -35,7 +35,7 @@ func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 	return f, nil
 }
 
-// bound bounds what is remembered of a decision, or answered to callers.
+// clampDecision limits the fields of a decision that are retained or returned to callers.
 func bound(d *entity.Decision) {
 	switch d.Verdict {
 	case entity.Rejected:
@@ -49,14 +49,14 @@ func bound(d *entity.Decision) {
 	}
 }
 
-// shorten cuts a text to so many characters.
+// truncate shortens *text to at most limit characters.
 func shorten(text *string, most int) {
 	if text != nil && len(*text) > most {
 		*text = fmt.Sprintf("%.*s", most, *text)
 	}
 }
 
-// unknown refuses fields that could change what was meant.
+// checkUnknownField rejects unknown fields that could change the meaning of a frame.
 func unknown(message string, number, kind int) error {
 	switch {
 	case message == "message" || message == "entry" || message == "retry" || message == "duration":
@@ -69,7 +69,7 @@ func unknown(message string, number, kind int) error {
 	return errs.New(errs.Unsupported, text, message, number).With("field", message)
 }
 
-// refused is the error about a frame that cannot be read.
+// frameError converts a decoding error to the error for the handler.
 func refused(err error) error {
 	var many wire.TooMany
 	switch {

@@ -1,9 +1,8 @@
-// Package remote serves handlers in other processes: they dial in, and speak frames of gesta.v1.Runtime.
+// Package remote connects handlers in other processes, which dial in and exchange gesta.v1.Runtime frames. It
+// translates between encoded frames and the dispatcher's types, and is independent of gRPC.
 //
-// It promises that frames reach the handler in the order in which the dispatcher gave them, many tasks in one; that a
-// handler that does not read holds up nobody else; and that whatever a handler sends ends at worst its own attachment.
-// It knows neither gRPC, which carries the frames, nor entities, which the dispatcher runs: it puts the one's bytes
-// into the other's words.
+// Frames reach the handler in the dispatcher's order, with many tasks batched in each. A handler that stops reading
+// blocks no other, and invalid input can at worst end its own attachment.
 package remote
 
 import (
@@ -26,26 +25,26 @@ import (
 // Stream carries frames to and from one process.
 type Stream interface {
 	Context() context.Context
-	// Recv gives the next frame, which is valid until free; io.EOF when there are no more.
+	// Recv returns the next frame, which is valid until free is called. It returns io.EOF at the end.
 	Recv() (frame []byte, free func(), err error)
-	// Room gives memory for a frame of about n bytes.
+	// Room returns a buffer for a frame of about n bytes.
 	Room(n int) *[]byte
-	// Send sends a frame; it may block. The frame's memory is the stream's from then on.
+	// Send sends a frame and takes ownership of its buffer. It may block.
 	Send(frame *[]byte) error
-	// Draining ends when no more is to come.
+	// Draining returns a channel that is closed when the server starts draining.
 	Draining() <-chan struct{}
 }
 
-// Attach lets a handler serve; it is the gateway's.
+// Attach registers a handler. The gateway provides it.
 type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error)
 
-// frameBytes is how long a frame may get before the next task goes into another.
+// frameBytes is the size at which further tasks go into a new frame.
 const frameBytes = limits.MiB
 
-// firstRoom is what a further frame has room for before it grows.
+// initialFrameCap is the initial capacity of each further frame.
 const firstRoom = 4 * limits.KiB
 
-// process is an attached process.
+// process is the entity.Handler for one attached process.
 type process struct {
 	stream Stream
 
@@ -111,7 +110,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 	return m, nil
 }
 
-// takeIn reads frames until the handler has no more (nil), or something is wrong.
+// receiveLoop processes the handler's frames. It returns nil when the handler finishes normally.
 func (p *process) takeIn(a *entity.Attached) error {
 	for {
 		b, free, err := p.stream.Recv()
@@ -139,7 +138,7 @@ func (p *process) takeIn(a *entity.Attached) error {
 	}
 }
 
-// Send takes a frame for the handler.
+// Send queues a frame for the handler.
 func (p *process) Send(f entity.Frame) {
 	p.mu.Lock()
 	p.frames = append(p.frames, f)
@@ -147,7 +146,7 @@ func (p *process) Send(f entity.Frame) {
 	p.schedule()
 }
 
-// End ends the attachment from our side.
+// End ends the attachment from the server's side.
 func (p *process) End(err error) {
 	p.mu.Lock()
 	p.ended, p.over = err, true
@@ -162,7 +161,7 @@ func (p *process) schedule() {
 	}
 }
 
-// sendOut sends what there is until either side ends it.
+// sendLoop sends queued frames until either side ends the attachment.
 func (p *process) sendOut(a *entity.Attached, ended <-chan error) error {
 	draining := p.stream.Draining()
 	for {
@@ -171,7 +170,7 @@ func (p *process) sendOut(a *entity.Attached, ended <-chan error) error {
 		case err := <-ended:
 			return err
 		case <-draining:
-			draining = nil // the dispatcher asks handlers to go when nothing waits for them
+			draining = nil // the dispatcher drains handlers once it is idle
 		case <-p.stream.Context().Done():
 			return context.Cause(p.stream.Context())
 		}
@@ -228,7 +227,7 @@ func (p *process) flush(a *entity.Attached) error {
 	return nil
 }
 
-// onWire gives faults errors that a ServerFrame can write.
+// onWire converts the errors of faults, in place, to the type that a ServerFrame can encode.
 func onWire(faults []entity.Fault) []entity.Fault {
 	for i := range faults {
 		e := errs.As(faults[i].Err)
@@ -237,7 +236,7 @@ func onWire(faults []entity.Fault) []entity.Fault {
 	return faults
 }
 
-// roomFor is about what parts take in the first frame that they go into, with some for evictions and faults.
+// estimateFrameSize estimates the size of the first encoded frame, with some slack for evictions and faults.
 func roomFor(frames []entity.Frame) int {
 	n := limits.KiB
 	for i := range frames {
@@ -250,7 +249,7 @@ func roomFor(frames []entity.Frame) int {
 	return n
 }
 
-// sizeOf is about what a task takes in a frame.
+// sizeOf estimates the encoded size of a task.
 func sizeOf(t *entity.Task) int {
 	n := 128 + len(t.Key)
 	if t.Carried != nil {

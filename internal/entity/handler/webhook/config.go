@@ -18,17 +18,17 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Config is one handler behind a URL.
+// Config configures one webhook handler.
 type Config struct {
 	URL           string
-	Authorization string // the header's value; empty: none
-	// InFlight is how many requests may be under way.
+	Authorization string // value of the Authorization header, if any
+	// InFlight is the maximum number of concurrent requests.
 	InFlight int
-	// Hello says what it serves, as a handler that attaches would say.
+	// Hello describes the kinds that the webhook serves, as an attaching handler would.
 	Hello *gestav1.Hello
-	// Timeout is how long a request may take.
+	// Timeout limits the duration of a request.
 	Timeout time.Duration
-	// RequestBytes is how many bytes of events a request may have. More are folded in parts.
+	// RequestBytes limits the size of the events in one request. Longer histories are folded in parts.
 	RequestBytes int
 
 	kinds map[string]*entity.KindConfig
@@ -45,7 +45,7 @@ const (
 	largestRequest  = 256 * limits.MiB
 )
 
-// file is the form of a configuration.
+// file is the JSON form of the configuration.
 type file struct {
 	Handlers []handler `json:"handlers"`
 }
@@ -61,8 +61,9 @@ type handler struct {
 	Kinds         json.RawMessage `json:"kinds"`
 }
 
-// Parse reads a configuration: {"handlers": [{"url", "authorization", "in_flight", "timeout", "request_bytes", "service", "build", "kinds"}]}, with kinds
-// as gesta.v1.EntityKind in JSON. Errors are invalid, or too_large, and name the field.
+// Parse parses a configuration of the form {"handlers": [{"url", "authorization", "in_flight", "timeout",
+// "request_bytes", "service", "build", "kinds"}]}, where kinds is a list of gesta.v1.EntityKind in JSON. Errors are
+// errs.Invalid or errs.TooLarge, and name the field.
 func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	text, err := jsondata.Parse(text)
 	if err != nil {
@@ -92,7 +93,7 @@ func refuse(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }
 
-// config checks a handler. In is the way to its fields.
+// config validates a handler. prefix is the path to its fields, for error messages.
 func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
 	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequest), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -126,7 +127,7 @@ func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
 	return c, nil
 }
 
-// readHello refuses now what would be refused whenever the handler attaches, in the words of the file.
+// readHello validates the Hello up front, rather than on every attach, and reports errors with the file's field names.
 func readHello(in string, hello *gestav1.Hello, lim *limits.Limits) (*entity.Hello, error) {
 	read, err := entity.ReadHello(hello, lim)
 	if err == nil {

@@ -1,10 +1,10 @@
-// Package webhook serves entities by HTTP: a task is a POST to a configured URL, its answer the decisions.
+// Package webhook serves entities over HTTP. Each task is a POST to a configured URL, and the response contains the
+// decisions. docs/reference/webhook.yaml specifies the endpoint.
 //
-// The other side keeps nothing. Each request brings the state that the server has, or the newest that the log carries with the events
-// after it, so every task is cold; what the answer tells of the new state is kept by the server for the next one. docs/reference/webhook.yaml
-// describes the other side.
+// The endpoint is stateless, so every task is cold. A request contains the state cached by the server, or the newest
+// snapshot and the events after it. The server caches the state in the response for the next request.
 //
-// It promises that at most Config.InFlight requests are under way, that a request ends with its kind's timeout, and that whatever
-// comes back, or does not, is a result: a decision, a retry, or a failure that is the task's alone. It does not retry: a command whose
-// request failed may have been decided, but what was decided is not stored, so that its caller may send it again.
+// At most Config.InFlight requests are in flight, and each is subject to a timeout. Every response or error becomes a
+// result: a decision, a retry, or a failure of that task alone. The package does not retry failed requests. Their
+// commands may have been decided, but nothing was stored, so callers can safely resend them.
 package webhook

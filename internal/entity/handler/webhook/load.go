@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The events of an entity may be more than a request can have. Then the webhook folds them in parts: it is asked for
-// the state after the first ones, without commands, and the next request begins with that state.
+// An entity's events may not fit in one request. The webhook then folds them in parts: a request without commands asks
+// for the state after the first events, and the next request starts from that state.
 
-// load is a task with what has come for it: all of a short one, parts of a long one.
+// load holds a task and its events that have not been folded yet.
 type load struct {
-	folding sync.Mutex // held while the webhook is asked; it guards first and err
+	folding sync.Mutex // held during a request; guards first and err
 
 	first entity.Task
-	err   error // why the events cannot be folded
+	err   error // set if folding a part failed
 
 	mu     sync.Mutex
 	events [][]byte
@@ -35,7 +35,7 @@ func (l *load) add(events [][]byte, ignored func(event []byte) bool) {
 	}
 }
 
-// cut takes the first events that go into a request; none when all do.
+// takePart removes and returns the first events that fit in limit bytes. It returns nil if all remaining events fit.
 func (l *load) cut(most int) (part [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +52,7 @@ func (l *load) cut(most int) (part [][]byte) {
 	return part
 }
 
-// shorten has the webhook fold what is more than a request can have.
+// foldExcess has the webhook fold parts until the remaining events fit in one request.
 func (h *hook) shorten(l *load) {
 	l.folding.Lock()
 	defer l.folding.Unlock()
@@ -65,7 +65,7 @@ func (h *hook) shorten(l *load) {
 	}
 }
 
-// foldPart puts the state after some events in the place of what a task began with.
+// foldPart has the webhook fold events, and makes the resulting state the task's base.
 func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	var last eventwire.View
 	if err := eventwire.ViewRecorded(events[len(events)-1], &last); err != nil {
@@ -88,7 +88,7 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	return nil
 }
 
-// partFailed is the result of a request for a part, which is that of the task.
+// partFailed wraps the failed result of a part, which becomes the result of the whole task.
 type partFailed struct{ *entity.Result }
 
 func (f *partFailed) Error() string { return f.Failure }

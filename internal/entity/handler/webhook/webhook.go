@@ -24,17 +24,17 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Attach lets a handler serve; the gateway does.
+// Attach registers a handler. The gateway provides it.
 type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error)
 
 const (
-	// again is the pause before a handler that was refused, or ended, attaches once more.
+	// reattachDelay is the delay before a rejected or detached handler attaches again.
 	again = time.Second
-	// mostAnswer bounds what an answer may have, in bytes: a commit, its state and reply, in base64.
+	// maxResponseBytes limits a response. It fits a commit with its state and reply in base64.
 	mostAnswer = 32 * limits.MiB
 )
 
-// Serve keeps a handler attached until ctx ends.
+// Serve keeps a webhook handler attached until ctx is done.
 func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 	log = log.With("webhook", c.URL)
 	client := newClient(&c)
@@ -53,9 +53,9 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 	}
 }
 
-// newClient keeps a connection for each request that may be under way. A redirect is an answer like any other: following one may turn the
-// POST into a GET, and take the credentials elsewhere. It has nothing of http.DefaultTransport: a program with a node inside may have put
-// its own there.
+// newClient returns an HTTP client that keeps an idle connection for each concurrent request. It does not follow
+// redirects, which could turn the POST into a GET or leak credentials. It does not use http.DefaultTransport, which an
+// embedding program may have replaced.
 func newClient(c *Config) *http.Client {
 	t := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext, TLSHandshakeTimeout: 10 * time.Second,
@@ -64,19 +64,19 @@ func newClient(c *Config) *http.Client {
 	return &http.Client{Transport: t, Timeout: c.Timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
-// hook is one attachment.
+// hook is the entity.Handler for one attachment of a webhook.
 type hook struct {
 	config   Config
 	client   *http.Client
 	log      *slog.Logger
-	ctx      context.Context // of the attachment: the handler's side has no other way to learn of its end
+	ctx      context.Context // canceled when the attachment ends; the Handler methods take no context
 	out      *entity.Attached
 	attached chan struct{} // closed when out is set
 	ended    chan error
 	running  sync.WaitGroup
 
 	mu    sync.Mutex
-	over  bool // nothing is begun any more
+	over  bool // no more work may be started
 	loads map[uint64]*load
 }
 
@@ -104,7 +104,7 @@ func (h *hook) serve(ctx context.Context, attach Attach) error {
 	return err
 }
 
-// Send takes a frame; its tasks are done beside each other.
+// Send starts the tasks of a frame, which run concurrently.
 func (h *hook) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
 		h.log.Error("rejected an invalid webhook response", "kind", fault.Kind, "key", fault.Key, "error", fault.Err)
@@ -140,7 +140,7 @@ func (h *hook) begin(work func()) {
 	}
 }
 
-// sent asks for the next parts.
+// sent asks the dispatcher for the next parts.
 func (h *hook) sent() {
 	select {
 	case <-h.attached:
@@ -149,7 +149,7 @@ func (h *hook) sent() {
 	}
 }
 
-// forget drops the parts of tasks of which no more come. There is nothing else to forget.
+// forget discards the parts of evicted multipart tasks. A webhook has no other session state.
 func (h *hook) forget(evicts []entity.Evict) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -160,7 +160,7 @@ func (h *hook) forget(evicts []entity.Evict) {
 	}
 }
 
-// gather keeps the parts of a task until the last one.
+// collect adds a task's events to its load, which is retained until the last part arrives.
 func (h *hook) gather(t *entity.Task) *load {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -178,7 +178,7 @@ func (h *hook) gather(t *entity.Task) *load {
 	return l
 }
 
-// Stateless says that a webhook keeps no sessions.
+// Stateless implements entity.Stateless, because a webhook keeps no sessions.
 func (h *hook) Stateless() {}
 
 // End ends the attachment.
@@ -189,7 +189,7 @@ func (h *hook) End(err error) {
 	}
 }
 
-// do asks about one task and gives its result.
+// do executes a task and submits its result.
 func (h *hook) do(l *load, last *entity.Task) {
 	r := h.decide(l, last)
 	r.TaskID = last.ID
@@ -202,7 +202,7 @@ func (h *hook) do(l *load, last *entity.Task) {
 
 func (h *hook) decide(l *load, last *entity.Task) *entity.Result {
 	if len(last.Commands) == 0 && !last.WantState {
-		return &entity.Result{} // what was wanted no longer is
+		return &entity.Result{} // the dispatcher aborted this multipart task
 	}
 	h.shorten(l)
 	if part := (*partFailed)(nil); errors.As(l.err, &part) {
@@ -221,12 +221,12 @@ func failed(id uint64, err error) *entity.Result {
 	return &entity.Result{TaskID: id, Failed: true, Failure: err.Error()}
 }
 
-// away is the result of a task that the webhook could not be asked, for the reason that callers may know.
+// unavailable returns the result for a task whose webhook is unavailable. reason is shown to callers.
 func away(id uint64, why string) *entity.Result {
 	return &entity.Result{TaskID: id, Failed: true, Away: true, Failure: why}
 }
 
-// ask posts a task.
+// post sends a task to the webhook and returns its result.
 func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -240,7 +240,7 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	}
 	post.Header.Set("Content-Type", typeJSON)
 	post.Header.Set("User-Agent", "gesta")
-	post.Header["Idempotency-Key"] = nil // not sent: it lets the client ask again when a connection that it had kept turns out to be closed
+	post.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if an idle connection was closed
 	if h.config.Authorization != "" {
 		post.Header.Set("Authorization", h.config.Authorization)
 	}
@@ -248,7 +248,7 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	if err != nil {
 		h.log.Warn("webhook request failed", "kind", t.Kind, "error", err)
 		r := away(t.ID, "the webhook is unreachable or timed out")
-		if r.Lost = reached; reached && !os.IsTimeout(err) { // it has crashed over this
+		if r.Lost = reached; reached && !os.IsTimeout(err) { // the task probably crashed the webhook
 			r.Away, r.Failure = false, "the webhook closed the connection without a response"
 		}
 		return r
@@ -263,14 +263,14 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 		return failed(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(mostAnswer)))
 	}
 	r := understand(t, response, text)
-	if r.Failed { // callers are not told what an inner service says
+	if r.Failed { // log the body, but do not expose an internal service's output to callers
 		h.log.Warn("the webhook failed", "kind", t.Kind, "status", response.Status, "answer", fmt.Sprintf("%.200q", text))
 	}
 	return r
 }
 
-// understand maps a response: 200 is decisions, 422 one rejection for every command, 429 and 503 ask for all of them later, 502 and 504
-// are a gateway's that did not reach the webhook, anything else is a failure.
+// parseResponse converts a response to a result. 200 carries decisions, 422 rejects every command, and 429 and 503
+// delay every command. 502 and 504 mean that a proxy could not reach the webhook. Any other status is a failure.
 func understand(t *entity.Task, response *http.Response, text []byte) *entity.Result {
 	var a answer
 	says := fmt.Sprintf("the webhook returned %d %s", response.StatusCode, http.StatusText(response.StatusCode))
@@ -311,7 +311,8 @@ func unreadable(id uint64, err error) *entity.Result {
 	return failed(id, fmt.Errorf("cannot parse the webhook response: %w", err))
 }
 
-// same decides all commands of a task in one way. A question for a state has none, and fails.
+// decideAll returns a result with the same decision for all commands of a task. A state query has no commands and
+// fails.
 func same(t *entity.Task, d decision) *entity.Result {
 	if len(t.Commands) == 0 {
 		return failed(t.ID, errors.New("the webhook did not return the state"))
@@ -323,7 +324,7 @@ func same(t *entity.Task, d decision) *entity.Result {
 	return a.result(t.ID)
 }
 
-// retryAfter reads the header's seconds; a second when there is none.
+// retryAfter returns the delay in the Retry-After header, or one second by default.
 func retryAfter(response *http.Response) time.Duration {
 	if n, err := strconv.Atoi(response.Header.Get("Retry-After")); err == nil && n >= 0 {
 		return time.Duration(n) * time.Second

@@ -21,11 +21,11 @@ type request struct {
 	Commands  []command  `json:"commands"`
 	WantState bool       `json:"want_state,omitempty"`
 	StateAt   uint64     `json:"state_at,omitempty"`
-	// EveryState asks for the state after each event of a decision.
+	// EveryState requests the state after each event of a decision.
 	EveryState bool `json:"every_state,omitempty"`
 }
 
-// payload is JSON as it is, anything else in base64.
+// payload holds JSON data as is, and other data in base64.
 type payload struct {
 	ContentType string          `json:"content_type,omitempty"`
 	Data        json.RawMessage `json:"data,omitempty"`
@@ -59,7 +59,7 @@ type command struct {
 	payload
 }
 
-// answer is the body of a response.
+// responseBody is the body of a response.
 type answer struct {
 	Decisions []decision `json:"decisions"`
 	State     *state     `json:"state"`
@@ -69,7 +69,7 @@ type decision struct {
 	Events []emitted `json:"events"`
 	Reply  *reply    `json:"reply"`
 	State  *state    `json:"state"`
-	// EarlierStates are those after the events before the last.
+	// EarlierStates has the state after each event but the last.
 	EarlierStates []state `json:"earlier_states"`
 
 	Delete  bool       `json:"delete"`
@@ -114,7 +114,7 @@ func payloadOf(contentType string, data []byte) payload {
 	return payload{ContentType: contentType, Base64: data}
 }
 
-// bytes gives the data and its content type.
+// bytes returns the content type and the data.
 func (p *payload) bytes() (contentType string, data []byte) {
 	if contentType = p.ContentType; contentType == "" {
 		contentType = typeJSON
@@ -125,7 +125,7 @@ func (p *payload) bytes() (contentType string, data []byte) {
 	return contentType, p.Data
 }
 
-// requestOf makes the body for a task and the events of all its parts.
+// requestOf builds the request body from a task's first part, its last part and its events.
 func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, error) {
 	q := &request{
 		Kind: t.Kind, Key: t.Key, Revision: last.Revision, Events: []recorded{}, Commands: []command{},
@@ -161,7 +161,7 @@ func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, er
 	return q, nil
 }
 
-// result makes the result of an answer.
+// result converts a response to a result.
 func (a *answer) result(id uint64) *entity.Result {
 	r := &entity.Result{TaskID: id, State: a.State.of()}
 	r.Decisions = slices.Grow(r.Decisions, len(a.Decisions))
