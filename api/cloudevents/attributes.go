@@ -24,8 +24,8 @@ func Attributes(dst []Attribute, r *eventwire.Recorded) ([]Attribute, error) {
 
 // EachAttribute is like Attributes, but avoids allocations. It appends the values to buf, calls each for every
 // attribute, and returns the extended buffer. The values remain valid when the buffer grows.
-func EachAttribute(room []byte, r *eventwire.Recorded, each func(name string, value []byte)) ([]byte, error) {
-	w := attributes{room: room, each: each}
+func EachAttribute(buf []byte, r *eventwire.Recorded, each func(name string, value []byte)) ([]byte, error) {
+	w := attributes{buf: buf, each: each}
 	w.text(attrSpecVersion, "1.0")
 	w.text(attrID, r.ID)
 	w.source(r)
@@ -40,44 +40,44 @@ func EachAttribute(room []byte, r *eventwire.Recorded, each func(name string, va
 	w.metadata(r.Metadata)
 	w.number(attrSchemaVersion, uint64(r.SchemaVersion))
 	if len(r.Tags) > 0 {
-		w.give(attrTags, appendList(w.room, r.Tags))
+		w.emit(attrTags, appendList(w.buf, r.Tags))
 	}
 	if r.Offset != 0 {
-		w.place(r)
+		w.location(r)
 	}
-	return w.room, w.err
+	return w.buf, w.err
 }
 
 // attributes writes the attribute values of one event to a buffer.
 type attributes struct {
-	room []byte
+	buf  []byte
 	each func(name string, value []byte)
 	err  error
 }
 
 // emit adopts the grown buffer and reports its new tail as the value of an attribute.
-func (w *attributes) give(name string, grown []byte) {
-	begin := len(w.room)
-	w.room = grown
+func (w *attributes) emit(name string, grown []byte) {
+	begin := len(w.buf)
+	w.buf = grown
 	w.each(name, grown[begin:len(grown):len(grown)])
 }
 
 func (w *attributes) text(name, value string) {
 	if utf8.ValidString(value) {
-		w.give(name, append(w.room, value...))
+		w.emit(name, append(w.buf, value...))
 		return
 	}
-	grown := w.room
+	grown := w.buf
 	for _, r := range value {
 		grown = utf8.AppendRune(grown, r)
 	}
-	w.give(name, grown)
+	w.emit(name, grown)
 }
 
 // number writes a numeric attribute. Like MarshalJSON, it omits 0.
 func (w *attributes) number(name string, value uint64) {
 	if value != 0 {
-		w.give(name, strconv.AppendUint(w.room, value, 10))
+		w.emit(name, strconv.AppendUint(w.buf, value, 10))
 	}
 }
 
@@ -85,9 +85,9 @@ func (w *attributes) time(name string, t time.Time) {
 	if t.IsZero() || w.err != nil {
 		return
 	}
-	grown, err := t.UTC().AppendText(w.room) // RFC 3339; fails unless the year has four digits
+	grown, err := t.UTC().AppendText(w.buf) // RFC 3339; fails unless the year has four digits
 	if w.err = err; err == nil {
-		w.give(name, grown)
+		w.emit(name, grown)
 	}
 }
 
@@ -97,12 +97,12 @@ func (w *attributes) source(r *eventwire.Recorded) {
 		w.text(attrSource, r.Source)
 		return
 	}
-	grown := append(w.room, unstated...)
+	grown := append(w.buf, unstated...)
 	if r.Topic != "" {
 		grown = append(append(append(grown, ':'), r.Topic...), '/')
 		grown = appendEscaped(grown, r.Key)
 	}
-	w.give(attrSource, grown)
+	w.emit(attrSource, grown)
 }
 
 // metadata is the binary-mode equivalent of appendMetadata. All values are strings.
@@ -110,8 +110,8 @@ func (w *attributes) metadata(metadata map[string]string) {
 	if len(metadata) == 0 {
 		return
 	}
-	remembered, some := metadata[eventwire.AttributeTypes]
-	typed := strings.Fields(remembered)
+	recorded, found := metadata[eventwire.AttributeTypes]
+	typed := strings.Fields(recorded)
 	var bare []string
 	var others []byte
 	add := func(name, value string) {
@@ -132,17 +132,17 @@ func (w *attributes) metadata(metadata map[string]string) {
 		}
 	}
 	slices.Sort(bare)
-	if some && (bare == nil || strings.Join(bare, " ") != remembered) {
-		add(eventwire.AttributeTypes, remembered)
+	if found && (bare == nil || strings.Join(bare, " ") != recorded) {
+		add(eventwire.AttributeTypes, recorded)
 	}
 	if others != nil {
 		others[0] = '{'
-		w.give(attrMetadata, append(append(w.room, others...), '}'))
+		w.emit(attrMetadata, append(append(w.buf, others...), '}'))
 	}
 }
 
 // location is the binary-mode equivalent of appendLocation.
-func (w *attributes) place(r *eventwire.Recorded) {
+func (w *attributes) location(r *eventwire.Recorded) {
 	w.text(attrTopic, r.Topic)
 	w.number(attrRevision, r.Revision)
 	w.number(attrOffset, r.Offset)

@@ -89,14 +89,14 @@ func (p *parser) member(name string, value []byte) (err error) {
 		p.event.Data, err = parseBase64(value)
 	case attrTopic, attrRevision, attrOffset, attrRecorded, attrBegins, attrState:
 		if p.history { // otherwise ignore them, as they describe another log
-			err = p.past(name, value)
+			err = p.historyAttribute(name, value)
 		}
 	case attrSchemaVersion:
 		var v uint64
-		v, err = parseWhole(name, value, 32)
+		v, err = parseUint(name, value, 32)
 		p.event.SchemaVersion = uint32(v)
 	case attrTags:
-		err = inner(name, value, &p.event.Tags)
+		err = parseEmbedded(name, value, &p.event.Tags)
 	case attrMetadata:
 		err = p.others(value)
 	default:
@@ -106,15 +106,15 @@ func (p *parser) member(name string, value []byte) (err error) {
 }
 
 // historyAttribute parses an attribute that is used only when importing a history.
-func (p *parser) past(name string, value []byte) (err error) {
+func (p *parser) historyAttribute(name string, value []byte) (err error) {
 	switch name {
 	case attrRevision:
-		p.revision, err = parseWhole(name, value, 64)
+		p.revision, err = parseUint(name, value, 64)
 	case attrBegins:
 		p.begins = string(value) == "true"
 	case attrState:
 		var s writtenState
-		if err = inner(name, value, &s); err == nil {
+		if err = parseEmbedded(name, value, &s); err == nil {
 			p.state = &eventwire.State{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data}
 		}
 	}
@@ -184,7 +184,7 @@ func (p *parser) time(text string) error {
 
 func (p *parser) others(value []byte) error {
 	var others map[string]string
-	if err := inner(attrMetadata, value, &others); err != nil {
+	if err := parseEmbedded(attrMetadata, value, &others); err != nil {
 		return err
 	}
 	for name, v := range others {
@@ -247,7 +247,7 @@ func parseBase64(value []byte) ([]byte, error) {
 }
 
 // parseUint parses an unsigned integer, which may be quoted.
-func parseWhole(name string, value []byte, bits int) (uint64, error) {
+func parseUint(name string, value []byte, bits int) (uint64, error) {
 	text, _, err := scalar(name, value)
 	if err != nil {
 		return 0, err
@@ -260,7 +260,7 @@ func parseWhole(name string, value []byte, bits int) (uint64, error) {
 }
 
 // parseEmbedded unmarshals JSON that is either embedded in a string or given directly.
-func inner(name string, value []byte, to any) error {
+func parseEmbedded(name string, value []byte, to any) error {
 	if value[0] == '"' {
 		var text string
 		if err := json.Unmarshal(value, &text); err != nil {

@@ -39,8 +39,8 @@ func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 		dst = appendText(dst, attrContentType, r.ContentType)
 	}
 	dst = appendMetadata(dst, r.Metadata)
-	dst = appendOwn(dst, &r.Event)
-	if dst, err = appendPlace(dst, r); err != nil {
+	dst = appendExtensions(dst, &r.Event)
+	if dst, err = appendLocation(dst, r); err != nil {
 		return nil, err
 	}
 	return append(appendData(dst, &r.Event), '}'), nil
@@ -74,7 +74,7 @@ func appendEscaped(dst []byte, text string) []byte {
 }
 
 // appendExtensions writes the schema version and tags, for which CloudEvents has no attributes.
-func appendOwn(dst []byte, e *eventwire.Event) []byte {
+func appendExtensions(dst []byte, e *eventwire.Event) []byte {
 	dst = appendNumber(dst, attrSchemaVersion, uint64(e.SchemaVersion))
 	if len(e.Tags) == 0 {
 		return dst
@@ -95,7 +95,7 @@ func appendList(dst []byte, all []string) []byte {
 }
 
 // appendLocation writes the attributes that describe the event's location in the log.
-func appendPlace(dst []byte, r *eventwire.Recorded) ([]byte, error) {
+func appendLocation(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	if r.Offset == 0 {
 		return dst, nil // not read from a log
 	}
@@ -130,8 +130,8 @@ func stateText(s *eventwire.State) (string, error) {
 
 func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	var others []byte
-	remembered, some := metadata[eventwire.AttributeTypes]
-	typed := strings.Fields(remembered)
+	recorded, found := metadata[eventwire.AttributeTypes]
+	typed := strings.Fields(recorded)
 	var bare []string // typed attributes that were written unquoted
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
 		value := metadata[name]
@@ -151,9 +151,9 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	}
 	slices.Sort(bare)
 	// parsing could not reconstruct this entry, so write it out
-	if some && (bare == nil || strings.Join(bare, " ") != remembered) {
+	if found && (bare == nil || strings.Join(bare, " ") != recorded) {
 		others = appendQuoted(append(others, ','), eventwire.AttributeTypes)
-		others = appendQuoted(append(others, ':'), remembered)
+		others = appendQuoted(append(others, ':'), recorded)
 	}
 	if others == nil {
 		return dst

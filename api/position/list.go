@@ -13,7 +13,7 @@ type List []Position
 // MaxShards is the maximum number of shards in a token.
 const MaxShards = math.MaxUint8
 
-const maxListToken = ((2+MaxShards*placeSize+checkSize)*8 + 5) / 6
+const maxListToken = ((2+MaxShards*entrySize+checkSize)*8 + 5) / 6
 
 // String returns the token, or "" for an empty list.
 func (l List) String() string {
@@ -37,16 +37,16 @@ func (p Position) AppendAmong(dst []byte, others List) []byte {
 	if len(others) == 0 {
 		return p.Append(dst)
 	}
-	b := append(make([]byte, 0, 2+(1+len(others))*placeSize+checkSize), version, byte(1+len(others)))
+	b := append(make([]byte, 0, 2+(1+len(others))*entrySize+checkSize), version, byte(1+len(others)))
 	placed := false
 	for _, o := range others {
 		if !placed && p.Shard < o.Shard {
-			b, placed = p.appendPlace(b), true
+			b, placed = p.appendEntry(b), true
 		}
-		b = o.appendPlace(b)
+		b = o.appendEntry(b)
 	}
 	if !placed {
-		b = p.appendPlace(b)
+		b = p.appendEntry(b)
 	}
 	return seal(dst, b)
 }
@@ -54,11 +54,11 @@ func (p Position) AppendAmong(dst []byte, others List) []byte {
 // ParseList parses a token for any number of shards. Errors wrap ErrMalformed or ErrVersion.
 func ParseList(token string) (List, error) {
 	if len(token) > maxListToken {
-		return nil, refuse(token)
+		return nil, malformed(token)
 	}
 	raw, err := encoding.DecodeString(token)
 	if err != nil {
-		return nil, refuse(token)
+		return nil, malformed(token)
 	}
 	b, err := open(token, raw)
 	if err != nil {
@@ -67,14 +67,14 @@ func ParseList(token string) (List, error) {
 	n, b := int(b[1]), b[2:]
 	l := make(List, 0, min(n, len(b)))
 	for range n {
-		p, rest, ok := parsePlace(b)
+		p, rest, ok := parseEntry(b)
 		if !ok || len(l) > 0 && p.Shard <= l[len(l)-1].Shard {
-			return nil, refuse(token)
+			return nil, malformed(token)
 		}
 		l, b = append(l, p), rest
 	}
 	if n == 0 || len(b) > 0 {
-		return nil, refuse(token)
+		return nil, malformed(token)
 	}
 	return l, nil
 }

@@ -94,7 +94,7 @@ func mustRefuseList(t *testing.T, token string) {
 // A list has one token: its shards ascend, and each number is as short as can be.
 func TestOneTokenForEachList(t *testing.T) {
 	one, two := Position{Shard: 1, History: 7, Offset: 3}, Position{Shard: 2, History: 8, Offset: 4}
-	place := func(p Position) []byte { return p.appendPlace(nil) }
+	place := func(p Position) []byte { return p.appendEntry(nil) }
 	for name, body := range map[string][]byte{
 		"descending":    append(place(two), place(one)...),
 		"a shard twice": append(place(one), place(one)...),

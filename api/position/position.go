@@ -51,9 +51,9 @@ const (
 	version   = 1
 	checkSize = 4
 	// entrySize is the maximum size of one shard's entry before base64: two uvarints and the history.
-	placeSize = binary.MaxVarintLen32 + 8 + binary.MaxVarintLen64
+	entrySize = binary.MaxVarintLen32 + 8 + binary.MaxVarintLen64
 	// maxSize is the maximum size of a single-shard token before base64: version, count, entry and checksum.
-	maxSize  = 2 + placeSize + checkSize
+	maxSize  = 2 + entrySize + checkSize
 	maxToken = (maxSize*8 + 5) / 6
 )
 
@@ -71,10 +71,10 @@ func (p Position) Append(dst []byte) []byte {
 	dst = slices.Grow(dst, maxToken+maxSize)
 	scratch := len(dst) + maxToken // past the longest token, so that the output never overwrites the input
 	b := append(dst[scratch:scratch], version, 1)
-	return seal(dst, p.appendPlace(b))
+	return seal(dst, p.appendEntry(b))
 }
 
-func (p Position) appendPlace(b []byte) []byte {
+func (p Position) appendEntry(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(p.Shard))
 	b = binary.LittleEndian.AppendUint64(b, p.History)
 	return binary.AppendUvarint(b, p.Offset)
@@ -88,24 +88,24 @@ func seal(dst, b []byte) []byte {
 
 // Parse parses a single-shard token. Errors wrap ErrMalformed, ErrVersion or ErrSeveral.
 func Parse(token string) (Position, error) {
-	var room [maxSize + 2]byte
+	var buf [maxSize + 2]byte
 	if len(token) > maxToken {
 		return Position{}, severalOr(token)
 	}
-	n, err := encoding.Decode(room[:], append(make([]byte, 0, maxToken), token...))
+	n, err := encoding.Decode(buf[:], append(make([]byte, 0, maxToken), token...))
 	if err != nil {
-		return Position{}, refuse(token)
+		return Position{}, malformed(token)
 	}
-	b, err := open(token, room[:n])
+	b, err := open(token, buf[:n])
 	if err != nil {
 		return Position{}, err
 	}
 	if b[1] != 1 {
 		return Position{}, severalOr(token)
 	}
-	p, rest, ok := parsePlace(b[2:])
+	p, rest, ok := parseEntry(b[2:])
 	if !ok || len(rest) > 0 {
-		return Position{}, refuse(token)
+		return Position{}, malformed(token)
 	}
 	return p, nil
 }
@@ -114,12 +114,12 @@ func Parse(token string) (Position, error) {
 // compares lengths to reject such non-canonical tokens.
 func open(token string, b []byte) ([]byte, error) {
 	if len(b) < 2+checkSize || encoding.EncodedLen(len(b)) != len(token) {
-		return nil, refuse(token)
+		return nil, malformed(token)
 	}
 	b, check := b[:len(b)-checkSize], binary.LittleEndian.Uint32(b[len(b)-checkSize:])
 	switch {
 	case crc32.Checksum(b, castagnoli) != check:
-		return nil, refuse(token)
+		return nil, malformed(token)
 	case b[0] != version:
 		return nil, fmt.Errorf("%w (version %d)", ErrVersion, b[0])
 	}
@@ -127,7 +127,7 @@ func open(token string, b []byte) ([]byte, error) {
 }
 
 // parseEntry parses one shard's entry. It rejects non-minimal varints, which would give a position a second token.
-func parsePlace(b []byte) (p Position, rest []byte, ok bool) {
+func parseEntry(b []byte) (p Position, rest []byte, ok bool) {
 	shard, n := binary.Uvarint(b)
 	if n <= 0 || shard > math.MaxUint32 || len(b) < n+8 {
 		return p, nil, false
@@ -154,7 +154,7 @@ func severalOr(token string) error {
 	return fmt.Errorf("%w (%d shards)", ErrSeveral, len(l))
 }
 
-func refuse(token string) error {
+func malformed(token string) error {
 	return fmt.Errorf("%w (got %.60q)", ErrMalformed, token)
 }
 

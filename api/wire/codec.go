@@ -19,7 +19,7 @@ type TooMany string
 func (t TooMany) Error() string { return string(t) }
 
 // maxDepth is the maximum nesting depth of messages.
-const deepest = 8
+const maxDepth = 8
 
 // Codec encodes or decodes one message. The package comment explains how to describe a message to it.
 type Codec struct {
@@ -37,7 +37,7 @@ type Codec struct {
 	elements int
 
 	depth int
-	marks [deepest]mark // stack of enclosing messages
+	marks [maxDepth]mark // stack of enclosing messages
 
 	options Options
 }
@@ -96,14 +96,14 @@ func (c *Codec) Fields(message string) bool {
 		return !again
 	}
 	if c.tag != 0 && !c.visited {
-		c.pass(message)
+		c.skipUnknown(message)
 	}
 	c.visited = false
 	return c.tag != 0
 }
 
 // skipUnknown skips a field that the message's description did not consume.
-func (c *Codec) pass(message string) {
+func (c *Codec) skipUnknown(message string) {
 	number, kind := protowire.Number(c.tag>>3), protowire.Type(c.tag&7)
 	n := protowire.ConsumeFieldValue(number, kind, c.b[c.at:c.end])
 	if n < 0 {
@@ -169,9 +169,9 @@ func (c *Codec) part() []byte {
 
 // Open starts a nested message and reports whether it did; Close ends it. When writing, it starts one if present is
 // true. When reading, it starts one if the current field has this number.
-func (c *Codec) Open(number uint32, there bool) bool {
+func (c *Codec) Open(number uint32, present bool) bool {
 	if c.writing {
-		return there && c.begin(number)
+		return present && c.begin(number)
 	}
 	return c.tag == number<<3|2 && c.enter()
 }
@@ -289,13 +289,13 @@ func (c *Codec) Flag(number uint32, v *bool) {
 }
 
 // Optional encodes or decodes an integer field with explicit presence, so 0 is written if present is true.
-func Optional(c *Codec, number uint32, v *uint64, there *bool) {
+func Optional(c *Codec, number uint32, v *uint64, present *bool) {
 	if c.writing {
-		if *there {
+		if *present {
 			c.b = binary.AppendUvarint(append(c.b, byte(number<<3)), *v)
 		}
 	} else if c.tag == number<<3 {
-		*v, *there = c.number(), true
+		*v, *present = c.number(), true
 		c.next()
 	}
 }

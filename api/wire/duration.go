@@ -3,7 +3,7 @@ package wire
 import "time"
 
 // maxDuration is the value to which longer durations are clamped when decoding.
-const longest = 1 << 32 * time.Second
+const maxDuration = 1 << 32 * time.Second
 
 // Duration encodes or decodes a google.protobuf.Duration. A negative or invalid one decodes as -1.
 func Duration(c *Codec, d *time.Duration) {
@@ -20,7 +20,7 @@ func Duration(c *Codec, d *time.Duration) {
 	case seconds < 0 || nanos < 0 || nanos >= int64(time.Second):
 		*d = -1
 	default:
-		*d = min(time.Duration(min(seconds, int64(longest/time.Second)))*time.Second+time.Duration(nanos), longest)
+		*d = min(time.Duration(min(seconds, int64(maxDuration/time.Second)))*time.Second+time.Duration(nanos), maxDuration)
 	}
 }
 

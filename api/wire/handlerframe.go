@@ -17,7 +17,7 @@ type HandlerFrame struct {
 
 // Limits on a handler's frame, and their errors.
 const (
-	mostResults  = 65_536 // each takes more memory than its encoding
+	maxResults   = 65_536 // each takes more memory than its encoding
 	errResults   = TooMany("a frame has at most 65536 results; send several frames")
 	errDecisions = TooMany("a result has at most 65536 decisions")
 	errStates    = TooMany("a decision has at most 65536 states")
@@ -54,7 +54,7 @@ func (f *HandlerFrame) fields(c *Codec) {
 		c.Part(1, &f.Hello)
 		for i := 0; c.Open(2, i < len(f.Results)); i++ {
 			if c.Reading() {
-				if f.Results = append(f.Results, newResult()); len(f.Results) > mostResults {
+				if f.Results = append(f.Results, newResult()); len(f.Results) > maxResults {
 					c.Fail(errResults)
 				}
 				i = len(f.Results) - 1
@@ -99,7 +99,7 @@ func result(c *Codec, r *handling.Result) {
 	for c.Fields("result") {
 		Number(c, 1, &r.TaskID)
 		for i := 0; c.Open(2, i < len(r.Decisions)); i++ {
-			if decision(c, Item(c, &r.Decisions, i)); c.Reading() && len(r.Decisions) > mostResults {
+			if decision(c, Item(c, &r.Decisions, i)); c.Reading() && len(r.Decisions) > maxResults {
 				c.Fail(errDecisions)
 			}
 			c.Close()
@@ -173,7 +173,7 @@ func acceptance(c *Codec, d *handling.Decision) {
 		}
 		for i := 0; c.Open(6, i < len(d.EarlierStates)); i++ {
 			var revision uint64 // implied by the state's index
-			if State(c, Item(c, &d.EarlierStates, i), &revision); c.Reading() && len(d.EarlierStates) > mostResults {
+			if State(c, Item(c, &d.EarlierStates, i), &revision); c.Reading() && len(d.EarlierStates) > maxResults {
 				c.Fail(errStates)
 			}
 			c.Close()

@@ -52,7 +52,7 @@ func (c *Codec) entry(p *handling.Pair) {
 }
 
 // maxEntries is the number of entries that Map decodes. It skips the rest.
-const mostEntries = 1024
+const maxEntries = 1024
 
 // Map encodes or decodes a string map. Entries are written in order of their names.
 func (c *Codec) Map(number uint32, m *map[string]string) {
@@ -76,7 +76,7 @@ func (c *Codec) Map(number uint32, m *map[string]string) {
 		if *m == nil {
 			*m = map[string]string{}
 		}
-		if len(*m) < mostEntries {
+		if len(*m) < maxEntries {
 			(*m)[p.Name] = p.Value
 		}
 		c.Close()
@@ -89,8 +89,8 @@ type Names map[string]string
 
 // Limits on the number and length of interned strings. Strings beyond them are copied.
 const (
-	mostNames   = 256
-	longestName = 128
+	maxNames     = 256
+	maxNameBytes = 128
 )
 
 func (n Names) of(b []byte) string {
@@ -98,7 +98,7 @@ func (n Names) of(b []byte) string {
 		return s
 	}
 	s := string(b)
-	if len(n) < mostNames && len(s) <= longestName {
+	if len(n) < maxNames && len(s) <= maxNameBytes {
 		n[s] = s
 	}
 	return s

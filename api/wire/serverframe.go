@@ -16,11 +16,11 @@ type ServerFrame struct {
 }
 
 type memory struct {
-	tasks    []handling.Task
-	commands []handling.Command
-	payloads []handling.Payload
-	events   [][]byte
-	orders   []*handling.Command
+	tasks       []handling.Task
+	commands    []handling.Command
+	payloads    []handling.Payload
+	events      [][]byte
+	commandPtrs []*handling.Command
 }
 
 // Fault is the wire form of the error in a handling.Fault.
@@ -30,7 +30,7 @@ type Fault struct{ Code, Message string }
 func (f *Fault) Error() string { return f.Code + ": " + f.Message }
 
 // defaultDrainReason is used for a drain request that has no reason.
-const unsaid = "requested by the server"
+const defaultDrainReason = "requested by the server"
 
 // Append appends the encoded frame to dst. The errors of its faults must be of type *Fault.
 func (f *ServerFrame) Append(dst []byte) []byte {
@@ -58,7 +58,7 @@ func (f *ServerFrame) reset() {
 	clear(m.tasks)
 	clear(m.commands)
 	clear(m.payloads)
-	*m = memory{m.tasks[:0], m.commands[:0], m.payloads[:0], m.events[:0], m.orders[:0]}
+	*m = memory{m.tasks[:0], m.commands[:0], m.payloads[:0], m.events[:0], m.commandPtrs[:0]}
 	f.Welcome, f.Frame = nil, handling.Frame{Evicts: f.Evicts[:0], Tasks: f.Tasks[:0], Faults: f.Faults[:0]}
 }
 
@@ -83,7 +83,7 @@ func (f *ServerFrame) fields(c *Codec) {
 		}
 		if c.Open(5, f.Drain != "") {
 			if message(c, &f.Drain); f.Drain == "" {
-				f.Drain = unsaid
+				f.Drain = defaultDrainReason
 			}
 			c.Close()
 		}
@@ -116,9 +116,9 @@ func fault(c *Codec, f *handling.Fault) {
 func (f *ServerFrame) task(c *Codec, t *handling.Task) {
 	events, orders := &t.Events, &t.Commands
 	if c.Reading() {
-		events, orders = &f.events, &f.orders
+		events, orders = &f.events, &f.commandPtrs
 	}
-	firstEvent, firstOrder := len(*events), len(*orders)
+	firstEvent, firstCommand := len(*events), len(*orders)
 	for c.Fields("task") {
 		Number(c, 1, &t.ID)
 		if !t.Follows {
@@ -128,8 +128,8 @@ func (f *ServerFrame) task(c *Codec, t *handling.Task) {
 		c.Flag(9, &t.More)
 		for i := 0; c.Open(10, i < len(*orders)); i++ {
 			if c.Reading() {
-				i = len(f.orders)
-				f.orders = append(f.orders, Item(c, &f.commands, 0))
+				i = len(f.commandPtrs)
+				f.commandPtrs = append(f.commandPtrs, Item(c, &f.commands, 0))
 			}
 			f.command(c, (*orders)[i])
 			c.Close()
@@ -139,7 +139,7 @@ func (f *ServerFrame) task(c *Codec, t *handling.Task) {
 		c.Flag(13, &t.EveryState)
 	}
 	if c.Reading() {
-		t.Events, t.Commands = slices.Clip(f.events[firstEvent:]), slices.Clip(f.orders[firstOrder:])
+		t.Events, t.Commands = slices.Clip(f.events[firstEvent:]), slices.Clip(f.commandPtrs[firstCommand:])
 	}
 }
 

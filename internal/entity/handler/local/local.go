@@ -26,7 +26,7 @@ type link struct {
 	mu     sync.Mutex
 	frames []entity.Frame
 	ended  error
-	over   bool // no more frames are accepted
+	closed bool // no more frames are accepted
 	wake   chan struct{}
 }
 
@@ -44,11 +44,11 @@ func Open(ctx context.Context, hello *gestav1.Hello, attach Attach) (handling.Li
 // Send queues a frame for the handler.
 func (l *link) Send(f entity.Frame) {
 	l.mu.Lock()
-	if !l.over {
+	if !l.closed {
 		l.frames = append(l.frames, f)
 	}
 	l.mu.Unlock()
-	l.nudge()
+	l.signal()
 }
 
 // End ends the attachment from the dispatcher's side.
@@ -56,14 +56,14 @@ func (l *link) End(err error) { l.end(err) }
 
 func (l *link) end(err error) {
 	l.mu.Lock()
-	if !l.over {
-		l.over, l.ended = true, err
+	if !l.closed {
+		l.closed, l.ended = true, err
 	}
 	l.mu.Unlock()
-	l.nudge()
+	l.signal()
 }
 
-func (l *link) nudge() {
+func (l *link) signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -93,8 +93,8 @@ func (l *link) take() (frames []entity.Frame, err error) {
 	defer l.mu.Unlock()
 	frames = l.frames
 	l.frames = nil
-	if l.over {
-		l.nudge() // wake the next receiver
+	if l.closed {
+		l.signal() // wake the next receiver
 		return frames, l.ended
 	}
 	return frames, nil

@@ -20,28 +20,28 @@ const maxFrameElements = 1 << 19
 // decodeFrame decodes a frame and applies size limits. Only its Hello points into b. An error ends the attachment.
 func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 	f := &wire.HandlerFrame{}
-	if err := f.Read(b, wire.Options{Unknown: unknown, MaxElements: maxFrameElements}); err != nil {
-		return nil, refused(err)
+	if err := f.Read(b, wire.Options{Unknown: checkUnknownField, MaxElements: maxFrameElements}); err != nil {
+		return nil, frameError(err)
 	}
 	f.Credit = min(f.Credit, math.MaxInt32)
-	shorten(f.Drain, 200)
-	shorten(f.Goodbye, 200)
+	truncate(f.Drain, 200)
+	truncate(f.Goodbye, 200)
 	for _, r := range f.Results {
-		shorten(&r.Failure, 1000)
+		truncate(&r.Failure, 1000)
 		for i := range r.Decisions {
-			bound(&r.Decisions[i])
+			clampDecision(&r.Decisions[i])
 		}
 	}
 	return f, nil
 }
 
 // clampDecision limits the fields of a decision that are retained or returned to callers.
-func bound(d *entity.Decision) {
+func clampDecision(d *entity.Decision) {
 	switch d.Verdict {
 	case entity.Rejected:
-		shorten(&d.Code, 256)
+		truncate(&d.Code, 256)
 	case entity.Failed:
-		shorten(&d.Message, 1000)
+		truncate(&d.Message, 1000)
 	case entity.Later:
 		if d.After < 0 || d.After > time.Hour {
 			d.After = time.Hour
@@ -50,14 +50,14 @@ func bound(d *entity.Decision) {
 }
 
 // truncate shortens *text to at most limit characters.
-func shorten(text *string, most int) {
-	if text != nil && len(*text) > most {
-		*text = fmt.Sprintf("%.*s", most, *text)
+func truncate(text *string, limit int) {
+	if text != nil && len(*text) > limit {
+		*text = fmt.Sprintf("%.*s", limit, *text)
 	}
 }
 
 // checkUnknownField rejects unknown fields that could change the meaning of a frame.
-func unknown(message string, number, kind int) error {
+func checkUnknownField(message string, number, kind int) error {
 	switch {
 	case message == "message" || message == "entry" || message == "retry" || message == "duration":
 		return nil
@@ -70,7 +70,7 @@ func unknown(message string, number, kind int) error {
 }
 
 // frameError converts a decoding error to the error for the handler.
-func refused(err error) error {
+func frameError(err error) error {
 	var many wire.TooMany
 	switch {
 	case errors.Is(err, wire.ErrElements):

@@ -42,7 +42,7 @@ type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*
 const frameBytes = limits.MiB
 
 // initialFrameCap is the initial capacity of each further frame.
-const firstRoom = 4 * limits.KiB
+const initialFrameCap = 4 * limits.KiB
 
 // process is the entity.Handler for one attached process.
 type process struct {
@@ -51,7 +51,7 @@ type process struct {
 	mu     sync.Mutex
 	frames []entity.Frame
 	ended  error
-	over   bool
+	closed bool
 	wake   chan struct{}
 }
 
@@ -83,8 +83,8 @@ func Serve(stream Stream, attach Attach) error {
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- p.takeIn(a) }()
-	if err = p.sendOut(a, ended); err == nil {
+	go func() { ended <- p.receiveLoop(a) }()
+	if err = p.sendLoop(a, ended); err == nil {
 		a.Detach("the handler disconnected gracefully")
 	} else {
 		a.Lost(err.Error())
@@ -111,7 +111,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 }
 
 // receiveLoop processes the handler's frames. It returns nil when the handler finishes normally.
-func (p *process) takeIn(a *entity.Attached) error {
+func (p *process) receiveLoop(a *entity.Attached) error {
 	for {
 		b, free, err := p.stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -149,7 +149,7 @@ func (p *process) Send(f entity.Frame) {
 // End ends the attachment from the server's side.
 func (p *process) End(err error) {
 	p.mu.Lock()
-	p.ended, p.over = err, true
+	p.ended, p.closed = err, true
 	p.mu.Unlock()
 	p.schedule()
 }
@@ -162,7 +162,7 @@ func (p *process) schedule() {
 }
 
 // sendLoop sends queued frames until either side ends the attachment.
-func (p *process) sendOut(a *entity.Attached, ended <-chan error) error {
+func (p *process) sendLoop(a *entity.Attached, ended <-chan error) error {
 	draining := p.stream.Draining()
 	for {
 		select {
@@ -177,7 +177,7 @@ func (p *process) sendOut(a *entity.Attached, ended <-chan error) error {
 		if err := p.flush(a); err != nil {
 			return err
 		}
-		if over, err := p.finished(); over {
+		if closed, err := p.finished(); closed {
 			return err
 		}
 	}
@@ -186,7 +186,7 @@ func (p *process) sendOut(a *entity.Attached, ended <-chan error) error {
 func (p *process) finished() (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.over && len(p.frames) == 0, p.ended
+	return p.closed && len(p.frames) == 0, p.ended
 }
 
 func (p *process) flush(a *entity.Attached) error {
@@ -197,31 +197,31 @@ func (p *process) flush(a *entity.Attached) error {
 	if len(frames) == 0 {
 		return nil
 	}
-	pieces := false
-	room := p.stream.Room(roomFor(frames))
+	hasParts := false
+	buf := p.stream.Room(estimateFrameSize(frames))
 	write := func(part entity.Frame) {
 		out := wire.ServerFrame{Frame: part}
-		*room = out.Append(*room)
+		*buf = out.Append(*buf)
 	}
 	for i := range frames {
 		f := &frames[i]
 		write(entity.Frame{Evicts: f.Evicts})
 		for j, t := range f.Tasks {
-			pieces = pieces || t.More
-			if len(*room)+sizeOf(t) > frameBytes && len(*room) > 0 {
-				if err := p.stream.Send(room); err != nil {
+			hasParts = hasParts || t.More
+			if len(*buf)+sizeOf(t) > frameBytes && len(*buf) > 0 {
+				if err := p.stream.Send(buf); err != nil {
 					return err
 				}
-				room = p.stream.Room(firstRoom)
+				buf = p.stream.Room(initialFrameCap)
 			}
 			write(entity.Frame{Tasks: f.Tasks[j : j+1]})
 		}
 		write(entity.Frame{Faults: onWire(f.Faults), Drain: f.Drain})
 	}
-	if err := p.stream.Send(room); err != nil {
+	if err := p.stream.Send(buf); err != nil {
 		return err
 	}
-	if pieces {
+	if hasParts {
 		a.Sent()
 	}
 	return nil
@@ -237,7 +237,7 @@ func onWire(faults []entity.Fault) []entity.Fault {
 }
 
 // estimateFrameSize estimates the size of the first encoded frame, with some slack for evictions and faults.
-func roomFor(frames []entity.Frame) int {
+func estimateFrameSize(frames []entity.Frame) int {
 	n := limits.KiB
 	for i := range frames {
 		for _, t := range frames[i].Tasks {

@@ -36,13 +36,13 @@ type Config struct {
 
 const (
 	defaultInFlight = 64
-	mostInFlight    = 1024
+	maxInFlight     = 1024
 	defaultTimeout  = 10 * time.Second
-	mostHandlers    = 64
+	maxHandlers     = 64
 
-	defaultRequest  = 32 * limits.MiB
-	smallestRequest = limits.MiB
-	largestRequest  = 256 * limits.MiB
+	defaultRequestBytes = 32 * limits.MiB
+	minRequestBytes     = limits.MiB
+	maxRequestBytes     = 256 * limits.MiB
 )
 
 // file is the JSON form of the configuration.
@@ -67,16 +67,16 @@ type handler struct {
 func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	text, err := jsondata.Parse(text)
 	if err != nil {
-		return nil, refuse("webhooks", "%w", err)
+		return nil, invalidField("webhooks", "%w", err)
 	}
 	var f file
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
-		return nil, refuse("webhooks", "is not a valid webhook configuration: %w", err)
+		return nil, invalidField("webhooks", "is not a valid webhook configuration: %w", err)
 	}
-	if len(f.Handlers) > mostHandlers {
-		return nil, refuse("handlers", "has %d webhooks; the maximum is %d", len(f.Handlers), mostHandlers)
+	if len(f.Handlers) > maxHandlers {
+		return nil, invalidField("handlers", "has %d webhooks; the maximum is %d", len(f.Handlers), maxHandlers)
 	}
 	var all []Config
 	for i := range f.Handlers {
@@ -89,34 +89,34 @@ func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	return all, nil
 }
 
-func refuse(field, format string, args ...any) error {
+func invalidField(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }
 
 // config validates a handler. prefix is the path to its fields, for error messages.
-func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
-	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequest), Hello: &gestav1.Hello{}}
+func (h *handler) config(prefix string, lim *limits.Limits) (c Config, err error) {
+	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequestBytes), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return c, refuse(in+"url", "is %q; it must be an http or https URL", c.URL)
+		return c, invalidField(prefix+"url", "is %q; it must be an http or https URL", c.URL)
 	}
-	if c.InFlight < 0 || c.InFlight > mostInFlight {
-		return c, refuse(in+"in_flight", "is %d; it must be between 1 and %d", c.InFlight, mostInFlight)
+	if c.InFlight < 0 || c.InFlight > maxInFlight {
+		return c, invalidField(prefix+"in_flight", "is %d; it must be between 1 and %d", c.InFlight, maxInFlight)
 	}
-	if c.RequestBytes < smallestRequest || c.RequestBytes > largestRequest {
-		return c, refuse(in+"request_bytes", "is %d; it must be between %d and %d", c.RequestBytes, smallestRequest, largestRequest)
+	if c.RequestBytes < minRequestBytes || c.RequestBytes > maxRequestBytes {
+		return c, invalidField(prefix+"request_bytes", "is %d; it must be between %d and %d", c.RequestBytes, minRequestBytes, maxRequestBytes)
 	}
 	if h.Timeout != "" {
 		if c.Timeout, err = time.ParseDuration(h.Timeout); err != nil || c.Timeout <= 0 {
-			return c, refuse(in+"timeout", "is %q; it must be a duration such as 10s", h.Timeout)
+			return c, invalidField(prefix+"timeout", "is %q; it must be a duration such as 10s", h.Timeout)
 		}
 	}
 	if len(h.Kinds) > 0 {
 		if err := protojson.Unmarshal([]byte(`{"kinds":`+string(h.Kinds)+`}`), c.Hello); err != nil {
-			return c, refuse(in+"kinds", "cannot be parsed: %w", err)
+			return c, invalidField(prefix+"kinds", "cannot be parsed: %w", err)
 		}
 	}
 	c.Hello.Service, c.Hello.Build, c.Hello.Protocol, c.Hello.Credit = h.Service, h.Build, entity.Protocol, uint32(c.InFlight)
-	read, err := readHello(in, c.Hello, lim)
+	read, err := readHello(prefix, c.Hello, lim)
 	if err != nil {
 		return c, err
 	}
@@ -128,12 +128,12 @@ func (h *handler) config(in string, lim *limits.Limits) (c Config, err error) {
 }
 
 // readHello validates the Hello up front, rather than on every attach, and reports errors with the file's field names.
-func readHello(in string, hello *gestav1.Hello, lim *limits.Limits) (*entity.Hello, error) {
+func readHello(prefix string, hello *gestav1.Hello, lim *limits.Limits) (*entity.Hello, error) {
 	read, err := entity.ReadHello(hello, lim)
 	if err == nil {
 		return read, nil
 	}
 	e := errs.As(err)
-	said := func(text string) string { return strings.Replace(text, "hello.", in, 1) }
-	return nil, errs.New(e.Code, "%s", said(e.Message)).With("field", said(e.Details["field"]))
+	rename := func(text string) string { return strings.Replace(text, "hello.", prefix, 1) }
+	return nil, errs.New(e.Code, "%s", rename(e.Message)).With("field", rename(e.Details["field"]))
 }

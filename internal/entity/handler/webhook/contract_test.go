@@ -29,7 +29,7 @@ func TestContract(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, v := range map[string]any{
-		"Data": payload{}, "Request": request{}, "State": state{}, "Recorded": recorded{}, "Command": command{}, "Answer": answer{}, "Decision": decision{},
+		"Data": payload{}, "Request": request{}, "State": state{}, "Recorded": recorded{}, "Command": command{}, "Answer": responseBody{}, "Decision": decision{},
 		"Event": emitted{}, "Reply": reply{}, "Rejection": rejection{}, "Retry": retry{},
 	} {
 		var names []string
@@ -76,7 +76,7 @@ func TestStatuses(t *testing.T) {
 		{502, `<html>`, 0, true},
 		{504, ``, 0, true},
 	} {
-		r := understand(task, &http.Response{StatusCode: c.status, Header: http.Header{}}, []byte(c.text))
+		r := parseResponse(task, &http.Response{StatusCode: c.status, Header: http.Header{}}, []byte(c.text))
 		if away := c.status == 502 || c.status == 504; r.Away != away || strings.Contains(r.Failure, "oops") {
 			t.Errorf("%d %s: %+v", c.status, c.text, r)
 		}
@@ -84,7 +84,7 @@ func TestStatuses(t *testing.T) {
 			t.Errorf("%d %s: %+v", c.status, c.text, r)
 		}
 	}
-	if r := understand(&entity.Task{WantState: true}, &http.Response{StatusCode: 503, Header: http.Header{}}, nil); !r.Failed || !r.Away {
+	if r := parseResponse(&entity.Task{WantState: true}, &http.Response{StatusCode: 503, Header: http.Header{}}, nil); !r.Failed || !r.Away {
 		t.Errorf("%+v", r)
 	}
 }

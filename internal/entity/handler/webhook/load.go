@@ -36,14 +36,14 @@ func (l *load) add(events [][]byte, ignored func(event []byte) bool) {
 }
 
 // takePart removes and returns the first events that fit in limit bytes. It returns nil if all remaining events fit.
-func (l *load) cut(most int) (part [][]byte) {
+func (l *load) takePart(limit int) (part [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bytes <= most {
+	if l.bytes <= limit {
 		return nil
 	}
 	n, size := 0, 0
-	for ; n < len(l.events) && (n == 0 || size+len(l.events[n]) <= most); n++ {
+	for ; n < len(l.events) && (n == 0 || size+len(l.events[n]) <= limit); n++ {
 		size += len(l.events[n])
 	}
 	part = l.events[:n]
@@ -53,11 +53,11 @@ func (l *load) cut(most int) (part [][]byte) {
 }
 
 // foldExcess has the webhook fold parts until the remaining events fit in one request.
-func (h *hook) shorten(l *load) {
+func (h *hook) foldExcess(l *load) {
 	l.folding.Lock()
 	defer l.folding.Unlock()
 	for l.err == nil {
-		part := l.cut(h.config.RequestBytes)
+		part := l.takePart(h.config.RequestBytes)
 		if len(part) == 0 {
 			return
 		}
@@ -76,7 +76,7 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	if err != nil {
 		return err
 	}
-	r := h.ask(ask, q)
+	r := h.post(ask, q)
 	switch {
 	case r.Failed:
 		return &partFailed{r}

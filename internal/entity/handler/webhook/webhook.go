@@ -29,9 +29,9 @@ type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*
 
 const (
 	// reattachDelay is the delay before a rejected or detached handler attaches again.
-	again = time.Second
+	reattachDelay = time.Second
 	// maxResponseBytes limits a response. It fits a commit with its state and reply in base64.
-	mostAnswer = 32 * limits.MiB
+	maxResponseBytes = 32 * limits.MiB
 )
 
 // Serve keeps a webhook handler attached until ctx is done.
@@ -44,7 +44,7 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 		if err := h.serve(ctx, attach); err != nil && ctx.Err() == nil {
 			log.Warn("reattaching webhook handler", "reason", err)
 		}
-		pause := time.NewTimer(again)
+		pause := time.NewTimer(reattachDelay)
 		select {
 		case <-pause.C:
 		case <-ctx.Done():
@@ -75,9 +75,9 @@ type hook struct {
 	ended    chan error
 	running  sync.WaitGroup
 
-	mu    sync.Mutex
-	over  bool // no more work may be started
-	loads map[uint64]*load
+	mu     sync.Mutex
+	closed bool // no more work may be started
+	loads  map[uint64]*load
 }
 
 func (h *hook) serve(ctx context.Context, attach Attach) error {
@@ -97,7 +97,7 @@ func (h *hook) serve(ctx context.Context, attach Attach) error {
 	}
 	cancel()
 	h.mu.Lock()
-	h.over = true
+	h.closed = true
 	h.mu.Unlock()
 	h.running.Wait()
 	out.Detach("the webhook handler was detached")
@@ -112,7 +112,7 @@ func (h *hook) Send(f entity.Frame) {
 	h.forget(f.Evicts)
 	var parts []*load
 	for _, t := range f.Tasks {
-		l := h.gather(t)
+		l := h.collect(t)
 		if t.More {
 			parts = append(parts, l)
 		} else {
@@ -122,7 +122,7 @@ func (h *hook) Send(f entity.Frame) {
 	if len(parts) > 0 {
 		h.begin(func() {
 			for _, l := range parts {
-				h.shorten(l)
+				h.foldExcess(l)
 			}
 			h.sent()
 		})
@@ -135,7 +135,7 @@ func (h *hook) Send(f entity.Frame) {
 func (h *hook) begin(work func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.over {
+	if !h.closed {
 		h.running.Go(work)
 	}
 }
@@ -161,7 +161,7 @@ func (h *hook) forget(evicts []entity.Evict) {
 }
 
 // collect adds a task's events to its load, which is retained until the last part arrives.
-func (h *hook) gather(t *entity.Task) *load {
+func (h *hook) collect(t *entity.Task) *load {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	l := h.loads[t.ID]
@@ -204,7 +204,7 @@ func (h *hook) decide(l *load, last *entity.Task) *entity.Result {
 	if len(last.Commands) == 0 && !last.WantState {
 		return &entity.Result{} // the dispatcher aborted this multipart task
 	}
-	h.shorten(l)
+	h.foldExcess(l)
 	if part := (*partFailed)(nil); errors.As(l.err, &part) {
 		return part.Result
 	} else if l.err != nil {
@@ -214,7 +214,7 @@ func (h *hook) decide(l *load, last *entity.Task) *entity.Result {
 	if err != nil {
 		return failed(last.ID, err)
 	}
-	return h.ask(last, q)
+	return h.post(last, q)
 }
 
 func failed(id uint64, err error) *entity.Result {
@@ -222,12 +222,12 @@ func failed(id uint64, err error) *entity.Result {
 }
 
 // unavailable returns the result for a task whose webhook is unavailable. reason is shown to callers.
-func away(id uint64, why string) *entity.Result {
-	return &entity.Result{TaskID: id, Failed: true, Away: true, Failure: why}
+func unavailable(id uint64, reason string) *entity.Result {
+	return &entity.Result{TaskID: id, Failed: true, Away: true, Failure: reason}
 }
 
 // post sends a task to the webhook and returns its result.
-func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
+func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return failed(t.ID, err)
@@ -247,22 +247,22 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 	response, err := h.client.Do(post)
 	if err != nil {
 		h.log.Warn("webhook request failed", "kind", t.Kind, "error", err)
-		r := away(t.ID, "the webhook is unreachable or timed out")
+		r := unavailable(t.ID, "the webhook is unreachable or timed out")
 		if r.Lost = reached; reached && !os.IsTimeout(err) { // the task probably crashed the webhook
 			r.Away, r.Failure = false, "the webhook closed the connection without a response"
 		}
 		return r
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, mostAnswer+1))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
 		h.log.Warn("the webhook response was truncated", "kind", t.Kind, "error", err)
 		return &entity.Result{TaskID: t.ID, Failed: true, Lost: true, Failure: "the webhook response was truncated"}
-	case len(text) > mostAnswer:
-		return failed(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(mostAnswer)))
+	case len(text) > maxResponseBytes:
+		return failed(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(maxResponseBytes)))
 	}
-	r := understand(t, response, text)
+	r := parseResponse(t, response, text)
 	if r.Failed { // log the body, but do not expose an internal service's output to callers
 		h.log.Warn("the webhook failed", "kind", t.Kind, "status", response.Status, "answer", fmt.Sprintf("%.200q", text))
 	}
@@ -271,9 +271,9 @@ func (h *hook) ask(t *entity.Task, q *request) *entity.Result {
 
 // parseResponse converts a response to a result. 200 carries decisions, 422 rejects every command, and 429 and 503
 // delay every command. 502 and 504 mean that a proxy could not reach the webhook. Any other status is a failure.
-func understand(t *entity.Task, response *http.Response, text []byte) *entity.Result {
-	var a answer
-	says := fmt.Sprintf("the webhook returned %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+func parseResponse(t *entity.Task, response *http.Response, text []byte) *entity.Result {
+	var a responseBody
+	message := fmt.Sprintf("the webhook returned %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	switch response.StatusCode {
 	case http.StatusOK:
 		if err := decode(text, &a); err != nil {
@@ -287,16 +287,16 @@ func understand(t *entity.Task, response *http.Response, text []byte) *entity.Re
 		} else if err != nil || no.Code == "" {
 			return failed(t.ID, errors.New("the webhook returned 422 without a rejection code in its JSON body"))
 		}
-		return same(t, decision{Reject: no})
+		return decideAll(t, decision{Reject: no})
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		if len(t.Commands) > 0 {
-			return same(t, decision{Retry: &retry{AfterMillis: retryAfter(response).Milliseconds(), Message: says}})
+			return decideAll(t, decision{Retry: &retry{AfterMillis: retryAfter(response).Milliseconds(), Message: message}})
 		}
-		return away(t.ID, says)
+		return unavailable(t.ID, message)
 	case http.StatusBadGateway, http.StatusGatewayTimeout:
-		return away(t.ID, says)
+		return unavailable(t.ID, message)
 	}
-	return failed(t.ID, errors.New(says))
+	return failed(t.ID, errors.New(message))
 }
 
 // decode unmarshals a response, unless it has so many elements that decoding it would exhaust memory.
@@ -313,11 +313,11 @@ func unreadable(id uint64, err error) *entity.Result {
 
 // decideAll returns a result with the same decision for all commands of a task. A state query has no commands and
 // fails.
-func same(t *entity.Task, d decision) *entity.Result {
+func decideAll(t *entity.Task, d decision) *entity.Result {
 	if len(t.Commands) == 0 {
 		return failed(t.ID, errors.New("the webhook did not return the state"))
 	}
-	a := answer{}
+	a := responseBody{}
 	for range t.Commands {
 		a.Decisions = append(a.Decisions, d)
 	}

@@ -44,7 +44,7 @@ func TestConnectionsAreKept(t *testing.T) {
 		var all sync.WaitGroup
 		for range h.config.InFlight {
 			all.Go(func() {
-				if r := h.ask(&entity.Task{}, &request{}); r.Failed {
+				if r := h.post(&entity.Task{}, &request{}); r.Failed {
 					t.Error(r.Failure)
 				}
 			})
@@ -65,7 +65,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 		http.Redirect(w, r, "/elsewhere", http.StatusFound)
 	}))
 	defer s.Close()
-	if r := hookAt(t, s.URL, io.Discard).ask(&entity.Task{}, &request{}); !r.Failed || r.Away || !strings.Contains(r.Failure, "302") || strings.Contains(r.Failure, "elsewhere") {
+	if r := hookAt(t, s.URL, io.Discard).post(&entity.Task{}, &request{}); !r.Failed || r.Away || !strings.Contains(r.Failure, "302") || strings.Contains(r.Failure, "elsewhere") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -73,7 +73,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 // Where a webhook is, is said in the log, and not to callers.
 func TestAWebhookThatIsDownIsAway(t *testing.T) {
 	var log strings.Builder
-	r := hookAt(t, "http://127.0.0.1:1/decide?key=s3cret", &log).ask(&entity.Task{}, &request{})
+	r := hookAt(t, "http://127.0.0.1:1/decide?key=s3cret", &log).post(&entity.Task{}, &request{})
 	if !r.Failed || !r.Away || strings.Contains(r.Failure, "127.0.0.1") {
 		t.Errorf("%+v", r)
 	}
@@ -94,17 +94,17 @@ func TestBrokenConnections(t *testing.T) {
 	defer s.Close()
 	h := hookAt(t, s.URL, io.Discard)
 	for range 20 {
-		if r := h.ask(&entity.Task{}, &request{}); r.Failed {
+		if r := h.post(&entity.Task{}, &request{}); r.Failed {
 			t.Fatal(r.Failure)
 		}
 		s.CloseClientConnections()
 	}
 	crashes.Store(true)
-	if r := h.ask(&entity.Task{}, &request{}); !r.Failed || r.Away {
+	if r := h.post(&entity.Task{}, &request{}); !r.Failed || r.Away {
 		t.Errorf("%+v", r)
 	}
 	h.client.Timeout = time.Nanosecond
-	if r := h.ask(&entity.Task{}, &request{}); !r.Away {
+	if r := h.post(&entity.Task{}, &request{}); !r.Away {
 		t.Errorf("%+v", r)
 	}
 }
@@ -170,8 +170,8 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 				e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E", Data: make([]byte, 200)})
 				task.Events = append(task.Events, eventwire.AppendRecorded(nil, e, 1, uint64(10*part+i+1), []byte("k"), []byte("a"), 0))
 			}
-			if l = h.gather(task); task.More {
-				h.shorten(l)
+			if l = h.collect(task); task.More {
+				h.foldExcess(l)
 			}
 		}
 		return h.decide(l, &entity.Task{ID: 7, Revision: 30, Commands: []*entity.Command{{}}})

@@ -60,7 +60,7 @@ type command struct {
 }
 
 // responseBody is the body of a response.
-type answer struct {
+type responseBody struct {
 	Decisions []decision `json:"decisions"`
 	State     *state     `json:"state"`
 }
@@ -162,7 +162,7 @@ func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, er
 }
 
 // result converts a response to a result.
-func (a *answer) result(id uint64) *entity.Result {
+func (a *responseBody) result(id uint64) *entity.Result {
 	r := &entity.Result{TaskID: id, State: a.State.of()}
 	r.Decisions = slices.Grow(r.Decisions, len(a.Decisions))
 	for i := range a.Decisions {
