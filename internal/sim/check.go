@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// fact is an event as the log holds it in the end.
+// finalEvent is an event in the log at the end of a run.
 type fact struct {
 	topic, key, id   string
 	data             []byte
@@ -23,7 +23,7 @@ type fact struct {
 	commit           int
 }
 
-// check holds the finished run against every promise.
+// check verifies all invariants on a finished run.
 func (w *world) check() error {
 	same := w.sameLogs
 	if w.cfg.Removals {
@@ -73,7 +73,7 @@ func (w *world) sameLogs() error {
 	return nil
 }
 
-// committed are all entries that were, also what was removed of them since.
+// committed returns all entries that were ever committed, including events that were removed later.
 func (w *world) committed() ([]replica.Entry, error) {
 	last := w.kept()[0].shard.Status().Applied
 	if !w.cfg.Removals {
@@ -86,7 +86,7 @@ func (w *world) committed() ([]replica.Entry, error) {
 	return all, nil
 }
 
-// facts folds the log by the formats alone, and checks that numbers have no gaps.
+// finalEvents decodes the log independently of the shard code and checks that offsets and revisions have no gaps.
 func (w *world) facts() ([]fact, error) {
 	es, err := w.committed()
 	if err != nil {
@@ -129,7 +129,7 @@ func (w *world) facts() ([]fact, error) {
 	return all, nil
 }
 
-// outcomes finds what each caller was told in the log.
+// checkOutcomes checks each client's result against the log.
 func (w *world) outcomes(facts []fact) error {
 	byID := map[string][]fact{}
 	for _, f := range facts {
@@ -171,7 +171,7 @@ func (o *op) holds(i int, fs []fact) error {
 	return fmt.Errorf("acknowledged at revision %d, offset %d; the log has %v", o.outcome.FirstRevision+uint64(i), o.outcome.FirstOffset+uint64(i), fs)
 }
 
-// linearizable asks porcupine, stream by stream, whether one order explains every answer.
+// linearizable uses porcupine to check each stream's history for linearizability.
 func (w *world) linearizable(facts []fact) error {
 	byKey := map[string][]Operation{}
 	for _, o := range w.history {
@@ -193,7 +193,7 @@ func (w *world) linearizable(facts []fact) error {
 	return nil
 }
 
-// operations lists what the clients did to a stream.
+// operations formats the client operations on a stream.
 func (w *world) operations(key string) string {
 	var b strings.Builder
 	for _, o := range w.history {
@@ -216,14 +216,15 @@ func (o *op) String() string {
 	return fmt.Sprintf("append of %d expecting %+v: unknown outcome, rejected %v", len(o.ids), o.expect, o.refused)
 }
 
-// step translates an operation, but for its times; one without an outcome counts as written when the log says so.
+// step converts o to an Operation, without its times. An append with an unknown outcome counts as written if it is in
+// the log.
 func (o *op) step(facts []fact) (Operation, bool) {
 	count := uint64(len(o.ids))
 	switch {
 	case o.read:
 		return Operation{Kind: Read, Actual: o.actual}, o.done
 	case o.repeated, o.refused:
-		// What a repeat did to the stream belongs to the first, or is checked by its revisions.
+		// A duplicate's effect belongs to the original operation, or is covered by the revision check.
 		return Operation{}, false
 	case o.acked:
 		return Operation{Kind: Append, Expect: o.expect, Begins: o.begins, Count: count, First: o.outcome.FirstRevision}, true
@@ -238,7 +239,7 @@ func (o *op) step(facts []fact) (Operation, bool) {
 	return Operation{}, false
 }
 
-// indexes compares what the index of each member gives with the plain fold.
+// checkIndexes compares each member's index with the decoded log.
 func (w *world) indexes(facts []fact) error {
 	byKey := map[string][]fact{}
 	for _, f := range facts {

@@ -7,11 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// cursors is how many cursors the clerks move.
+// cursors is the number of cursors that the meta clients update.
 const cursors = 3
 
-// clerk changes the meta group's state from one node at a time, as meta.Meta does for its callers: where that node does not lead, the
-// change goes to the node that does, as a call whose answer may be lost.
+// metaClient updates cursors through one node at a time, like a caller of meta.Meta. If that node is not the leader,
+// the update is forwarded in a call whose response can be lost.
 type clerk struct {
 	c       *council
 	number  int
@@ -19,31 +19,32 @@ type clerk struct {
 	now     *move
 	at      *seat
 	pending *meta.Pending
-	asked   bool // a call is under way
+	asked   bool // a forwarded call is in flight
 	applied uint64
 	wait    bool
 	tries   int
 }
 
-// move is one change of a cursor.
+// cursorUpdate is one update of a cursor.
 type move struct {
 	clerk, cursor     int
 	position          string
 	expect            *string
 	invoked, returned int64
 	acked, conflict   bool
-	nothing           bool // it was never proposed, or refused every time
+	nothing           bool // never proposed, or rejected on every attempt
 	actual            string
 }
 
-// ask is a change on its way to another node, its stay there, or its answer on the way back.
+// forwardedCall is an update that is forwarded to another node. It is in transit, pending there, or returning its
+// response.
 type ask struct {
 	clerk   *clerk
 	move    *move
 	try     int
 	to      *seat
 	payload []byte
-	at      *meta.Stepped // that it was proposed at
+	at      *meta.Stepped // the instance that it was proposed to
 	pending *meta.Pending
 	index   uint64
 	err     error
@@ -111,7 +112,7 @@ func (k *clerk) try() error {
 	return k.c.advance(k.at)
 }
 
-// poll looks whether the change is decided here, and sends it on when another node leads.
+// poll checks whether the update has a local result, and forwards it if another node is the leader.
 func (k *clerk) poll() error {
 	index, err, decided := k.pending.Outcome()
 	if !decided {
@@ -132,7 +133,8 @@ func (k *clerk) poll() error {
 	return k.told(index, err)
 }
 
-// carry moves a random call one step: to the leader, or its answer back. Either may be lost, and then the caller's outcome is unknown.
+// advanceCall advances a random forwarded call by one step. The request or the response can be lost, and the outcome is
+// then unknown.
 func (c *council) carry() error {
 	if len(c.asks) == 0 {
 		return nil
@@ -141,7 +143,7 @@ func (c *council) carry() error {
 	a := c.asks[i]
 	lost := !c.calm && c.rng.IntN(20) == 0
 	switch {
-	case !a.back && a.pending == nil: // on its way there
+	case !a.back && a.pending == nil: // the request is in transit
 		if lost || a.to.meta == nil || c.cut[[2]uint64{a.clerk.at.id, a.to.id}] {
 			a.err, a.back = errs.New(errs.UnknownOutcome, "request lost"), true
 			return nil
@@ -168,7 +170,7 @@ func (c *council) carry() error {
 	return k.told(a.index, a.err)
 }
 
-// told takes an outcome: a change that was not proposed is tried again, or given up.
+// handleResult processes an update's result. An update that was not proposed is retried or abandoned.
 func (k *clerk) told(index uint64, err error) error {
 	switch errs.CodeOf(err) {
 	case "":
@@ -192,7 +194,8 @@ func (k *clerk) told(index uint64, err error) error {
 	return nil
 }
 
-// seen ends a change that was made once the node that it was asked of has applied it, so that who asked sees it.
+// finishIfApplied completes a successful update once the client's node has applied it, so that the client can read its
+// own write.
 func (k *clerk) seen() {
 	if k.at.meta == nil || k.at.meta.Status().Applied < k.applied {
 		return
@@ -208,7 +211,7 @@ func (k *clerk) end() {
 	k.now, k.wait, k.pending, k.asked = nil, false, nil, false
 }
 
-// crashed tells a clerk that its node is gone: what it has not heard it never will.
+// crashed notifies the client that a node has crashed. A pending update on that node gets an unknown outcome.
 func (k *clerk) crashed(s *seat) {
 	if k.now != nil && k.at == s {
 		k.c.stats.Unknown++

@@ -12,44 +12,45 @@ import (
 
 const topic = "sim"
 
-// client does one thing at a time and retries it with the same ids until it knows the outcome, or gives up.
+// client runs one operation at a time. It retries with the same IDs until it learns the outcome or gives up.
 type client struct {
 	w        *world
 	number   int
 	sequence int
 	now      *op
-	last     *op // a finished append, to be repeated at times
+	last     *op // a completed append, which is sometimes sent again
 	waiting  bool
 	at       *node
 	tries    int
 }
 
-// op is one logical operation, from its first try to its last answer.
+// op is one logical operation, from its first attempt to its final response.
 type op struct {
 	client   int
 	key      string
 	read     bool
 	expect   event.Expect
-	begins   uint64 // the revision at which it is to begin the stream; 0: it says nothing of that
+	begins   uint64 // the requested first revision of the stream; 0 if none
 	ids      []string
 	command  string
 	invoked  int64
 	returned int64
-	at       uint64 // the node that it was tried at last
+	at       uint64 // the node of the last attempt
 	done     bool
 	acked    bool
 	repeated bool
 	conflict bool
-	open     bool   // an attempt ended without a word: it may have been written
-	refused  bool   // given up after every attempt was told that nothing was written
-	actual   uint64 // a conflict's, or a read's revision
+	open     bool   // an attempt had an unknown outcome, so it may have been written
+	refused  bool   // abandoned after every attempt reported that nothing was written
+	actual   uint64 // the revision that a conflict or a read returned
 	outcome  event.StreamOutcome
 	commit   *event.Commit
 }
 
 func newClient(w *world, number int) *client { return &client{w: w, number: number} }
 
-// moment orders invocations and returns: the world's own count of steps would do, time alone may stand still.
+// moment returns the next value of a logical clock that orders invocations and returns. Simulated time is not enough,
+// because it does not advance on every step.
 func (w *world) moment() int64 {
 	w.clock++
 	return w.clock
@@ -65,7 +66,7 @@ func (c *client) act() error {
 	return c.try()
 }
 
-// finish drives what is begun to its end, and begins nothing new.
+// finish drives the current operation toward completion without starting a new one.
 func (c *client) finish() error {
 	if c.now == nil || c.waiting {
 		return nil
@@ -84,7 +85,8 @@ func (c *client) begin() {
 		return
 	}
 	if c.last != nil && rng.IntN(10) == 0 && !c.w.cfg.Removals {
-		// A repeat of something that is long done: it must get the first outcome, or be a new append past the window.
+		// Resend a completed append. It must get the original outcome, or be written again if it has left the
+		// deduplication window.
 		o.key, o.ids, o.expect, o.begins, o.command, o.repeated = c.last.key, c.last.ids, c.last.expect, c.last.begins, c.last.command, true
 		o.commit = c.last.commit
 		return
@@ -109,7 +111,7 @@ func (c *client) begin() {
 	o.commit = c.build(o)
 }
 
-// guess is what some node believes the revision to be: right at times, stale at others.
+// guess returns a stream's revision according to some node. It may be stale.
 func (c *client) guess(key string) uint64 {
 	for _, n := range c.w.nodes {
 		if n.shard != nil {
@@ -208,7 +210,7 @@ func (c *client) answered(o *op, call *event.Call) {
 		o.refused = true
 		c.w.stats.Misfit++
 		c.end(o)
-	case errs.Corrupt: // a look-up met damage; nothing was written, and it is tried again
+	case errs.Corrupt: // a lookup hit corruption; nothing was written, so retry
 		if c.at != c.w.bitten {
 			c.w.failed = fmt.Errorf("client %d got %w", c.number, call.Err)
 		}
@@ -222,7 +224,7 @@ func (c *client) end(o *op) {
 	c.now = nil
 }
 
-// crashed tells a client that the answer it waits for will never come.
+// crashed notifies the client that a node has crashed, so that a response from it will never arrive.
 func (c *client) crashed(n *node) {
 	if c.waiting && c.at == n {
 		c.waiting = false

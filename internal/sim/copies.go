@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// CopiesStats counts what a run with older copies has come across.
+// CopiesStats counts the events of a run with stale copies.
 type CopiesStats struct {
 	Stats
-	// Made and PutBack are copies of a node's disk; Lacked sums the entries that were missing in those that were put
-	// back.
+	// Made and Restored count the copies of a node's disk. Lacked is the total number of entries that the restored
+	// copies were missing.
 	Made, PutBack, Lacked int
 }
 
-// archive keeps an older copy of one node's disk.
+// archive holds a stale copy of one node's disk.
 type archive struct {
 	w     *world
 	of    *node
@@ -25,9 +25,8 @@ type archive struct {
 	stats CopiesStats
 }
 
-// RunCopies plays one seed in which a machine's snapshot is put back now and then, of one and the same node, among all
-// the other trouble. Whenever it is, the others remember an opening of that node which the copy lacks: then nothing at
-// all may be lost.
+// RunCopies runs one seed in which, in addition to the usual faults, one node's disk is occasionally restored from a
+// stale copy. At each restore the other nodes remember an opening that the copy lacks, so no data may be lost.
 func RunCopies(cfg Config) (CopiesStats, error) {
 	w := &world{
 		cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 13)), now: time.Unix(1_700_000_000, 0), cut: map[[2]uint64]bool{},
@@ -49,7 +48,7 @@ func (a *archive) play() error {
 		}
 	}
 	a.of = w.nodes[w.rng.IntN(len(w.nodes))]
-	w.rotten, w.bitten = a.of, a.of // nobody else loses anything
+	w.rotten, w.bitten = a.of, a.of // no other node loses data
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
@@ -68,7 +67,7 @@ func (a *archive) play() error {
 	return w.check()
 }
 
-// act makes a copy while the node is down, and puts it back once it is older than what the others remember.
+// act copies the disk while the node is down, and restores the copy once the other nodes know a newer opening.
 func (a *archive) act() error {
 	w, n := a.w, a.of
 	switch {
@@ -82,7 +81,7 @@ func (a *archive) act() error {
 	return nil
 }
 
-// remembered tells that every other node knows the opening that is running.
+// remembered reports whether every other node knows the node's current opening.
 func (a *archive) remembered() bool {
 	own, _ := a.of.shard.Openings()
 	for _, o := range a.w.nodes {

@@ -1,6 +1,6 @@
 package sim
 
-// crash ends a node, at times in the middle of a write.
+// crash stops a node, sometimes in the middle of a write.
 func (w *world) crash(n *node) error {
 	if n.shard == nil || len(n.pending) == 0 && w.rng.IntN(3) > 0 || w.careful() {
 		return nil
@@ -14,7 +14,7 @@ func (w *world) crash(n *node) error {
 	return w.end(n)
 }
 
-// end takes a node down at once: with its machine's power, or its process alone.
+// killOrCutPower stops a node immediately, with either a process crash or a power failure.
 func (w *world) end(n *node) error {
 	if w.rng.IntN(3) == 0 {
 		return w.kill(n)
@@ -22,7 +22,7 @@ func (w *world) end(n *node) error {
 	return w.cutPower(n)
 }
 
-// cutPower takes a node down with what its disk had not synced.
+// cutPower simulates a power failure, which can lose the node's unsynced data.
 func (w *world) cutPower(n *node) error {
 	w.stats.Crashes++
 	w.trace("crash node %d", n.id)
@@ -32,8 +32,9 @@ func (w *world) cutPower(n *node) error {
 	return w.down(n)
 }
 
-// kill ends a node's process. The next one reads what was written, durable or not, but for what the system takes for written since a sync has
-// failed, and may have forgotten. Half of them start at once, and soon the power goes.
+// kill simulates a process crash. The next process reads everything that was written, durable or not, except for
+// evicted pages that a failed sync left unwritten. In half of the cases the node restarts immediately and loses power
+// soon after.
 func (w *world) kill(n *node) error {
 	w.stats.Killed++
 	w.trace("kill node %d", n.id)
@@ -48,7 +49,7 @@ func (w *world) kill(n *node) error {
 	return w.restart(n)
 }
 
-// doom cuts a node's power when its time has come.
+// maybeCutPower cuts a node's power if its scheduled step has come.
 func (w *world) doom(n *node) error {
 	if n.doomed == 0 || w.step < n.doomed || n.shard == nil || w.careful() {
 		return nil
@@ -57,7 +58,7 @@ func (w *world) doom(n *node) error {
 	return w.cutPower(n)
 }
 
-// down forgets what a node had in memory.
+// down discards a node's in-memory state.
 func (w *world) down(n *node) error {
 	for _, c := range w.clients {
 		c.crashed(n)
@@ -68,9 +69,10 @@ func (w *world) down(n *node) error {
 	return err
 }
 
-// tornStore begins to store what waits, or to seal, and stops at one of the first operations: written but not synced, or half of it.
+// tornStore starts storing the pending writes, or sealing, and fails one of the first operations, which leaves data
+// unsynced or incomplete.
 func (w *world) tornStore(n *node) {
-	n.faults.FailNth(1 + w.rng.IntN(8)) // term and vote take four, a batch two, a seal five
+	n.faults.FailNth(1 + w.rng.IntN(8)) // the hard state takes four operations, a batch two, a seal five
 	if len(n.pending) > 0 {
 		_ = n.shard.Store(n.pending)
 	} else {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// describe tells how every node is, and who still waits for what.
+// describe formats the state of every node and every waiting client.
 func (w *world) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "at step %d, faults stopped %v, links cut %v, %d messages in flight\n", w.step, w.calm, w.cut, len(w.net))
@@ -56,7 +56,7 @@ func describeConf(c replica.Conf) string {
 	return text
 }
 
-// describe tells how every node of the meta group is.
+// describe formats the state of every node in the meta group.
 func (c *council) describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "faults stopped %v, links cut %v, %d messages and %d calls in flight\n", c.calm, c.cut, len(c.net), len(c.asks))

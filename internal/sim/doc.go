@@ -1,36 +1,40 @@
-// Package sim runs a whole group of shards in one goroutine from a seed: the real replica, log, index and judging code over
-// simulated disks, clocks and a simulated network, with clients that retry. Messages are lost, doubled, reordered, and held up, at times
-// beyond the life of who they are for. What the worlds would not notice package mutations tells.
+// Package sim is a deterministic simulator for a Raft group of shard replicas. It runs the real replica, log, index and
+// validation code in one goroutine, on simulated disks, clocks and network, with clients that retry. Start with [Run]
+// in world.go, and see check.go for the invariants. Package whole simulates complete nodes, and package mutations tests
+// that the simulator detects bugs.
 //
-// One seed gives one run, always the same: every choice (which message arrives, is lost or doubled; when a write reaches the disk;
-// who crashes in the middle of it, and what the disk then forgets; who is cut off from whom) comes from one generator, and
-// nothing runs beside anything else.
+// A seed determines the whole run. One generator makes every choice: which message is delivered, lost, duplicated or
+// delayed (sometimes past a restart of its recipient), when a write reaches the disk, which node crashes during it,
+// what the disk then loses, and how the network is partitioned. Nothing runs concurrently.
 //
-// A node ends with its machine's power, or its process is killed alone, and at times the power goes soon after the next one has started. A disk
-// refuses a write or a sync, and then shows what it does not have (package crashfs).
+// # Faults
 //
-// Nodes fall so far behind that they are offered segments, and fetch and install them over links that break and change bytes. Sealed
-// segments rot, and the newest one; in a third of the runs a fourth node joins from an empty folder.
+// Nodes suffer power failures and process crashes, and sometimes lose power soon after a restart. Disks fail writes and
+// syncs, and then return data that is not durable (package crashfs). Nodes fall so far behind that they must fetch and
+// install segments, over links that break and corrupt data. Sealed and active segments suffer bit rot. In a third of
+// the runs, a fourth node joins with an empty directory.
 //
-// With Config.Members the group's members change all the time, by the decisions that a host makes (package cluster): nodes are added,
-// promoted several at once, removed, lost and replaced, and leaders moved, also by what a leader saw a while ago. RunMeta plays the meta
-// group in the same way: changes are asked of every node, forwarded to the leader by calls that lose answers, and replicas that are far
-// behind take the whole state.
+// # Variants
 //
-// With Config.Removals leaders have events removed, and every node takes them out of its files when it gets to it; remove.go says what is promised then.
-// With Config.Schemas what events may look like changes on the way; schemas.go says what holds then.
+// With Config.Members, the membership changes continuously, using the planning code of package cluster. Nodes are
+// added, promoted (several at once), removed, lost and replaced, and leadership is transferred, sometimes based on an
+// outdated view. With Config.Removals, leaders remove events and each node compacts its files on its own schedule;
+// remove.go lists the invariants. With Config.Schemas, the schemas change during the run; see schemas.go.
 //
-// RunCopies puts older copies of a node's disk back that the others recognise, and RunHistories one that they may not, while the node that has
-// everything is away.
+// [RunMeta] simulates the meta group. Updates are sent to any node and forwarded to the leader by calls that can lose
+// responses, and lagging replicas install snapshots. [RunCopies] restores stale copies of a node's disk that the other
+// nodes detect. [RunHistories] restores a copy that they may not detect, while the only up-to-date node is offline.
 //
-// What is checked, at the end of each run and in part on the way:
+// # Invariants
 //
-//   - nothing acknowledged is lost: every event is where its caller was told, once;
-//   - the logs of all members agree entry by entry, and no committed entry ever changes;
-//   - offsets have no gaps, nor have the revisions of any stream;
-//   - conditions and heads are linearizable (porcupine, stream by stream);
-//   - a repeated id gets the first outcome; an answer that wrote nothing left nothing in the log;
-//   - damage is found where there is some and nowhere else, is never served, and none is left at the end;
-//   - no term has two leaders, and every replica of the meta group has the same state at the same entry;
-//   - the index gives what a plain fold of the log gives.
+// These are checked at the end of each run, and some also during it:
+//
+//   - No acknowledged event is lost. Every event occurs once, at the position that its client was given.
+//   - The logs of all members are equal entry by entry, and a committed entry never changes.
+//   - Offsets and the revisions of each stream have no gaps.
+//   - Conditional appends and head reads are linearizable per stream (checked with porcupine).
+//   - A duplicate ID returns the original outcome. An append reported as not written is not in the log.
+//   - Corruption is detected exactly where it exists, is never served, and is repaired by the end.
+//   - No term has two leaders, and all meta group replicas have the same state at the same entry.
+//   - The index agrees with the decoded log.
 package sim

@@ -13,29 +13,31 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// HistoriesStats counts how runs with two histories went on.
+// HistoriesStats counts the results of runs that can fork the history.
 type HistoriesStats struct {
 	Stats
-	// Recognised copies split nothing; Split histories were found, and their witnesses Replaced.
+	// Detected counts the copies that were detected before a fork. Split counts the forks that were found, after which
+	// the witness was replaced.
 	Recognised, Split int
-	// After counts what clients did in histories that had split.
+	// After counts the client operations after a fork.
 	After int
 }
 
-// histories is one run in which a group may come to have two: an older copy of one node's disk is put back while the
-// one node is away that has everything, and nobody may remember what the copy lacks. Later that node, the witness,
-// returns.
+// histories is a run in which the group's history can fork. One node's disk is restored from a stale copy while the
+// only up-to-date node, the witness, is offline, so possibly no running node knows what the copy lacks. The witness
+// returns later.
 type histories struct {
 	w                    *world
 	copied, witness, lag *node
-	forked               int64  // the moment
-	common               uint64 // committed before
-	met, split           bool   // the witness is back; its log was found to differ
+	forked               int64  // logical time of the fork
+	common               uint64 // commit index before the fork
+	met, split           bool   // the witness is back; its log has diverged
 	stats                HistoriesStats
 }
 
-// RunHistories plays one seed. Nothing can bring back what the group has gone on without; but it has to be found, no
-// append that is acknowledged later may rest on the witness, and the group goes on with a new node in its place.
+// RunHistories runs one seed. The entries that the group continued without cannot be recovered. But the divergence must
+// be detected, no later acknowledgement may depend on the witness, and the group must continue with a new node in its
+// place.
 func RunHistories(cfg Config) (HistoriesStats, error) {
 	cfg.Members = true
 	w := &world{
@@ -61,7 +63,7 @@ func (h *histories) play() error {
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
-	w.rotten = &node{} // no disk loses anything else
+	w.rotten = &node{} // disables bit rot on all real nodes
 	roles := w.rng.Perm(3)
 	h.copied, h.witness, h.lag = w.nodes[roles[0]], w.nodes[roles[1]], w.nodes[roles[2]]
 	for _, part := range []func() error{h.busy, h.fork, h.busy, h.meet, h.busy, h.decide, h.replace, w.settle, h.check} {
@@ -72,7 +74,7 @@ func (h *histories) play() error {
 	return nil
 }
 
-// busy lets the nodes that are up work, with messages that are lost, doubled and late.
+// busy runs the live nodes for a while, with lost, duplicated and delayed messages.
 func (h *histories) busy() error {
 	w := h.w
 	for range w.cfg.Steps/8 + w.rng.IntN(w.cfg.Steps/8) {
@@ -99,11 +101,12 @@ func (h *histories) busy() error {
 	return nil
 }
 
-// fork copies a disk, has two nodes go on, and puts the copy back for the one of them while the other is away.
+// fork copies one node's disk, lets that node and the witness make progress, and then restores the copy while the
+// witness is offline.
 func (h *histories) fork() error {
 	w := h.w
 	disk := h.copied.disk.Clone()
-	if w.rng.IntN(2) == 0 { // then the others may remember an opening that the copy lacks
+	if w.rng.IntN(2) == 0 { // after a restart, the others may remember an opening that the copy lacks
 		if err := errors.Join(w.cutPower(h.copied), w.start(h.copied), h.busy()); err != nil {
 			return err
 		}
@@ -125,8 +128,9 @@ func (h *histories) fork() error {
 	return err
 }
 
-// rest lets the witness learn, and note, what is committed, as nodes at rest do within a moment. Nobody could tell
-// later what it stored in the last moment before a power cut, and did not know to be committed, from what never was.
+// quiesce lets the witness learn and persist the commit index, as an idle node quickly does. An entry that it stored
+// just before a power failure, without knowing that it was committed, would be indistinguishable from an uncommitted
+// one.
 func (h *histories) rest() error {
 	w := h.w
 	w.calm = true
@@ -147,14 +151,15 @@ func (h *histories) rest() error {
 	return w.mark(h.witness)
 }
 
-// meet brings the witness back. What it has applied is compared when it stays.
+// restartWitness brings the witness back. Its applied entries are compared only if it stays in the group.
 func (h *histories) meet() error {
 	h.met, h.witness.applied = true, math.MaxUint64
 	h.w.trace("node %d is back online", h.witness.id)
 	return h.found(h.w.start(h.witness))
 }
 
-// found takes the end of the witness, whose log is found to differ.
+// handleDivergence absorbs the error with which the witness stops when its log has diverged, and returns any other
+// error.
 func (h *histories) found(err error) error {
 	stopped := fmt.Sprintf("node %d stopped", h.witness.id)
 	if err == nil || !h.met || errs.As(err).Details[replica.Differs] == "" || !strings.Contains(err.Error(), stopped) {
@@ -165,8 +170,8 @@ func (h *histories) found(err error) error {
 	return errors.Join(h.truthful(), h.w.down(h.witness))
 }
 
-// truthful holds that the witness has what it acknowledged until its log was found to differ: what is committed, and
-// not stored by both others.
+// checkWitnessAcks checks that the witness has the entries that it acknowledged before the divergence was detected:
+// those that are committed but not stored by both other nodes.
 func (h *histories) truthful() error {
 	leader, behind := h.copied, h.lag
 	if leader.shard.Status().Commit < behind.shard.Status().Commit {
@@ -194,7 +199,8 @@ func (h *histories) truthful() error {
 	return nil
 }
 
-// safe holds that what is committed is on the disks of both nodes of the new history: the witness counts for nothing.
+// checkQuorum checks that after a fork every committed entry is on both nodes of the new history, because the witness
+// must not be counted.
 func (h *histories) safe() error {
 	if !h.split {
 		return nil
@@ -209,7 +215,7 @@ func (h *histories) safe() error {
 	return nil
 }
 
-// decide waits until the witness follows or leads the others, or is stopped.
+// awaitWitness runs until the witness has rejoined the group or stopped.
 func (h *histories) decide() error {
 	w := h.w
 	w.calm = true
@@ -229,7 +235,7 @@ func (h *histories) decide() error {
 	return errors.New("the witness neither rejoined nor stopped")
 }
 
-// agree tells that all have one leader, and its log.
+// agree reports whether all nodes have the same leader and have caught up with it.
 func (h *histories) agree() bool {
 	leader := h.witness.shard.Status().Leader
 	if leader == 0 || h.w.nodes[leader-1].shard.Status().Role != replica.Leader {
@@ -243,7 +249,7 @@ func (h *histories) agree() bool {
 	return true
 }
 
-// replace ends the trouble: an operator replaces a witness that was stopped, and forgives what only it had.
+// replace acts as an operator who replaces a stopped witness and accepts the loss of the entries that only it had.
 func (h *histories) replace() error {
 	w := h.w
 	if !h.split {
@@ -256,7 +262,7 @@ func (h *histories) replace() error {
 	return w.newcomer()
 }
 
-// check forgives what was lost before the fork, and nothing that came after.
+// check tolerates the loss of operations from before the fork, but not of any later one.
 func (h *histories) check() error {
 	w := h.w
 	if !h.split {
@@ -275,7 +281,7 @@ func (h *histories) check() error {
 			h.stats.After++
 			return false
 		}
-		if o.acked && o.holds(0, byID[o.key+"/"+o.ids[0]]) != nil { // an earlier try may be in the log that is left
+		if o.acked && o.holds(0, byID[o.key+"/"+o.ids[0]]) != nil { // an earlier attempt may be in the surviving log
 			o.acked, o.done = false, false
 		}
 		return o.read || o.conflict

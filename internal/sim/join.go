@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// join takes the next step of the node that joins: it becomes a learner, and a voter once it has caught up with its leader.
+// join advances the joining node: it is added as a learner, and promoted once it has caught up with the leader.
 func (w *world) join() {
 	n := w.joiner
 	if n == nil || n.shard == nil || w.joined() {
@@ -30,7 +30,7 @@ func (w *world) join() {
 	}
 }
 
-// joined tells that every node knows it for a voter.
+// joined reports whether every node lists the joining node as a voter.
 func (w *world) joined() bool {
 	for _, n := range w.nodes {
 		if n.shard == nil || !slices.Contains(n.shard.Conf().Voters, w.joiner.id) {

@@ -11,22 +11,24 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// wish is what the group shall be, as the meta group would say it. Whoever leads brings the group there, by the decisions of package cluster.
+// desiredGroup is the desired membership, as the meta group would store it. The leader reconciles the group with it,
+// using package cluster.
 type wish struct {
-	// initial are the voters that the group began with: every replica's folder is opened with them.
+	// initial lists the group's first voters. Every replica is opened with them.
 	initial  []uint64
 	replicas []uint64
-	// leader is the replica that shall lead; 0: any.
+	// leader is the preferred leader, or 0 for any.
 	leader uint64
 	unfit  map[uint64]bool
-	// lost is a node whose folder is gone; it comes back as another. Until the group has let it go, nothing else breaks.
+	// lost is a node whose directory was lost and that is being replaced. No other fault is injected until the group
+	// has removed it.
 	lost *node
 }
 
-// mostReplicas bounds the group.
+// maxReplicas limits the size of the group.
 const mostReplicas = 5
 
-// found begins a group of one, two or three voters; the other nodes are to be added.
+// bootstrap starts the group with one to three voters. The other nodes are added later.
 func (w *world) found() {
 	for i := range 1 + w.rng.IntN(w.cfg.Nodes) {
 		w.wish.initial = append(w.wish.initial, uint64(i+1))
@@ -37,7 +39,8 @@ func (w *world) found() {
 	w.wish.unfit = map[uint64]bool{}
 }
 
-// govern lets somebody look after the group: mostly a node that may lead it, at times who operates the cluster.
+// manageMembership performs one membership action: usually a leader's reconciliation, and sometimes an operator's
+// change.
 func (w *world) govern(n *node) error {
 	switch x := w.rng.IntN(100); {
 	case x < 40:
@@ -58,7 +61,7 @@ func (w *world) govern(n *node) error {
 	return nil
 }
 
-// look keeps what a node sees of the group. It may act on it later, when it is not so any more.
+// observe saves the node's view of the group. The node may act on it later, when it is outdated.
 func (n *node) look() {
 	n.view = cluster.Group{}
 	if n.shard != nil {
@@ -66,7 +69,7 @@ func (n *node) look() {
 	}
 }
 
-// tend does what a leader does about its group, by what it saw.
+// reconcile performs a leader's next membership step, based on its saved view.
 func (w *world) tend(n *node) error {
 	if n.shard == nil || len(n.view.Members) == 0 {
 		return nil
@@ -92,7 +95,7 @@ func (w *world) tend(n *node) error {
 	return w.advance(n)
 }
 
-// add brings a new node, with an empty folder and a number that no other had.
+// add adds a node with an empty directory and a new ID.
 func (w *world) add() error {
 	if len(w.wish.replicas) >= mostReplicas || len(w.nodes) >= 9 {
 		return nil
@@ -107,7 +110,8 @@ func (w *world) newcomer() error {
 	return w.start(n)
 }
 
-// remove takes a node out as an operator would who asks the node that leads: refused where the others could not decide without it.
+// remove removes a node as an operator would through the leader. It does nothing if the other voters would have no
+// quorum.
 func (w *world) remove(leader *node) {
 	if len(w.wish.replicas) < 2 || w.wish.lost != nil {
 		return
@@ -128,7 +132,7 @@ func (w *world) dropWish(id uint64) {
 	}
 }
 
-// canSpare asks as a host does: do the voters that can be reached decide without this one?
+// canSpare reports whether the reachable voters form a quorum without id, using the same check as cluster.Host.
 func (w *world) canSpare(n *node, id uint64) bool {
 	conf := n.shard.Conf()
 	if !slices.Contains(conf.Voters, id) {
@@ -142,7 +146,7 @@ func (w *world) canSpare(n *node, id uint64) bool {
 	return g.QuorumWithout(id)
 }
 
-// lose takes a node's folder away for good while all else is well; its machine comes back with an empty one, as another replica.
+// lose permanently deletes a node's directory while the group is healthy. The machine rejoins as a new, empty replica.
 func (w *world) lose(leader *node) error {
 	if leader.shard == nil || w.wish.lost != nil || len(w.wish.replicas) < 3 || !w.allWell(leader) {
 		return nil
@@ -158,7 +162,7 @@ func (w *world) lose(leader *node) error {
 	return w.newcomer()
 }
 
-// allWell tells that every replica is a voter or follows, is up and has no doubt, and that no change is under way.
+// healthy reports whether every replica is a member, is up and has no doubt, and no change is in progress.
 func (w *world) allWell(leader *node) bool {
 	conf := leader.shard.Conf()
 	members := leader.shard.Members()
@@ -180,8 +184,8 @@ func (w *world) allWell(leader *node) bool {
 	return true
 }
 
-// careful tells that nothing may break now: all trouble is over, or a node is lost and the others do not all know yet that they are
-// without it.
+// faultsSuspended reports whether fault injection is off: either the fault phase is over, or a node was lost and not
+// all others have removed it yet.
 func (w *world) careful() bool {
 	if w.calm || w.wish.lost == nil {
 		return w.calm
@@ -200,8 +204,8 @@ func (w *world) careful() bool {
 	return false
 }
 
-// spared tells that damage to what a node has acknowledged is for the group to bear: another voter, as the newest configuration has it,
-// stored all that is known to be committed.
+// canTolerateLoss reports whether the group can survive the loss of n's acknowledged entries, which requires that
+// another voter in the newest configuration has stored all known committed entries.
 func (w *world) spared(n *node) bool {
 	if !w.cfg.Members {
 		return true
@@ -215,7 +219,7 @@ func (w *world) spared(n *node) bool {
 	}
 	conf := w.newestConf()
 	if len(conf.Voters) < 2 || slices.Equal(conf.VotersOutgoing, []uint64{n.id}) {
-		return false // it decided alone, so what it loses nobody may have: such a group waits for an operator, see the doubt rule
+		return false // only a sole voter may have the entries; the doubt rule then requires an operator
 	}
 	for _, v := range conf.Voters {
 		o := w.nodes[v-1]
@@ -242,7 +246,7 @@ func (w *world) newestConf() (newest replica.Conf) {
 	return newest
 }
 
-// arranged tells that the group is what it shall be.
+// reconciled reports whether the group has its desired membership.
 func (w *world) arranged() bool {
 	for _, n := range w.kept() {
 		if n.shard.Status().Role != replica.Leader {
@@ -256,7 +260,7 @@ func (w *world) arranged() bool {
 	return false
 }
 
-// kept are the nodes that the group shall have in the end.
+// finalNodes returns the nodes that the group must have at the end.
 func (w *world) kept() []*node {
 	if !w.cfg.Members {
 		return w.nodes
@@ -268,7 +272,7 @@ func (w *world) kept() []*node {
 	return ns
 }
 
-// oneLeader holds that no term has two.
+// checkSingleLeader checks that no term has two leaders.
 func (w *world) oneLeader(n *node) error {
 	s := n.shard.Status()
 	if s.Role != replica.Leader {

@@ -12,32 +12,32 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// MetaStats counts what a run of the meta group has come across.
+// MetaStats counts the events of a meta group run.
 type MetaStats struct {
 	Acked, Refused, Unknown, Forwarded, AnswersLost, Crashes, Killed, Elections, Installed int
-	// Whole counts runs whose whole log was seen: only of those every outcome is checked.
+	// Whole counts the runs in which every log entry was observed. Only these have all outcomes checked.
 	Whole int
 }
 
-// council is one run of a meta group.
+// metaWorld is the state of one meta group run.
 type council struct {
 	cfg     Config
 	rng     *mrand.Rand
 	seats   []*seat
 	net     []*pb.Message
-	asks    []*ask // changes on their way to another node, and answers on their way back
+	asks    []*ask // forwarded updates and their responses
 	cut     map[[2]uint64]bool
 	clerks  []*clerk
 	history []*move
 	seen    map[uint64]replica.Entry
-	states  map[uint64]string // the state as first applied at an index
+	states  map[uint64]string // the state that was first seen at each index
 	leaders map[uint64]uint64
 	moment  int64
 	calm    bool
 	stats   MetaStats
 }
 
-// RunMeta plays one seed of the meta group. The error names the promise that did not hold.
+// RunMeta runs one seed of the meta group simulation. The error describes the violated invariant.
 func RunMeta(cfg Config) (stats MetaStats, err error) {
 	c := &council{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 11)), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, states: map[uint64]string{}, leaders: map[uint64]uint64{}}
 	defer seeded(cfg.Seed)()
@@ -67,7 +67,7 @@ func (c *council) play() error {
 	return c.linearizable()
 }
 
-// act does one thing, chosen by the seed.
+// act performs one random action.
 func (c *council) act() error {
 	s := c.seats[c.rng.IntN(len(c.seats))]
 	if s.doomed && s.meta != nil && c.rng.IntN(100) == 0 {
@@ -106,7 +106,7 @@ func (c *council) trace(format string, args ...any) {
 	}
 }
 
-// settle ends all trouble and lets the group come to rest.
+// settle stops all faults and runs until the group has converged.
 func (c *council) settle() error {
 	c.trace("settle")
 	c.calm = true

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// written is what the log holds of a move.
+// written is the encoding of a cursor update in the log.
 type written struct {
 	Cursor struct {
 		Name     string  `json:"name"`
@@ -23,8 +23,9 @@ type written struct {
 	} `json:"set_cursor"`
 }
 
-// effects folds the committed commands by the format alone, and gives the moves that changed something. None may be there twice.
-// Whole is false when some were applied and trimmed in one step, before they could be looked at.
+// effects replays the committed commands independently of package meta and reports, for each update, whether it took
+// effect. No update may occur twice. whole is false if some entries were applied and trimmed in one step, before they
+// could be observed.
 func (c *council) effects() (effects map[string]bool, whole bool, err error) {
 	at := map[string]string{}
 	effects = map[string]bool{}
@@ -58,8 +59,8 @@ func (c *council) effects() (effects map[string]bool, whole bool, err error) {
 	return effects, true, nil
 }
 
-// linearizable asks porcupine, cursor by cursor, whether one order explains every outcome: a change that was acknowledged happened
-// once, a refusal was true, and what has no outcome happened once or never, as the log says.
+// linearizable uses porcupine to check each cursor's history. An acknowledged update must have happened once, a
+// conflict must have been real, and an update with an unknown outcome happened once or never, according to the log.
 func (c *council) linearizable() error {
 	effects, whole, err := c.effects()
 	if err != nil || !whole {
@@ -94,7 +95,7 @@ func (c *council) linearizable() error {
 	return nil
 }
 
-// cursorModel is a cursor as its users think of it.
+// cursorModel is the sequential specification of a cursor.
 var cursorModel = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {

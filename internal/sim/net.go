@@ -6,16 +6,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// late is a message that was held up on its way, maybe beyond the life of who it is for.
+// delayedMessage is a message that is held back, possibly past a restart of its recipient.
 type late struct {
 	m     *pb.Message
-	until int // the step
+	until int // the step at which it is released
 }
 
-// mostLate is how many steps a message may be held up.
+// maxDelaySteps limits the delay of a message.
 const mostLate = 3000
 
-// arrive puts what was held up for long enough where it is delivered next.
+// releaseDelayed moves the delayed messages that are due to the front of the network queue.
 func (w *world) arrive() {
 	w.late = slices.DeleteFunc(w.late, func(l late) bool {
 		due := w.calm || w.step >= l.until
@@ -26,7 +26,7 @@ func (w *world) arrive() {
 	})
 }
 
-// deliver lets a random message of the network arrive; some are lost, some come twice, some late.
+// deliver delivers a random message. It may instead lose, duplicate or delay it.
 func (w *world) deliver() error {
 	w.arrive()
 	if len(w.net) == 0 {
@@ -39,10 +39,11 @@ func (w *world) deliver() error {
 		luck = w.rng.IntN(100)
 	}
 	if luck >= 4 {
-		// Below that, it stays in the network and comes again.
+		// Otherwise the message stays queued and is delivered again.
 		w.net = slices.Delete(w.net, i, i+1)
 	}
-	if luck >= 8 && luck < 11 || luck < 50 && m.GetType() == pb.MsgReadIndexResp { // a late answer is the one that says least
+	// late ReadIndex responses are the most dangerous
+	if luck >= 8 && luck < 11 || luck < 50 && m.GetType() == pb.MsgReadIndexResp {
 		w.late = append(w.late, late{m, w.step + w.rng.IntN(mostLate)})
 		return nil
 	}
@@ -57,7 +58,7 @@ func (w *world) deliver() error {
 	return w.advance(to)
 }
 
-// partition cuts a node off, in one direction or both.
+// partition isolates a node in one or both directions.
 func (w *world) partition() {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
 	in, out := w.rng.IntN(2) == 0, w.rng.IntN(2) == 0

@@ -18,25 +18,25 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// node is one member: its disk survives a crash, the rest does not.
+// node is one member of the group. Only its disk survives a crash.
 type node struct {
 	id      uint64
 	disk    *crashfs.FS
-	faults  *faultfs.FS    // over the disk, to stop in the middle of a write
-	shard   *shard.Stepped // nil while it is down
+	faults  *faultfs.FS    // wraps disk, to fail in the middle of a write
+	shard   *shard.Stepped // nil while the node is down
 	pending []*replica.Write
 	skew    time.Duration
 	index   *index.Index
 	applied uint64
-	offer   *shard.Manifest // of a leader, while it is far behind
+	offer   *shard.Manifest // a leader's snapshot offer, while the node is far behind
 	asleep  int             // the step until which it stays down
-	doomed  int             // the step at which its power goes; 0: none
-	gone    bool            // its folder was lost
-	view    cluster.Group   // the group as it saw it last
-	knows   uint64          // the newest change of schemas
+	doomed  int             // the step at which it loses power; 0 if none
+	gone    bool            // its directory was lost
+	view    cluster.Group   // its last view of the group
+	knows   uint64          // the newest schema version that it knows
 }
 
-// simLimits are small, so that a short run fills segments and forgets ids.
+// simLimits returns small limits, so that a short run fills segments and outlasts the deduplication window.
 func simLimits() limits.Limits {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes = 4<<10, 1<<10
@@ -66,7 +66,8 @@ func (w *world) start(n *node) error {
 }
 
 func (w *world) open(n *node) error {
-	// The index is derived: it begins empty, as after a deleted folder, and so do the tables beside the segments.
+	// The index is derived data, so start without it and without the tables next to the segments, as if they were
+	// deleted.
 	mem := vfs.NewMem()
 	if err := mem.MkdirAll("data", 0o755); err != nil {
 		return err
@@ -88,7 +89,7 @@ func (w *world) open(n *node) error {
 func (w *world) config(n *node) shard.Config {
 	c := shard.Config{
 		Number: 1, Cluster: "sim", Replica: n.id, Limits: simLimits(),
-		Shared: func() bool { return w.cfg.Seed%2 == 0 }, // half of the groups gather, as if others were busy beside them
+		Shared: func() bool { return w.cfg.Seed%2 == 0 }, // half of the runs batch as if the disk were shared
 		Behind: 1 + int(w.cfg.Seed%3), Salvage: true, NewHistory: w.rng.Uint64, Salt: w.rng.Uint64, Logger: slog.New(slog.NewTextHandler(traceWriter{w, n.id}, &slog.HandlerOptions{ReplaceAttr: withoutTime})),
 	}
 	if w.cfg.Schemas {
@@ -97,7 +98,7 @@ func (w *world) config(n *node) shard.Config {
 	return c
 }
 
-// withoutTime leaves out the one thing in a log line that a seed does not decide.
+// withoutTime removes the timestamp, the only part of a log line that the seed does not determine.
 func withoutTime(_ []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey {
 		return slog.Attr{}
@@ -105,7 +106,7 @@ func withoutTime(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// traceWriter puts what a node logs into the trace.
+// traceWriter writes a node's log to the trace.
 type traceWriter struct {
 	w  *world
 	id uint64
@@ -132,7 +133,8 @@ func (w *world) advance(n *node) error {
 	return errors.Join(w.oneLeader(n), w.watch(n))
 }
 
-// watch holds every newly applied entry against what was applied at its index before: a committed prefix never changes.
+// watch compares each newly applied entry with the one previously applied at that index, because committed entries must
+// never change.
 func (w *world) watch(n *node) error {
 	s := n.shard.Status()
 	if s.Applied <= n.applied {
@@ -158,7 +160,7 @@ func (w *world) watch(n *node) error {
 	return nil
 }
 
-// store lets what a node wants written reach its disk, in one batch or in two.
+// store writes a random prefix of the node's pending writes to its disk.
 func (w *world) store(n *node) error {
 	if n.shard == nil || len(n.pending) == 0 {
 		return nil

@@ -14,15 +14,15 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// With Config.Removals the leader has events removed: older ones of streams that go on, from any segment, and whole segments at the beginning. Every node takes
-// them out of its own files when it gets to it. What is promised then:
+// With Config.Removals, the leader removes older events of live streams from any segment, and whole segments from the
+// start of the log. Each node compacts its own files on its own schedule. The invariants are:
 //
-//   - what was removed is given to nobody, whatever the files hold, after any crash, repair and installation;
-//   - everything else is there, on every node, and so is the newest event of each stream;
-//   - segments of one generation are the same everywhere;
-//   - in the end no sealed file holds what was removed.
+//   - A removed event is never returned, whatever the files contain, after any crash, repair or installation.
+//   - All other events, including the newest of each stream, are present on every node.
+//   - Segments of the same generation are identical on all nodes.
+//   - At the end, no sealed file contains a removed event.
 
-// logged is an event that the log has or had.
+// logged is an event that is or was in the log.
 type logged struct {
 	key              string
 	id               string
@@ -31,17 +31,17 @@ type logged struct {
 	recorded         time.Time
 }
 
-// removals is what a prefix of the log says of what is gone.
+// removals describes the events that were removed according to a prefix of the log.
 type removals struct {
-	first  uint64 // the entry that the log begins with
-	front  uint64 // the offset of its first event
+	first  uint64 // the first retained entry
+	front  uint64 // the offset of the first retained event
 	lists  map[uint64]event.List
-	listed map[uint64]uint64 // the entries that they are in
+	listed map[uint64]uint64 // per segment, the entry that holds its list
 	events []logged
-	heads  map[string]uint64 // offsets
+	heads  map[string]uint64 // per stream, the offset of its newest event
 }
 
-// upTo folds the committed entries up to one.
+// upTo replays the committed entries up to index last.
 func (w *world) upTo(last uint64) (r removals, err error) {
 	r.lists, r.listed, r.heads = map[uint64]event.List{}, map[uint64]uint64{}, map[string]uint64{}
 	for i := uint64(1); i <= last; i++ {
@@ -88,7 +88,7 @@ func (r *removals) gone(offset uint64) bool {
 	return false
 }
 
-// prune lets a leader name what goes, and any other node take it out of its files.
+// prune makes a leader propose a removal, or any node compact its files.
 func (w *world) prune(n *node) error {
 	if n.shard == nil {
 		return nil
@@ -99,10 +99,11 @@ func (w *world) prune(n *node) error {
 	return w.compact(n)
 }
 
-// forgotten is after how long no call is under way any more that a client has given up: its ids are remembered no longer than the event.
+// minRemovalAge is the age after which no abandoned client call for an event can still be in flight. Removing an event
+// also forgets its ID.
 const forgotten = 10 * time.Second
 
-// order has a leader remove something that nobody is about to repeat.
+// proposeRemoval makes a leader remove events that no client is about to retry.
 func (w *world) order(n *node) error {
 	r, err := w.upTo(n.applied)
 	if err != nil || len(r.events) == 0 {
@@ -143,12 +144,12 @@ func (w *world) order(n *node) error {
 	return w.advance(n)
 }
 
-// repeats reports whether a client may still repeat an append.
+// mayRetry reports whether a client may still retry the append of an event ID.
 func (w *world) repeats(id string) bool {
 	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.now != nil && slices.Contains(c.now.ids, id) })
 }
 
-// beginning names the segments before one, if every stream goes on behind them.
+// trimBefore fills in a removal of the segments before entry. It returns false unless every stream has a later event.
 func (r *removals) beginning(entry uint64, old func(logged) bool, said *event.Removal) bool {
 	for _, e := range r.events {
 		if e.entry >= entry {
@@ -170,7 +171,8 @@ func (r *removals) beginning(entry uint64, old func(logged) bool, said *event.Re
 	return true
 }
 
-// some draws older events of streams in a segment, and adds what it has lost before.
+// pickEvents selects random events in a segment that are not the newest of their streams, and adds the segment's
+// earlier removals.
 func (w *world) some(r *removals, s seglog.Segment, old func(logged) bool) (event.List, bool) {
 	var drawn []uint64
 	for _, e := range r.events {
@@ -190,7 +192,7 @@ func (w *world) some(r *removals, s seglog.Segment, old func(logged) bool) (even
 	return list, true
 }
 
-// compact lets a node take out of its files what is due, and at times cuts it off in the middle.
+// compact makes a node apply the due removals to its files, and sometimes crashes it in the middle.
 func (w *world) compact(n *node) error {
 	if !n.shard.Due() {
 		return nil
@@ -212,7 +214,7 @@ func (w *world) compact(n *node) error {
 	return w.met(n, err)
 }
 
-// plain is the first entry of a node's log from which on none was removed, nor anything of it.
+// firstIntactEntry returns the entry from which a node's log is neither trimmed nor compacted.
 func (n *node) plain() uint64 {
 	segs := n.shard.Segments()
 	first := segs[0].First
@@ -224,7 +226,7 @@ func (n *node) plain() uint64 {
 	return first
 }
 
-// checkRemovals holds the files and indexes of all nodes against what was removed.
+// checkRemovals checks the files and indexes of all nodes against the removals.
 func (w *world) checkRemovals() error {
 	r, err := w.upTo(w.kept()[0].shard.Status().Applied)
 	if err != nil {
@@ -249,7 +251,7 @@ func (w *world) checkRemovals() error {
 	return w.sameGenerations()
 }
 
-// filesOf compares a node's log with what was committed, less what was removed.
+// checkFiles compares a node's log with the committed entries minus the removed events.
 func (w *world) filesOf(n *node, r *removals) error {
 	sealed := uint64(0)
 	for _, s := range n.shard.Segments() {
@@ -258,7 +260,7 @@ func (w *world) filesOf(n *node, r *removals) error {
 		}
 	}
 	for _, s := range n.shard.Segments() {
-		if s.Last == 0 || s.First < r.first { // which is removed as a whole, once the removal that says so is sealed
+		if s.Last == 0 || s.First < r.first { // deleted entirely once its removal record is sealed
 			continue
 		}
 		due := r.listed[s.First]
@@ -285,7 +287,7 @@ func (w *world) filesOf(n *node, r *removals) error {
 	return nil
 }
 
-// leaves checks that an entry has what is kept of its events, and in a compacted segment nothing else.
+// checkEntry checks that an entry has all its retained events and, in a compacted segment, no others.
 func (r *removals) leaves(e replica.Entry, compacted bool) error {
 	has := map[uint64]bool{}
 	if e.Type == seglog.TypeRecords {
@@ -311,7 +313,7 @@ func (r *removals) leaves(e replica.Entry, compacted bool) error {
 	return nil
 }
 
-// indexOf compares what a node's readers are given with what is kept.
+// checkIndex compares the events that a node returns to readers with the retained events.
 func (w *world) indexOf(n *node, r *removals) error {
 	want := map[string][]logged{}
 	for _, e := range r.events {

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// rotSealed turns over a bit of a sealed segment, which is never written again: it must be found, never served, and replaced by another
-// node's. One node of a run is bitten, so that what it loses is whole elsewhere.
+// rotSealed flips a bit in a sealed segment. The corruption must be detected, never served, and repaired from another
+// node. Only one node per run is affected, so that the data is intact elsewhere.
 func (w *world) rotSealed(n *node) error {
 	if w.cfg.Nodes < 3 || w.cfg.Members || n.shard == nil || w.bitten != nil && w.bitten != n {
 		return nil
@@ -48,7 +48,7 @@ func (w *world) elsewhere(n *node, first uint64) bool {
 	return false
 }
 
-// peers are the nodes that a node reaches, as its scrubber sees them.
+// peers gives a node's scrubber access to the nodes that it can reach.
 type peers struct {
 	w *world
 	n *node
@@ -78,7 +78,7 @@ func (p peers) Offers(context.Context, uint32) (map[uint64]shard.Manifest, error
 
 func (p peers) Source(_ uint32, id uint64) shard.Source { return &source{w: p.w, of: p.w.nodes[id-1]} }
 
-// reach tells that two nodes can talk.
+// reach reports whether two nodes can communicate in both directions.
 func (w *world) reach(a, b *node) bool {
 	return !w.cut[[2]uint64{a.id, b.id}] && !w.cut[[2]uint64{b.id, a.id}]
 }
@@ -92,14 +92,15 @@ func (w *world) scrubbing(n *node) shard.Scrubbing {
 		},
 		Damaged: func(err error) {
 			w.trace("node %d: %v", n.id, err)
-			if w.rests || w.calm && !w.cfg.Removals { // where events are removed, a node must catch up before it is given what others have compacted
+			// with removals, a node must catch up before it can use compacted segments
+			if w.rests || w.calm && !w.cfg.Removals {
 				w.failed = errors.Join(w.failed, fmt.Errorf("node %d: corruption remains: %w", n.id, err))
 			}
 		},
 	}
 }
 
-// scrub lets a node look through its segments once. Any repair may be cut off by a crash.
+// scrub runs one scrub round on a node. A crash can interrupt any repair.
 func (w *world) scrub(n *node) error {
 	if n.shard == nil {
 		return nil
@@ -115,7 +116,7 @@ func (w *world) scrub(n *node) error {
 	return nil
 }
 
-// met takes an error of a node that may be damage: then its segments are looked at.
+// handleCorruption scrubs the node if err is an expected corruption error, and returns any other error.
 func (w *world) met(n *node, err error) error {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return err
@@ -127,7 +128,8 @@ func (w *world) met(n *node, err error) error {
 	return w.scrub(n)
 }
 
-// mend tries to make a folder open again. The node stays down when nobody who has its segments is there, or the power goes.
+// repair tries to repair a directory that does not open. The node stays down if no peer with its segments is reachable,
+// or if the power fails.
 func (w *world) mend(n *node, cause error) (opens bool, err error) {
 	if n != w.bitten || errs.CodeOf(cause) != errs.Corrupt {
 		return false, cause
@@ -151,8 +153,9 @@ func (w *world) mend(n *node, cause error) (opens bool, err error) {
 	return err == nil, nil
 }
 
-// rot damages the last segment of a node's disk where it is not sealed, so that entries are cut although they were acknowledged: the doubt
-// rule must save the group. One node of a run may rot. At times the damage is in the last batch, where it is taken for a torn write.
+// rot corrupts a node's active segment so that acknowledged entries are truncated, which the group must survive through
+// the doubt rule. Only one node per run is affected. Sometimes the corruption is in the last batch, where it looks like
+// a torn write.
 func (w *world) rot(n *node, active seglog.Segment) {
 	if w.cfg.Nodes < 3 || w.rotten != nil && w.rotten != n || w.rng.IntN(3) > 0 || !w.spared(n) {
 		return
@@ -176,7 +179,7 @@ func (w *world) rot(n *node, active seglog.Segment) {
 		return
 	}
 	if conf := n.shard.Conf(); refused != nil && !conf.Several() {
-		_ = log.Close() // only where no voter decides alone a log is salvaged
+		_ = log.Close() // a log is salvaged only if no voter decides alone
 		return
 	}
 	if log.Close(); rec.Cut != nil && filepath.Base(rec.Cut.File) == active.Name {

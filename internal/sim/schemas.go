@@ -9,25 +9,27 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// With Config.Schemas what events may look like changes on the way. Each node learns of it in its own time, and whoever leads brings it into the log: from
-// there on, no event is written that does not fit, whoever leads and however little that node knows.
+// With Config.Schemas, the schemas change during the run. Each node learns of a change at its own pace, and the leader
+// records it in the log. After that record, no event that violates the schemas may be written, whichever node leads and
+// however outdated it is.
 
 const (
-	// mostChanges is how often schemas change: each change forbids one more of the values that n may have by as many as forms.
+	// maxSchemaChanges limits the schema changes. Each one forbids one more value of the field n modulo forms.
 	mostChanges = 6
 	forms       = 16
 )
 
 var errMisfit = errs.New(errs.Invalid, "data.n has a forbidden value")
 
-// fits reports whether data fit the schemas as they are after a change.
+// fits reports whether data is valid under the given schema version.
 func fits(data []byte, change uint64) bool {
 	var n uint64
 	_, err := fmt.Sscanf(string(data), `{"n":%d,`, &n)
 	return err == nil && n%forms >= change
 }
 
-// holdAgainst makes a node's check of commits. What the node does not know yet it may not learn in time.
+// schemaCheck returns a node's commit validator. It sometimes fails to load a schema version that the node does not
+// know yet.
 func (w *world) holdAgainst(n *node) func(*event.Commit, uint64) (event.Checked, error) {
 	return func(c *event.Commit, least uint64) (event.Checked, error) {
 		if n.knows < least {
@@ -48,7 +50,7 @@ func (w *world) holdAgainst(n *node) func(*event.Commit, uint64) (event.Checked,
 	}
 }
 
-// declare changes the schemas, or lets a node know, or bring what it knows into the log.
+// changeSchemas changes the schemas, lets a node learn the current version, or makes it record its version in the log.
 func (w *world) declare(n *node) error {
 	switch x := w.rng.IntN(30); {
 	case x == 0:
@@ -72,7 +74,7 @@ func (w *world) declare(n *node) error {
 	return w.advance(n)
 }
 
-// heldToSchemas looks for events that the log may not have behind the schemas that it says hold.
+// checkSchemas checks that no event violates the schemas that precede it in the log.
 func heldToSchemas(facts []fact) error {
 	change := uint64(0)
 	for _, f := range facts {

@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// seat is one node of the meta group.
+// metaNode is one node of the meta group.
 type seat struct {
 	id      uint64
 	disk    *crashfs.FS
 	faults  *faultfs.FS
-	meta    *meta.Stepped // nil while it is down
+	meta    *meta.Stepped // nil while the node is down
 	applied uint64
-	doomed  bool // its process was killed, and soon its power goes
+	doomed  bool // its process was killed, and it will lose power soon
 }
 
 func (c *council) start(s *seat) error {
@@ -38,7 +38,7 @@ func (c *council) start(s *seat) error {
 	return c.advance(s)
 }
 
-// metaWriter puts what a node logs into the trace, and counts it.
+// metaWriter writes a node's log to the trace and counts snapshot installations.
 type metaWriter struct {
 	c  *council
 	id uint64
@@ -54,14 +54,14 @@ func (t metaWriter) Write(p []byte) (int, error) {
 
 func (c *council) advance(s *seat) error {
 	fails := math.MaxInt
-	if !c.calm && c.rng.IntN(100) == 0 { // it is felt where a snapshot is saved or a state installed
+	if !c.calm && c.rng.IntN(100) == 0 { // affects saving or installing a snapshot
 		n := 1 + c.rng.IntN(25)
 		fails = s.faults.Count() + n
 		s.faults.FailNth(n)
 	}
 	ms, err := s.meta.Advance()
 	if s.faults.Count() >= fails {
-		return c.end(s, c.rng.IntN(3) > 0) // also where the failure was only logged: the disk would not take it back
+		return c.end(s, c.rng.IntN(3) > 0) // crash even if the failure was only logged, because the disk keeps failing
 	}
 	s.faults.Heal()
 	if err != nil {
@@ -71,7 +71,7 @@ func (c *council) advance(s *seat) error {
 	return c.watch(s)
 }
 
-// watch holds what is applied against what was applied at that index before, here or elsewhere: commands and the state they make.
+// watch compares newly applied commands, and the resulting state, with those that any node applied at the same index.
 func (c *council) watch(s *seat) error {
 	st := s.meta.Status()
 	if st.Role == replica.Leader {
@@ -134,7 +134,7 @@ func (c *council) mark(s *seat) error {
 	return s.meta.Mark()
 }
 
-// crash ends a node, at times in the middle of a write.
+// crash stops a node, sometimes in the middle of a write.
 func (c *council) crash(s *seat) error {
 	if s.meta == nil {
 		return nil
@@ -146,8 +146,8 @@ func (c *council) crash(s *seat) error {
 	return c.end(s, c.rng.IntN(3) > 0)
 }
 
-// end takes a node down at once: with its machine's power, or its process alone. Half of those that are killed start at once, and soon lose
-// their power.
+// end stops a node immediately, with a power failure or a process crash. After half of the process crashes, the node
+// restarts immediately and loses power soon after.
 func (c *council) end(s *seat, power bool) error {
 	c.trace("crash node %d (power %v)", s.id, power)
 	was := s.meta
@@ -161,7 +161,7 @@ func (c *council) end(s *seat, power bool) error {
 		s.disk.Forget()
 		s.doomed = c.rng.IntN(2) == 0
 	}
-	_ = was.Close() // it reaches the disk no more
+	_ = was.Close() // cannot affect the new disk
 	for _, k := range c.clerks {
 		k.crashed(s)
 	}
@@ -197,7 +197,7 @@ func (c *council) deliver() error {
 	if !c.calm {
 		luck = c.rng.IntN(100)
 	}
-	if luck >= 4 { // below that, it comes again
+	if luck >= 4 { // otherwise it is delivered again
 		c.net = slices.Delete(c.net, i, i+1)
 	}
 	to := c.seats[m.GetTo()-1]

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// streams gives each run its own randomness, found by the goroutine that plays it: Raft draws its election timeouts from one source for the
-// whole process, and several runs go on at once. Every other goroutine gets what it would have got.
+// goroutineRand replaces crypto/rand.Reader and gives each run its own random stream, selected by goroutine ID. Raft
+// takes its election timeouts from that one process-wide source, and several runs execute in parallel. Other goroutines
+// use the original reader.
 type streams struct {
 	once  sync.Once
 	was   io.Reader
@@ -22,7 +23,7 @@ type streams struct {
 
 var drawn = streams{plays: map[uint64]*mrand.ChaCha8{}}
 
-// seeded lets Raft draw from the seed in this goroutine, until the function that it gives is called.
+// seeded makes crypto/rand deterministic on the calling goroutine until the returned function is called.
 func seeded(seed uint64) (end func()) {
 	drawn.once.Do(func() { drawn.was, rand.Reader = rand.Reader, &drawn })
 	id := goroutine()
@@ -46,7 +47,7 @@ func (s *streams) Read(p []byte) (int, error) {
 	return play.Read(p)
 }
 
-// goroutine is the number of the goroutine that asks, which a stack begins with: "goroutine 17 [running]:".
+// goroutine returns the caller's goroutine ID, parsed from the start of its stack trace: "goroutine 17 [running]:".
 func goroutine() uint64 {
 	var b [32]byte
 	words := bytes.Fields(b[:runtime.Stack(b[:], false)])
@@ -57,8 +58,8 @@ func goroutine() uint64 {
 	return id
 }
 
-// Seeded lets Raft draw its election timeouts from the seed, and with them all else that is random by crypto/rand, until the function that
-// it gives is called: for one world of many goroutines at a time.
+// Seeded makes crypto/rand, and therefore Raft's election timeouts, deterministic for the whole process until the
+// returned function is called. It is for simulations with many goroutines, of which only one can run at a time.
 func Seeded(seed uint64) (end func()) {
 	was := rand.Reader
 	rand.Reader = &seededReader{src: mrand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)})}
@@ -76,5 +77,5 @@ func (r *seededReader) Read(p []byte) (int, error) {
 	return r.src.Read(p)
 }
 
-// skew is how far a node's clock is off.
+// skew returns a random clock offset for a node.
 func skew(rng *mrand.Rand) time.Duration { return time.Duration(rng.IntN(400)-200) * time.Millisecond }

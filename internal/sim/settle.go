@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// settle ends all trouble and lets the group come to rest.
+// settle stops all faults and runs until the group has converged.
 func (w *world) settle() error {
 	w.trace("settle")
 	w.calm = true
@@ -16,7 +16,7 @@ func (w *world) settle() error {
 		return err
 	}
 	patience := 40_000
-	if w.cfg.Members { // those who are no members any more keep asking for votes, and more have to catch up
+	if w.cfg.Members { // removed nodes keep requesting votes, and more nodes must catch up
 		patience *= 4
 	}
 	for i := range patience {
@@ -30,9 +30,9 @@ func (w *world) settle() error {
 	return errs.New(errs.Internal, "the group did not converge: %s", w.describe())
 }
 
-// wake brings back every node that is down, and lets all look for damage.
+// wake restarts all stopped nodes and scrubs every node.
 func (w *world) wake() error {
-	for range w.nodes { // one that must be mended waits for the others
+	for range w.nodes { // a node that needs repair can start only after its peers
 		for _, n := range w.nodes {
 			if err := w.restart(n); err != nil {
 				return err
@@ -47,7 +47,7 @@ func (w *world) wake() error {
 	return nil
 }
 
-// whole lets all nodes look for damage once more: by now none may remain.
+// finalScrub scrubs all nodes once more. No corruption may remain.
 func (w *world) whole() error {
 	w.rests = true
 	for _, n := range w.kept() {
@@ -58,7 +58,7 @@ func (w *world) whole() error {
 	return nil
 }
 
-// turn lets everybody do a little of what is due, one after another.
+// turn performs one round-robin step of the pending work.
 func (w *world) turn(i int) error {
 	if w.cfg.Members && i%97 == 0 {
 		n := w.nodes[w.rng.IntN(len(w.nodes))]
@@ -68,7 +68,7 @@ func (w *world) turn(i int) error {
 		}
 	}
 	n := w.nodes[i%len(w.nodes)]
-	if err := w.restart(n); err != nil { // one that met damage while it installed is down again
+	if err := w.restart(n); err != nil { // a node that hit corruption during an installation is down again
 		return err
 	}
 	if err := w.store(n); err != nil {
@@ -83,7 +83,7 @@ func (w *world) turn(i int) error {
 	if i%200 == 0 {
 		w.join()
 	}
-	if w.cfg.Removals && i%301 == 0 { // who is far behind waits for the removal that says how the log begins
+	if w.cfg.Removals && i%301 == 0 { // a lagging node waits for the removal record that defines the log's start
 		if err := w.seal(n); err != nil {
 			return err
 		}

@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// errLost ends a transfer in the middle.
+// errLost interrupts a transfer.
 var errLost = errors.New("connection lost")
 
-// ship lets a node that is far behind fetch what it was offered, and install it once all of it is there. Any part of it may fail: the
-// connection breaks, bytes turn over on their way, the power is cut.
+// ship makes a lagging node fetch the offered segments and install them once they are complete. Any step can fail: the
+// connection breaks, bits flip in transit, or the power fails.
 func (w *world) ship(n *node) error {
 	if n.shard == nil || n.offer == nil {
 		return nil
@@ -47,7 +47,7 @@ func (w *world) ship(n *node) error {
 	return w.install(n)
 }
 
-// install closes a node, installs what it has fetched, and opens it again.
+// install closes a node, installs the fetched segments and reopens it.
 func (w *world) install(n *node) error {
 	m := *n.offer
 	w.trace("node %d installs up to %d", n.id, m.Index)
@@ -60,7 +60,7 @@ func (w *world) install(n *node) error {
 	}
 	done, err := shard.Install(w.config(n), n.faults, "data", m)
 	if err != nil && !crash && n == w.bitten && errs.CodeOf(err) == errs.Corrupt {
-		return w.down(n) // the next start mends it
+		return w.down(n) // the next start repairs it
 	}
 	if err != nil && !crash {
 		return fmt.Errorf("node %d: install: %w", n.id, err)
@@ -84,7 +84,7 @@ func (w *world) install(n *node) error {
 	return nil
 }
 
-// source is a node's disk as another fetches from it.
+// source serves a node's segments to another node, with injected faults.
 type source struct {
 	w  *world
 	of *node

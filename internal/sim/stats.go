@@ -1,19 +1,20 @@
 package sim
 
-// Stats counts what a run has come across, so that a test can tell that it tested anything.
+// Stats counts the events of a run, so that a test can verify that the run exercised something.
 type Stats struct {
-	// Begun are streams that began above revision 1.
+	// Begun counts the streams that started above revision 1.
 	Begun int
 
 	Acked, Repeated, Conflicts, Unknown, Crashes, Killed, Elections, Cuts, Sealed, Rotten, Refused int
-	// Broken transfers, Shipped files, Installed manifests.
+	// Failed transfers, shipped files and installed manifests.
 	Broken, Shipped, Installed int
-	// Bitten segments, damage Met by reads, segments Repaired and Mended, last segments Salvaged.
+	// Corrupted sealed segments, corruption found by reads, segments repaired by scrubbing and at open, and salvaged
+	// active segments.
 	Bitten, Met, Repaired, Mended, Salvaged int
-	// Changes of the group's members that were proposed, Transfers of the leadership, nodes Removed and Lost.
+	// Proposed membership changes, leadership transfers, and removed and lost nodes.
 	Changes, Transfers, Removed, Lost int
-	// Ordered removals, and segments Compacted on the way.
+	// Committed removals, and compactions during the run.
 	Ordered, Compacted int
-	// Entered changes of schemas, and appends that Misfit.
+	// Schema changes recorded in the log, and appends rejected by a schema.
 	Entered, Misfit int
 }

@@ -9,31 +9,31 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Kind says what an Operation did to its stream.
+// Kind is the kind of an Operation.
 type Kind byte
 
-// The kinds.
+// The kinds of operation.
 const (
-	Append   Kind = 'a' // it was written
+	Append   Kind = 'a' // a successful append
 	Conflict Kind = 'c'
 	Read     Kind = 'r'
 )
 
-// Operation is what a user did to one stream, and what came of it.
+// Operation is one client operation on a stream, with its result.
 type Operation struct {
 	Client int
 	Kind   Kind
-	// Expect is the condition of an Append or a Conflict; Count is how many events an Append wrote, and First the revision of its first one.
-	// Begins is the revision at which an Append was to begin the stream; 0: it said nothing of that.
+	// Expect is the condition of an Append or a Conflict. Count is the number of events that an Append wrote, and First
+	// is the revision of the first. Begins is the requested first revision of the stream, or 0.
 	Expect               event.Expect
 	Count, First, Begins uint64
-	// Actual is the revision that a Conflict or a Read told.
+	// Actual is the revision that a Conflict or a Read returned.
 	Actual uint64
-	// Invoked and Returned order operations: one that had returned before another was invoked came before it.
+	// Invoked and Returned are logical times. An operation that returned before another was invoked precedes it.
 	Invoked, Returned int64
 }
 
-// stream is a stream as its users think of it: a number that only appends move.
+// streamModel is the sequential specification of a stream: a revision that only appends increase.
 var stream = porcupine.Model{
 	Init: func() any { return uint64(0) },
 	Step: func(state, input, _ any) (bool, any) {
@@ -52,10 +52,10 @@ var stream = porcupine.Model{
 	},
 }
 
-// explainWithin is how long an order is looked for that explains a stream.
+// checkTimeout limits the linearizability search for one stream.
 const explainWithin = 20 * time.Second
 
-// Linearizable tells whether one order explains every answer that users got about a stream.
+// Linearizable returns an error unless the operations on a stream are linearizable.
 func Linearizable(ops []Operation) error {
 	all := make([]porcupine.Operation, len(ops))
 	for i, o := range ops {

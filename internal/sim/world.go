@@ -14,51 +14,51 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// Config is what a run is made of.
+// Config configures a run.
 type Config struct {
 	Seed  uint64
 	Nodes int
-	// Join lets one more node join the group on the way, from an empty folder.
+	// Join adds one node with an empty directory during the run.
 	Join bool
-	// Steps is how many actions the hostile part has.
+	// Steps is the number of actions in the fault phase.
 	Steps int
-	// Members lets the group's members change: nodes are added, removed, lost and replaced, and leaders moved.
+	// Members enables membership changes: nodes are added, removed, lost and replaced, and leadership is transferred.
 	Members bool
-	// Removals lets leaders remove events, and all nodes take them out of their files.
+	// Removals enables event removal and compaction.
 	Removals bool
-	// Schemas lets what events may look like change on the way.
+	// Schemas enables schema changes.
 	Schemas bool
-	// Trace hears every action; nil for none.
+	// Trace, if not nil, receives a log of every action.
 	Trace io.Writer
 }
 
-// world is one run.
+// world is the state of one run.
 type world struct {
 	cfg      Config
 	rng      *mrand.Rand
 	now      time.Time
 	nodes    []*node
 	net      []*pb.Message
-	late     []late             // on their way, too
-	cut      map[[2]uint64]bool // links that lose everything, one way
+	late     []late             // also in flight
+	cut      map[[2]uint64]bool // directed links that drop all messages
 	clients  []*client
 	history  []*op
-	seen     map[uint64]replica.Entry // committed entries, as first applied anywhere
-	leaders  map[uint64]uint64        // who led each term
+	seen     map[uint64]replica.Entry // committed entries, as first applied on any node
+	leaders  map[uint64]uint64        // the leader of each term
 	wish     wish
 	calm     bool
-	rests    bool  // all have the same
-	joiner   *node // is no member at first
+	rests    bool  // all nodes have converged
+	joiner   *node // the node that joins during the run
 	rotten   *node
-	bitten   *node // whose sealed segments rot
+	bitten   *node // the node whose sealed segments are corrupted
 	clock    int64
 	step     int
-	failed   error  // a client got an answer it must never get
-	declared uint64 // how often schemas have changed
+	failed   error  // a client received a response that must never occur
+	declared uint64 // the current schema version
 	stats    Stats
 }
 
-// Run plays one seed. The error names the promise that did not hold.
+// Run runs one seed. The error describes the violated invariant.
 func Run(cfg Config) (stats Stats, err error) {
 	w := &world{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 7)), now: time.Unix(1_700_000_000, 0), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, leaders: map[uint64]uint64{}}
 	defer seeded(cfg.Seed)()
@@ -67,7 +67,8 @@ func Run(cfg Config) (stats Stats, err error) {
 	return w.stats, err
 }
 
-// played plays a world to its end, or to what it fails of; then the trace ends with how every node is.
+// runTraced calls run and converts a panic to an error. After a failure, it appends the state of every node to the
+// trace.
 func played(cfg Config, play func() error, trace func(string, ...any), describe func() string) (err error) {
 	defer func() {
 		r := recover()
@@ -117,7 +118,7 @@ func (w *world) play() error {
 	return w.check()
 }
 
-// act does one thing, chosen by the seed.
+// act performs one random action.
 func (w *world) act() error {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
 	if err := w.doom(n); err != nil {
@@ -150,7 +151,7 @@ func (w *world) act() error {
 		return w.seal(n)
 	case x < 986:
 		if w.cfg.Removals && w.rng.IntN(4) > 0 {
-			return nil // more is to be written here
+			return nil // crash less often, so that more is written
 		}
 		return w.crash(n)
 	case x < 992:
@@ -169,7 +170,7 @@ func (w *world) act() error {
 	return nil
 }
 
-// voters are the first members of the group; one that joins later is opened with them, too.
+// voters returns the group's initial voters. Nodes that join later are opened with them too.
 func (w *world) voters() []uint64 {
 	if w.cfg.Members {
 		return w.wish.initial

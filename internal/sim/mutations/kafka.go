@@ -1,6 +1,6 @@
 package mutations
 
-// Kafka breaks the rules for what has a side in Kafka. Its worlds are in packages of their own.
+// Kafka lists the mutations of the Kafka integration, whose simulations are in other packages.
 var Kafka = []Mutation{
 	{
 		Rule: "kafka: a transaction whose commit request was retried is treated as committed",

@@ -2,15 +2,16 @@ package mutations
 
 // Mutation breaks one rule.
 type Mutation struct {
-	// Rule is what is broken, in a few words.
+	// Rule briefly describes the broken rule.
 	Rule string
-	// File is changed: Old, which is there once, becomes New.
+	// The mutation replaces Old with New in File, where Old must occur exactly once.
 	File, Old, New string
-	// Test is what catches it where the worlds cannot, as arguments of go test, and Why says why they cannot; empty: the worlds do.
+	// Test holds the go test arguments that catch the mutation if the simulations cannot, and Why gives the reason.
+	// Both are empty otherwise.
 	Test, Why string
 }
 
-// List is every mutation.
+// List holds the mutations.
 var List = []Mutation{
 	{
 		Rule: "durable: an entry is acknowledged before it is synced",

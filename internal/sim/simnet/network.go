@@ -1,4 +1,4 @@
-// Package simnet is a network in memory between the nodes of one process, for tests in virtual time.
+// Package simnet implements an in-memory network between nodes in one process, for tests in virtual time.
 package simnet
 
 import (
@@ -12,29 +12,29 @@ import (
 	"time"
 )
 
-// Network carries bytes between nodes as TCP does: in order and whole, late, or not at all while the way is cut. What is sent into a cut
-// arrives when it heals, unless the connection was given up or broken meanwhile.
+// Network carries bytes between nodes like TCP: intact and in order, but delayed, and not at all while a link is cut.
+// Data sent over a cut link arrives when the link heals, unless the connection was closed or reset in the meantime.
 type Network struct {
-	Far       time.Duration // what every way takes, in a cluster of several places
-	Calm      bool          // no packet is lost
+	Far       time.Duration // base latency of every link, for a multi-site cluster
+	Calm      bool          // disables packet loss
 	mu        sync.Mutex
 	rng       *rand.Rand
 	listeners map[string]*listener // by address
 	cuts      map[Way]bool
 	slow      map[Way]time.Duration
 	conns     map[*conn]bool
-	healed    chan struct{} // closed and made anew when a cut ends
+	healed    chan struct{} // closed and replaced by Heal
 }
 
-// Way is one direction between two machines.
+// Way is a directed link between two machines.
 type Way struct{ From, To string }
 
-// New makes a network whose delays are drawn from a seed.
+// New returns a network whose delays are determined by seed.
 func New(seed uint64) *Network {
 	return &Network{rng: rand.New(rand.NewPCG(seed, 0x6e6574)), listeners: map[string]*listener{}, cuts: map[Way]bool{}, slow: map[Way]time.Duration{}, conns: map[*conn]bool{}, healed: make(chan struct{})}
 }
 
-// Socket is the network as one machine sees it, for as long as it runs: a restart is another.
+// Socket is one process's connection to the network. A restarted process needs a new one.
 type Socket struct {
 	n    *Network
 	name string
@@ -42,10 +42,10 @@ type Socket struct {
 	mine []*listener
 }
 
-// Socket gives a machine its place in the network.
+// Socket attaches the named machine to the network.
 func (n *Network) Socket(name string) *Socket { return &Socket{n: n, name: name} }
 
-// Listen listens at an address, of which the host is the machine.
+// Listen listens on an address whose host is the machine's name.
 func (m *Socket) Listen(addr string) (net.Listener, error) {
 	l := &listener{m: m, addr: address(addr), accept: make(chan *conn, 64), gone: make(chan struct{})}
 	m.n.mu.Lock()
@@ -58,7 +58,7 @@ func (m *Socket) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects. Where the way is cut it waits, as who gets no answer does.
+// Dial connects to addr. If the link is cut, it blocks, like a real dial that gets no response.
 func (m *Socket) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -77,7 +77,7 @@ func (m *Socket) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 }
 
-// connect makes both ends of a connection; without a way there, retry tells when to look again.
+// connect creates both ends of a connection. If the link is cut, it returns a channel that is closed when to retry.
 func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, err error) {
 	n := m.n
 	n.mu.Lock()
@@ -104,8 +104,8 @@ func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, 
 	return a, nil, nil
 }
 
-// TurnOff takes the machine from the network: when its process has ended the others are told so, and when it has lost its power they are
-// not.
+// TurnOff disconnects the machine. With notify set, as after a process exit, the peers' connections are reset. Without
+// it, as after a power failure, the peers notice nothing.
 func (m *Socket) TurnOff(told bool) {
 	n := m.n
 	n.mu.Lock()
@@ -127,14 +127,14 @@ func (m *Socket) TurnOff(told bool) {
 	}
 }
 
-// Cut loses everything in one direction until it heals.
+// Cut blocks all traffic in one direction until Heal is called.
 func (n *Network) Cut(w Way) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.cuts[w] = true
 }
 
-// Heal ends all cuts and slowness.
+// Heal removes all cuts and added delays.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -147,14 +147,14 @@ func (n *Network) Heal() {
 	}
 }
 
-// SlowDown adds to the time that one direction takes.
+// SlowDown sets an additional delay for one direction.
 func (n *Network) SlowDown(w Way, by time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.slow[w] = by
 }
 
-// Reset breaks the connections between two machines; each is broken with a chance of one half.
+// Reset resets each connection between two machines with a probability of one half, and returns how many it reset.
 func (n *Network) Reset(a, b string) (broken int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -168,7 +168,7 @@ func (n *Network) Reset(a, b string) (broken int) {
 	return broken
 }
 
-// latency is how long the next bytes take. At times a packet is lost, and comes when it is sent again. n.mu is held.
+// latency returns the delay of the next write, which sometimes includes a retransmission. The caller must hold n.mu.
 func (n *Network) latency(w Way) time.Duration {
 	d := time.Duration(50+n.rng.IntN(950)) * time.Microsecond
 	switch x := n.rng.IntN(1000); {
@@ -181,7 +181,7 @@ func (n *Network) latency(w Way) time.Duration {
 	return d + n.Far + n.slow[w]
 }
 
-// listener takes connections at an address.
+// listener implements net.Listener.
 type listener struct {
 	m      *Socket
 	addr   address
@@ -190,7 +190,7 @@ type listener struct {
 	once   sync.Once
 }
 
-// Accept waits for the next one.
+// Accept waits for the next connection.
 func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.accept:
@@ -200,7 +200,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends Accept.
+// Close closes the listener and unblocks Accept.
 func (l *listener) Close() error {
 	l.m.n.mu.Lock()
 	defer l.m.n.mu.Unlock()
@@ -208,7 +208,7 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// leave gives the address back. The network's mu is held.
+// leave releases the address. The caller must hold the network's mu.
 func (l *listener) leave() {
 	if l.m.n.listeners[string(l.addr)] == l {
 		delete(l.m.n.listeners, string(l.addr))
@@ -216,34 +216,34 @@ func (l *listener) leave() {
 	l.once.Do(func() { close(l.gone) })
 }
 
-// Addr is where it listens.
+// Addr returns the listener's address.
 func (l *listener) Addr() net.Addr { return l.addr }
 
 // address is HOST:PORT.
 type address string
 
-// Network is tcp, as people expect.
+// Network returns "tcp", which callers expect.
 func (address) Network() string { return "tcp" }
 
 func (a address) String() string { return string(a) }
 
-// conn is one end of a connection; it reads what the other end sends.
+// conn is one end of a connection.
 type conn struct {
 	n           *Network
-	way         Way // by which it sends
+	way         Way // the link that it sends on
 	local, far  address
 	peer        *conn
-	arrived     chan struct{} // something changed for who reads
+	arrived     chan struct{} // wakes a blocked Read
 	ended       chan struct{}
 	once        sync.Once
 	why         error // set before ended is closed
 	chunks      []chunk
 	last        time.Time // when the newest chunk is due
-	closedThere bool      // after what is in chunks
+	closedThere bool      // the peer has closed; EOF follows chunks
 	deadline    time.Time
 }
 
-// chunk is what one write sent.
+// chunk is the data of one write.
 type chunk struct {
 	due   time.Time
 	bytes []byte
@@ -253,7 +253,7 @@ func newConn(n *Network, w Way, local, far address) *conn {
 	return &conn{n: n, way: w, local: local, far: far, arrived: make(chan struct{}, 1), ended: make(chan struct{})}
 }
 
-// fail ends the connection at this end, with what is on its way to it. n.mu is held.
+// fail closes this end and discards the data in flight to it. The caller must hold n.mu.
 func (c *conn) fail(err error) {
 	c.once.Do(func() {
 		c.why = err
@@ -270,7 +270,7 @@ func (c *conn) nudge() {
 	}
 }
 
-// Read gives what has come.
+// Read blocks until data has arrived and returns it.
 func (c *conn) Read(b []byte) (int, error) {
 	for {
 		k, wait, err := c.read(b)
@@ -294,7 +294,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// read gives what is there; without anything, wait tells how long to wait, below 0 until something changes.
+// read returns the available data. If there is none, wait is the time to wait, or negative to wait for a wakeup.
 func (c *conn) read(b []byte) (k int, wait time.Duration, err error) {
 	n, now := c.n, time.Now()
 	n.mu.Lock()
@@ -336,7 +336,7 @@ func (c *conn) read(b []byte) (k int, wait time.Duration, err error) {
 	return k, 0, nil
 }
 
-// Write sends. It never waits: what a connection may have on its way is bounded by who uses it.
+// Write never blocks. The users of a connection limit the data in flight themselves.
 func (c *conn) Write(b []byte) (int, error) {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
@@ -354,7 +354,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Close ends the connection; the other end reads what was sent before.
+// Close closes the connection. The other end can still read the data that was sent.
 func (c *conn) Close() error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
@@ -373,16 +373,16 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// LocalAddr is this end's.
+// LocalAddr returns this end's address.
 func (c *conn) LocalAddr() net.Addr { return c.local }
 
-// RemoteAddr is the other end's.
+// RemoteAddr returns the other end's address.
 func (c *conn) RemoteAddr() net.Addr { return c.far }
 
-// SetDeadline is SetReadDeadline: a write never waits.
+// SetDeadline is equivalent to SetReadDeadline, because writes never block.
 func (c *conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
 
-// SetReadDeadline ends reads then.
+// SetReadDeadline sets the deadline for reads.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()

@@ -18,10 +18,10 @@ import (
 	"github.com/gesta-db/gesta/internal/sim"
 )
 
-// answersWithin is how soon an append is answered once every node serves.
+// responseTimeout is the time within which an append must complete once all nodes are ready.
 const answersWithin = 5 * time.Second
 
-// probe holds the cluster to taking appends through every node.
+// probe checks that every node accepts appends.
 func (w *world) probe() bool {
 	for _, m := range w.machines {
 		l := m.running()
@@ -47,7 +47,7 @@ func (w *world) probe() bool {
 	return true
 }
 
-// fact is an event as a node gives it in the end.
+// finalEvent is an event as a node returns it at the end of a run.
 type fact struct {
 	topic, key, id   string
 	shard            uint32
@@ -55,8 +55,8 @@ type fact struct {
 	begins           bool
 }
 
-// compare reads everything through every node and holds it against the rest: all nodes give the same, without gaps, and what their
-// indexes find is what a fold of it finds.
+// compare reads all shards through every node. It checks that all nodes return the same events without gaps, and that
+// their indexes agree with the log.
 func (w *world) compare() {
 	for _, m := range w.machines {
 		l := m.running()
@@ -80,8 +80,8 @@ func (w *world) compare() {
 	}
 }
 
-// patiently asks again where there was no leader for a moment: those that shall lead take over from those that did not have to, and where
-// several packets are lost at once a leader may believe that it is alone.
+// retryNoLeader retries call while there is briefly no leader. That happens when preferred leaders take over, or when a
+// leader loses its quorum to a burst of packet loss.
 func (w *world) patiently(ask func() error) error {
 	for end := time.Now().Add(answersWithin); ; {
 		err := ask()
@@ -92,7 +92,7 @@ func (w *world) patiently(ask func() error) error {
 	}
 }
 
-// readShard reads a shard from its start to its end.
+// readShard reads and checks a whole shard.
 func (w *world) readShard(l *life, shard uint32) error {
 	es, err := w.readAll(l.gate(), shard, event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
@@ -128,7 +128,7 @@ func (w *world) readShard(l *life, shard uint32) error {
 	return nil
 }
 
-// sameStream holds what a node's index finds of a stream against the log.
+// sameStream compares a stream as read through a node's index with the log.
 func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
 	topic, key := []byte(want[0].topic), []byte(want[0].key)
 	es, err := w.readAll(l.gate(), shard, event.ReadSpec{Scope: event.ScopeStream, Topic: topic, Key: key})
@@ -190,7 +190,7 @@ func factOf(recorded []byte) (*fact, error) {
 	return &fact{topic: string(v.Topic), key: string(v.Key), id: string(v.ID), offset: v.Offset, revision: v.Revision, begins: v.Begins}, err
 }
 
-// check holds what was answered against what there is in the end, and looks at every disk.
+// check compares all responses with the final log and inspects every disk.
 func (w *world) check() {
 	facts := map[string][]*fact{}
 	for shard, at := range w.record.seen {
@@ -217,7 +217,7 @@ func (w *world) check() {
 	w.disks()
 }
 
-// holds finds what was answered in what there is.
+// verify checks the operation's result against the final log.
 func (o *op) holds(facts map[string][]*fact) error {
 	if o.read {
 		return nil
@@ -243,7 +243,7 @@ func (o *op) holds(facts map[string][]*fact) error {
 		}
 	}
 	switch {
-	case o.first != nil: // that it was a repeat may be lost with a connection on the way; where it was written is checked above
+	case o.first != nil: // the duplicate flag can be lost with a connection; the position is checked above
 		if o.conflict {
 			return errors.New("a retry of a committed append returned a conflict")
 		}
@@ -253,7 +253,7 @@ func (o *op) holds(facts map[string][]*fact) error {
 	return nil
 }
 
-// linearizable asks, stream by stream, whether one order explains every answer.
+// linearizable checks each stream's history for linearizability.
 func (w *world) linearizable(facts map[string][]*fact) error {
 	streams := map[string][]sim.Operation{}
 	told := map[string][]*op{}
@@ -282,8 +282,8 @@ func (w *world) linearizable(facts map[string][]*fact) error {
 	return nil
 }
 
-// steps are what an operation did to one stream, without their times where they are its own. What was written although nobody was told
-// may have been so at any time since.
+// steps returns the operation's effects on one stream. The caller fills in the times, except that an unacknowledged
+// write may have happened at any later time.
 func (o *op) steps(i int, facts map[string][]*fact) (list []sim.Operation) {
 	p := o.parts[i]
 	switch {
@@ -304,12 +304,12 @@ func (o *op) steps(i int, facts map[string][]*fact) (list []sim.Operation) {
 	return list
 }
 
-// disks looks for anything wrong on what the nodes have left behind.
+// checkDisks runs the offline check on every machine's disk.
 func (w *world) disks() {
 	for _, m := range w.machines {
 		r, err := inspect.Check(inspect.Options{FS: m.disk, Dir: dataDir})
 		switch {
-		case errs.CodeOf(err) == errs.NotFound: // it never came to be
+		case errs.CodeOf(err) == errs.NotFound: // the node never started
 		case err != nil:
 			w.fail("cannot inspect the disk of %s: %w", m.name, err)
 		case !r.Sound() && !m.removed.Load():

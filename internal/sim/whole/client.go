@@ -15,65 +15,66 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// anyone is who asks.
+// simCaller is the identity of all calls.
 var anyone = gateway.Caller{Name: "sim"}
 
 const (
 	keys = 5
-	// overdue is how long after its deadline an answer may come: longer than any clock jumps.
+	// overdue is how long after its deadline a response may arrive. It exceeds the largest clock jump.
 	overdue = 10 * time.Second
 )
 
-// client does one thing at a time, through any node, and repeats it with the same ids until it knows the outcome or gives up.
+// client runs one operation at a time, through any node. It retries with the same IDs until it learns the outcome or
+// gives up.
 type client struct {
 	w      *world
 	number int
 	rng    *rand.Rand
 	count  int
-	last   []*op // what was written, to be repeated at times
+	last   []*op // completed appends, which are sometimes sent again
 	ended  atomic.Bool
 	doing  atomic.Pointer[op]
 }
 
-// part is what an operation does to one stream.
+// part is the part of an operation for one stream.
 type part struct {
 	topic, key string
 	expect     event.Expect
-	begins     uint64 // the revision at which it is to begin the stream; 0: it says nothing of that
+	begins     uint64 // the requested first revision of the stream; 0 if none
 	ids        []string
 }
 
-// op is one operation, from its first try to its last answer.
+// op is one logical operation, from its first attempt to its final response.
 type op struct {
 	client            int
 	parts             []part
 	read              bool
 	command           string
 	commit            *event.Commit
-	first             *op // what it repeats; nil: nothing
+	first             *op // the operation that this one duplicates, or nil
 	invoked, returned int64
-	tries             []string // where, and what came of it
+	tries             []string // the node and result of each attempt
 	done              bool
 	acked             bool
 	conflict          bool
-	refused           bool // given up after every try was told that nothing was written
-	open              bool // a try ended without a word: it may have been written
-	lasting           bool // of a conflict: no earlier try can be written any more
-	where             int  // the part that a conflict is about
+	refused           bool // abandoned after every attempt reported that nothing was written
+	open              bool // an attempt had an unknown outcome, so it may have been written
+	lasting           bool // for a conflict: no earlier attempt can still be written
+	where             int  // the index of the part that conflicted
 	actual            uint64
 	outcome           event.Outcome
 }
 
-// record is what everybody has seen.
+// record holds the observations of all clients and readers.
 type record struct {
 	mu      sync.Mutex
 	clock   int64
 	history []*op
-	seen    map[uint32]map[uint64]string // the bytes at each offset of each shard, as first read by anyone
+	seen    map[uint32]map[uint64]string // per shard and offset, the event as first read
 	stats   Stats
 }
 
-// moment orders what is invoked and what returns.
+// moment returns the next value of a logical clock that orders invocations and returns.
 func (r *record) moment() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,7 +119,7 @@ func (c *client) run() {
 
 func (c *client) rest(milliseconds int) { c.w.sleep(time.Duration(milliseconds) * time.Millisecond) }
 
-// begin makes up what to do next.
+// begin generates the next operation.
 func (c *client) begin() *op {
 	r := &c.w.record
 	o := &op{client: c.number}
@@ -147,12 +148,12 @@ func (c *client) topic() string {
 
 func (c *client) key() string { return fmt.Sprint("k", c.rng.IntN(keys)) }
 
-// compose makes up an append.
+// compose generates an append.
 func (c *client) compose(o *op) {
 	c.count++
 	topic := c.topic()
 	o.parts = []part{c.part(topic, c.key(), 0)}
-	if topic == "plain" && c.rng.IntN(4) == 0 { // its streams are in one shard
+	if topic == "plain" && c.rng.IntN(4) == 0 { // all its streams are on one shard
 		if key := c.key(); key != o.parts[0].key {
 			o.parts = append(o.parts, c.part(topic, key, 1))
 		}
@@ -192,7 +193,7 @@ func (c *client) part(topic, key string, n int) part {
 	return p
 }
 
-// guess is the newest revision of a stream that somebody was told of.
+// guess returns the highest acknowledged revision of a stream.
 func (r *record) guess(topic, key string) (revision uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -209,7 +210,7 @@ func (r *record) guess(topic, key string) (revision uint64) {
 	return revision
 }
 
-// try does it once, through any node that runs.
+// try makes one attempt through a random node.
 func (c *client) try(o *op) {
 	m := c.w.anyOf(c.rng)
 	l := m.running()
@@ -225,7 +226,7 @@ func (c *client) try(o *op) {
 	c.answered(o, l, err)
 }
 
-// append submits a commit and waits for its answer. One that does not come in time breaks a promise of its own.
+// append submits a commit and waits for the response. An overdue response fails the run.
 func (c *client) append(o *op, l *life, patience time.Duration) error {
 	done := make(chan struct{})
 	call := &gateway.Call{Commit: o.commit, Deadline: l.m.clock.Now().Add(patience), Done: func(*gateway.Call) { close(done) }}
@@ -250,7 +251,8 @@ func (c *client) append(o *op, l *life, patience time.Duration) error {
 
 func (c *client) answered(o *op, l *life, err error) {
 	code := errs.CodeOf(err)
-	if code == errs.Unsupported && o.commit.BringsHistory() { // a member that never came has not said what it knows
+	// a member that never started has not reported its feature level
+	if code == errs.Unsupported && o.commit.BringsHistory() {
 		code = errs.Unavailable
 	}
 	o.tries = append(o.tries, fmt.Sprintf("%s: %s", l.m.name, outcomeOf(err)))
@@ -285,7 +287,7 @@ func (c *client) answered(o *op, l *life, err error) {
 			c.end(o)
 		}
 	default:
-		if l.dead.Load() { // a process that lost its disk may say anything
+		if l.dead.Load() { // a process whose disk is gone can return any error
 			o.open = true
 			return
 		}
@@ -293,7 +295,7 @@ func (c *client) answered(o *op, l *life, err error) {
 	}
 }
 
-// conflicted notes which stream a conflict is about.
+// conflicted records the details of a conflict.
 func (c *client) conflicted(o *op, e *errs.Error) {
 	for i, p := range o.parts {
 		if p.topic == e.Details["topic"] && p.key == e.Details["key"] {

@@ -7,12 +7,12 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// clusterOf returns the calls about the cluster, as a node serves them.
+// clusterOf returns a client for a node's cluster API.
 func clusterOf(g *gateway.Gateway) gestav1.ClusterClient {
 	return gestav1.NewClusterClient(g.As(anyone))
 }
 
-// failure is the error of a call whose answer says nothing more.
+// failure discards a call's response and returns its error.
 func failure[T any](_ T, err error) error { return err }
 
 func remove(ctx context.Context, g *gateway.Gateway, node string) error {

@@ -1,35 +1,39 @@
-// Package whole runs clusters of whole nodes in one process and in virtual time, with faults from a seed.
+// Package whole simulates clusters of complete nodes in one process, in virtual time, with faults chosen by a seed.
 //
-// Package sim steps the cores of replica, shard and meta group in one goroutine. Here a node is what runs in production, from its listeners
-// to its disk, with all of its goroutines: only its network, its clock and its disks are simulated. The nodes live in a bubble of
-// testing/synctest, where time stands still while anyone has something to do, so that a minute takes a second or two.
+// Package sim steps the deterministic cores of the replica, shard and meta group in one goroutine. Here each node runs
+// the production code, from its listeners to its disk, with all its goroutines. Only the network, clocks and disks are
+// simulated. The nodes run in a testing/synctest bubble, where time advances only when all goroutines are blocked, so a
+// simulated minute takes a second or two. Start with [Run] in world.go; faults.go injects the faults.
 //
-// The network carries bytes as TCP does: late, and at times much later, in one direction or both not at all, over connections that break.
-// What a real one could not do to a stream, such as lose its middle, it does not do either. Machines lose their power, one or all, and what
-// their disks had not synced; processes are killed, at times after a failed sync and shortly before the power goes, or stopped and started as
-// by an operator. Clocks are off and jump. Nodes join, drain and are removed, leaders are moved, shards and partitioned topics added.
+// The network behaves like TCP. Data is delayed, sometimes by a lot, links are cut in one or both directions, and
+// connections break, but a stream never loses bytes in the middle. One machine or all lose power, and with it their
+// unsynced data. Processes are killed, sometimes after a failed sync and shortly before a power failure, or restarted
+// gracefully. Clocks are skewed and jump. Nodes join, drain and are removed, leadership is transferred, and shards and
+// partitioned topics are added.
 //
-// Meanwhile clients append, with conditions and without, to several streams at once, with ids of events and of commands, through any node,
-// and repeat what had no answer; others read and follow. What is checked:
+// Meanwhile, clients append through any node, with and without conditions, to several streams at once, with event and
+// command IDs, and retry when they get no response. Other clients read and follow. The invariants are:
 //
-//   - an append has its answer by its deadline, or a little later;
-//   - nothing acknowledged is lost, every event is where its caller was told, and every id is in the log once;
-//   - an answer that says that nothing was written was true for ever, unless it only speaks of its own try (package gateway);
-//   - conditions, heads and reads are linearizable, stream by stream;
-//   - every reader of a shard, at any node and at any time, sees the same bytes at the same offset, and no gaps;
-//   - in the end all nodes give the same logs, and their indexes what a fold of these gives; nothing on any disk is unsound;
-//   - when the trouble ends, every node serves, and takes appends within seconds.
+//   - An append gets a response by its deadline, or shortly after.
+//   - No acknowledged event is lost. Every event is at the position that its client was given, and every ID occurs
+//     once.
+//   - A response that nothing was written stays true, unless it refers only to its own attempt (see package gateway).
+//   - Conditional appends, heads and reads are linearizable per stream.
+//   - All readers of a shard, on any node and at any time, see the same bytes at the same offset, without gaps.
+//   - At the end, all nodes return the same logs, their indexes agree with the logs, and no disk is corrupt.
+//   - After the faults stop, every node becomes ready and accepts appends within seconds.
 //
-// # Playing a seed again
+// # Reproducing a failure
 //
-// A seed decides what happens to the cluster and when, what its users do, how long the network takes and what the disks forget. It does not
-// decide which goroutine runs first, so a seed that failed may pass when it is played again: then play it some more times. One goroutine
-// runs at a time, which makes runs of a seed alike. The trace of a failed run is kept in a file; it has the virtual time, in seconds, what
-// was done to the cluster, what each node has logged, and every client's operations with what came of each try.
+// A seed determines the faults and their timing, the clients' operations, network delays and lost disk writes. It does
+// not determine goroutine scheduling, so a failed seed may need several runs to fail again. Only one goroutine runs at
+// a time, which keeps the runs of a seed similar. The trace of a failed run is saved to a file. It shows the virtual
+// time in seconds, each fault, the nodes' logs, and every client operation with the result of each attempt.
 //
 //	go test ./internal/sim/whole -run TestWhole -seed N -seeds 1
 //
-// # What it does not know
+// # Not covered
 //
-// Doors other than the peers' one: clients call the gateway. Damage on disk, and disks that are full.
+// Clients call the gateway directly, so only the peer transport is exercised, not the gRPC and HTTP servers. Disks are
+// never corrupt or full.
 package whole

@@ -26,39 +26,39 @@ const (
 	segmentFor = 32 * limits.KiB
 )
 
-// machine is where a node runs: its disk and its clock survive the node.
+// machine hosts a node. Its disk and clock outlive the node's process.
 type machine struct {
 	w     *world
 	name  string
 	disk  *crashfs.FS
 	index *indexfs.MemFS // the index's files
 	clock offset
-	joins bool // it is no founder
+	joins bool // it joins the cluster rather than bootstrapping it
 
 	mu   sync.Mutex
-	life *life // nil while nothing runs
+	life *life // nil while no process runs
 
-	removed atomic.Bool // from the cluster, for good
+	removed atomic.Bool // permanently removed from the cluster
 }
 
-// offset is a clock that is wrong by so much.
+// skewedClock is a clock with an adjustable offset.
 type offset struct{ by atomic.Int64 }
 
-// Now is the machine's time.
+// Now returns the machine's time.
 func (o *offset) Now() time.Time { return time.Now().Add(time.Duration(o.by.Load())) }
 
-// life is one process on a machine: from its start to its end.
+// process is one run of a node on a machine, from start to exit.
 type life struct {
 	m       *machine
 	net     *simnet.Socket
 	since   time.Time
-	node    atomic.Pointer[node.Node] // once it has started
-	begun   chan struct{}             // closed when the start has ended
-	dead    atomic.Bool               // killed; what it still says may be odd
+	node    atomic.Pointer[node.Node] // set once the node has started
+	begun   chan struct{}             // closed when startup has succeeded or failed
+	dead    atomic.Bool               // killed; its errors are no longer meaningful
 	closing atomic.Bool
-	closed  chan struct{} // closed when the process has ended
+	closed  chan struct{} // closed when the process has exited
 	context context.Context
-	end     context.CancelFunc // ends a start, and hurries a stop
+	end     context.CancelFunc // cancels startup and speeds up shutdown
 }
 
 func (w *world) newMachine(name string, joins bool) *machine {
@@ -72,7 +72,7 @@ func (w *world) newMachine(name string, joins bool) *machine {
 
 func (w *world) skew() time.Duration { return time.Duration(w.rng.IntN(400)-200) * time.Millisecond }
 
-// config are the settings of the machine's node.
+// config returns the configuration of the machine's node.
 func (m *machine) config() node.Config {
 	c := node.DefaultConfig()
 	c.Data, c.Insecure, c.DrainTimeout, c.DiskFloor = dataDir, true, drainsIn, 64*limits.MiB
@@ -91,20 +91,20 @@ func (m *machine) config() node.Config {
 	return c
 }
 
-// all are the machines that there are.
+// all returns all machines.
 func (w *world) all() []*machine {
 	w.listing.Lock()
 	defer w.listing.Unlock()
-	return w.machines // it only grows
+	return w.machines // the slice is append-only
 }
 
-// anyOf is one of the machines.
+// anyOf returns a random machine.
 func (w *world) anyOf(rng *rand.Rand) *machine {
 	all := w.all()
 	return all[rng.IntN(len(all))]
 }
 
-// members are the addresses of those that may be members.
+// members returns the peer addresses of the machines that have not been removed.
 func (w *world) members() string {
 	var list []string
 	for _, m := range w.all() {
@@ -115,7 +115,7 @@ func (w *world) members() string {
 	return strings.Join(list, ",")
 }
 
-// start starts the node. It returns at once; a start that fails is tried again, as whoever keeps a service running does.
+// start starts the node in the background. Like a service manager, the simulation starts it again later if this fails.
 func (m *machine) start() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -152,7 +152,7 @@ func (l *life) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	}
 }
 
-// over forgets a process that is no more.
+// exited cleans up after the process has exited.
 func (l *life) over(err error) {
 	l.end()
 	l.net.TurnOff(true)
@@ -168,7 +168,8 @@ func (l *life) over(err error) {
 	}
 }
 
-// learn notes when an error says that the node is no member any more.
+// noteRemoval records that the node was removed from the cluster if err says so, and reports whether it has been
+// removed.
 func (m *machine) learn(err error) (gone bool) {
 	if err != nil && strings.Contains(err.Error(), "node "+m.name+" was removed from the cluster") {
 		m.removed.Store(true)
@@ -176,15 +177,15 @@ func (m *machine) learn(err error) (gone bool) {
 	return m.removed.Load()
 }
 
-// tune makes what a shard does in a day happen within a run.
+// tune shrinks a shard's limits so that a short run fills many segments.
 func (m *machine) tune(o *shard.Options, index *indexfs.MemFS) {
 	o.IndexFS = index
 	o.Limits.SegmentBytes, o.Limits.EntryBytes = segmentFor, 4*limits.KiB
-	_ = index.MkdirAll(o.Dir, 0o755) // of memory
+	_ = index.MkdirAll(o.Dir, 0o755) // in memory, so it cannot fail
 }
 
-// crash ends the process at once: alone, so that the next one reads all that was written, durable or not; or with the machine's power, after
-// which the disk has what it had synced and perhaps some of the rest.
+// crash kills the process immediately. Without a power failure, the next process reads everything that was written,
+// durable or not. With one, the disk keeps the synced data and possibly some of the rest.
 func (m *machine) crash(power bool, rng *rand.Rand) {
 	m.mu.Lock()
 	l := m.life
@@ -205,10 +206,11 @@ func (m *machine) crash(power bool, rng *rand.Rand) {
 	m.mu.Unlock()
 	l.net.TurnOff(!power)
 	l.end()
-	m.w.running.Go(l.stop) // there is nothing to be saved any more, and nobody to hear of it
+	m.w.running.Go(l.stop) // only cleanup; the process can no longer reach the disk or the network
 }
 
-// failSync has the disk fail the next sync. What the node then says of itself does not count: it is to be ended soon.
+// failSync makes the disk's next sync fail. The node's errors are ignored from then on, and the caller must kill it
+// soon.
 func (m *machine) failSync() {
 	if l := m.running(); l != nil {
 		l.dead.Store(true)
@@ -216,7 +218,7 @@ func (m *machine) failSync() {
 	}
 }
 
-// stop ends the process as an operator does, and returns when it has ended.
+// stop shuts the process down gracefully and waits for it to exit.
 func (l *life) stop() {
 	if !l.closing.CompareAndSwap(false, true) {
 		<-l.closed
@@ -233,7 +235,7 @@ func (l *life) stop() {
 	l.over(nil)
 }
 
-// running gives the process that serves; nil: none does.
+// running returns the machine's process if it has started, or nil.
 func (m *machine) running() *life {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -245,7 +247,7 @@ func (m *machine) running() *life {
 
 func (m *machine) up() bool { return m.running() != nil }
 
-// steady reports whether the node has run for so long that what others say of it is about this life.
+// steady reports whether the node has run long enough that other nodes' status reports refer to this process.
 func (m *machine) steady() bool {
 	l := m.running()
 	return l != nil && !m.removed.Load() && time.Since(l.since) > wordsAge
@@ -253,12 +255,12 @@ func (m *machine) steady() bool {
 
 func (l *life) gate() *gateway.Gateway { return l.node.Load().Gate() }
 
-// logger puts what a node logs into the trace.
+// logger returns a logger that writes a node's log to the trace.
 func (w *world) logger(name string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(logLine{w, name}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
 }
 
-// withoutTime leaves out what the trace has.
+// withoutTime removes the time and the level, which the trace does not need.
 func withoutTime(_ []string, a slog.Attr) slog.Attr {
 	if a.Key == slog.TimeKey || a.Key == slog.LevelKey {
 		return slog.Attr{}
@@ -271,7 +273,7 @@ type logLine struct {
 	name string
 }
 
-// Write takes a line.
+// Write adds one log line to the trace.
 func (l logLine) Write(p []byte) (int, error) {
 	l.w.trace("  %s: %s", l.name, strings.TrimSpace(string(p)))
 	return len(p), nil

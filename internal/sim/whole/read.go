@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// read asks where a stream ends, or reads it all.
+// read reads either a stream's head or the whole stream.
 func (c *client) read(o *op, l *life, patience time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -43,10 +43,10 @@ func (c *client) read(o *op, l *life, patience time.Duration) {
 	}
 }
 
-// readAll reads a stream from its start, and gives its newest revision.
+// readAll reads a whole stream and returns its newest revision.
 func (c *client) readAll(ctx context.Context, l *life, p part) (revision uint64, err error) {
 	r, err := l.gate().Read(ctx, anyone, gateway.FirstShard, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(p.topic), Key: []byte(p.key)})
-	if errs.CodeOf(err) == errs.NotFound { // a topic that nobody has made
+	if errs.CodeOf(err) == errs.NotFound { // the topic does not exist yet
 		return 0, nil
 	}
 	if err != nil {
@@ -77,7 +77,7 @@ func (c *client) readAll(ctx context.Context, l *life, p part) (revision uint64,
 	}
 }
 
-// note holds an event against what anyone has read at its offset before: what is committed never changes.
+// note compares an event with any earlier read of the same offset, because committed events must never change.
 func (w *world) note(shard uint32, offset uint64, recorded []byte, where string) {
 	r := &w.record
 	r.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// reader follows a shard all the time, through one node after another, and goes on where it was.
+// reader follows a shard continuously. It switches between nodes and resumes from its last position.
 type reader struct {
 	w       *world
 	number  int
@@ -19,8 +19,8 @@ type reader struct {
 	context context.Context
 	leave   context.CancelFunc
 	shard   uint32
-	at      position.Position // zero: the start
-	next    uint64            // the offset that is due
+	at      position.Position // zero means the start
+	next    uint64            // the next expected offset
 }
 
 func newReader(w *world, number int) *reader {
@@ -38,7 +38,7 @@ func (r *reader) run() {
 	}
 }
 
-// follow reads through a node for a while.
+// follow reads through one node for a random time.
 func (r *reader) follow(l *life) {
 	ctx, cancel := context.WithTimeout(r.context, time.Duration(200+r.rng.IntN(8000))*time.Millisecond)
 	defer cancel()

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/sim/simnet"
 )
 
-// act does one thing to the cluster, chosen by the seed.
+// act injects one random fault or administrative action.
 func (w *world) act() {
 	w.doom()
 	m := w.anyOf(w.rng)
@@ -66,7 +66,7 @@ func (w *world) other(m *machine) *machine {
 	}
 }
 
-// later does something after a while, unless the trouble has ended by then.
+// later calls do after a random delay, unless the fault phase has ended by then.
 func (w *world) later(within time.Duration, do func()) {
 	after := time.Duration(w.rng.Int64N(int64(within)))
 	w.running.Go(func() {
@@ -77,8 +77,8 @@ func (w *world) later(within time.Duration, do func()) {
 	})
 }
 
-// kill ends a node's process, or cuts its machine's power. A process may end because a sync has failed. At times the next one starts at once,
-// and then the power goes.
+// kill crashes a node's process, possibly after a failed sync, or cuts its machine's power. Sometimes the node restarts
+// immediately and then loses power.
 func (w *world) kill(m *machine) {
 	if !m.up() {
 		return
@@ -100,7 +100,7 @@ func (w *world) kill(m *machine) {
 	w.later(8*time.Second, m.start)
 }
 
-// doom cuts the power of the machine that is next.
+// cutScheduledPower cuts the power of the machine that kill has scheduled for it, if any.
 func (w *world) doom() {
 	m := w.doomed
 	w.doomed = nil
@@ -113,8 +113,8 @@ func (w *world) doom() {
 	w.later(8*time.Second, m.start)
 }
 
-// lose takes away a shard's folder while its node is down, once in a run, when the others are enough, and none of them is being removed. The node is
-// replaced, as an operator does.
+// lose deletes a shard's directory while its node is down, and then replaces the node as an operator would. It does so
+// at most once per run, and only if the other replicas suffice and none of them is being removed.
 func (w *world) lose(m *machine) {
 	if !m.up() || w.lost || w.short() || !w.bears(gateway.FirstShard) {
 		return
@@ -136,8 +136,9 @@ func (w *world) lose(m *machine) {
 	})
 }
 
-// bears tells that a shard can lose a copy, in the words of its leader. Those are of a moment ago: one of the others may
-// have stopped since, or come back without the end of its log.
+// canLoseReplica reports whether a shard can tolerate the loss of a replica, according to its leader. That status can
+// be slightly outdated, so all voters must also be steady: one may have stopped, or restarted without the end of its
+// log.
 func (w *world) bears(shard uint32) bool {
 	for _, m := range w.all() {
 		l := m.running()
@@ -156,12 +157,12 @@ func (w *world) bears(shard uint32) bool {
 	return false
 }
 
-// short reports whether a voter is gone for good and its groups still count it: its copy was lost, or it was removed.
-// Until they do without it no machine loses power, and no disk fails a sync: a voter that may have lost its newest
-// entries, and one that is gone, may be a majority that had them, and no rule can tell (see decision 0004).
+// degraded reports whether a group still counts a voter that was lost or removed. Until that ends, no machine loses
+// power and no sync fails. A voter that lost its newest entries and one that is gone may be the majority that had them,
+// which no rule can detect (see decision 0004).
 func (w *world) short() bool { return w.leaving.Load() > 0 }
 
-// settles waits until all groups do without a node that is gone, or may be gone after a while.
+// awaitSettled waits for the given time, and then until no group counts the departed node any more.
 func (w *world) settles(after time.Duration) {
 	for w.sleep(after + wordsAge); !w.hasFailed() && !w.stopping() && !slices.ContainsFunc(w.all(), (*machine).sawSettled); {
 		w.sleep(100 * time.Millisecond)
@@ -170,13 +171,13 @@ func (w *world) settles(after time.Duration) {
 }
 
 const (
-	// wordsAge is how old what a node says of its groups may be.
+	// maxStatusAge is how outdated a node's status of its groups can be.
 	wordsAge = 2 * time.Second
-	// undecided is how long a removal that was not answered may still come.
+	// removalGrace is how long a removal with an unknown outcome can still take effect.
 	undecided = 10 * time.Second
 )
 
-// sawSettled reports whether the replicas of all groups are where they shall be, as far as the machine's node knows.
+// sawSettled reports whether all groups have their desired replicas, according to the machine's node.
 func (m *machine) sawSettled() bool {
 	l := m.running()
 	if l == nil || m.removed.Load() {
@@ -186,7 +187,7 @@ func (m *machine) sawSettled() bool {
 	return err == nil && !slices.ContainsFunc(c.Groups, func(g *gestav1.ClusterGroup) bool { return g.Leader == "" || !g.Settled })
 }
 
-// replace takes a node out that cannot come back as what it was; it is asked for until a node says that it is so.
+// replace removes a node that cannot rejoin under its identity. It retries until a node confirms the removal.
 func (w *world) replace(m *machine) {
 	for !w.hasFailed() && !w.stopping() && !m.removed.Load() {
 		w.sleep(500 * time.Millisecond)
@@ -206,7 +207,7 @@ func (w *world) replace(m *machine) {
 	}
 }
 
-// relieve has others hold what a node alone does.
+// evacuate moves the shards whose only replica is on m to other nodes.
 func (w *world) relieve(ctx context.Context, g *gateway.Gateway, m *machine) {
 	places, _ := shardsOf(context.Background(), g)
 	for _, p := range places {
@@ -219,7 +220,7 @@ func (w *world) relieve(ctx context.Context, g *gateway.Gateway, m *machine) {
 	}
 }
 
-// powerCut takes all machines down at once.
+// powerCut cuts the power of all machines at once.
 func (w *world) powerCut() {
 	if w.short() {
 		return
@@ -232,7 +233,7 @@ func (w *world) powerCut() {
 	w.record.count(func(s *Stats) { s.PowerCuts++ })
 }
 
-// restart stops a node as an operator does, and starts it again.
+// restart restarts a node gracefully.
 func (w *world) restart(m *machine) {
 	l := m.running()
 	if l == nil {
@@ -249,7 +250,7 @@ func (w *world) restart(m *machine) {
 	})
 }
 
-// isolate cuts the way between two machines, or between one and all others; at times in one direction alone.
+// isolate cuts the link between two machines, or between one and all others, sometimes in only one direction.
 func (w *world) isolate(m, o *machine) {
 	all, in, out := w.rng.IntN(2) == 0, w.rng.IntN(3) > 0, w.rng.IntN(3) > 0
 	w.trace("cut %s (from all %v, else from %s; in %v, out %v)", m.name, all, o.name, in, out)
@@ -270,7 +271,7 @@ func (w *world) isolate(m, o *machine) {
 	}
 }
 
-// jump sets a machine's clock, now and then by much.
+// jump changes a machine's clock offset, sometimes by a large amount.
 func (w *world) jump(m *machine) {
 	by := w.skew()
 	if w.rng.IntN(4) == 0 {
@@ -281,7 +282,8 @@ func (w *world) jump(m *machine) {
 	w.record.count(func(s *Stats) { s.Jumps++ })
 }
 
-// ask has some node do something to the cluster, as an operator would. What it may refuse, or not know, depends on the trouble.
+// admin runs an administrative call through a random node. Faults can make it fail or leave its outcome unknown; only
+// internal and corruption errors fail the run.
 func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) error, done func()) {
 	m := w.anyOf(w.rng)
 	l := m.running()
@@ -312,7 +314,7 @@ func (w *world) transfer(to *machine) {
 		func() { w.record.count(func(s *Stats) { s.Transfers++ }) })
 }
 
-// move lets a node hold a copy of a shard in the place of one of those that do.
+// move moves one replica of a random shard to a machine.
 func (w *world) move(to *machine) {
 	draw := w.rng.Uint64()
 	w.ask("move a shard to "+to.name, func(ctx context.Context, g *gateway.Gateway) error {
@@ -334,7 +336,8 @@ func (w *world) move(to *machine) {
 	}, func() {})
 }
 
-// replicate changes how many copies a shard has. Of the first there are always several, since one of them may be lost.
+// replicate changes a shard's replication factor. The first shard always keeps several replicas, because one of them
+// may be lost.
 func (w *world) replicate() {
 	shard, copies := uint32(2+w.rng.IntN(2)), []uint32{1, 3, 5}[w.rng.IntN(3)]
 	w.ask(fmt.Sprintf("use %d replicas for shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
@@ -353,7 +356,7 @@ func (w *world) drain(m *machine) {
 		func() { w.record.count(func(s *Stats) { s.Drains++ }) })
 }
 
-// undrain lets a node take work again; it is asked for until a node says that it is so, or that there is no such node.
+// undrain ends a node's drain. It retries until a node confirms that, or reports that the node does not exist.
 func (w *world) undrain(name string) {
 	for !w.hasFailed() && !w.stopping() {
 		for _, m := range w.all() {
@@ -381,7 +384,7 @@ func (w *world) stopping() bool {
 	}
 }
 
-// grow adds a shard, or a topic over what shards there are.
+// grow adds a shard or creates a partitioned topic.
 func (w *world) grow() {
 	if w.rng.IntN(2) == 0 {
 		w.ask("create a partitioned topic", func(ctx context.Context, g *gateway.Gateway) error {
@@ -400,7 +403,7 @@ func (w *world) grow() {
 	}, func() { w.record.count(func(s *Stats) { s.Shards++ }) })
 }
 
-// people lets a node join, or takes one out.
+// changeMembers adds or removes a node.
 func (w *world) people(m *machine) {
 	members := 0
 	for _, m := range w.machines {
@@ -422,7 +425,7 @@ func (w *world) people(m *machine) {
 		switch {
 		case err == nil:
 			w.running.Go(func() { w.settles(0) })
-		case errs.CodeOf(err) == errs.UnknownOutcome: // it may still be removed
+		case errs.CodeOf(err) == errs.UnknownOutcome: // the removal may still take effect
 			w.running.Go(func() { w.settles(undecided) })
 		default:
 			w.leaving.Add(-1)

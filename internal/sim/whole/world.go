@@ -17,16 +17,16 @@ import (
 	"github.com/gesta-db/gesta/internal/sim/simnet"
 )
 
-// Config is what a run is made of.
+// Config configures a run.
 type Config struct {
 	Seed uint64
-	// Lasts is how long, in virtual time, the hostile part is.
+	// Lasts is the duration of the fault phase in virtual time.
 	Lasts time.Duration
-	// Trace hears everything; nil for none.
+	// Trace, if not nil, receives a log of the run.
 	Trace io.Writer
 }
 
-// Stats counts what a run has come across, so that a test can tell that it tested anything.
+// Stats counts the events of a run, so that a test can verify that the run exercised something.
 type Stats struct {
 	Acked, Repeated, Conflicts, Unknown, Refused, Reads, Followed int
 	Crashes, Doomed, PowerCuts, Restarts, Cuts, Resets, Jumps     int
@@ -34,26 +34,26 @@ type Stats struct {
 	Replicated                                                    int
 }
 
-// world is one run. Its fields are the driver's but for what says otherwise.
+// world is the state of one run. Its fields belong to the driver goroutine unless noted otherwise.
 type world struct {
 	cfg      Config
 	rng      *rand.Rand
 	began    time.Time
 	net      *simnet.Network
 	founders []string
-	listing  sync.Mutex // held to list machines, by others than the driver
+	listing  sync.Mutex // guards machines for other goroutines
 	machines []*machine
 	clients  []*client
 	readers  []*reader
-	running  sync.WaitGroup // everything that the world has started
-	acts     sync.WaitGroup // what was done to the cluster and is not done yet
+	running  sync.WaitGroup // all goroutines of the run
+	acts     sync.WaitGroup // administrative actions in progress
 	record   record
-	calm     atomic.Bool   // no more trouble comes
-	stop     chan struct{} // closed when clients shall come to an end
+	calm     atomic.Bool   // the fault phase is over
+	stop     chan struct{} // closed to stop the clients
 	drained  map[string]bool
-	lost     bool         // a shard's folder was taken from a node
-	doomed   *machine     // that loses its power next
-	leaving  atomic.Int32 // nodes that are gone for good, or may be, and still count in their groups
+	lost     bool         // a shard's directory has been deleted
+	doomed   *machine     // the machine that loses power next
+	leaving  atomic.Int32 // nodes that are or may be gone but still count in their groups
 	names    int
 
 	traced sync.Mutex
@@ -62,10 +62,10 @@ type world struct {
 	failed  error
 }
 
-// farthest is how many milliseconds bytes take from one node to another in a cluster of several places.
+// maxLatencyMillis limits the base latency between nodes in a multi-site cluster.
 const farthest = 100
 
-// Run plays one seed within a bubble of testing/synctest. The error names the promise that did not hold.
+// Run runs one seed. It must be called in a testing/synctest bubble. The error describes the violated invariant.
 func Run(cfg Config) (Stats, error) {
 	defer sim.Seeded(cfg.Seed)()
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -75,7 +75,7 @@ func Run(cfg Config) (Stats, error) {
 		w.trace("network latency is %v", w.net.Far)
 	}
 	w.found()
-	w.sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond) // at times the trouble begins while the cluster forms
+	w.sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond) // sometimes the faults begin during bootstrap
 	for end := time.Now().Add(w.cfg.Lasts); time.Now().Before(end) && !w.hasFailed(); {
 		w.sleep(time.Duration(20+w.rng.IntN(1200)) * time.Millisecond)
 		w.act()
@@ -90,7 +90,7 @@ func newWorld(cfg Config) *world {
 	return w
 }
 
-// end is the run from its last trouble on.
+// end finishes the run after the fault phase and checks the invariants.
 func (w *world) end() error {
 	if !w.hasFailed() {
 		w.settle()
@@ -105,7 +105,7 @@ func (w *world) end() error {
 	return nil
 }
 
-// trace tells what happens, and when.
+// trace writes a timestamped line to the trace.
 func (w *world) trace(format string, args ...any) {
 	if w.cfg.Trace == nil {
 		return
@@ -115,7 +115,7 @@ func (w *world) trace(format string, args ...any) {
 	fmt.Fprintf(w.cfg.Trace, "%9.4f "+format+"\n", append([]any{time.Since(w.began).Seconds()}, args...)...)
 }
 
-// fail notes the first promise that did not hold. It may be called by anyone.
+// fail records the first violated invariant. It is safe for concurrent use.
 func (w *world) fail(format string, args ...any) {
 	w.failing.Lock()
 	defer w.failing.Unlock()
@@ -132,7 +132,7 @@ func (w *world) hasFailed() bool {
 	return w.failed != nil
 }
 
-// found lets three nodes found a cluster, with those who use it.
+// bootstrap starts a three-node cluster and its clients.
 func (w *world) found() {
 	for i := range 3 {
 		w.founders = append(w.founders, fmt.Sprint("n", i+1))
@@ -157,7 +157,7 @@ func (w *world) found() {
 
 func (w *world) sleep(d time.Duration) { time.Sleep(d) }
 
-// until waits until what is asked for is so; the failure says what never came.
+// until waits for ok to return true. On a timeout it fails the run with the description what.
 func (w *world) until(within time.Duration, what string, ok func() bool) bool {
 	for end := time.Now().Add(within); !ok(); {
 		if w.hasFailed() {
@@ -172,7 +172,7 @@ func (w *world) until(within time.Duration, what string, ok func() bool) bool {
 	return true
 }
 
-// settle ends all trouble, and holds the cluster to serving again.
+// settle stops all faults and checks that the cluster recovers.
 func (w *world) settle() {
 	w.trace("settle")
 	w.calm.Store(true)
@@ -202,7 +202,7 @@ func (w *world) settle() {
 	}
 }
 
-// whole tells that every machine that shall serve does.
+// allReady reports whether all machines that were not removed are ready.
 func (w *world) whole() bool {
 	for _, m := range w.machines {
 		if m.removed.Load() {
@@ -219,7 +219,7 @@ func (w *world) whole() bool {
 	return true
 }
 
-// finish ends everything that the world has started.
+// finish stops all goroutines of the run.
 func (w *world) finish() {
 	w.calm.Store(true)
 	select {
@@ -242,7 +242,7 @@ func (w *world) finish() {
 	w.running.Wait()
 }
 
-// describe tells how each node sees the world.
+// describe formats the status of every node and client.
 func (w *world) describe() string {
 	var b strings.Builder
 	for _, m := range w.all() {
