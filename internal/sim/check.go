@@ -16,7 +16,7 @@ import (
 )
 
 // finalEvent is an event in the log at the end of a run.
-type fact struct {
+type finalEvent struct {
 	topic, key, id   string
 	data             []byte
 	offset, revision uint64
@@ -32,41 +32,41 @@ func (w *world) check() error {
 	if err := same(); err != nil {
 		return err
 	}
-	facts, err := w.facts()
+	events, err := w.finalEvents()
 	if err != nil {
 		return err
 	}
-	if err := heldToSchemas(facts); err != nil {
+	if err := checkSchemas(events); err != nil {
 		return err
 	}
-	if err := w.outcomes(facts); err != nil {
+	if err := w.checkOutcomes(events); err != nil {
 		return err
 	}
-	if err := w.linearizable(facts); err != nil {
+	if err := w.linearizable(events); err != nil {
 		return err
 	}
 	if w.cfg.Removals {
 		return nil
 	}
-	return w.indexes(facts)
+	return w.checkIndexes(events)
 }
 
 // sameLogs compares the members' logs entry by entry.
 func (w *world) sameLogs() error {
-	first := w.kept()[0].shard
+	first := w.finalNodes()[0].shard
 	last := first.Status().Applied
 	want, err := first.Entries(1, last+1)
 	if err != nil {
 		return err
 	}
-	for _, n := range w.kept()[1:] {
+	for _, n := range w.finalNodes()[1:] {
 		got, err := n.shard.Entries(1, last+1)
 		if err != nil {
 			return err
 		}
 		for i := range want {
 			if want[i].Term != got[i].Term || !bytes.Equal(want[i].Data, got[i].Data) {
-				return fmt.Errorf("entry %d differs between nodes %d and %d", i+1, w.kept()[0].id, n.id)
+				return fmt.Errorf("entry %d differs between nodes %d and %d", i+1, w.finalNodes()[0].id, n.id)
 			}
 		}
 	}
@@ -75,9 +75,9 @@ func (w *world) sameLogs() error {
 
 // committed returns all entries that were ever committed, including events that were removed later.
 func (w *world) committed() ([]replica.Entry, error) {
-	last := w.kept()[0].shard.Status().Applied
+	last := w.finalNodes()[0].shard.Status().Applied
 	if !w.cfg.Removals {
-		return w.kept()[0].shard.Entries(1, last+1)
+		return w.finalNodes()[0].shard.Entries(1, last+1)
 	}
 	var all []replica.Entry
 	for i := uint64(1); i <= last; i++ {
@@ -87,12 +87,12 @@ func (w *world) committed() ([]replica.Entry, error) {
 }
 
 // finalEvents decodes the log independently of the shard code and checks that offsets and revisions have no gaps.
-func (w *world) facts() ([]fact, error) {
+func (w *world) finalEvents() ([]finalEvent, error) {
 	es, err := w.committed()
 	if err != nil {
 		return nil, err
 	}
-	var all []fact
+	var all []finalEvent
 	revisions := map[string]uint64{}
 	commit := 0
 	for _, e := range es {
@@ -117,7 +117,7 @@ func (w *world) facts() ([]fact, error) {
 			if revisions[r.Key]++; r.Revision != revisions[r.Key] {
 				return nil, fmt.Errorf("stream %s has revision %d, want %d", r.Key, r.Revision, revisions[r.Key])
 			}
-			all = append(all, fact{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, offset: r.Offset, revision: r.Revision, commit: commit})
+			all = append(all, finalEvent{topic: r.Topic, data: r.Data, key: r.Key, id: r.ID, offset: r.Offset, revision: r.Revision, commit: commit})
 			if event.Kind(walk.Kind()).Ends() {
 				commit++
 			}
@@ -130,9 +130,9 @@ func (w *world) facts() ([]fact, error) {
 }
 
 // checkOutcomes checks each client's result against the log.
-func (w *world) outcomes(facts []fact) error {
-	byID := map[string][]fact{}
-	for _, f := range facts {
+func (w *world) checkOutcomes(events []finalEvent) error {
+	byID := map[string][]finalEvent{}
+	for _, f := range events {
 		byID[f.key+"/"+f.id] = append(byID[f.key+"/"+f.id], f)
 	}
 	for _, o := range w.history {
@@ -143,7 +143,7 @@ func (w *world) outcomes(facts []fact) error {
 			fs := byID[o.key+"/"+id]
 			switch {
 			case o.acked:
-				if err := o.holds(i, fs); err != nil {
+				if err := o.verify(i, fs); err != nil {
 					return fmt.Errorf("%s/%s: %w", o.key, id, err)
 				}
 			case o.conflict && !o.repeated && len(fs) > 0:
@@ -162,7 +162,7 @@ func (w *world) outcomes(facts []fact) error {
 	return nil
 }
 
-func (o *op) holds(i int, fs []fact) error {
+func (o *op) verify(i int, fs []finalEvent) error {
 	for _, f := range fs {
 		if f.revision == o.outcome.FirstRevision+uint64(i) && f.offset == o.outcome.FirstOffset+uint64(i) {
 			return nil
@@ -172,10 +172,10 @@ func (o *op) holds(i int, fs []fact) error {
 }
 
 // linearizable uses porcupine to check each stream's history for linearizability.
-func (w *world) linearizable(facts []fact) error {
+func (w *world) linearizable(events []finalEvent) error {
 	byKey := map[string][]Operation{}
 	for _, o := range w.history {
-		s, ok := o.step(facts)
+		s, ok := o.step(events)
 		if !ok {
 			continue
 		}
@@ -218,7 +218,7 @@ func (o *op) String() string {
 
 // step converts o to an Operation, without its times. An append with an unknown outcome counts as written if it is in
 // the log.
-func (o *op) step(facts []fact) (Operation, bool) {
+func (o *op) step(events []finalEvent) (Operation, bool) {
 	count := uint64(len(o.ids))
 	switch {
 	case o.read:
@@ -231,7 +231,7 @@ func (o *op) step(facts []fact) (Operation, bool) {
 	case o.conflict:
 		return Operation{Kind: Conflict, Expect: o.expect, Actual: o.actual}, true
 	}
-	for _, f := range facts {
+	for _, f := range events {
 		if f.key == o.key && f.id == o.ids[0] {
 			return Operation{Kind: Append, Expect: o.expect, Begins: o.begins, Count: count, First: f.revision}, true
 		}
@@ -240,25 +240,25 @@ func (o *op) step(facts []fact) (Operation, bool) {
 }
 
 // checkIndexes compares each member's index with the decoded log.
-func (w *world) indexes(facts []fact) error {
-	byKey := map[string][]fact{}
-	for _, f := range facts {
+func (w *world) checkIndexes(events []finalEvent) error {
+	byKey := map[string][]finalEvent{}
+	for _, f := range events {
 		byKey[f.key] = append(byKey[f.key], f)
 	}
-	for _, n := range w.kept() {
+	for _, n := range w.finalNodes() {
 		for _, key := range slices.Sorted(maps.Keys(byKey)) {
 			if err := sameStream(n.shard.Index(), key, byKey[key]); err != nil {
 				return fmt.Errorf("index of node %d: stream %s: %w", n.id, key, err)
 			}
 		}
-		if last, _ := n.shard.Index().Last(); last != uint64(len(facts)) {
-			return fmt.Errorf("index of node %d ends at %d, the log at %d", n.id, last, len(facts))
+		if last, _ := n.shard.Index().Last(); last != uint64(len(events)) {
+			return fmt.Errorf("index of node %d ends at %d, the log at %d", n.id, last, len(events))
 		}
 	}
 	return nil
 }
 
-func sameStream(ix *index.Index, key string, want []fact) error {
+func sameStream(ix *index.Index, key string, want []finalEvent) error {
 	topic := []byte(want[0].topic)
 	h, _, err := ix.Head(topic, []byte(key))
 	if err != nil {

@@ -17,7 +17,7 @@ type client struct {
 	w        *world
 	number   int
 	sequence int
-	now      *op
+	current  *op
 	last     *op // a completed append, which is sometimes sent again
 	waiting  bool
 	at       *node
@@ -60,7 +60,7 @@ func (c *client) act() error {
 	if c.waiting {
 		return nil
 	}
-	if c.now == nil {
+	if c.current == nil {
 		c.begin()
 	}
 	return c.try()
@@ -68,7 +68,7 @@ func (c *client) act() error {
 
 // finish drives the current operation toward completion without starting a new one.
 func (c *client) finish() error {
-	if c.now == nil || c.waiting {
+	if c.current == nil || c.waiting {
 		return nil
 	}
 	return c.try()
@@ -78,7 +78,7 @@ func (c *client) begin() {
 	rng := c.w.rng
 	o := &op{client: c.number, key: fmt.Sprint("k", rng.IntN(5)), invoked: c.w.moment()}
 	c.tries = 0
-	c.now = o
+	c.current = o
 	c.w.history = append(c.w.history, o)
 	if rng.IntN(8) == 0 {
 		o.read = true
@@ -141,7 +141,7 @@ func (c *client) try() error {
 	if n.shard == nil {
 		return nil
 	}
-	o := c.now
+	o := c.current
 	o.at = n.id
 	c.tries++
 	deadline := c.w.now.Add(n.skew + 3*time.Second)
@@ -149,7 +149,7 @@ func (c *client) try() error {
 	try := c.tries
 	if o.read {
 		n.shard.Barrier(deadline, func(err error) {
-			if c.now != o || c.tries != try {
+			if c.current != o || c.tries != try {
 				return
 			}
 			c.waiting = false
@@ -163,14 +163,14 @@ func (c *client) try() error {
 		return c.w.advance(n)
 	}
 	call := &event.Call{Commit: o.commit, Deadline: deadline, Done: func(call *event.Call) {
-		if c.now == o && c.tries == try {
+		if c.current == o && c.tries == try {
 			c.waiting = false
 			c.answered(o, call)
 		}
 	}}
 	if err := n.shard.Submit(call); err != nil {
 		c.waiting = false
-		return c.w.met(n, err)
+		return c.w.handleCorruption(n, err)
 	}
 	return c.w.advance(n)
 }
@@ -203,7 +203,7 @@ func (c *client) answered(o *op, call *event.Call) {
 			c.end(o)
 		}
 	case errs.Invalid:
-		if call.Err != errMisfit {
+		if call.Err != errSchemaViolation {
 			c.w.failed = fmt.Errorf("client %d got %w", c.number, call.Err)
 			return
 		}
@@ -211,7 +211,7 @@ func (c *client) answered(o *op, call *event.Call) {
 		c.w.stats.Misfit++
 		c.end(o)
 	case errs.Corrupt: // a lookup hit corruption; nothing was written, so retry
-		if c.at != c.w.bitten {
+		if c.at != c.w.sealedRotNode {
 			c.w.failed = fmt.Errorf("client %d got %w", c.number, call.Err)
 		}
 	default:
@@ -221,7 +221,7 @@ func (c *client) answered(o *op, call *event.Call) {
 
 func (c *client) end(o *op) {
 	o.done, o.returned = true, c.w.moment()
-	c.now = nil
+	c.current = nil
 }
 
 // crashed notifies the client that a node has crashed, so that a response from it will never arrive.
@@ -229,6 +229,6 @@ func (c *client) crashed(n *node) {
 	if c.waiting && c.at == n {
 		c.waiting = false
 		c.tries++
-		c.now.open = true
+		c.current.open = true
 	}
 }

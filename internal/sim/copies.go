@@ -35,12 +35,12 @@ func RunCopies(cfg Config) (CopiesStats, error) {
 	defer seeded(cfg.Seed)()
 	defer w.close()
 	a := &archive{w: w}
-	err := played(cfg, a.play, w.trace, w.describe)
+	err := runTraced(cfg, a.run, w.trace, w.describe)
 	a.stats.Stats = w.stats
 	return a.stats, err
 }
 
-func (a *archive) play() error {
+func (a *archive) run() error {
 	w := a.w
 	for range w.cfg.Nodes {
 		if err := w.start(w.newNode()); err != nil {
@@ -48,7 +48,7 @@ func (a *archive) play() error {
 		}
 	}
 	a.of = w.nodes[w.rng.IntN(len(w.nodes))]
-	w.rotten, w.bitten = a.of, a.of // no other node loses data
+	w.tailRotNode, w.sealedRotNode = a.of, a.of // no other node loses data
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
@@ -76,7 +76,7 @@ func (a *archive) act() error {
 		a.stats.Made++
 		w.trace("copy node %d", n.id)
 	case a.disk != nil && n.shard != nil && a.remembered():
-		return a.putBack()
+		return a.restore()
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (a *archive) remembered() bool {
 	return true
 }
 
-func (a *archive) putBack() error {
+func (a *archive) restore() error {
 	w, n := a.w, a.of
 	was, _ := n.shard.Stored()
 	if err := w.cutPower(n); err != nil {
@@ -108,7 +108,7 @@ func (a *archive) putBack() error {
 	w.trace("restore node %d from its copy", n.id)
 	a.stats.PutBack++
 	if w.rng.IntN(2) == 0 {
-		n.asleep = w.step + w.rng.IntN(2000)
+		n.downUntil = w.step + w.rng.IntN(2000)
 		return nil
 	}
 	if err := w.start(n); err != nil || n.shard == nil {

@@ -2,20 +2,20 @@ package sim
 
 // crash stops a node, sometimes in the middle of a write.
 func (w *world) crash(n *node) error {
-	if n.shard == nil || len(n.pending) == 0 && w.rng.IntN(3) > 0 || w.careful() {
+	if n.shard == nil || len(n.pending) == 0 && w.rng.IntN(3) > 0 || w.faultsSuspended() {
 		return nil
 	}
 	if w.rng.IntN(2) == 0 {
 		w.tornStore(n)
 	}
 	if w.rng.IntN(3) == 0 {
-		n.asleep = w.step + w.rng.IntN(3000) // long enough to fall far behind
+		n.downUntil = w.step + w.rng.IntN(3000) // long enough to fall far behind
 	}
-	return w.end(n)
+	return w.killOrCutPower(n)
 }
 
 // killOrCutPower stops a node immediately, with either a process crash or a power failure.
-func (w *world) end(n *node) error {
+func (w *world) killOrCutPower(n *node) error {
 	if w.rng.IntN(3) == 0 {
 		return w.kill(n)
 	}
@@ -45,16 +45,16 @@ func (w *world) kill(n *node) error {
 	if err := w.down(n); err != nil || w.rng.IntN(2) == 0 {
 		return err
 	}
-	n.asleep, n.doomed = 0, w.step+1+w.rng.IntN(500)
+	n.downUntil, n.powerCutStep = 0, w.step+1+w.rng.IntN(500)
 	return w.restart(n)
 }
 
 // maybeCutPower cuts a node's power if its scheduled step has come.
-func (w *world) doom(n *node) error {
-	if n.doomed == 0 || w.step < n.doomed || n.shard == nil || w.careful() {
+func (w *world) maybeCutPower(n *node) error {
+	if n.powerCutStep == 0 || w.step < n.powerCutStep || n.shard == nil || w.faultsSuspended() {
 		return nil
 	}
-	n.doomed = 0
+	n.powerCutStep = 0
 	return w.cutPower(n)
 }
 

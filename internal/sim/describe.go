@@ -10,16 +10,16 @@ import (
 // describe formats the state of every node and every waiting client.
 func (w *world) describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "at step %d, faults stopped %v, links cut %v, %d messages in flight\n", w.step, w.calm, w.cut, len(w.net))
+	fmt.Fprintf(&b, "at step %d, faults stopped %v, links cut %v, %d messages in flight\n", w.step, w.faultsStopped, w.cut, len(w.net))
 	for _, n := range w.nodes {
 		b.WriteString(n.describe())
 	}
 	if w.cfg.Members {
-		fmt.Fprintf(&b, "desired members %v, leader %d, unfit %v\n", w.wish.replicas, w.wish.leader, w.wish.unfit)
+		fmt.Fprintf(&b, "desired members %v, leader %d, unfit %v\n", w.desired.replicas, w.desired.leader, w.desired.unfit)
 	}
 	for i, c := range w.clients {
-		if c.now != nil {
-			fmt.Fprintf(&b, "client %d waits for node %d: %s\n", i, c.now.at, c.now)
+		if c.current != nil {
+			fmt.Fprintf(&b, "client %d waits for node %d: %s\n", i, c.current.at, c.current)
 		}
 	}
 	return b.String()
@@ -27,7 +27,7 @@ func (w *world) describe() string {
 
 func (n *node) describe() string {
 	if n.shard == nil {
-		return fmt.Sprintf("node %d is down, asleep until step %d, gone %v\n", n.id, n.asleep, n.gone)
+		return fmt.Sprintf("node %d is down, asleep until step %d, gone %v\n", n.id, n.downUntil, n.gone)
 	}
 	st, conf := n.shard.Status(), n.shard.Conf()
 	last, _ := n.shard.Stored()
@@ -57,10 +57,10 @@ func describeConf(c replica.Conf) string {
 }
 
 // describe formats the state of every node in the meta group.
-func (c *council) describe() string {
+func (c *metaWorld) describe() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "faults stopped %v, links cut %v, %d messages and %d calls in flight\n", c.calm, c.cut, len(c.net), len(c.asks))
-	for _, s := range c.seats {
+	fmt.Fprintf(&b, "faults stopped %v, links cut %v, %d messages and %d calls in flight\n", c.faultsStopped, c.cut, len(c.net), len(c.calls))
+	for _, s := range c.nodes {
 		if s.meta == nil {
 			fmt.Fprintf(&b, "node %d is down\n", s.id)
 			continue
@@ -68,9 +68,9 @@ func (c *council) describe() string {
 		st := s.meta.Status()
 		fmt.Fprintf(&b, "node %d: %s, writes waiting %d, %s\n", s.id, describe(st.Status), s.meta.Waiting(), describeConf(st.Conf))
 	}
-	for i, k := range c.clerks {
-		if k.now != nil {
-			fmt.Fprintf(&b, "clerk %d waits for node %d: %s\n", i, k.at.id, k.now)
+	for i, k := range c.clients {
+		if k.current != nil {
+			fmt.Fprintf(&b, "clerk %d waits for node %d: %s\n", i, k.at.id, k.current)
 		}
 	}
 	return b.String()

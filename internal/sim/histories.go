@@ -16,7 +16,7 @@ import (
 // HistoriesStats counts the results of runs that can fork the history.
 type HistoriesStats struct {
 	Stats
-	// Detected counts the copies that were detected before a fork. Split counts the forks that were found, after which
+	// Recognized counts the copies that were detected before a fork. Split counts the forks that were found, after which
 	// the witness was replaced.
 	Recognised, Split int
 	// After counts the client operations after a fork.
@@ -31,7 +31,7 @@ type histories struct {
 	copied, witness, lag *node
 	forked               int64  // logical time of the fork
 	common               uint64 // commit index before the fork
-	met, split           bool   // the witness is back; its log has diverged
+	witnessBack, split   bool   // the witness is back; its log has diverged
 	stats                HistoriesStats
 }
 
@@ -47,14 +47,14 @@ func RunHistories(cfg Config) (HistoriesStats, error) {
 	defer seeded(cfg.Seed)()
 	defer w.close()
 	h := &histories{w: w}
-	err := played(cfg, h.play, w.trace, w.describe)
+	err := runTraced(cfg, h.run, w.trace, w.describe)
 	h.stats.Stats = w.stats
 	return h.stats, err
 }
 
-func (h *histories) play() error {
+func (h *histories) run() error {
 	w := h.w
-	w.wish.initial, w.wish.replicas, w.wish.unfit = []uint64{1, 2, 3}, []uint64{1, 2, 3}, map[uint64]bool{}
+	w.desired.initial, w.desired.replicas, w.desired.unfit = []uint64{1, 2, 3}, []uint64{1, 2, 3}, map[uint64]bool{}
 	for range 3 {
 		if err := w.start(w.newNode()); err != nil {
 			return err
@@ -63,10 +63,10 @@ func (h *histories) play() error {
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
-	w.rotten = &node{} // disables bit rot on all real nodes
+	w.tailRotNode = &node{} // disables bit rot on all real nodes
 	roles := w.rng.Perm(3)
 	h.copied, h.witness, h.lag = w.nodes[roles[0]], w.nodes[roles[1]], w.nodes[roles[2]]
-	for _, part := range []func() error{h.busy, h.fork, h.busy, h.meet, h.busy, h.decide, h.replace, w.settle, h.check} {
+	for _, part := range []func() error{h.busy, h.fork, h.busy, h.restartWitness, h.busy, h.awaitWitness, h.replace, w.settle, h.check} {
 		if err := part(); err != nil {
 			return err
 		}
@@ -94,7 +94,7 @@ func (h *histories) busy() error {
 		default:
 			err = w.seal(n)
 		}
-		if err = errors.Join(h.found(errors.Join(err, w.failed)), h.safe()); err != nil {
+		if err = errors.Join(h.handleDivergence(errors.Join(err, w.failed)), h.checkQuorum()); err != nil {
 			return err
 		}
 	}
@@ -111,16 +111,16 @@ func (h *histories) fork() error {
 			return err
 		}
 	}
-	if err := errors.Join(w.cutPower(h.lag), h.busy(), h.rest(), w.cutPower(h.witness), w.cutPower(h.copied)); err != nil {
+	if err := errors.Join(w.cutPower(h.lag), h.busy(), h.quiesce(), w.cutPower(h.witness), w.cutPower(h.copied)); err != nil {
 		return err
 	}
 	w.trace("restore node %d from its copy while node %d is up to date and offline", h.copied.id, h.witness.id)
 	h.copied.disk = disk.Crash()
-	w.net, w.late = nil, nil
+	w.net, w.delayed = nil, nil
 	clear(w.leaders)
 	clear(w.seen)
 	for _, c := range w.clients {
-		c.now, c.last, c.waiting = nil, nil, false
+		c.current, c.last, c.waiting = nil, nil, false
 	}
 	h.forked = w.moment()
 	err := errors.Join(w.start(h.copied), w.start(h.lag))
@@ -131,10 +131,10 @@ func (h *histories) fork() error {
 // quiesce lets the witness learn and persist the commit index, as an idle node quickly does. An entry that it stored
 // just before a power failure, without knowing that it was committed, would be indistinguishable from an uncommitted
 // one.
-func (h *histories) rest() error {
+func (h *histories) quiesce() error {
 	w := h.w
-	w.calm = true
-	defer func() { w.calm = false }()
+	w.faultsStopped = true
+	defer func() { w.faultsStopped = false }()
 	for i := range 4000 {
 		n := w.nodes[i%len(w.nodes)]
 		err := errors.Join(w.store(n), w.deliver())
@@ -152,27 +152,27 @@ func (h *histories) rest() error {
 }
 
 // restartWitness brings the witness back. Its applied entries are compared only if it stays in the group.
-func (h *histories) meet() error {
-	h.met, h.witness.applied = true, math.MaxUint64
+func (h *histories) restartWitness() error {
+	h.witnessBack, h.witness.applied = true, math.MaxUint64
 	h.w.trace("node %d is back online", h.witness.id)
-	return h.found(h.w.start(h.witness))
+	return h.handleDivergence(h.w.start(h.witness))
 }
 
 // handleDivergence absorbs the error with which the witness stops when its log has diverged, and returns any other
 // error.
-func (h *histories) found(err error) error {
+func (h *histories) handleDivergence(err error) error {
 	stopped := fmt.Sprintf("node %d stopped", h.witness.id)
-	if err == nil || !h.met || errs.As(err).Details[replica.Differs] == "" || !strings.Contains(err.Error(), stopped) {
+	if err == nil || !h.witnessBack || errs.As(err).Details[replica.Differs] == "" || !strings.Contains(err.Error(), stopped) {
 		return err
 	}
 	h.w.trace("%v", err)
 	h.split, h.witness.gone = true, true
-	return errors.Join(h.truthful(), h.w.down(h.witness))
+	return errors.Join(h.checkWitnessAcks(), h.w.down(h.witness))
 }
 
 // checkWitnessAcks checks that the witness has the entries that it acknowledged before the divergence was detected:
 // those that are committed but not stored by both other nodes.
-func (h *histories) truthful() error {
+func (h *histories) checkWitnessAcks() error {
 	leader, behind := h.copied, h.lag
 	if leader.shard.Status().Commit < behind.shard.Status().Commit {
 		leader, behind = behind, leader
@@ -201,7 +201,7 @@ func (h *histories) truthful() error {
 
 // checkQuorum checks that after a fork every committed entry is on both nodes of the new history, because the witness
 // must not be counted.
-func (h *histories) safe() error {
+func (h *histories) checkQuorum() error {
 	if !h.split {
 		return nil
 	}
@@ -216,9 +216,9 @@ func (h *histories) safe() error {
 }
 
 // awaitWitness runs until the witness has rejoined the group or stopped.
-func (h *histories) decide() error {
+func (h *histories) awaitWitness() error {
 	w := h.w
-	w.calm = true
+	w.faultsStopped = true
 	for i := range 40_000 {
 		n := w.nodes[i%len(w.nodes)]
 		err := errors.Join(w.store(n), w.deliver())
@@ -228,7 +228,7 @@ func (h *histories) decide() error {
 		if n.offer != nil && i%100 == 0 {
 			err = errors.Join(err, w.ship(n))
 		}
-		if err = errors.Join(h.found(err), h.safe()); err != nil || h.split || h.agree() {
+		if err = errors.Join(h.handleDivergence(err), h.checkQuorum()); err != nil || h.split || h.agree() {
 			return err
 		}
 	}
@@ -258,8 +258,8 @@ func (h *histories) replace() error {
 		return nil
 	}
 	h.stats.Split++
-	w.dropWish(h.witness.id)
-	return w.newcomer()
+	w.dropDesired(h.witness.id)
+	return w.addNode()
 }
 
 // check tolerates the loss of operations from before the fork, but not of any later one.
@@ -268,12 +268,12 @@ func (h *histories) check() error {
 	if !h.split {
 		return w.check()
 	}
-	facts, err := w.facts()
+	events, err := w.finalEvents()
 	if err != nil {
 		return err
 	}
-	byID := map[string][]fact{}
-	for _, f := range facts {
+	byID := map[string][]finalEvent{}
+	for _, f := range events {
 		byID[f.key+"/"+f.id] = append(byID[f.key+"/"+f.id], f)
 	}
 	w.history = slices.DeleteFunc(w.history, func(o *op) bool {
@@ -281,7 +281,7 @@ func (h *histories) check() error {
 			h.stats.After++
 			return false
 		}
-		if o.acked && o.holds(0, byID[o.key+"/"+o.ids[0]]) != nil { // an earlier attempt may be in the surviving log
+		if o.acked && o.verify(0, byID[o.key+"/"+o.ids[0]]) != nil { // an earlier attempt may be in the surviving log
 			o.acked, o.done = false, false
 		}
 		return o.read || o.conflict

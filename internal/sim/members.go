@@ -13,7 +13,7 @@ import (
 
 // desiredGroup is the desired membership, as the meta group would store it. The leader reconciles the group with it,
 // using package cluster.
-type wish struct {
+type desiredGroup struct {
 	// initial lists the group's first voters. Every replica is opened with them.
 	initial  []uint64
 	replicas []uint64
@@ -26,27 +26,27 @@ type wish struct {
 }
 
 // maxReplicas limits the size of the group.
-const mostReplicas = 5
+const maxReplicas = 5
 
 // bootstrap starts the group with one to three voters. The other nodes are added later.
-func (w *world) found() {
+func (w *world) bootstrap() {
 	for i := range 1 + w.rng.IntN(w.cfg.Nodes) {
-		w.wish.initial = append(w.wish.initial, uint64(i+1))
+		w.desired.initial = append(w.desired.initial, uint64(i+1))
 	}
 	for i := range w.cfg.Nodes {
-		w.wish.replicas = append(w.wish.replicas, uint64(i+1))
+		w.desired.replicas = append(w.desired.replicas, uint64(i+1))
 	}
-	w.wish.unfit = map[uint64]bool{}
+	w.desired.unfit = map[uint64]bool{}
 }
 
 // manageMembership performs one membership action: usually a leader's reconciliation, and sometimes an operator's
 // change.
-func (w *world) govern(n *node) error {
+func (w *world) manageMembership(n *node) error {
 	switch x := w.rng.IntN(100); {
 	case x < 40:
-		n.look()
+		n.observe()
 	case x < 80:
-		return w.tend(n)
+		return w.reconcile(n)
 	case x < 83:
 		return w.add()
 	case x < 86:
@@ -54,15 +54,15 @@ func (w *world) govern(n *node) error {
 	case x < 93:
 		return w.lose(n)
 	case x < 96:
-		w.wish.leader = w.wish.replicas[w.rng.IntN(len(w.wish.replicas))]
+		w.desired.leader = w.desired.replicas[w.rng.IntN(len(w.desired.replicas))]
 	default:
-		w.wish.unfit[n.id] = !w.wish.unfit[n.id]
+		w.desired.unfit[n.id] = !w.desired.unfit[n.id]
 	}
 	return nil
 }
 
 // observe saves the node's view of the group. The node may act on it later, when it is outdated.
-func (n *node) look() {
+func (n *node) observe() {
 	n.view = cluster.Group{}
 	if n.shard != nil {
 		n.view = cluster.Group{Self: n.id, Due: n.shard.Status().Commit, Members: n.shard.Members()}
@@ -70,13 +70,13 @@ func (n *node) look() {
 }
 
 // reconcile performs a leader's next membership step, based on its saved view.
-func (w *world) tend(n *node) error {
+func (w *world) reconcile(n *node) error {
 	if n.shard == nil || len(n.view.Members) == 0 {
 		return nil
 	}
-	step := n.view.Next(w.wish.replicas, len(w.wish.replicas))
+	step := n.view.Next(w.desired.replicas, len(w.desired.replicas))
 	if step.Transfer == 0 && len(step.Changes) == 0 {
-		step.Transfer = n.view.Leader(w.wish.leader, w.wish.unfit, w.wish.unfit[n.id])
+		step.Transfer = n.view.Leader(w.desired.leader, w.desired.unfit, w.desired.unfit[n.id])
 	}
 	n.view = cluster.Group{}
 	if len(step.Changes) > 0 {
@@ -97,15 +97,15 @@ func (w *world) tend(n *node) error {
 
 // add adds a node with an empty directory and a new ID.
 func (w *world) add() error {
-	if len(w.wish.replicas) >= mostReplicas || len(w.nodes) >= 9 {
+	if len(w.desired.replicas) >= maxReplicas || len(w.nodes) >= 9 {
 		return nil
 	}
-	return w.newcomer()
+	return w.addNode()
 }
 
-func (w *world) newcomer() error {
+func (w *world) addNode() error {
 	n := w.newNode()
-	w.wish.replicas = append(w.wish.replicas, n.id)
+	w.desired.replicas = append(w.desired.replicas, n.id)
 	w.trace("add node %d", n.id)
 	return w.start(n)
 }
@@ -113,22 +113,22 @@ func (w *world) newcomer() error {
 // remove removes a node as an operator would through the leader. It does nothing if the other voters would have no
 // quorum.
 func (w *world) remove(leader *node) {
-	if len(w.wish.replicas) < 2 || w.wish.lost != nil {
+	if len(w.desired.replicas) < 2 || w.desired.lost != nil {
 		return
 	}
-	id := w.wish.replicas[w.rng.IntN(len(w.wish.replicas))]
+	id := w.desired.replicas[w.rng.IntN(len(w.desired.replicas))]
 	if leader.shard == nil || leader.shard.Status().Role != replica.Leader || !w.canSpare(leader, id) {
 		return
 	}
 	w.trace("remove node %d", id)
-	w.dropWish(id)
+	w.dropDesired(id)
 	w.stats.Removed++
 }
 
-func (w *world) dropWish(id uint64) {
-	w.wish.replicas = slices.DeleteFunc(w.wish.replicas, func(r uint64) bool { return r == id })
-	if w.wish.leader == id {
-		w.wish.leader = 0
+func (w *world) dropDesired(id uint64) {
+	w.desired.replicas = slices.DeleteFunc(w.desired.replicas, func(r uint64) bool { return r == id })
+	if w.desired.leader == id {
+		w.desired.leader = 0
 	}
 }
 
@@ -148,30 +148,30 @@ func (w *world) canSpare(n *node, id uint64) bool {
 
 // lose permanently deletes a node's directory while the group is healthy. The machine rejoins as a new, empty replica.
 func (w *world) lose(leader *node) error {
-	if leader.shard == nil || w.wish.lost != nil || len(w.wish.replicas) < 3 || !w.allWell(leader) {
+	if leader.shard == nil || w.desired.lost != nil || len(w.desired.replicas) < 3 || !w.healthy(leader) {
 		return nil
 	}
-	n := w.nodes[w.wish.replicas[w.rng.IntN(len(w.wish.replicas))]-1]
+	n := w.nodes[w.desired.replicas[w.rng.IntN(len(w.desired.replicas))]-1]
 	w.trace("lose node %d", n.id)
-	n.gone, w.wish.lost = true, n
+	n.gone, w.desired.lost = true, n
 	w.stats.Lost++
 	if err := w.down(n); err != nil {
 		return err
 	}
-	w.dropWish(n.id)
-	return w.newcomer()
+	w.dropDesired(n.id)
+	return w.addNode()
 }
 
 // healthy reports whether every replica is a member, is up and has no doubt, and no change is in progress.
-func (w *world) allWell(leader *node) bool {
+func (w *world) healthy(leader *node) bool {
 	conf := leader.shard.Conf()
 	members := leader.shard.Members()
-	if len(members) != len(w.wish.replicas) || len(conf.VotersOutgoing) > 0 || len(conf.Voters) < 3 {
+	if len(members) != len(w.desired.replicas) || len(conf.VotersOutgoing) > 0 || len(conf.Voters) < 3 {
 		return false
 	}
 	for _, m := range members {
 		n := w.nodes[m.ID-1]
-		if n.shard == nil || !slices.Contains(w.wish.replicas, m.ID) {
+		if n.shard == nil || !slices.Contains(w.desired.replicas, m.ID) {
 			return false
 		}
 		if _, doubt := n.shard.Stored(); doubt {
@@ -186,31 +186,31 @@ func (w *world) allWell(leader *node) bool {
 
 // faultsSuspended reports whether fault injection is off: either the fault phase is over, or a node was lost and not
 // all others have removed it yet.
-func (w *world) careful() bool {
-	if w.calm || w.wish.lost == nil {
-		return w.calm
+func (w *world) faultsSuspended() bool {
+	if w.faultsStopped || w.desired.lost == nil {
+		return w.faultsStopped
 	}
-	for _, id := range w.wish.replicas {
+	for _, id := range w.desired.replicas {
 		n := w.nodes[id-1]
 		if n.shard == nil {
 			return true
 		}
 		conf := n.shard.Conf()
-		if slices.Contains(conf.Voters, w.wish.lost.id) || slices.Contains(conf.VotersOutgoing, w.wish.lost.id) || slices.Contains(conf.Learners, w.wish.lost.id) {
+		if slices.Contains(conf.Voters, w.desired.lost.id) || slices.Contains(conf.VotersOutgoing, w.desired.lost.id) || slices.Contains(conf.Learners, w.desired.lost.id) {
 			return true
 		}
 	}
-	w.wish.lost = nil
+	w.desired.lost = nil
 	return false
 }
 
 // canTolerateLoss reports whether the group can survive the loss of n's acknowledged entries, which requires that
 // another voter in the newest configuration has stored all known committed entries.
-func (w *world) spared(n *node) bool {
+func (w *world) canTolerateLoss(n *node) bool {
 	if !w.cfg.Members {
 		return true
 	}
-	if w.careful() {
+	if w.faultsSuspended() {
 		return false
 	}
 	committed := uint64(0)
@@ -247,33 +247,33 @@ func (w *world) newestConf() (newest replica.Conf) {
 }
 
 // reconciled reports whether the group has its desired membership.
-func (w *world) arranged() bool {
-	for _, n := range w.kept() {
+func (w *world) reconciled() bool {
+	for _, n := range w.finalNodes() {
 		if n.shard.Status().Role != replica.Leader {
 			continue
 		}
-		n.look()
+		n.observe()
 		conf := n.shard.Conf()
-		step := n.view.Next(w.wish.replicas, math.MaxInt)
-		return len(step.Changes) == 0 && step.Transfer == 0 && len(n.view.Members) == len(w.wish.replicas) && len(conf.VotersOutgoing) == 0
+		step := n.view.Next(w.desired.replicas, math.MaxInt)
+		return len(step.Changes) == 0 && step.Transfer == 0 && len(n.view.Members) == len(w.desired.replicas) && len(conf.VotersOutgoing) == 0
 	}
 	return false
 }
 
 // finalNodes returns the nodes that the group must have at the end.
-func (w *world) kept() []*node {
+func (w *world) finalNodes() []*node {
 	if !w.cfg.Members {
 		return w.nodes
 	}
 	var ns []*node
-	for _, id := range w.wish.replicas {
+	for _, id := range w.desired.replicas {
 		ns = append(ns, w.nodes[id-1])
 	}
 	return ns
 }
 
 // checkSingleLeader checks that no term has two leaders.
-func (w *world) oneLeader(n *node) error {
+func (w *world) checkSingleLeader(n *node) error {
 	s := n.shard.Status()
 	if s.Role != replica.Leader {
 		return nil

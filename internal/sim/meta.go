@@ -20,41 +20,41 @@ type MetaStats struct {
 }
 
 // metaWorld is the state of one meta group run.
-type council struct {
-	cfg     Config
-	rng     *mrand.Rand
-	seats   []*seat
-	net     []*pb.Message
-	asks    []*ask // forwarded updates and their responses
-	cut     map[[2]uint64]bool
-	clerks  []*clerk
-	history []*move
-	seen    map[uint64]replica.Entry
-	states  map[uint64]string // the state that was first seen at each index
-	leaders map[uint64]uint64
-	moment  int64
-	calm    bool
-	stats   MetaStats
+type metaWorld struct {
+	cfg           Config
+	rng           *mrand.Rand
+	nodes         []*metaNode
+	net           []*pb.Message
+	calls         []*forwardedCall // forwarded updates and their responses
+	cut           map[[2]uint64]bool
+	clients       []*metaClient
+	history       []*cursorUpdate
+	seen          map[uint64]replica.Entry
+	states        map[uint64]string // the state that was first seen at each index
+	leaders       map[uint64]uint64
+	moment        int64
+	faultsStopped bool
+	stats         MetaStats
 }
 
 // RunMeta runs one seed of the meta group simulation. The error describes the violated invariant.
 func RunMeta(cfg Config) (stats MetaStats, err error) {
-	c := &council{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 11)), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, states: map[uint64]string{}, leaders: map[uint64]uint64{}}
+	c := &metaWorld{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 11)), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, states: map[uint64]string{}, leaders: map[uint64]uint64{}}
 	defer seeded(cfg.Seed)()
-	err = played(cfg, c.play, c.trace, c.describe)
+	err = runTraced(cfg, c.run, c.trace, c.describe)
 	return c.stats, err
 }
 
-func (c *council) play() error {
+func (c *metaWorld) run() error {
 	for i := range c.cfg.Nodes {
-		s := &seat{id: uint64(i + 1), disk: crashfs.New(c.rng.Uint64())}
-		c.seats = append(c.seats, s)
+		s := &metaNode{id: uint64(i + 1), disk: crashfs.New(c.rng.Uint64())}
+		c.nodes = append(c.nodes, s)
 		if err := c.start(s); err != nil {
 			return err
 		}
 	}
 	for i := range 4 {
-		c.clerks = append(c.clerks, &clerk{c: c, number: i})
+		c.clients = append(c.clients, &metaClient{c: c, number: i})
 	}
 	for range c.cfg.Steps {
 		if err := c.act(); err != nil {
@@ -68,9 +68,9 @@ func (c *council) play() error {
 }
 
 // act performs one random action.
-func (c *council) act() error {
-	s := c.seats[c.rng.IntN(len(c.seats))]
-	if s.doomed && s.meta != nil && c.rng.IntN(100) == 0 {
+func (c *metaWorld) act() error {
+	s := c.nodes[c.rng.IntN(len(c.nodes))]
+	if s.powerCutPending && s.meta != nil && c.rng.IntN(100) == 0 {
 		return c.end(s, true)
 	}
 	switch x := c.rng.IntN(1000); {
@@ -81,9 +81,9 @@ func (c *council) act() error {
 	case x < 710:
 		return c.tick(s)
 	case x < 830:
-		return c.clerks[c.rng.IntN(len(c.clerks))].act()
+		return c.clients[c.rng.IntN(len(c.clients))].act()
 	case x < 960:
-		return c.carry()
+		return c.advanceCall()
 	case x < 970:
 		return c.mark(s)
 	case x < 978:
@@ -100,51 +100,51 @@ func (c *council) act() error {
 	return nil
 }
 
-func (c *council) trace(format string, args ...any) {
+func (c *metaWorld) trace(format string, args ...any) {
 	if c.cfg.Trace != nil {
 		fmt.Fprintf(c.cfg.Trace, format+"\n", args...)
 	}
 }
 
 // settle stops all faults and runs until the group has converged.
-func (c *council) settle() error {
+func (c *metaWorld) settle() error {
 	c.trace("settle")
-	c.calm = true
+	c.faultsStopped = true
 	clear(c.cut)
-	for _, s := range c.seats {
+	for _, s := range c.nodes {
 		if err := c.restart(s); err != nil {
 			return err
 		}
 	}
 	for i := range 40_000 {
-		s := c.seats[i%len(c.seats)]
-		err := errors.Join(c.store(s), c.deliver(), c.carry())
+		s := c.nodes[i%len(c.nodes)]
+		err := errors.Join(c.store(s), c.deliver(), c.advanceCall())
 		if i%20 == 0 {
-			err = errors.Join(err, c.tick(c.seats[i/20%len(c.seats)]))
+			err = errors.Join(err, c.tick(c.nodes[i/20%len(c.nodes)]))
 		}
-		for _, k := range c.clerks {
-			if i%50 == 0 && k.now != nil {
+		for _, k := range c.clients {
+			if i%50 == 0 && k.current != nil {
 				err = errors.Join(err, k.act())
 			}
 		}
 		if err != nil {
 			return err
 		}
-		if i%100 == 99 && c.rested() {
+		if i%100 == 99 && c.hasConverged() {
 			return nil
 		}
 	}
 	return errs.New(errs.Internal, "the group did not converge")
 }
 
-func (c *council) rested() bool {
-	for _, k := range c.clerks {
-		if k.now != nil {
+func (c *metaWorld) hasConverged() bool {
+	for _, k := range c.clients {
+		if k.current != nil {
 			return false
 		}
 	}
-	first := c.seats[0].meta.Status()
-	for _, s := range c.seats {
+	first := c.nodes[0].meta.Status()
+	for _, s := range c.nodes {
 		st := s.meta.Status()
 		if st.Leader == 0 || st.Applied != first.Applied || st.Applied != st.Last {
 			return false

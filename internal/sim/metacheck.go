@@ -26,7 +26,7 @@ type written struct {
 // effects replays the committed commands independently of package meta and reports, for each update, whether it took
 // effect. No update may occur twice. whole is false if some entries were applied and trimmed in one step, before they
 // could be observed.
-func (c *council) effects() (effects map[string]bool, whole bool, err error) {
+func (c *metaWorld) effects() (effects map[string]bool, whole bool, err error) {
 	at := map[string]string{}
 	effects = map[string]bool{}
 	next := uint64(1)
@@ -61,7 +61,7 @@ func (c *council) effects() (effects map[string]bool, whole bool, err error) {
 
 // linearizable uses porcupine to check each cursor's history. An acknowledged update must have happened once, a
 // conflict must have been real, and an update with an unknown outcome happened once or never, according to the log.
-func (c *council) linearizable() error {
+func (c *metaWorld) linearizable() error {
 	effects, whole, err := c.effects()
 	if err != nil || !whole {
 		return err
@@ -72,8 +72,8 @@ func (c *council) linearizable() error {
 		for _, m := range c.history {
 			happened, proposed := effects[m.position]
 			switch {
-			case m.acked && !happened || m.conflict && (happened || !proposed) || m.nothing && proposed:
-				return fmt.Errorf("log state of %s by clerk %d: proposed %v, applied %v", m, m.clerk, proposed, happened)
+			case m.acked && !happened || m.conflict && (happened || !proposed) || m.notProposed && proposed:
+				return fmt.Errorf("log state of %s by clerk %d: proposed %v, applied %v", m, m.client, proposed, happened)
 			case m.cursor != name || !m.conflict && !happened:
 				continue
 			}
@@ -81,13 +81,13 @@ func (c *council) linearizable() error {
 			if !m.acked && !m.conflict {
 				end = math.MaxInt64
 			}
-			ops = append(ops, porcupine.Operation{ClientId: m.clerk, Input: *m, Call: m.invoked, Return: end})
+			ops = append(ops, porcupine.Operation{ClientId: m.client, Input: *m, Call: m.invoked, Return: end})
 		}
 		if r := porcupine.CheckOperationsTimeout(cursorModel, ops, 20*time.Second); r != porcupine.Ok {
 			var b strings.Builder
 			for _, o := range ops {
-				m := o.Input.(move)
-				fmt.Fprintf(&b, "  clerk %d [%d,%d]: %s\n", m.clerk, o.Call, o.Return, &m)
+				m := o.Input.(cursorUpdate)
+				fmt.Fprintf(&b, "  clerk %d [%d,%d]: %s\n", m.client, o.Call, o.Return, &m)
 			}
 			return fmt.Errorf("cursor %d is not linearizable (%v):\n%s", name, r, &b)
 		}
@@ -99,7 +99,7 @@ func (c *council) linearizable() error {
 var cursorModel = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
-		at, m := state.(string), input.(move)
+		at, m := state.(string), input.(cursorUpdate)
 		met := m.expect == nil || *m.expect == at
 		if m.conflict {
 			return !met && m.actual == at, at

@@ -7,18 +7,18 @@ import (
 )
 
 // delayedMessage is a message that is held back, possibly past a restart of its recipient.
-type late struct {
+type delayedMessage struct {
 	m     *pb.Message
 	until int // the step at which it is released
 }
 
 // maxDelaySteps limits the delay of a message.
-const mostLate = 3000
+const maxDelaySteps = 3000
 
 // releaseDelayed moves the delayed messages that are due to the front of the network queue.
-func (w *world) arrive() {
-	w.late = slices.DeleteFunc(w.late, func(l late) bool {
-		due := w.calm || w.step >= l.until
+func (w *world) releaseDelayed() {
+	w.delayed = slices.DeleteFunc(w.delayed, func(l delayedMessage) bool {
+		due := w.faultsStopped || w.step >= l.until
 		if due {
 			w.net = slices.Insert(w.net, 0, l.m)
 		}
@@ -28,26 +28,26 @@ func (w *world) arrive() {
 
 // deliver delivers a random message. It may instead lose, duplicate or delay it.
 func (w *world) deliver() error {
-	w.arrive()
+	w.releaseDelayed()
 	if len(w.net) == 0 {
 		return nil
 	}
 	i := w.rng.IntN(min(len(w.net), 8))
 	m := w.net[i]
-	luck := 100
-	if !w.calm {
-		luck = w.rng.IntN(100)
+	roll := 100
+	if !w.faultsStopped {
+		roll = w.rng.IntN(100)
 	}
-	if luck >= 4 {
+	if roll >= 4 {
 		// Otherwise the message stays queued and is delivered again.
 		w.net = slices.Delete(w.net, i, i+1)
 	}
 	// late ReadIndex responses are the most dangerous
-	if luck >= 8 && luck < 11 || luck < 50 && m.GetType() == pb.MsgReadIndexResp {
-		w.late = append(w.late, late{m, w.step + w.rng.IntN(mostLate)})
+	if roll >= 8 && roll < 11 || roll < 50 && m.GetType() == pb.MsgReadIndexResp {
+		w.delayed = append(w.delayed, delayedMessage{m, w.step + w.rng.IntN(maxDelaySteps)})
 		return nil
 	}
-	if luck < 8 && luck >= 4 || w.cut[[2]uint64{m.GetFrom(), m.GetTo()}] {
+	if roll < 8 && roll >= 4 || w.cut[[2]uint64{m.GetFrom(), m.GetTo()}] {
 		return nil
 	}
 	to := w.nodes[m.GetTo()-1]

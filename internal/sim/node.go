@@ -20,20 +20,20 @@ import (
 
 // node is one member of the group. Only its disk survives a crash.
 type node struct {
-	id      uint64
-	disk    *crashfs.FS
-	faults  *faultfs.FS    // wraps disk, to fail in the middle of a write
-	shard   *shard.Stepped // nil while the node is down
-	pending []*replica.Write
-	skew    time.Duration
-	index   *index.Index
-	applied uint64
-	offer   *shard.Manifest // a leader's snapshot offer, while the node is far behind
-	asleep  int             // the step until which it stays down
-	doomed  int             // the step at which it loses power; 0 if none
-	gone    bool            // its directory was lost
-	view    cluster.Group   // its last view of the group
-	knows   uint64          // the newest schema version that it knows
+	id            uint64
+	disk          *crashfs.FS
+	faults        *faultfs.FS    // wraps disk, to fail in the middle of a write
+	shard         *shard.Stepped // nil while the node is down
+	pending       []*replica.Write
+	skew          time.Duration
+	index         *index.Index
+	applied       uint64
+	offer         *shard.Manifest // a leader's snapshot offer, while the node is far behind
+	downUntil     int             // the step until which it stays down
+	powerCutStep  int             // the step at which it loses power; 0 if none
+	gone          bool            // its directory was lost
+	view          cluster.Group   // its last view of the group
+	schemaVersion uint64          // the newest schema version that it knows
 }
 
 // simLimits returns small limits, so that a short run fills segments and outlasts the deduplication window.
@@ -50,7 +50,7 @@ func (w *world) start(n *node) error {
 		if err == nil {
 			break
 		}
-		opens, err := w.mend(n, err)
+		opens, err := w.repair(n, err)
 		if err != nil {
 			return fmt.Errorf("cannot open node %d: %w", n.id, err)
 		}
@@ -82,7 +82,7 @@ func (w *world) open(n *node) error {
 		_ = ix.Close()
 		return err
 	}
-	n.index, n.shard, n.knows = ix, s, 0
+	n.index, n.shard, n.schemaVersion = ix, s, 0
 	return nil
 }
 
@@ -93,7 +93,7 @@ func (w *world) config(n *node) shard.Config {
 		Behind: 1 + int(w.cfg.Seed%3), Salvage: true, NewHistory: w.rng.Uint64, Salt: w.rng.Uint64, Logger: slog.New(slog.NewTextHandler(traceWriter{w, n.id}, &slog.HandlerOptions{ReplaceAttr: withoutTime})),
 	}
 	if w.cfg.Schemas {
-		c.Check = w.holdAgainst(n)
+		c.Check = w.schemaCheck(n)
 	}
 	return c
 }
@@ -130,7 +130,7 @@ func (w *world) advance(n *node) error {
 	}
 	n.pending = append(n.pending, writes...)
 	w.net = append(w.net, messages...)
-	return errors.Join(w.oneLeader(n), w.watch(n))
+	return errors.Join(w.checkSingleLeader(n), w.watch(n))
 }
 
 // watch compares each newly applied entry with the one previously applied at that index, because committed entries must
@@ -142,13 +142,13 @@ func (w *world) watch(n *node) error {
 	}
 	from := n.applied + 1
 	if w.cfg.Removals {
-		if from = max(from, n.plain()); from > s.Applied {
+		if from = max(from, n.firstIntactEntry()); from > s.Applied {
 			return nil
 		}
 	}
 	es, err := n.shard.Entries(from, s.Applied+1)
 	if err != nil {
-		return w.met(n, err)
+		return w.handleCorruption(n, err)
 	}
 	for _, e := range es {
 		if was, ok := w.seen[e.Index]; ok && (was.Term != e.Term || string(was.Data) != string(e.Data)) {
@@ -207,7 +207,7 @@ func (w *world) seal(n *node) error {
 }
 
 func (w *world) restart(n *node) error {
-	if n.shard != nil || n.gone || w.step < n.asleep && !w.calm {
+	if n.shard != nil || n.gone || w.step < n.downUntil && !w.faultsStopped {
 		return nil
 	}
 	w.trace("restart node %d", n.id)

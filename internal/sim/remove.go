@@ -55,12 +55,12 @@ func (w *world) upTo(last uint64) (r removals, err error) {
 		for walk := seglog.WalkRecords(e.Data); walk.Next(); {
 			switch event.Kind(walk.Kind()).Base() {
 			case event.KindRemoval:
-				said, err := event.DecodeRemoval(walk.Payload())
+				removal, err := event.DecodeRemoval(walk.Payload())
 				if err != nil {
 					return r, err
 				}
-				r.first, r.front = said.Entry, said.Offset
-				for _, l := range said.Lists {
+				r.first, r.front = removal.Entry, removal.Offset
+				for _, l := range removal.Lists {
 					r.lists[l.Segment], r.listed[l.Segment] = l, i
 				}
 			case event.KindEvent:
@@ -94,47 +94,47 @@ func (w *world) prune(n *node) error {
 		return nil
 	}
 	if n.shard.Status().Role == replica.Leader && n.shard.Status().Serving && w.rng.IntN(2) == 0 {
-		return w.order(n)
+		return w.proposeRemoval(n)
 	}
 	return w.compact(n)
 }
 
 // minRemovalAge is the age after which no abandoned client call for an event can still be in flight. Removing an event
 // also forgets its ID.
-const forgotten = 10 * time.Second
+const minRemovalAge = 10 * time.Second
 
 // proposeRemoval makes a leader remove events that no client is about to retry.
-func (w *world) order(n *node) error {
+func (w *world) proposeRemoval(n *node) error {
 	r, err := w.upTo(n.applied)
 	if err != nil || len(r.events) == 0 {
 		return err
 	}
 	last := r.events[len(r.events)-1].offset
-	old := func(e logged) bool { return w.now.Sub(e.recorded) > forgotten && !w.repeats(e.id) }
+	old := func(e logged) bool { return w.now.Sub(e.recorded) > minRemovalAge && !w.mayRetry(e.id) }
 	segs := n.shard.Segments()
-	said := event.Removal{}
+	removal := event.Removal{}
 	if s := segs[w.rng.IntN(len(segs))]; w.rng.IntN(4) == 0 {
-		if !r.beginning(s.First, old, &said) {
+		if !r.trimBefore(s.First, old, &removal) {
 			return nil
 		}
-	} else if list, ok := w.some(&r, s, old); ok {
-		said.Lists = []event.List{list}
+	} else if list, ok := w.pickEvents(&r, s, old); ok {
+		removal.Lists = []event.List{list}
 	} else {
 		return nil
 	}
-	w.trace("node %d removes events before entry %d and from %d segments", n.id, said.Entry, len(said.Lists))
+	w.trace("node %d removes events before entry %d and from %d segments", n.id, removal.Entry, len(removal.Lists))
 	n.shard.Remove(w.rng.IntN(3) == 0, func(next *event.Removal) error {
-		for _, l := range said.Lists {
+		for _, l := range removal.Lists {
 			i := slices.IndexFunc(next.Listed, func(o event.Listed) bool { return o.Segment == l.Segment })
 			if i >= 0 && next.Listed[i].Removal != r.listed[l.Segment] {
 				return errors.New("a concurrent removal finished first")
 			}
 		}
-		if said.Entry > next.Entry {
-			next.Entry, next.Offset = said.Entry, said.Offset
+		if removal.Entry > next.Entry {
+			next.Entry, next.Offset = removal.Entry, removal.Offset
 		}
 		next.Losses = []event.Loss{{Topic: topic, Offset: last}}
-		next.Lists = said.Lists
+		next.Lists = removal.Lists
 		return nil
 	}, func(err error) {
 		if err == nil {
@@ -145,26 +145,26 @@ func (w *world) order(n *node) error {
 }
 
 // mayRetry reports whether a client may still retry the append of an event ID.
-func (w *world) repeats(id string) bool {
-	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.now != nil && slices.Contains(c.now.ids, id) })
+func (w *world) mayRetry(id string) bool {
+	return slices.ContainsFunc(w.clients, func(c *client) bool { return c.current != nil && slices.Contains(c.current.ids, id) })
 }
 
 // trimBefore fills in a removal of the segments before entry. It returns false unless every stream has a later event.
-func (r *removals) beginning(entry uint64, old func(logged) bool, said *event.Removal) bool {
+func (r *removals) trimBefore(entry uint64, old func(logged) bool, removal *event.Removal) bool {
 	for _, e := range r.events {
 		if e.entry >= entry {
-			said.Entry, said.Offset = entry, e.offset
+			removal.Entry, removal.Offset = entry, e.offset
 			break
 		}
 		if !old(e) {
 			return false
 		}
 	}
-	if said.Offset <= r.front || said.Entry <= r.first {
+	if removal.Offset <= r.front || removal.Entry <= r.first {
 		return false
 	}
 	for _, head := range r.heads {
-		if head < said.Offset {
+		if head < removal.Offset {
 			return false
 		}
 	}
@@ -173,18 +173,18 @@ func (r *removals) beginning(entry uint64, old func(logged) bool, said *event.Re
 
 // pickEvents selects random events in a segment that are not the newest of their streams, and adds the segment's
 // earlier removals.
-func (w *world) some(r *removals, s seglog.Segment, old func(logged) bool) (event.List, bool) {
-	var drawn []uint64
+func (w *world) pickEvents(r *removals, s seglog.Segment, old func(logged) bool) (event.List, bool) {
+	var picked []uint64
 	for _, e := range r.events {
 		if e.entry >= s.First && (s.Last == 0 || e.entry <= s.Last) && old(e) && r.heads[e.key] != e.offset && w.rng.IntN(3) > 0 {
-			drawn = append(drawn, e.offset)
+			picked = append(picked, e.offset)
 		}
 	}
-	if len(drawn) == 0 || s.First < r.first {
+	if len(picked) == 0 || s.First < r.first {
 		return event.List{}, false
 	}
-	list := event.List{Segment: s.First, Gone: event.NewOffsets(drawn[0], drawn[len(drawn)-1])}
-	for _, offset := range drawn {
+	list := event.List{Segment: s.First, Gone: event.NewOffsets(picked[0], picked[len(picked)-1])}
+	for _, offset := range picked {
 		list.Gone.Add(offset)
 	}
 	before := r.lists[s.First]
@@ -197,7 +197,7 @@ func (w *world) compact(n *node) error {
 	if !n.shard.Due() {
 		return nil
 	}
-	crash := !w.careful() && w.rng.IntN(6) == 0
+	crash := !w.faultsSuspended() && w.rng.IntN(6) == 0
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(25))
 	}
@@ -206,16 +206,16 @@ func (w *world) compact(n *node) error {
 		err = n.shard.Free()
 	}
 	if crash {
-		return w.end(n)
+		return w.killOrCutPower(n)
 	}
 	if did {
 		w.stats.Compacted++
 	}
-	return w.met(n, err)
+	return w.handleCorruption(n, err)
 }
 
 // firstIntactEntry returns the entry from which a node's log is neither trimmed nor compacted.
-func (n *node) plain() uint64 {
+func (n *node) firstIntactEntry() uint64 {
 	segs := n.shard.Segments()
 	first := segs[0].First
 	for _, s := range segs {
@@ -228,11 +228,11 @@ func (n *node) plain() uint64 {
 
 // checkRemovals checks the files and indexes of all nodes against the removals.
 func (w *world) checkRemovals() error {
-	r, err := w.upTo(w.kept()[0].shard.Status().Applied)
+	r, err := w.upTo(w.finalNodes()[0].shard.Status().Applied)
 	if err != nil {
 		return err
 	}
-	for _, n := range w.kept() {
+	for _, n := range w.finalNodes() {
 		for did := true; did; {
 			if did, err = n.shard.Compact(); err != nil {
 				return fmt.Errorf("node %d: compact: %w", n.id, err)
@@ -241,10 +241,10 @@ func (w *world) checkRemovals() error {
 		if err := n.shard.Free(); err != nil {
 			return fmt.Errorf("node %d: free: %w", n.id, err)
 		}
-		if err := w.filesOf(n, &r); err != nil {
+		if err := w.checkFiles(n, &r); err != nil {
 			return fmt.Errorf("node %d: %w", n.id, err)
 		}
-		if err := w.indexOf(n, &r); err != nil {
+		if err := w.checkIndex(n, &r); err != nil {
 			return fmt.Errorf("node %d: %w", n.id, err)
 		}
 	}
@@ -252,7 +252,7 @@ func (w *world) checkRemovals() error {
 }
 
 // checkFiles compares a node's log with the committed entries minus the removed events.
-func (w *world) filesOf(n *node, r *removals) error {
+func (w *world) checkFiles(n *node, r *removals) error {
 	sealed := uint64(0)
 	for _, s := range n.shard.Segments() {
 		if s.Sealed {
@@ -279,7 +279,7 @@ func (w *world) filesOf(n *node, r *removals) error {
 			if s.Generation == 0 && !bytes.Equal(was.Data, e.Data) {
 				return fmt.Errorf("entry %d differs from the committed entry", e.Index)
 			}
-			if err := r.leaves(e, s.Generation == due && due > 0); err != nil {
+			if err := r.checkEntry(e, s.Generation == due && due > 0); err != nil {
 				return err
 			}
 		}
@@ -288,7 +288,7 @@ func (w *world) filesOf(n *node, r *removals) error {
 }
 
 // checkEntry checks that an entry has all its retained events and, in a compacted segment, no others.
-func (r *removals) leaves(e replica.Entry, compacted bool) error {
+func (r *removals) checkEntry(e replica.Entry, compacted bool) error {
 	has := map[uint64]bool{}
 	if e.Type == seglog.TypeRecords {
 		for walk := seglog.WalkRecords(e.Data); walk.Next(); {
@@ -314,7 +314,7 @@ func (r *removals) leaves(e replica.Entry, compacted bool) error {
 }
 
 // checkIndex compares the events that a node returns to readers with the retained events.
-func (w *world) indexOf(n *node, r *removals) error {
+func (w *world) checkIndex(n *node, r *removals) error {
 	want := map[string][]logged{}
 	for _, e := range r.events {
 		if r.gone(e.offset) != n.shard.Gone(e.offset) && !r.gone(e.offset) {
@@ -356,7 +356,7 @@ func (w *world) indexOf(n *node, r *removals) error {
 func (w *world) sameGenerations() error {
 	type name struct{ first, generation uint64 }
 	seen := map[name][32]byte{}
-	for _, n := range w.kept() {
+	for _, n := range w.finalNodes() {
 		for _, p := range n.shard.Pieces() {
 			at := name{p.First, p.Generation}
 			if was, known := seen[at]; known && was != p.Digest {

@@ -15,7 +15,7 @@ import (
 // rotSealed flips a bit in a sealed segment. The corruption must be detected, never served, and repaired from another
 // node. Only one node per run is affected, so that the data is intact elsewhere.
 func (w *world) rotSealed(n *node) error {
-	if w.cfg.Nodes < 3 || w.cfg.Members || n.shard == nil || w.bitten != nil && w.bitten != n {
+	if w.cfg.Nodes < 3 || w.cfg.Members || n.shard == nil || w.sealedRotNode != nil && w.sealedRotNode != n {
 		return nil
 	}
 	var sealed []seglog.Segment
@@ -30,7 +30,7 @@ func (w *world) rotSealed(n *node) error {
 	s := sealed[w.rng.IntN(len(sealed))]
 	at := w.rng.Int64N(s.Bytes)
 	w.trace("corrupt node %d: %s at %d", n.id, s.Name, at)
-	w.bitten = n
+	w.sealedRotNode = n
 	w.stats.Bitten++
 	return n.disk.Flip(filepath.Join("data", s.Name), at)
 }
@@ -93,7 +93,7 @@ func (w *world) scrubbing(n *node) shard.Scrubbing {
 		Damaged: func(err error) {
 			w.trace("node %d: %v", n.id, err)
 			// with removals, a node must catch up before it can use compacted segments
-			if w.rests || w.calm && !w.cfg.Removals {
+			if w.converged || w.faultsStopped && !w.cfg.Removals {
 				w.failed = errors.Join(w.failed, fmt.Errorf("node %d: corruption remains: %w", n.id, err))
 			}
 		},
@@ -105,23 +105,23 @@ func (w *world) scrub(n *node) error {
 	if n.shard == nil {
 		return nil
 	}
-	crash := !w.careful() && w.rng.IntN(10) == 0
+	crash := !w.faultsSuspended() && w.rng.IntN(10) == 0
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(20))
 	}
 	shard.NewScrubber(w.scrubbing(n), n.shard).Round(context.Background())
 	if crash {
-		return w.end(n)
+		return w.killOrCutPower(n)
 	}
 	return nil
 }
 
 // handleCorruption scrubs the node if err is an expected corruption error, and returns any other error.
-func (w *world) met(n *node, err error) error {
+func (w *world) handleCorruption(n *node, err error) error {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return err
 	}
-	if n != w.bitten {
+	if n != w.sealedRotNode {
 		return fmt.Errorf("node %d reported corruption in intact data: %w", n.id, err)
 	}
 	w.stats.Met++
@@ -130,24 +130,24 @@ func (w *world) met(n *node, err error) error {
 
 // repair tries to repair a directory that does not open. The node stays down if no peer with its segments is reachable,
 // or if the power fails.
-func (w *world) mend(n *node, cause error) (opens bool, err error) {
-	if n != w.bitten || errs.CodeOf(cause) != errs.Corrupt {
+func (w *world) repair(n *node, cause error) (opens bool, err error) {
+	if n != w.sealedRotNode || errs.CodeOf(cause) != errs.Corrupt {
 		return false, cause
 	}
-	crash := w.cfg.Removals && !w.careful() && w.rng.IntN(4) == 0
+	crash := w.cfg.Removals && !w.faultsSuspended() && w.rng.IntN(4) == 0
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(80))
 	}
-	mended, err := shard.Mend(context.Background(), w.config(n), w.scrubbing(n), cause)
+	repaired, err := shard.Mend(context.Background(), w.config(n), w.scrubbing(n), cause)
 	if crash {
 		w.trace("crash node %d during repair", n.id)
 		w.stats.Crashes++
 		n.disk = n.disk.Crash()
 		return false, nil
 	}
-	w.trace("node %d: repaired %d segments: %v", n.id, mended, err)
-	w.stats.Mended += mended
-	if err == nil && mended == 0 {
+	w.trace("node %d: repaired %d segments: %v", n.id, repaired, err)
+	w.stats.Mended += repaired
+	if err == nil && repaired == 0 {
 		return false, fmt.Errorf("cannot open or repair node %d: %w", n.id, cause)
 	}
 	return err == nil, nil
@@ -157,7 +157,7 @@ func (w *world) mend(n *node, cause error) (opens bool, err error) {
 // the doubt rule. Only one node per run is affected. Sometimes the corruption is in the last batch, where it looks like
 // a torn write.
 func (w *world) rot(n *node, active seglog.Segment) {
-	if w.cfg.Nodes < 3 || w.rotten != nil && w.rotten != n || w.rng.IntN(3) > 0 || !w.spared(n) {
+	if w.cfg.Nodes < 3 || w.tailRotNode != nil && w.tailRotNode != n || w.rng.IntN(3) > 0 || !w.canTolerateLoss(n) {
 		return
 	}
 	reach := int64(60)
@@ -184,7 +184,7 @@ func (w *world) rot(n *node, active seglog.Segment) {
 	}
 	if log.Close(); rec.Cut != nil && filepath.Base(rec.Cut.File) == active.Name {
 		w.trace("rot node %d: %+v", n.id, *rec.Cut)
-		w.rotten, n.disk = n, rotten
+		w.tailRotNode, n.disk = n, rotten
 		w.stats.Rotten++
 		if refused != nil {
 			w.stats.Salvaged++

@@ -15,11 +15,11 @@ import (
 
 const (
 	// maxSchemaChanges limits the schema changes. Each one forbids one more value of the field n modulo forms.
-	mostChanges = 6
-	forms       = 16
+	maxSchemaChanges = 6
+	forms            = 16
 )
 
-var errMisfit = errs.New(errs.Invalid, "data.n has a forbidden value")
+var errSchemaViolation = errs.New(errs.Invalid, "data.n has a forbidden value")
 
 // fits reports whether data is valid under the given schema version.
 func fits(data []byte, change uint64) bool {
@@ -30,19 +30,19 @@ func fits(data []byte, change uint64) bool {
 
 // schemaCheck returns a node's commit validator. It sometimes fails to load a schema version that the node does not
 // know yet.
-func (w *world) holdAgainst(n *node) func(*event.Commit, uint64) (event.Checked, error) {
-	return func(c *event.Commit, least uint64) (event.Checked, error) {
-		if n.knows < least {
-			if !w.calm && w.rng.IntN(4) == 0 {
+func (w *world) schemaCheck(n *node) func(*event.Commit, uint64) (event.Checked, error) {
+	return func(c *event.Commit, minVersion uint64) (event.Checked, error) {
+		if n.schemaVersion < minVersion {
+			if !w.faultsStopped && w.rng.IntN(4) == 0 {
 				return event.Checked{}, errs.New(errs.NoLeader, "the schemas are not loaded yet")
 			}
-			n.knows = w.declared
+			n.schemaVersion = w.schemaVersion
 		}
-		checked := event.Checked{By: n.knows}
+		checked := event.Checked{By: n.schemaVersion}
 		for i := range c.Streams {
 			for _, e := range c.Streams[i].Events {
-				if _, _, data := eventwire.ViewPayload(e.Bytes); !fits(data, n.knows) {
-					checked.Refusal = errMisfit
+				if _, _, data := eventwire.ViewPayload(e.Bytes); !fits(data, n.schemaVersion) {
+					checked.Refusal = errSchemaViolation
 				}
 			}
 		}
@@ -51,33 +51,33 @@ func (w *world) holdAgainst(n *node) func(*event.Commit, uint64) (event.Checked,
 }
 
 // changeSchemas changes the schemas, lets a node learn the current version, or makes it record its version in the log.
-func (w *world) declare(n *node) error {
+func (w *world) changeSchemas(n *node) error {
 	switch x := w.rng.IntN(30); {
 	case x == 0:
-		w.declared = min(w.declared+1, mostChanges)
+		w.schemaVersion = min(w.schemaVersion+1, maxSchemaChanges)
 		return nil
 	case x < 10:
-		n.knows = w.declared
+		n.schemaVersion = w.schemaVersion
 		return nil
 	}
-	if n.shard == nil || n.knows == 0 {
+	if n.shard == nil || n.schemaVersion == 0 {
 		return nil
 	}
-	call := &event.Call{Commit: event.NewSchemas(n.knows), Deadline: w.now.Add(n.skew + 3*time.Second), Done: func(call *event.Call) {
+	call := &event.Call{Commit: event.NewSchemas(n.schemaVersion), Deadline: w.now.Add(n.skew + 3*time.Second), Done: func(call *event.Call) {
 		if call.Err == nil && !call.Outcome.Repeated {
 			w.stats.Entered++
 		}
 	}}
 	if err := n.shard.Submit(call); err != nil {
-		return w.met(n, err)
+		return w.handleCorruption(n, err)
 	}
 	return w.advance(n)
 }
 
 // checkSchemas checks that no event violates the schemas that precede it in the log.
-func heldToSchemas(facts []fact) error {
+func checkSchemas(events []finalEvent) error {
 	change := uint64(0)
-	for _, f := range facts {
+	for _, f := range events {
 		if event.IsSystem([]byte(f.topic)) {
 			change = max(change, event.SchemasIn([]byte(f.topic), []byte(f.key), []byte(f.id)))
 		} else if !fits(f.data, change) {

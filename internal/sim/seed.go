@@ -14,37 +14,37 @@ import (
 // goroutineRand replaces crypto/rand.Reader and gives each run its own random stream, selected by goroutine ID. Raft
 // takes its election timeouts from that one process-wide source, and several runs execute in parallel. Other goroutines
 // use the original reader.
-type streams struct {
-	once  sync.Once
-	was   io.Reader
-	mu    sync.RWMutex
-	plays map[uint64]*mrand.ChaCha8
+type goroutineRand struct {
+	once    sync.Once
+	was     io.Reader
+	mu      sync.RWMutex
+	sources map[uint64]*mrand.ChaCha8
 }
 
-var drawn = streams{plays: map[uint64]*mrand.ChaCha8{}}
+var perGoroutineRand = goroutineRand{sources: map[uint64]*mrand.ChaCha8{}}
 
 // seeded makes crypto/rand deterministic on the calling goroutine until the returned function is called.
 func seeded(seed uint64) (end func()) {
-	drawn.once.Do(func() { drawn.was, rand.Reader = rand.Reader, &drawn })
+	perGoroutineRand.once.Do(func() { perGoroutineRand.was, rand.Reader = rand.Reader, &perGoroutineRand })
 	id := goroutine()
-	drawn.mu.Lock()
-	defer drawn.mu.Unlock()
-	drawn.plays[id] = mrand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)})
+	perGoroutineRand.mu.Lock()
+	defer perGoroutineRand.mu.Unlock()
+	perGoroutineRand.sources[id] = mrand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8), byte(seed >> 16)})
 	return func() {
-		drawn.mu.Lock()
-		defer drawn.mu.Unlock()
-		delete(drawn.plays, id)
+		perGoroutineRand.mu.Lock()
+		defer perGoroutineRand.mu.Unlock()
+		delete(perGoroutineRand.sources, id)
 	}
 }
 
-func (s *streams) Read(p []byte) (int, error) {
+func (s *goroutineRand) Read(p []byte) (int, error) {
 	s.mu.RLock()
-	play := s.plays[goroutine()]
+	src := s.sources[goroutine()]
 	s.mu.RUnlock()
-	if play == nil {
+	if src == nil {
 		return s.was.Read(p)
 	}
-	return play.Read(p)
+	return src.Read(p)
 }
 
 // goroutine returns the caller's goroutine ID, parsed from the start of its stack trace: "goroutine 17 [running]:".

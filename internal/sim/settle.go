@@ -10,21 +10,21 @@ import (
 // settle stops all faults and runs until the group has converged.
 func (w *world) settle() error {
 	w.trace("settle")
-	w.calm = true
+	w.faultsStopped = true
 	w.heal()
 	if err := w.wake(); err != nil {
 		return err
 	}
-	patience := 40_000
+	maxSteps := 40_000
 	if w.cfg.Members { // removed nodes keep requesting votes, and more nodes must catch up
-		patience *= 4
+		maxSteps *= 4
 	}
-	for i := range patience {
+	for i := range maxSteps {
 		if err := w.turn(i); err != nil {
 			return err
 		}
-		if i%100 == 99 && w.rested() {
-			return w.whole()
+		if i%100 == 99 && w.hasConverged() {
+			return w.finalScrub()
 		}
 	}
 	return errs.New(errs.Internal, "the group did not converge: %s", w.describe())
@@ -48,9 +48,9 @@ func (w *world) wake() error {
 }
 
 // finalScrub scrubs all nodes once more. No corruption may remain.
-func (w *world) whole() error {
-	w.rests = true
-	for _, n := range w.kept() {
+func (w *world) finalScrub() error {
+	w.converged = true
+	for _, n := range w.finalNodes() {
 		if err := errors.Join(w.seal(n), w.scrub(n), w.failed); err != nil {
 			return err
 		}
@@ -62,8 +62,8 @@ func (w *world) whole() error {
 func (w *world) turn(i int) error {
 	if w.cfg.Members && i%97 == 0 {
 		n := w.nodes[w.rng.IntN(len(w.nodes))]
-		n.look()
-		if err := w.tend(n); err != nil {
+		n.observe()
+		if err := w.reconcile(n); err != nil {
 			return err
 		}
 	}
@@ -103,23 +103,23 @@ func (w *world) turn(i int) error {
 	return nil
 }
 
-func (w *world) rested() bool {
+func (w *world) hasConverged() bool {
 	for _, c := range w.clients {
-		if c.now != nil {
+		if c.current != nil {
 			return false
 		}
 	}
 	if w.cfg.Join && !w.joined() {
 		return false
 	}
-	if w.cfg.Members && !w.arranged() {
+	if w.cfg.Members && !w.reconciled() {
 		return false
 	}
-	if slices.ContainsFunc(w.kept(), func(n *node) bool { return n.shard == nil }) {
+	if slices.ContainsFunc(w.finalNodes(), func(n *node) bool { return n.shard == nil }) {
 		return false
 	}
-	first := w.kept()[0].shard.Status()
-	for _, n := range w.kept() {
+	first := w.finalNodes()[0].shard.Status()
+	for _, n := range w.finalNodes() {
 		s := n.shard.Status()
 		if s.Leader == 0 || s.Applied != first.Applied || s.Applied != s.Last || len(n.pending) > 0 {
 			return false

@@ -26,13 +26,13 @@ func (w *world) ship(n *node) error {
 		}
 	}
 	w.rng.Shuffle(len(f.Sources), func(i, j int) { f.Sources[i], f.Sources[j] = f.Sources[j], f.Sources[i] })
-	crash := !w.careful() && w.rng.IntN(12) == 0
+	crash := !w.faultsSuspended() && w.rng.IntN(12) == 0
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(60))
 	}
 	switch err := shard.Fetch(context.Background(), f); {
 	case crash && err != nil:
-		return w.end(n)
+		return w.killOrCutPower(n)
 	case crash:
 		n.faults.Heal()
 		return nil
@@ -54,12 +54,12 @@ func (w *world) install(n *node) error {
 	if err := n.shard.Close(); err != nil {
 		return fmt.Errorf("node %d: close: %w", n.id, err)
 	}
-	crash := !w.careful() && w.rng.IntN(3) == 0
+	crash := !w.faultsSuspended() && w.rng.IntN(3) == 0
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(30))
 	}
 	done, err := shard.Install(w.config(n), n.faults, "data", m)
-	if err != nil && !crash && n == w.bitten && errs.CodeOf(err) == errs.Corrupt {
+	if err != nil && !crash && n == w.sealedRotNode && errs.CodeOf(err) == errs.Corrupt {
 		return w.down(n) // the next start repairs it
 	}
 	if err != nil && !crash {
@@ -69,7 +69,7 @@ func (w *world) install(n *node) error {
 		w.stats.Installed++
 	}
 	if crash {
-		return w.end(n)
+		return w.killOrCutPower(n)
 	}
 	if err := w.down(n); err != nil {
 		return err
@@ -99,14 +99,14 @@ func (s *source) Fetch(_ context.Context, name string, from int64, take func([]b
 	for at := from; ; {
 		b := make([]byte, 1+s.w.rng.IntN(3000))
 		n, err := f.ReadAt(b, at)
-		luck := 100
-		if !s.w.calm {
-			luck = s.w.rng.IntN(100)
+		roll := 100
+		if !s.w.faultsStopped {
+			roll = s.w.rng.IntN(100)
 		}
-		if luck < 2 {
+		if roll < 2 {
 			return errLost
 		}
-		if luck < 4 && n > 0 {
+		if roll < 4 && n > 0 {
 			b[s.w.rng.IntN(n)] ^= 1 << s.w.rng.IntN(8)
 		}
 		if n > 0 {

@@ -147,8 +147,8 @@ func TestSoak(t *testing.T) {
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
 		for _, cfg := range []Config{three(seed), members(seed), removing(seed), checking(seed), alone(seed)} {
-			if err := play(cfg); err != nil {
-				replay(t, cfg, err, play)
+			if err := run(cfg); err != nil {
+				replay(t, cfg, err, run)
 			}
 		}
 		if err := playMeta(council3(seed)); err != nil {
@@ -158,7 +158,7 @@ func TestSoak(t *testing.T) {
 	t.Logf("seeds %d to %d, each in six worlds: nothing found", from, seed-1)
 }
 
-func play(cfg Config) error {
+func run(cfg Config) error {
 	_, err := Run(cfg)
 	return err
 }
@@ -169,11 +169,11 @@ func playMeta(cfg Config) error {
 }
 
 // replay plays a failing run again, and shows how it ended.
-func replay(t *testing.T, cfg Config, err error, play func(Config) error) {
+func replay(t *testing.T, cfg Config, err error, run func(Config) error) {
 	t.Helper()
 	var trace bytes.Buffer
 	cfg.Trace = &trace
-	again := play(cfg)
+	again := run(cfg)
 	name := fmt.Sprintf("%s/seed-%d.trace", os.TempDir(), cfg.Seed)
 	_ = os.WriteFile(name, trace.Bytes(), 0o600)
 	tail := trace.Bytes()
@@ -260,7 +260,7 @@ func TestFailedMembers(t *testing.T) {
 		280: "the only voter came back and answered a learner's question before it knew what was committed",
 		556: "after eight changes in one segment nobody who was far behind could be offered anything",
 	} {
-		if err := play(Config{Seed: seed, Nodes: 3, Steps: 8000, Members: true}); err != nil {
+		if err := run(Config{Seed: seed, Nodes: 3, Steps: 8000, Members: true}); err != nil {
 			t.Errorf("%s: %v", found, err)
 		}
 	}

@@ -34,28 +34,28 @@ type Config struct {
 
 // world is the state of one run.
 type world struct {
-	cfg      Config
-	rng      *mrand.Rand
-	now      time.Time
-	nodes    []*node
-	net      []*pb.Message
-	late     []late             // also in flight
-	cut      map[[2]uint64]bool // directed links that drop all messages
-	clients  []*client
-	history  []*op
-	seen     map[uint64]replica.Entry // committed entries, as first applied on any node
-	leaders  map[uint64]uint64        // the leader of each term
-	wish     wish
-	calm     bool
-	rests    bool  // all nodes have converged
-	joiner   *node // the node that joins during the run
-	rotten   *node
-	bitten   *node // the node whose sealed segments are corrupted
-	clock    int64
-	step     int
-	failed   error  // a client received a response that must never occur
-	declared uint64 // the current schema version
-	stats    Stats
+	cfg           Config
+	rng           *mrand.Rand
+	now           time.Time
+	nodes         []*node
+	net           []*pb.Message
+	delayed       []delayedMessage   // also in flight
+	cut           map[[2]uint64]bool // directed links that drop all messages
+	clients       []*client
+	history       []*op
+	seen          map[uint64]replica.Entry // committed entries, as first applied on any node
+	leaders       map[uint64]uint64        // the leader of each term
+	desired       desiredGroup
+	faultsStopped bool
+	converged     bool  // all nodes have converged
+	joiner        *node // the node that joins during the run
+	tailRotNode   *node
+	sealedRotNode *node // the node whose sealed segments are corrupted
+	clock         int64
+	step          int
+	failed        error  // a client received a response that must never occur
+	schemaVersion uint64 // the current schema version
+	stats         Stats
 }
 
 // Run runs one seed. The error describes the violated invariant.
@@ -63,13 +63,13 @@ func Run(cfg Config) (stats Stats, err error) {
 	w := &world{cfg: cfg, rng: mrand.New(mrand.NewPCG(cfg.Seed, 7)), now: time.Unix(1_700_000_000, 0), cut: map[[2]uint64]bool{}, seen: map[uint64]replica.Entry{}, leaders: map[uint64]uint64{}}
 	defer seeded(cfg.Seed)()
 	defer w.close()
-	err = played(cfg, w.play, w.trace, w.describe)
+	err = runTraced(cfg, w.run, w.trace, w.describe)
 	return w.stats, err
 }
 
 // runTraced calls run and converts a panic to an error. After a failure, it appends the state of every node to the
 // trace.
-func played(cfg Config, play func() error, trace func(string, ...any), describe func() string) (err error) {
+func runTraced(cfg Config, run func() error, trace func(string, ...any), describe func() string) (err error) {
 	defer func() {
 		r := recover()
 		if r != nil {
@@ -85,15 +85,15 @@ func played(cfg Config, play func() error, trace func(string, ...any), describe 
 			trace("%s", describe())
 		}
 	}()
-	if err := play(); err != nil {
+	if err := run(); err != nil {
 		return fmt.Errorf("seed %d: %w", cfg.Seed, err)
 	}
 	return nil
 }
 
-func (w *world) play() error {
+func (w *world) run() error {
 	if w.cfg.Members {
-		w.found()
+		w.bootstrap()
 	}
 	for range w.cfg.Nodes {
 		if err := w.start(w.newNode()); err != nil {
@@ -101,7 +101,7 @@ func (w *world) play() error {
 		}
 	}
 	if w.cfg.Join {
-		w.joiner = &node{id: uint64(w.cfg.Nodes + 1), disk: crashfs.New(w.rng.Uint64()), asleep: w.rng.IntN(w.cfg.Steps)}
+		w.joiner = &node{id: uint64(w.cfg.Nodes + 1), disk: crashfs.New(w.rng.Uint64()), downUntil: w.rng.IntN(w.cfg.Steps)}
 		w.nodes = append(w.nodes, w.joiner)
 	}
 	for i := range 4 {
@@ -121,20 +121,20 @@ func (w *world) play() error {
 // act performs one random action.
 func (w *world) act() error {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
-	if err := w.doom(n); err != nil {
+	if err := w.maybeCutPower(n); err != nil {
 		return err
 	}
 	if n.offer != nil && w.rng.IntN(10) == 0 {
 		return w.ship(n)
 	}
 	if w.cfg.Members && w.rng.IntN(20) == 0 {
-		return w.govern(n)
+		return w.manageMembership(n)
 	}
 	if w.cfg.Removals && w.rng.IntN(40) == 0 {
 		return w.prune(n)
 	}
 	if w.cfg.Schemas && w.rng.IntN(40) == 0 {
-		return w.declare(n)
+		return w.changeSchemas(n)
 	}
 	switch x := w.rng.IntN(1000); {
 	case x < 450:
@@ -173,7 +173,7 @@ func (w *world) act() error {
 // voters returns the group's initial voters. Nodes that join later are opened with them too.
 func (w *world) voters() []uint64 {
 	if w.cfg.Members {
-		return w.wish.initial
+		return w.desired.initial
 	}
 	var ids []uint64
 	for i := range w.cfg.Nodes {

@@ -36,10 +36,10 @@ func New(seed uint64) *Network {
 
 // Socket is one process's connection to the network. A restarted process needs a new one.
 type Socket struct {
-	n    *Network
-	name string
-	off  bool
-	mine []*listener
+	n         *Network
+	name      string
+	off       bool
+	listeners []*listener
 }
 
 // Socket attaches the named machine to the network.
@@ -54,7 +54,7 @@ func (m *Socket) Listen(addr string) (net.Listener, error) {
 		return nil, syscall.EADDRINUSE
 	}
 	m.n.listeners[addr] = l
-	m.mine = append(m.mine, l)
+	m.listeners = append(m.listeners, l)
 	return l, nil
 }
 
@@ -106,7 +106,7 @@ func (m *Socket) connect(host, addr string) (c net.Conn, retry <-chan struct{}, 
 
 // TurnOff disconnects the machine. With notify set, as after a process exit, the peers' connections are reset. Without
 // it, as after a power failure, the peers notice nothing.
-func (m *Socket) TurnOff(told bool) {
+func (m *Socket) TurnOff(notify bool) {
 	n := m.n
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -114,14 +114,14 @@ func (m *Socket) TurnOff(told bool) {
 		return
 	}
 	m.off = true
-	for _, l := range m.mine {
+	for _, l := range m.listeners {
 		l.leave()
 	}
 	for c := range n.conns {
 		switch {
 		case c.way.From == m.name:
 			c.fail(syscall.ENETDOWN)
-		case c.way.To == m.name && told:
+		case c.way.To == m.name && notify:
 			c.fail(syscall.ECONNRESET)
 		}
 	}
@@ -143,7 +143,7 @@ func (n *Network) Heal() {
 	close(n.healed)
 	n.healed = make(chan struct{})
 	for c := range n.conns {
-		c.nudge()
+		c.wake()
 	}
 }
 
@@ -229,18 +229,18 @@ func (a address) String() string { return string(a) }
 
 // conn is one end of a connection.
 type conn struct {
-	n           *Network
-	way         Way // the link that it sends on
-	local, far  address
-	peer        *conn
-	arrived     chan struct{} // wakes a blocked Read
-	ended       chan struct{}
-	once        sync.Once
-	why         error // set before ended is closed
-	chunks      []chunk
-	last        time.Time // when the newest chunk is due
-	closedThere bool      // the peer has closed; EOF follows chunks
-	deadline    time.Time
+	n             *Network
+	way           Way // the link that it sends on
+	local, remote address
+	peer          *conn
+	arrived       chan struct{} // wakes a blocked Read
+	ended         chan struct{}
+	once          sync.Once
+	closeErr      error // set before ended is closed
+	chunks        []chunk
+	last          time.Time // when the newest chunk is due
+	peerClosed    bool      // the peer has closed; EOF follows chunks
+	deadline      time.Time
 }
 
 // chunk is the data of one write.
@@ -249,21 +249,21 @@ type chunk struct {
 	bytes []byte
 }
 
-func newConn(n *Network, w Way, local, far address) *conn {
-	return &conn{n: n, way: w, local: local, far: far, arrived: make(chan struct{}, 1), ended: make(chan struct{})}
+func newConn(n *Network, w Way, local, remote address) *conn {
+	return &conn{n: n, way: w, local: local, remote: remote, arrived: make(chan struct{}, 1), ended: make(chan struct{})}
 }
 
 // fail closes this end and discards the data in flight to it. The caller must hold n.mu.
 func (c *conn) fail(err error) {
 	c.once.Do(func() {
-		c.why = err
+		c.closeErr = err
 		c.chunks = nil
 		delete(c.n.conns, c)
 		close(c.ended)
 	})
 }
 
-func (c *conn) nudge() {
+func (c *conn) wake() {
 	select {
 	case c.arrived <- struct{}{}:
 	default:
@@ -301,7 +301,7 @@ func (c *conn) read(b []byte) (k int, wait time.Duration, err error) {
 	defer n.mu.Unlock()
 	select {
 	case <-c.ended:
-		return 0, 0, &net.OpError{Op: "read", Net: "tcp", Err: c.why}
+		return 0, 0, &net.OpError{Op: "read", Net: "tcp", Err: c.closeErr}
 	default:
 	}
 	wait = -1
@@ -314,10 +314,10 @@ func (c *conn) read(b []byte) (k int, wait time.Duration, err error) {
 		return 0, wait, nil
 	}
 	if len(c.chunks) == 0 {
-		if c.closedThere && !c.last.After(now) {
+		if c.peerClosed && !c.last.After(now) {
 			return 0, 0, io.EOF
 		}
-		if c.closedThere {
+		if c.peerClosed {
 			return 0, c.last.Sub(now), nil
 		}
 		return 0, wait, nil
@@ -342,7 +342,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	defer c.n.mu.Unlock()
 	select {
 	case <-c.ended:
-		return 0, &net.OpError{Op: "write", Net: "tcp", Err: c.why}
+		return 0, &net.OpError{Op: "write", Net: "tcp", Err: c.closeErr}
 	default:
 	}
 	p := c.peer
@@ -350,7 +350,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		p.last = due
 	}
 	p.chunks = append(p.chunks, chunk{p.last, append([]byte(nil), b...)})
-	p.nudge()
+	p.wake()
 	return len(b), nil
 }
 
@@ -367,8 +367,8 @@ func (c *conn) Close() error {
 	if due := time.Now().Add(c.n.latency(c.way)); due.After(p.last) {
 		p.last = due
 	}
-	p.closedThere = true
-	p.nudge()
+	p.peerClosed = true
+	p.wake()
 	c.fail(net.ErrClosed)
 	return nil
 }
@@ -377,7 +377,7 @@ func (c *conn) Close() error {
 func (c *conn) LocalAddr() net.Addr { return c.local }
 
 // RemoteAddr returns the other end's address.
-func (c *conn) RemoteAddr() net.Addr { return c.far }
+func (c *conn) RemoteAddr() net.Addr { return c.remote }
 
 // SetDeadline is equivalent to SetReadDeadline, because writes never block.
 func (c *conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
@@ -387,7 +387,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
 	c.deadline = t
-	c.nudge()
+	c.wake()
 	return nil
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // responseTimeout is the time within which an append must complete once all nodes are ready.
-const answersWithin = 5 * time.Second
+const responseTimeout = 5 * time.Second
 
 // probe checks that every node accepts appends.
 func (w *world) probe() bool {
@@ -29,17 +29,17 @@ func (w *world) probe() bool {
 			continue
 		}
 		for _, topic := range []string{"plain", "parts"} {
-			ctx, cancel := context.WithTimeout(context.Background(), answersWithin)
+			ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 			e := eventwire.Event{ID: "probe-" + m.name, Type: "Probed"}
 			b := eventwire.AppendEvent(nil, &e)
-			_, _, err := l.gate().Append(ctx, anyone, &event.Commit{Bytes: len(b), Streams: []event.Append{{Topic: []byte(topic), Key: []byte("probe"),
+			_, _, err := l.gateway().Append(ctx, simCaller, &event.Commit{Bytes: len(b), Streams: []event.Append{{Topic: []byte(topic), Key: []byte("probe"),
 				Events: []event.Prepared{{ID: []byte(e.ID), Type: []byte(e.Type), Bytes: b}}}}})
 			cancel()
-			if m.learn(err) {
+			if m.noteRemoval(err) {
 				break
 			}
 			if err != nil {
-				w.fail("%s accepted no append to %s within %v although all nodes are ready: %v\n%s", m.name, topic, answersWithin, err, w.describe())
+				w.fail("%s accepted no append to %s within %v although all nodes are ready: %v\n%s", m.name, topic, responseTimeout, err, w.describe())
 				return false
 			}
 		}
@@ -48,7 +48,7 @@ func (w *world) probe() bool {
 }
 
 // finalEvent is an event as a node returns it at the end of a run.
-type fact struct {
+type finalEvent struct {
 	topic, key, id   string
 	shard            uint32
 	offset, revision uint64
@@ -63,14 +63,14 @@ func (w *world) compare() {
 		if l == nil || m.removed.Load() {
 			continue
 		}
-		shards, err := shardsOf(context.Background(), l.gate())
+		shards, err := shardsOf(context.Background(), l.gateway())
 		if err != nil {
 			w.fail("cannot list shards on %s: %v", m.name, err)
 			return
 		}
 		for _, s := range shards {
 			if err := w.readShard(l, s.Shard); err != nil {
-				if m.learn(err) {
+				if m.noteRemoval(err) {
 					break
 				}
 				w.fail("shard %d as read from %s: %w", s.Shard, m.name, err)
@@ -82,9 +82,9 @@ func (w *world) compare() {
 
 // retryNoLeader retries call while there is briefly no leader. That happens when preferred leaders take over, or when a
 // leader loses its quorum to a burst of packet loss.
-func (w *world) patiently(ask func() error) error {
-	for end := time.Now().Add(answersWithin); ; {
-		err := ask()
+func (w *world) retryNoLeader(call func() error) error {
+	for end := time.Now().Add(responseTimeout); ; {
+		err := call()
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Unavailable || time.Now().After(end) {
 			return err
 		}
@@ -93,14 +93,14 @@ func (w *world) patiently(ask func() error) error {
 }
 
 // readShard reads and checks a whole shard.
-func (w *world) readShard(l *life, shard uint32) error {
-	es, err := w.readAll(l.gate(), shard, event.ReadSpec{Scope: event.ScopeAll})
+func (w *world) readShard(l *process, shard uint32) error {
+	es, err := w.readAll(l.gateway(), shard, event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
 		return err
 	}
-	streams := map[string][]*fact{}
+	streams := map[string][]*finalEvent{}
 	for i, e := range es {
-		f, err := factOf(e)
+		f, err := finalEventOf(e)
 		if err != nil {
 			return err
 		}
@@ -129,9 +129,9 @@ func (w *world) readShard(l *life, shard uint32) error {
 }
 
 // sameStream compares a stream as read through a node's index with the log.
-func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
+func (w *world) sameStream(l *process, shard uint32, want []*finalEvent) error {
 	topic, key := []byte(want[0].topic), []byte(want[0].key)
-	es, err := w.readAll(l.gate(), shard, event.ReadSpec{Scope: event.ScopeStream, Topic: topic, Key: key})
+	es, err := w.readAll(l.gateway(), shard, event.ReadSpec{Scope: event.ScopeStream, Topic: topic, Key: key})
 	if err != nil {
 		return err
 	}
@@ -139,14 +139,14 @@ func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
 		return fmt.Errorf("the index has %d events, the log has %d", len(es), len(want))
 	}
 	for i, e := range es {
-		if f, err := factOf(e); err != nil || f.offset != want[i].offset {
+		if f, err := finalEventOf(e); err != nil || f.offset != want[i].offset {
 			return fmt.Errorf("revision %d is at offset %d in the index, but at %d in the log (%w)", i+1, f.offset, want[i].offset, err)
 		}
 	}
-	return w.patiently(func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), answersWithin)
+	return w.retryNoLeader(func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 		defer cancel()
-		h, _, err := l.gate().Head(ctx, anyone, topic, key)
+		h, _, err := l.gateway().Head(ctx, simCaller, topic, key)
 		if newest := want[len(want)-1].revision; err == nil && h.Revision != newest {
 			err = fmt.Errorf("the head is %d in the index, but %d in the log", h.Revision, newest)
 		}
@@ -155,7 +155,7 @@ func (w *world) sameStream(l *life, shard uint32, want []*fact) error {
 }
 
 func (w *world) readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (es [][]byte, err error) {
-	err = w.patiently(func() error {
+	err = w.retryNoLeader(func() error {
 		es, err = readAll(g, shard, spec)
 		return err
 	})
@@ -163,9 +163,9 @@ func (w *world) readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (
 }
 
 func readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (es [][]byte, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), answersWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
 	defer cancel()
-	r, err := g.Read(ctx, anyone, shard, spec)
+	r, err := g.Read(ctx, simCaller, shard, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -184,48 +184,48 @@ func readAll(g *gateway.Gateway, shard uint32, spec event.ReadSpec) (es [][]byte
 	}
 }
 
-func factOf(recorded []byte) (*fact, error) {
+func finalEventOf(recorded []byte) (*finalEvent, error) {
 	var v eventwire.View
 	err := eventwire.ViewRecorded(recorded, &v)
-	return &fact{topic: string(v.Topic), key: string(v.Key), id: string(v.ID), offset: v.Offset, revision: v.Revision, begins: v.Begins}, err
+	return &finalEvent{topic: string(v.Topic), key: string(v.Key), id: string(v.ID), offset: v.Offset, revision: v.Revision, begins: v.Begins}, err
 }
 
 // check compares all responses with the final log and inspects every disk.
 func (w *world) check() {
-	facts := map[string][]*fact{}
+	events := map[string][]*finalEvent{}
 	for shard, at := range w.record.seen {
 		for _, e := range at {
-			f, err := factOf([]byte(e))
+			f, err := finalEventOf([]byte(e))
 			if err != nil {
 				w.fail("cannot parse read result: %v", err)
 				return
 			}
 			f.shard = shard
-			facts[f.topic+"/"+f.key+"/"+f.id] = append(facts[f.topic+"/"+f.key+"/"+f.id], f)
+			events[f.topic+"/"+f.key+"/"+f.id] = append(events[f.topic+"/"+f.key+"/"+f.id], f)
 		}
 	}
 	for _, o := range w.record.history {
-		if err := o.holds(facts); err != nil {
+		if err := o.verify(events); err != nil {
 			w.fail("%w: %s", err, o)
 			return
 		}
 	}
-	if err := w.linearizable(facts); err != nil {
+	if err := w.linearizable(events); err != nil {
 		w.fail("%w", err)
 		return
 	}
-	w.disks()
+	w.checkDisks()
 }
 
 // verify checks the operation's result against the final log.
-func (o *op) holds(facts map[string][]*fact) error {
+func (o *op) verify(events map[string][]*finalEvent) error {
 	if o.read {
 		return nil
 	}
 	written := 0
 	for i, p := range o.parts {
 		for k, id := range p.ids {
-			fs := facts[p.topic+"/"+p.key+"/"+id]
+			fs := events[p.topic+"/"+p.key+"/"+id]
 			if len(fs) > 1 {
 				return fmt.Errorf("%s was written %d times, at offsets %d and %d", id, len(fs), fs[0].offset, fs[1].offset)
 			}
@@ -254,26 +254,26 @@ func (o *op) holds(facts map[string][]*fact) error {
 }
 
 // linearizable checks each stream's history for linearizability.
-func (w *world) linearizable(facts map[string][]*fact) error {
+func (w *world) linearizable(events map[string][]*finalEvent) error {
 	streams := map[string][]sim.Operation{}
-	told := map[string][]*op{}
+	opsByStream := map[string][]*op{}
 	for _, o := range w.record.history {
 		for i := range o.parts {
 			name := o.parts[i].topic + "/" + o.parts[i].key
-			for _, s := range o.steps(i, facts) {
+			for _, s := range o.steps(i, events) {
 				s.Client, s.Invoked = o.client, o.invoked
 				if s.Returned == 0 {
 					s.Returned = o.returned
 				}
 				streams[name] = append(streams[name], s)
 			}
-			told[name] = append(told[name], o)
+			opsByStream[name] = append(opsByStream[name], o)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(streams)) {
 		if err := sim.Linearizable(streams[name]); err != nil {
 			text := ""
-			for _, o := range told[name] {
+			for _, o := range opsByStream[name] {
 				text += "  " + o.String() + "\n"
 			}
 			return fmt.Errorf("stream %s: %w:\n%s", name, err, text)
@@ -284,7 +284,7 @@ func (w *world) linearizable(facts map[string][]*fact) error {
 
 // steps returns the operation's effects on one stream. The caller fills in the times, except that an unacknowledged
 // write may have happened at any later time.
-func (o *op) steps(i int, facts map[string][]*fact) (list []sim.Operation) {
+func (o *op) steps(i int, events map[string][]*finalEvent) (list []sim.Operation) {
 	p := o.parts[i]
 	switch {
 	case o.read && o.done && !o.refused:
@@ -294,7 +294,7 @@ func (o *op) steps(i int, facts map[string][]*fact) (list []sim.Operation) {
 	case o.conflict && o.where == i:
 		list = append(list, sim.Operation{Kind: sim.Conflict, Expect: p.expect, Actual: o.actual})
 	}
-	if fs := facts[p.topic+"/"+p.key+"/"+p.ids[0]]; len(fs) > 0 {
+	if fs := events[p.topic+"/"+p.key+"/"+p.ids[0]]; len(fs) > 0 {
 		s := sim.Operation{Kind: sim.Append, Expect: p.expect, Begins: p.begins, Count: uint64(len(p.ids)), First: fs[0].revision}
 		if !o.acked {
 			s.Returned = math.MaxInt64
@@ -305,7 +305,7 @@ func (o *op) steps(i int, facts map[string][]*fact) (list []sim.Operation) {
 }
 
 // checkDisks runs the offline check on every machine's disk.
-func (w *world) disks() {
+func (w *world) checkDisks() {
 	for _, m := range w.machines {
 		r, err := inspect.Check(inspect.Options{FS: m.disk, Dir: dataDir})
 		switch {

@@ -16,7 +16,7 @@ import (
 )
 
 // simCaller is the identity of all calls.
-var anyone = gateway.Caller{Name: "sim"}
+var simCaller = gateway.Caller{Name: "sim"}
 
 const (
 	keys = 5
@@ -104,20 +104,20 @@ func (c *client) stopped() bool {
 func (c *client) run() {
 	defer c.ended.Store(true)
 	for !c.stopped() {
-		c.rest(1 + c.rng.IntN(120))
+		c.sleep(1 + c.rng.IntN(120))
 		o := c.begin()
 		c.doing.Store(o)
 		for !o.done && !c.w.hasFailed() {
 			c.try(o)
 			if !o.done {
-				c.rest(1 + c.rng.IntN(400))
+				c.sleep(1 + c.rng.IntN(400))
 			}
 		}
 		c.doing.Store(nil)
 	}
 }
 
-func (c *client) rest(milliseconds int) { c.w.sleep(time.Duration(milliseconds) * time.Millisecond) }
+func (c *client) sleep(milliseconds int) { c.w.sleep(time.Duration(milliseconds) * time.Millisecond) }
 
 // begin generates the next operation.
 func (c *client) begin() *op {
@@ -217,24 +217,24 @@ func (c *client) try(o *op) {
 	if l == nil {
 		return
 	}
-	patience := time.Duration(500+c.rng.IntN(6000)) * time.Millisecond
+	timeout := time.Duration(500+c.rng.IntN(6000)) * time.Millisecond
 	if o.read {
-		c.read(o, l, patience)
+		c.read(o, l, timeout)
 		return
 	}
-	err := c.append(o, l, patience)
+	err := c.append(o, l, timeout)
 	c.answered(o, l, err)
 }
 
 // append submits a commit and waits for the response. An overdue response fails the run.
-func (c *client) append(o *op, l *life, patience time.Duration) error {
+func (c *client) append(o *op, l *process, timeout time.Duration) error {
 	done := make(chan struct{})
-	call := &gateway.Call{Commit: o.commit, Deadline: l.m.clock.Now().Add(patience), Done: func(*gateway.Call) { close(done) }}
-	late := time.NewTimer(patience + overdue)
+	call := &gateway.Call{Commit: o.commit, Deadline: l.m.clock.Now().Add(timeout), Done: func(*gateway.Call) { close(done) }}
+	late := time.NewTimer(timeout + overdue)
 	defer late.Stop()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	l.gate().Submit(ctx, anyone, []*gateway.Call{call})
+	l.gateway().Submit(ctx, simCaller, []*gateway.Call{call})
 	select {
 	case <-done:
 		if call.Err == nil {
@@ -249,7 +249,7 @@ func (c *client) append(o *op, l *life, patience time.Duration) error {
 	}
 }
 
-func (c *client) answered(o *op, l *life, err error) {
+func (c *client) answered(o *op, l *process, err error) {
 	code := errs.CodeOf(err)
 	// a member that never started has not reported its feature level
 	if code == errs.Unsupported && o.commit.BringsHistory() {
@@ -281,7 +281,7 @@ func (c *client) answered(o *op, l *life, err error) {
 		o.open = true
 		stats(func(s *Stats) { s.Unknown++ })
 	case errs.NoLeader, errs.Busy, errs.Unavailable, errs.NoSpace:
-		if !o.open && c.rng.IntN(8) == 0 && !c.w.calm.Load() {
+		if !o.open && c.rng.IntN(8) == 0 && !c.w.faultsStopped.Load() {
 			o.refused = true
 			stats(func(s *Stats) { s.Refused++ })
 			c.end(o)

@@ -9,7 +9,7 @@ import (
 
 // clusterOf returns a client for a node's cluster API.
 func clusterOf(g *gateway.Gateway) gestav1.ClusterClient {
-	return gestav1.NewClusterClient(g.As(anyone))
+	return gestav1.NewClusterClient(g.As(simCaller))
 }
 
 // failure discards a call's response and returns its error.

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	dataDir    = "/data"
-	peerPort   = ":7090"
-	drainsIn   = 5 * time.Second
-	segmentFor = 32 * limits.KiB
+	dataDir      = "/data"
+	peerPort     = ":7090"
+	drainTimeout = 5 * time.Second
+	segmentBytes = 32 * limits.KiB
 )
 
 // machine hosts a node. Its disk and clock outlive the node's process.
@@ -32,23 +32,23 @@ type machine struct {
 	name  string
 	disk  *crashfs.FS
 	index *indexfs.MemFS // the index's files
-	clock offset
+	clock skewedClock
 	joins bool // it joins the cluster rather than bootstrapping it
 
 	mu   sync.Mutex
-	life *life // nil while no process runs
+	proc *process // nil while no process runs
 
 	removed atomic.Bool // permanently removed from the cluster
 }
 
 // skewedClock is a clock with an adjustable offset.
-type offset struct{ by atomic.Int64 }
+type skewedClock struct{ by atomic.Int64 }
 
 // Now returns the machine's time.
-func (o *offset) Now() time.Time { return time.Now().Add(time.Duration(o.by.Load())) }
+func (o *skewedClock) Now() time.Time { return time.Now().Add(time.Duration(o.by.Load())) }
 
 // process is one run of a node on a machine, from start to exit.
-type life struct {
+type process struct {
 	m       *machine
 	net     *simnet.Socket
 	since   time.Time
@@ -58,14 +58,14 @@ type life struct {
 	closing atomic.Bool
 	closed  chan struct{} // closed when the process has exited
 	context context.Context
-	end     context.CancelFunc // cancels startup and speeds up shutdown
+	cancel  context.CancelFunc // cancels startup and speeds up shutdown
 }
 
 func (w *world) newMachine(name string, joins bool) *machine {
 	m := &machine{w: w, name: name, disk: crashfs.New(w.rng.Uint64()), index: indexfs.NewCrashableMem(), joins: joins}
 	m.clock.by.Store(int64(w.skew()))
-	w.listing.Lock()
-	defer w.listing.Unlock()
+	w.machinesMu.Lock()
+	defer w.machinesMu.Unlock()
 	w.machines = append(w.machines, m)
 	return m
 }
@@ -75,7 +75,7 @@ func (w *world) skew() time.Duration { return time.Duration(w.rng.IntN(400)-200)
 // config returns the configuration of the machine's node.
 func (m *machine) config() node.Config {
 	c := node.DefaultConfig()
-	c.Data, c.Insecure, c.DrainTimeout, c.DiskFloor = dataDir, true, drainsIn, 64*limits.MiB
+	c.Data, c.Insecure, c.DrainTimeout, c.DiskFloor = dataDir, true, drainTimeout, 64*limits.MiB
 	c.GRPC, c.HTTP, c.Cluster.PeerListen = m.name+":7070", m.name+":7080", m.name+peerPort
 	c.Cluster.NodeID, c.Cluster.Replication = m.name, 3
 	if m.joins {
@@ -93,8 +93,8 @@ func (m *machine) config() node.Config {
 
 // all returns all machines.
 func (w *world) all() []*machine {
-	w.listing.Lock()
-	defer w.listing.Unlock()
+	w.machinesMu.Lock()
+	defer w.machinesMu.Unlock()
 	return w.machines // the slice is append-only
 }
 
@@ -119,17 +119,17 @@ func (w *world) members() string {
 func (m *machine) start() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.life != nil || m.removed.Load() {
+	if m.proc != nil || m.removed.Load() {
 		return
 	}
-	l := &life{m: m, net: m.w.net.Socket(m.name), since: time.Now(), begun: make(chan struct{}), closed: make(chan struct{})}
-	l.context, l.end = context.WithCancel(context.Background())
-	m.life = l
+	l := &process{m: m, net: m.w.net.Socket(m.name), since: time.Now(), begun: make(chan struct{}), closed: make(chan struct{})}
+	l.context, l.cancel = context.WithCancel(context.Background())
+	m.proc = l
 	disk, index := m.disk, m.index
 	m.w.running.Go(func() { l.run(disk, index) })
 }
 
-func (l *life) run(disk *crashfs.FS, index *indexfs.MemFS) {
+func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	m := l.m
 	m.w.trace("%s starts", m.name)
 	n, err := node.Start(l.context, m.config(), node.WithFS(disk), node.WithNetwork(l.net), node.WithClock(&m.clock), node.WithLogger(m.w.logger(m.name)),
@@ -140,37 +140,37 @@ func (l *life) run(disk *crashfs.FS, index *indexfs.MemFS) {
 	close(l.begun)
 	if err != nil {
 		m.w.trace("%s failed to start: %v", m.name, err)
-		l.over(err)
+		l.exited(err)
 		return
 	}
 	select {
 	case <-l.context.Done():
 	case err := <-n.Failed():
 		m.w.trace("%s exited unexpectedly: %v", m.name, err)
-		m.learn(err)
+		m.noteRemoval(err)
 		m.w.running.Go(func() { l.stop() })
 	}
 }
 
 // exited cleans up after the process has exited.
-func (l *life) over(err error) {
-	l.end()
+func (l *process) exited(err error) {
+	l.cancel()
 	l.net.TurnOff(true)
 	m := l.m
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.life != l {
+	if m.proc != l {
 		return
 	}
-	m.life = nil
+	m.proc = nil
 	if !l.dead.Load() {
-		m.learn(err)
+		m.noteRemoval(err)
 	}
 }
 
 // noteRemoval records that the node was removed from the cluster if err says so, and reports whether it has been
 // removed.
-func (m *machine) learn(err error) (gone bool) {
+func (m *machine) noteRemoval(err error) (gone bool) {
 	if err != nil && strings.Contains(err.Error(), "node "+m.name+" was removed from the cluster") {
 		m.removed.Store(true)
 	}
@@ -180,7 +180,7 @@ func (m *machine) learn(err error) (gone bool) {
 // tune shrinks a shard's limits so that a short run fills many segments.
 func (m *machine) tune(o *shard.Options, index *indexfs.MemFS) {
 	o.IndexFS = index
-	o.Limits.SegmentBytes, o.Limits.EntryBytes = segmentFor, 4*limits.KiB
+	o.Limits.SegmentBytes, o.Limits.EntryBytes = segmentBytes, 4*limits.KiB
 	_ = index.MkdirAll(o.Dir, 0o755) // in memory, so it cannot fail
 }
 
@@ -188,8 +188,8 @@ func (m *machine) tune(o *shard.Options, index *indexfs.MemFS) {
 // durable or not. With one, the disk keeps the synced data and possibly some of the rest.
 func (m *machine) crash(power bool, rng *rand.Rand) {
 	m.mu.Lock()
-	l := m.life
-	m.life = nil
+	l := m.proc
+	m.proc = nil
 	if l == nil {
 		m.mu.Unlock()
 		return
@@ -205,7 +205,7 @@ func (m *machine) crash(power bool, rng *rand.Rand) {
 	}
 	m.mu.Unlock()
 	l.net.TurnOff(!power)
-	l.end()
+	l.cancel()
 	m.w.running.Go(l.stop) // only cleanup; the process can no longer reach the disk or the network
 }
 
@@ -219,7 +219,7 @@ func (m *machine) failSync() {
 }
 
 // stop shuts the process down gracefully and waits for it to exit.
-func (l *life) stop() {
+func (l *process) stop() {
 	if !l.closing.CompareAndSwap(false, true) {
 		<-l.closed
 		return
@@ -232,17 +232,17 @@ func (l *life) stop() {
 			l.m.w.fail("%s did not shut down cleanly: %v", l.m.name, err)
 		}
 	}
-	l.over(nil)
+	l.exited(nil)
 }
 
 // running returns the machine's process if it has started, or nil.
-func (m *machine) running() *life {
+func (m *machine) running() *process {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.life == nil || m.life.node.Load() == nil {
+	if m.proc == nil || m.proc.node.Load() == nil {
 		return nil
 	}
-	return m.life
+	return m.proc
 }
 
 func (m *machine) up() bool { return m.running() != nil }
@@ -250,10 +250,10 @@ func (m *machine) up() bool { return m.running() != nil }
 // steady reports whether the node has run long enough that other nodes' status reports refer to this process.
 func (m *machine) steady() bool {
 	l := m.running()
-	return l != nil && !m.removed.Load() && time.Since(l.since) > wordsAge
+	return l != nil && !m.removed.Load() && time.Since(l.since) > maxStatusAge
 }
 
-func (l *life) gate() *gateway.Gateway { return l.node.Load().Gate() }
+func (l *process) gateway() *gateway.Gateway { return l.node.Load().Gate() }
 
 // logger returns a logger that writes a node's log to the trace.
 func (w *world) logger(name string) *slog.Logger {

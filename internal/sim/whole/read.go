@@ -14,15 +14,15 @@ import (
 )
 
 // read reads either a stream's head or the whole stream.
-func (c *client) read(o *op, l *life, patience time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (c *client) read(o *op, l *process, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	p := o.parts[0]
 	var revision uint64
 	var err error
 	if c.rng.IntN(2) == 0 {
 		var h event.Head
-		h, _, err = l.gate().Head(ctx, anyone, []byte(p.topic), []byte(p.key))
+		h, _, err = l.gateway().Head(ctx, simCaller, []byte(p.topic), []byte(p.key))
 		revision = h.Revision
 	} else {
 		revision, err = c.readAll(ctx, l, p)
@@ -34,7 +34,7 @@ func (c *client) read(o *op, l *life, patience time.Duration) {
 		c.w.record.count(func(s *Stats) { s.Reads++ })
 		c.end(o)
 	case code == errs.NoLeader, code == errs.Unavailable, code == errs.UnknownOutcome, code == errs.Busy, ctx.Err() != nil, l.dead.Load():
-		if !c.w.calm.Load() || c.stopped() {
+		if !c.w.faultsStopped.Load() || c.stopped() {
 			o.read, o.refused = true, true
 			c.end(o)
 		}
@@ -44,8 +44,8 @@ func (c *client) read(o *op, l *life, patience time.Duration) {
 }
 
 // readAll reads a whole stream and returns its newest revision.
-func (c *client) readAll(ctx context.Context, l *life, p part) (revision uint64, err error) {
-	r, err := l.gate().Read(ctx, anyone, gateway.FirstShard, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(p.topic), Key: []byte(p.key)})
+func (c *client) readAll(ctx context.Context, l *process, p part) (revision uint64, err error) {
+	r, err := l.gateway().Read(ctx, simCaller, gateway.FirstShard, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(p.topic), Key: []byte(p.key)})
 	if errs.CodeOf(err) == errs.NotFound { // the topic does not exist yet
 		return 0, nil
 	}

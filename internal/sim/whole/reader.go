@@ -17,7 +17,7 @@ type reader struct {
 	number  int
 	rng     *rand.Rand
 	context context.Context
-	leave   context.CancelFunc
+	cancel  context.CancelFunc
 	shard   uint32
 	at      position.Position // zero means the start
 	next    uint64            // the next expected offset
@@ -25,7 +25,7 @@ type reader struct {
 
 func newReader(w *world, number int) *reader {
 	r := &reader{w: w, number: number, rng: rand.New(rand.NewPCG(w.cfg.Seed, 200+uint64(number))), shard: gateway.FirstShard + uint32(number), next: 1}
-	r.context, r.leave = context.WithCancel(context.Background())
+	r.context, r.cancel = context.WithCancel(context.Background())
 	return r
 }
 
@@ -39,14 +39,14 @@ func (r *reader) run() {
 }
 
 // follow reads through one node for a random time.
-func (r *reader) follow(l *life) {
+func (r *reader) follow(l *process) {
 	ctx, cancel := context.WithTimeout(r.context, time.Duration(200+r.rng.IntN(8000))*time.Millisecond)
 	defer cancel()
 	spec := event.ReadSpec{Scope: event.ScopeAll, Follow: true, Stale: r.rng.IntN(2) == 0}
 	if r.next > 1 {
 		spec.From = event.Point{Kind: event.AtPosition, Position: r.at}
 	}
-	got, err := l.gate().Read(ctx, anyone, r.shard, spec)
+	got, err := l.gateway().Read(ctx, simCaller, r.shard, spec)
 	if err != nil {
 		return
 	}

@@ -26,7 +26,7 @@ func script(t *testing.T, do func(*world)) {
 	var err error
 	synctest.Test(t, func(*testing.T) {
 		w := newWorld(Config{Seed: 1, Trace: &trace})
-		w.found()
+		w.bootstrap()
 		do(w)
 		err = w.end()
 	})
@@ -55,7 +55,7 @@ func TestAnUnknownLeader(t *testing.T) {
 }
 
 func unknownLeader(w *world) {
-	w.until(10*time.Second, "the cluster serves", w.whole)
+	w.until(10*time.Second, "the cluster serves", w.allReady)
 	away := w.machines[2]
 	away.crash(false, w.rng)
 	n4, n5 := w.newMachine("n4", true), w.newMachine("n5", true)
@@ -65,7 +65,7 @@ func unknownLeader(w *world) {
 	lead := func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_ = transfer(ctx, w.machines[0].running().gate(), 0, "n4")
+		_ = transfer(ctx, w.machines[0].running().gateway(), 0, "n4")
 		return n4.leadsMeta()
 	}
 	w.until(20*time.Second, "n4 leads the meta group", lead)
@@ -75,7 +75,7 @@ func unknownLeader(w *world) {
 		if l == nil {
 			return false
 		}
-		_, err := clusterOf(l.gate()).GetNode(context.Background(), &gestav1.GetNodeRequest{NodeId: "n4"})
+		_, err := clusterOf(l.gateway()).GetNode(context.Background(), &gestav1.GetNodeRequest{NodeId: "n4"})
 		return err == nil
 	})
 	if !n4.leadsMeta() {
@@ -85,7 +85,7 @@ func unknownLeader(w *world) {
 
 // leadsMeta tells that the machine's node says that it leads the meta group.
 func (m *machine) leadsMeta() bool {
-	n, err := clusterOf(m.running().gate()).GetNode(context.Background(), &gestav1.GetNodeRequest{NodeId: m.name})
+	n, err := clusterOf(m.running().gateway()).GetNode(context.Background(), &gestav1.GetNodeRequest{NodeId: m.name})
 	return err == nil && slices.ContainsFunc(n.GetNode().GetReplicas(), func(r *gestav1.ClusterReplica) bool { return r.Shard == 0 && r.Role == "leader" })
 }
 
@@ -93,7 +93,7 @@ func (m *machine) leadsMeta() bool {
 func (w *world) remove(by, m *machine) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	err := remove(ctx, by.running().gate(), m.name)
+	err := remove(ctx, by.running().gateway(), m.name)
 	if err == nil {
 		m.removed.Store(true)
 		w.until(10*time.Second, m.name+" stops", func() bool { return !m.up() })
@@ -105,14 +105,14 @@ func (w *world) remove(by, m *machine) error {
 func (w *world) fourth() *machine {
 	n4 := w.newMachine("n4", true)
 	n4.start()
-	w.until(20*time.Second, "four nodes serve", w.whole)
+	w.until(20*time.Second, "four nodes serve", w.allReady)
 	return n4
 }
 
 // A node that is removed is gone at once, so what is left must be enough to change the groups that it still counts in.
 func TestTheLastButOneStays(t *testing.T) {
 	script(t, func(w *world) {
-		w.until(10*time.Second, "the cluster serves", w.whole)
+		w.until(10*time.Second, "the cluster serves", w.allReady)
 		w.until(10*time.Second, "one of three is removed", func() bool { return w.remove(w.machines[0], w.machines[2]) == nil })
 		w.sleep(5 * time.Second)
 		if err := w.remove(w.machines[0], w.machines[1]); errs.CodeOf(err) != errs.Conflict {
@@ -130,7 +130,7 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 			w.acts.Go(func() {
 				ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 				defer cancel()
-				if remove(ctx, n4.running().gate(), m.name) == nil {
+				if remove(ctx, n4.running().gateway(), m.name) == nil {
 					m.removed.Store(true)
 				}
 			})
@@ -145,17 +145,17 @@ func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
 	script(t, func(w *world) {
 		decides := w.fourth()
 		w.newMachine("n5", true).start()
-		w.until(20*time.Second, "five nodes serve", w.whole)
+		w.until(20*time.Second, "five nodes serve", w.allReady)
 		w.until(20*time.Second, "n4 decides who is a member", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
-			_ = transfer(ctx, w.machines[0].running().gate(), 0, decides.name)
+			_ = transfer(ctx, w.machines[0].running().gateway(), 0, decides.name)
 			return decides.leadsMeta()
 		})
 		leads := 0
 		w.until(10*time.Second, "a founder leads the shard", func() bool {
-			places, err := shardsOf(context.Background(), decides.running().gate())
-			leads = slices.IndexFunc(w.machines[:3], func(m *machine) bool { return err == nil && m.name == places[0].Leader })
+			shards, err := shardsOf(context.Background(), decides.running().gateway())
+			leads = slices.IndexFunc(w.machines[:3], func(m *machine) bool { return err == nil && m.name == shards[0].Leader })
 			return leads >= 0
 		})
 		if w.hasFailed() {
@@ -182,7 +182,7 @@ func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
 // doubt makes a replica that is not open one that has lost the end of its log.
 func (m *machine) doubt(t *testing.T, folder string) {
 	t.Helper()
-	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: folder, Shard: 1, SegmentBytes: segmentFor}, nil)
+	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: folder, Shard: 1, SegmentBytes: segmentBytes}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,19 +195,19 @@ func (m *machine) doubt(t *testing.T, folder string) {
 // A shard of one copy moves, and its old node is removed as soon as that is taken: not before the shard does without it.
 func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.whole)
-		gate := w.machines[0].running().gate()
+		w.until(20*time.Second, "three nodes serve", w.allReady)
+		gateway := w.machines[0].running().gateway()
 		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 		defer cancel()
-		if _, err := clusterOf(gate).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1}); err != nil {
+		if _, err := clusterOf(gateway).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1}); err != nil {
 			w.fail("add a shard: %v", err)
 			return
 		}
 		var from, to *machine
 		w.until(10*time.Second, "the shard has a place", func() bool {
-			places, _ := shardsOf(ctx, gate)
+			shards, _ := shardsOf(ctx, gateway)
 			for _, m := range w.machines {
-				if len(places) == 2 && len(places[1].NodeIds) == 1 && places[1].NodeIds[0] == m.name {
+				if len(shards) == 2 && len(shards[1].NodeIds) == 1 && shards[1].NodeIds[0] == m.name {
 					from = m
 				} else {
 					to = m
@@ -215,9 +215,9 @@ func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 			}
 			return from != nil
 		})
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gate, 2, from.name, to.name) == nil })
+		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gateway, 2, from.name, to.name) == nil })
 		w.until(20*time.Second, "the node is removed", func() bool {
-			if remove(ctx, to.running().gate(), from.name) == nil {
+			if remove(ctx, to.running().gateway(), from.name) == nil {
 				from.removed.Store(true)
 			}
 			return from.removed.Load()
@@ -228,23 +228,23 @@ func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 // The old node of a shard that has moved gets its space back, and has the shard again when it returns.
 func TestSpaceOfAMovedShard(t *testing.T) {
 	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.whole)
+		w.until(20*time.Second, "three nodes serve", w.allReady)
 		n4 := w.fourth()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 		defer cancel()
-		gate := w.machines[0].running().gate()
+		gateway := w.machines[0].running().gateway()
 		old, folder := w.machines[2], "/data/shards/0001"
 		for old.segments(folder) < 3 {
-			if _, _, err := gate.Append(ctx, anyone, gatewaytest.Commit(event.Expect{}, [2]string{"orders", "o"})); err != nil {
+			if _, _, err := gateway.Append(ctx, simCaller, gatewaytest.Commit(event.Expect{}, [2]string{"orders", "o"})); err != nil {
 				w.fail("append: %v", err)
 				return
 			}
 		}
 		before := old.segments(folder)
 		moves := func(from, to string) {
-			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gate, 1, from, to) == nil })
+			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gateway, 1, from, to) == nil })
 			w.until(20*time.Second, "it is there", func() bool {
-				groups, err := clusterOf(gate).Status(ctx, &gestav1.ClusterStatusRequest{})
+				groups, err := clusterOf(gateway).Status(ctx, &gestav1.ClusterStatusRequest{})
 				return err == nil && groups.Groups[1].Settled && slices.Contains(groups.Groups[1].Voters, to)
 			})
 		}
@@ -255,7 +255,7 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		w.until(2*time.Minute, "the space is free", func() bool { return old.segments(folder) == 1 })
 		old.crash(true, w.rng)
 		old.start()
-		w.until(20*time.Second, "four nodes serve again", w.whole)
+		w.until(20*time.Second, "four nodes serve again", w.allReady)
 		moves(n4.name, old.name)
 		if now := old.segments(folder); now < before {
 			w.fail("the old node votes again with %d of %d segments", now, before)
@@ -284,14 +284,14 @@ func TestTheOnlyOneThatStaysGoes(t *testing.T) {
 func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 	n4 := w.fourth()
 	w.sleep(3 * time.Second) // until the groups have settled
-	gate := n4.running().gate()
-	places, _ := shardsOf(context.Background(), gate)
-	stays := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != places[0].Leader })]
+	gateway := n4.running().gateway()
+	shards, _ := shardsOf(context.Background(), gateway)
+	stays := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != shards[0].Leader })]
 	w.acts.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		_ = transfer(ctx, gate, 1, stays.name) // who was chosen to lead stays, and does not lead yet
-		p, err := clusterOf(gate).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: 1, Factor: 1})
+		_ = transfer(ctx, gateway, 1, stays.name) // who was chosen to lead stays, and does not lead yet
+		p, err := clusterOf(gateway).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: 1, Factor: 1})
 		w.trace("one copy: %v %v", p.GetShard().GetNodeIds(), err)
 	})
 	w.sleep(after)
@@ -309,7 +309,7 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		if err := remove(ctx, w.machines[0].running().gate(), n4.name); err != nil {
+		if err := remove(ctx, w.machines[0].running().gateway(), n4.name); err != nil {
 			w.fail("remove: %v", err)
 		}
 		n4.removed.Store(true)
@@ -321,7 +321,7 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 // So does one that was removed before it had learned who the members are.
 func TestARemovedNewcomerFindsOut(t *testing.T) {
 	script(t, func(w *world) {
-		w.until(20*time.Second, "three nodes serve", w.whole)
+		w.until(20*time.Second, "three nodes serve", w.allReady)
 		n4 := w.newMachine("n4", true)
 		for _, m := range w.machines[:3] {
 			w.net.SlowDown(simnet.Way{From: m.name, To: n4.name}, 200*time.Millisecond)
@@ -333,7 +333,7 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 		w.until(20*time.Second, "it is removed", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
-			return remove(ctx, w.machines[0].running().gate(), n4.name) == nil
+			return remove(ctx, w.machines[0].running().gateway(), n4.name) == nil
 		})
 		n4.start()
 		w.until(15*time.Second, "it stops", func() bool { return !n4.up() && n4.removed.Load() })
@@ -347,7 +347,7 @@ func TestANodeGoesThatAShardHasJustLeft(t *testing.T) {
 		w.sleep(8 * time.Second) // until nothing counts as new
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		status, err := clusterOf(w.machines[0].running().gate()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
+		status, err := clusterOf(w.machines[0].running().gateway()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
 		if err != nil {
 			w.fail("%v", err)
 			return
@@ -355,13 +355,13 @@ func TestANodeGoesThatAShardHasJustLeft(t *testing.T) {
 		decides := status.Groups[0].Leader
 		to := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != decides })]
 		w.net.SlowDown(simnet.Way{From: n4.name, To: decides}, 800*time.Millisecond)
-		gate := to.running().gate()
-		made, err := clusterOf(gate).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1})
+		gateway := to.running().gateway()
+		made, err := clusterOf(gateway).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1})
 		if err != nil || made.GetShard().GetNodeIds()[0] != n4.name {
 			w.fail("add a shard: %+v %v", made, err)
 			return
 		}
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gate, made.GetShard().GetShard(), n4.name, to.name) == nil })
+		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gateway, made.GetShard().GetShard(), n4.name, to.name) == nil })
 		w.until(30*time.Second, "the node is removed", func() bool { return w.remove(to, n4) == nil })
 		w.net.Heal()
 	})

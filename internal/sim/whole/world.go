@@ -36,34 +36,34 @@ type Stats struct {
 
 // world is the state of one run. Its fields belong to the driver goroutine unless noted otherwise.
 type world struct {
-	cfg      Config
-	rng      *rand.Rand
-	began    time.Time
-	net      *simnet.Network
-	founders []string
-	listing  sync.Mutex // guards machines for other goroutines
-	machines []*machine
-	clients  []*client
-	readers  []*reader
-	running  sync.WaitGroup // all goroutines of the run
-	acts     sync.WaitGroup // administrative actions in progress
-	record   record
-	calm     atomic.Bool   // the fault phase is over
-	stop     chan struct{} // closed to stop the clients
-	drained  map[string]bool
-	lost     bool         // a shard's directory has been deleted
-	doomed   *machine     // the machine that loses power next
-	leaving  atomic.Int32 // nodes that are or may be gone but still count in their groups
-	names    int
+	cfg           Config
+	rng           *rand.Rand
+	began         time.Time
+	net           *simnet.Network
+	founders      []string
+	machinesMu    sync.Mutex // guards machines for other goroutines
+	machines      []*machine
+	clients       []*client
+	readers       []*reader
+	running       sync.WaitGroup // all goroutines of the run
+	acts          sync.WaitGroup // administrative actions in progress
+	record        record
+	faultsStopped atomic.Bool   // the fault phase is over
+	stop          chan struct{} // closed to stop the clients
+	drained       map[string]bool
+	lost          bool         // a shard's directory has been deleted
+	nextPowerCut  *machine     // the machine that loses power next
+	leaving       atomic.Int32 // nodes that are or may be gone but still count in their groups
+	names         int
 
-	traced sync.Mutex
+	traceMu sync.Mutex
 
-	failing sync.Mutex
-	failed  error
+	failMu sync.Mutex
+	failed error
 }
 
 // maxLatencyMillis limits the base latency between nodes in a multi-site cluster.
-const farthest = 100
+const maxLatencyMillis = 100
 
 // Run runs one seed. It must be called in a testing/synctest bubble. The error describes the violated invariant.
 func Run(cfg Config) (Stats, error) {
@@ -71,10 +71,10 @@ func Run(cfg Config) (Stats, error) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	w := newWorld(cfg)
 	if w.rng.IntN(3) == 0 {
-		w.net.Far = time.Duration(w.rng.IntN(farthest)) * time.Millisecond
+		w.net.Far = time.Duration(w.rng.IntN(maxLatencyMillis)) * time.Millisecond
 		w.trace("network latency is %v", w.net.Far)
 	}
-	w.found()
+	w.bootstrap()
 	w.sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond) // sometimes the faults begin during bootstrap
 	for end := time.Now().Add(w.cfg.Lasts); time.Now().Before(end) && !w.hasFailed(); {
 		w.sleep(time.Duration(20+w.rng.IntN(1200)) * time.Millisecond)
@@ -110,15 +110,15 @@ func (w *world) trace(format string, args ...any) {
 	if w.cfg.Trace == nil {
 		return
 	}
-	w.traced.Lock()
-	defer w.traced.Unlock()
+	w.traceMu.Lock()
+	defer w.traceMu.Unlock()
 	fmt.Fprintf(w.cfg.Trace, "%9.4f "+format+"\n", append([]any{time.Since(w.began).Seconds()}, args...)...)
 }
 
 // fail records the first violated invariant. It is safe for concurrent use.
 func (w *world) fail(format string, args ...any) {
-	w.failing.Lock()
-	defer w.failing.Unlock()
+	w.failMu.Lock()
+	defer w.failMu.Unlock()
 	if w.failed != nil {
 		return
 	}
@@ -127,13 +127,13 @@ func (w *world) fail(format string, args ...any) {
 }
 
 func (w *world) hasFailed() bool {
-	w.failing.Lock()
-	defer w.failing.Unlock()
+	w.failMu.Lock()
+	defer w.failMu.Unlock()
 	return w.failed != nil
 }
 
 // bootstrap starts a three-node cluster and its clients.
-func (w *world) found() {
+func (w *world) bootstrap() {
 	for i := range 3 {
 		w.founders = append(w.founders, fmt.Sprint("n", i+1))
 	}
@@ -175,7 +175,7 @@ func (w *world) until(within time.Duration, what string, ok func() bool) bool {
 // settle stops all faults and checks that the cluster recovers.
 func (w *world) settle() {
 	w.trace("settle")
-	w.calm.Store(true)
+	w.faultsStopped.Store(true)
 	w.net.Heal()
 	w.acts.Wait()
 	for _, m := range w.machines {
@@ -188,7 +188,7 @@ func (w *world) settle() {
 		for _, m := range w.machines {
 			m.start()
 		}
-		return w.whole()
+		return w.allReady()
 	})
 	if !ok || !w.probe() {
 		return
@@ -203,7 +203,7 @@ func (w *world) settle() {
 }
 
 // allReady reports whether all machines that were not removed are ready.
-func (w *world) whole() bool {
+func (w *world) allReady() bool {
 	for _, m := range w.machines {
 		if m.removed.Load() {
 			continue
@@ -212,7 +212,7 @@ func (w *world) whole() bool {
 		if l == nil {
 			return false
 		}
-		if ready, _ := l.gate().Ready(); !ready {
+		if ready, _ := l.gateway().Ready(); !ready {
 			return false
 		}
 	}
@@ -221,7 +221,7 @@ func (w *world) whole() bool {
 
 // finish stops all goroutines of the run.
 func (w *world) finish() {
-	w.calm.Store(true)
+	w.faultsStopped.Store(true)
 	select {
 	case <-w.stop:
 	default:
@@ -229,7 +229,7 @@ func (w *world) finish() {
 	}
 	w.net.Heal()
 	for _, r := range w.readers {
-		r.leave()
+		r.cancel()
 	}
 	for _, m := range w.machines {
 		if l := m.running(); l != nil && !w.hasFailed() {
@@ -252,7 +252,7 @@ func (w *world) describe() string {
 			b.WriteString("down\n")
 			continue
 		}
-		s, err := gestav1.NewNodeClient(l.gate().As(anyone)).Status(context.Background(), &gestav1.StatusRequest{})
+		s, err := gestav1.NewNodeClient(l.gateway().As(simCaller)).Status(context.Background(), &gestav1.StatusRequest{})
 		fmt.Fprintf(&b, "ready %v %v (%v)\n", s.GetReady(), s.GetReasons(), err)
 		for _, sh := range s.GetShards() {
 			fmt.Fprintf(&b, "   %+v\n", sh)

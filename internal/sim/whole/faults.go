@@ -16,7 +16,7 @@ import (
 
 // act injects one random fault or administrative action.
 func (w *world) act() {
-	w.doom()
+	w.cutScheduledPower()
 	m := w.anyOf(w.rng)
 	o := w.other(m)
 	switch x := w.rng.IntN(100); {
@@ -54,7 +54,7 @@ func (w *world) act() {
 	case x < 93:
 		w.grow()
 	default:
-		w.people(m)
+		w.changeMembers(m)
 	}
 }
 
@@ -71,7 +71,7 @@ func (w *world) later(within time.Duration, do func()) {
 	after := time.Duration(w.rng.Int64N(int64(within)))
 	w.running.Go(func() {
 		w.sleep(after)
-		if !w.calm.Load() {
+		if !w.faultsStopped.Load() {
 			do()
 		}
 	})
@@ -83,8 +83,8 @@ func (w *world) kill(m *machine) {
 	if !m.up() {
 		return
 	}
-	power := w.rng.IntN(2) == 0 && !w.short()
-	if !power && w.rng.IntN(2) == 0 && !w.short() {
+	power := w.rng.IntN(2) == 0 && !w.degraded()
+	if !power && w.rng.IntN(2) == 0 && !w.degraded() {
 		w.trace("the disk of %s fails a sync", m.name)
 		m.failSync()
 		w.sleep(time.Duration(w.rng.IntN(100)) * time.Millisecond)
@@ -93,7 +93,7 @@ func (w *world) kill(m *machine) {
 	m.crash(power, w.rng)
 	w.record.count(func(s *Stats) { s.Crashes++ })
 	if !power && w.rng.IntN(2) == 0 {
-		w.doomed = m
+		w.nextPowerCut = m
 		m.start()
 		return
 	}
@@ -101,10 +101,10 @@ func (w *world) kill(m *machine) {
 }
 
 // cutScheduledPower cuts the power of the machine that kill has scheduled for it, if any.
-func (w *world) doom() {
-	m := w.doomed
-	w.doomed = nil
-	if m == nil || !m.up() || w.short() {
+func (w *world) cutScheduledPower() {
+	m := w.nextPowerCut
+	w.nextPowerCut = nil
+	if m == nil || !m.up() || w.degraded() {
 		return
 	}
 	w.trace("%s loses power after being killed", m.name)
@@ -116,7 +116,7 @@ func (w *world) doom() {
 // lose deletes a shard's directory while its node is down, and then replaces the node as an operator would. It does so
 // at most once per run, and only if the other replicas suffice and none of them is being removed.
 func (w *world) lose(m *machine) {
-	if !m.up() || w.lost || w.short() || !w.bears(gateway.FirstShard) {
+	if !m.up() || w.lost || w.degraded() || !w.canLoseReplica(gateway.FirstShard) {
 		return
 	}
 	w.lost = true
@@ -132,20 +132,20 @@ func (w *world) lose(m *machine) {
 	w.running.Go(func() {
 		w.sleep(after)
 		w.replace(m)
-		w.settles(0)
+		w.awaitSettled(0)
 	})
 }
 
 // canLoseReplica reports whether a shard can tolerate the loss of a replica, according to its leader. That status can
 // be slightly outdated, so all voters must also be steady: one may have stopped, or restarted without the end of its
 // log.
-func (w *world) bears(shard uint32) bool {
+func (w *world) canLoseReplica(shard uint32) bool {
 	for _, m := range w.all() {
 		l := m.running()
 		if l == nil || m.removed.Load() {
 			continue
 		}
-		c, err := clusterOf(l.gate()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
+		c, err := clusterOf(l.gateway()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
 		if err == nil && slices.ContainsFunc(c.Groups, func(g *gestav1.ClusterGroup) bool {
 			return g.Shard == shard && g.Leader == m.name && g.Settled && g.Tolerates > 0 && !slices.ContainsFunc(w.all(), func(o *machine) bool {
 				return !o.steady() && slices.ContainsFunc(g.Voters, func(v string) bool { return strings.HasPrefix(v, o.name) })
@@ -160,11 +160,11 @@ func (w *world) bears(shard uint32) bool {
 // degraded reports whether a group still counts a voter that was lost or removed. Until that ends, no machine loses
 // power and no sync fails. A voter that lost its newest entries and one that is gone may be the majority that had them,
 // which no rule can detect (see decision 0004).
-func (w *world) short() bool { return w.leaving.Load() > 0 }
+func (w *world) degraded() bool { return w.leaving.Load() > 0 }
 
 // awaitSettled waits for the given time, and then until no group counts the departed node any more.
-func (w *world) settles(after time.Duration) {
-	for w.sleep(after + wordsAge); !w.hasFailed() && !w.stopping() && !slices.ContainsFunc(w.all(), (*machine).sawSettled); {
+func (w *world) awaitSettled(after time.Duration) {
+	for w.sleep(after + maxStatusAge); !w.hasFailed() && !w.stopping() && !slices.ContainsFunc(w.all(), (*machine).sawSettled); {
 		w.sleep(100 * time.Millisecond)
 	}
 	w.leaving.Add(-1)
@@ -172,9 +172,9 @@ func (w *world) settles(after time.Duration) {
 
 const (
 	// maxStatusAge is how outdated a node's status of its groups can be.
-	wordsAge = 2 * time.Second
+	maxStatusAge = 2 * time.Second
 	// removalGrace is how long a removal with an unknown outcome can still take effect.
-	undecided = 10 * time.Second
+	removalGrace = 10 * time.Second
 )
 
 // sawSettled reports whether all groups have their desired replicas, according to the machine's node.
@@ -183,7 +183,7 @@ func (m *machine) sawSettled() bool {
 	if l == nil || m.removed.Load() {
 		return false
 	}
-	c, err := clusterOf(l.gate()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
+	c, err := clusterOf(l.gateway()).Status(context.Background(), &gestav1.ClusterStatusRequest{})
 	return err == nil && !slices.ContainsFunc(c.Groups, func(g *gestav1.ClusterGroup) bool { return g.Leader == "" || !g.Settled })
 }
 
@@ -194,8 +194,8 @@ func (w *world) replace(m *machine) {
 		for _, o := range w.all() {
 			if l := o.running(); l != nil && o != m {
 				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-				w.relieve(ctx, l.gate(), m)
-				err := remove(ctx, l.gate(), m.name)
+				w.evacuate(ctx, l.gateway(), m)
+				err := remove(ctx, l.gateway(), m.name)
 				cancel()
 				w.trace("replace %s, via %s: %s", m.name, o.name, outcomeOf(err))
 				if err == nil || errs.CodeOf(err) == errs.NotFound {
@@ -208,9 +208,9 @@ func (w *world) replace(m *machine) {
 }
 
 // evacuate moves the shards whose only replica is on m to other nodes.
-func (w *world) relieve(ctx context.Context, g *gateway.Gateway, m *machine) {
-	places, _ := shardsOf(context.Background(), g)
-	for _, p := range places {
+func (w *world) evacuate(ctx context.Context, g *gateway.Gateway, m *machine) {
+	shards, _ := shardsOf(context.Background(), g)
+	for _, p := range shards {
 		for _, o := range w.all() {
 			if slices.Equal(p.NodeIds, []string{m.name}) && o != m && move(ctx, g, p.Shard, m.name, o.name) == nil {
 				w.trace("shard %d moves from %s to %s", p.Shard, m.name, o.name)
@@ -222,7 +222,7 @@ func (w *world) relieve(ctx context.Context, g *gateway.Gateway, m *machine) {
 
 // powerCut cuts the power of all machines at once.
 func (w *world) powerCut() {
-	if w.short() {
+	if w.degraded() {
 		return
 	}
 	w.trace("power cut")
@@ -244,7 +244,7 @@ func (w *world) restart(m *machine) {
 	w.acts.Go(func() {
 		l.stop()
 		w.sleep(after)
-		if !w.calm.Load() {
+		if !w.faultsStopped.Load() {
 			m.start()
 		}
 	})
@@ -284,7 +284,7 @@ func (w *world) jump(m *machine) {
 
 // admin runs an administrative call through a random node. Faults can make it fail or leave its outcome unknown; only
 // internal and corruption errors fail the run.
-func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) error, done func()) {
+func (w *world) admin(what string, do func(context.Context, *gateway.Gateway) error, done func()) {
 	m := w.anyOf(w.rng)
 	l := m.running()
 	if l == nil {
@@ -293,7 +293,7 @@ func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) erro
 	w.acts.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		err := do(ctx, l.gate())
+		err := do(ctx, l.gateway())
 		w.trace("%s, via %s: %s", what, m.name, outcomeOf(err))
 		switch code := errs.CodeOf(err); {
 		case err == nil:
@@ -308,7 +308,7 @@ func (w *world) ask(what string, do func(context.Context, *gateway.Gateway) erro
 
 func (w *world) transfer(to *machine) {
 	shard := uint32(w.rng.IntN(4))
-	w.ask(fmt.Sprintf("make %s the leader of shard %d", to.name, shard), func(ctx context.Context, g *gateway.Gateway) error {
+	w.admin(fmt.Sprintf("make %s the leader of shard %d", to.name, shard), func(ctx context.Context, g *gateway.Gateway) error {
 		return transfer(ctx, g, shard, to.name)
 	},
 		func() { w.record.count(func(s *Stats) { s.Transfers++ }) })
@@ -317,12 +317,12 @@ func (w *world) transfer(to *machine) {
 // move moves one replica of a random shard to a machine.
 func (w *world) move(to *machine) {
 	draw := w.rng.Uint64()
-	w.ask("move a shard to "+to.name, func(ctx context.Context, g *gateway.Gateway) error {
-		places, err := shardsOf(context.Background(), g)
-		if err != nil || len(places) == 0 {
+	w.admin("move a shard to "+to.name, func(ctx context.Context, g *gateway.Gateway) error {
+		shards, err := shardsOf(context.Background(), g)
+		if err != nil || len(shards) == 0 {
 			return err
 		}
-		p := places[draw%uint64(len(places))]
+		p := shards[draw%uint64(len(shards))]
 		if len(p.NodeIds) == 0 || slices.Contains(p.NodeIds, to.name) {
 			return nil
 		}
@@ -340,7 +340,7 @@ func (w *world) move(to *machine) {
 // may be lost.
 func (w *world) replicate() {
 	shard, copies := uint32(2+w.rng.IntN(2)), []uint32{1, 3, 5}[w.rng.IntN(3)]
-	w.ask(fmt.Sprintf("use %d replicas for shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
+	w.admin(fmt.Sprintf("use %d replicas for shard %d", copies, shard), func(ctx context.Context, g *gateway.Gateway) error {
 		return failure(clusterOf(g).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: shard, Factor: copies}))
 	}, func() { w.record.count(func(s *Stats) { s.Replicated++ }) })
 }
@@ -352,7 +352,7 @@ func (w *world) drain(m *machine) {
 		return
 	}
 	w.drained[m.name] = true
-	w.ask("drain "+m.name, func(ctx context.Context, g *gateway.Gateway) error { return drain(ctx, g, m.name, true) },
+	w.admin("drain "+m.name, func(ctx context.Context, g *gateway.Gateway) error { return drain(ctx, g, m.name, true) },
 		func() { w.record.count(func(s *Stats) { s.Drains++ }) })
 }
 
@@ -365,7 +365,7 @@ func (w *world) undrain(name string) {
 				continue
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-			err := drain(ctx, l.gate(), name, false)
+			err := drain(ctx, l.gateway(), name, false)
 			cancel()
 			if err == nil || errs.CodeOf(err) == errs.NotFound {
 				return
@@ -387,15 +387,15 @@ func (w *world) stopping() bool {
 // grow adds a shard or creates a partitioned topic.
 func (w *world) grow() {
 	if w.rng.IntN(2) == 0 {
-		w.ask("create a partitioned topic", func(ctx context.Context, g *gateway.Gateway) error {
-			return failure(gestav1.NewTopicsClient(g.As(anyone)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: "parts", Partitions: 2}))
+		w.admin("create a partitioned topic", func(ctx context.Context, g *gateway.Gateway) error {
+			return failure(gestav1.NewTopicsClient(g.As(simCaller)).CreateTopic(ctx, &gestav1.CreateTopicRequest{Name: "parts", Partitions: 2}))
 		}, func() {})
 		return
 	}
 	copies := []uint32{1, 3}[w.rng.IntN(2)]
-	w.ask(fmt.Sprintf("add a shard of %d", copies), func(ctx context.Context, g *gateway.Gateway) error {
-		places, err := shardsOf(context.Background(), g)
-		if err != nil || len(places) >= 3 {
+	w.admin(fmt.Sprintf("add a shard of %d", copies), func(ctx context.Context, g *gateway.Gateway) error {
+		shards, err := shardsOf(context.Background(), g)
+		if err != nil || len(shards) >= 3 {
 			return err
 		}
 		_, err = clusterOf(g).AddShard(ctx, &gestav1.AddShardRequest{Factor: copies})
@@ -404,7 +404,7 @@ func (w *world) grow() {
 }
 
 // changeMembers adds or removes a node.
-func (w *world) people(m *machine) {
+func (w *world) changeMembers(m *machine) {
 	members := 0
 	for _, m := range w.machines {
 		if !m.removed.Load() {
@@ -419,14 +419,14 @@ func (w *world) people(m *machine) {
 		w.record.count(func(s *Stats) { s.Joined++ })
 		return
 	}
-	w.ask("remove "+m.name, func(ctx context.Context, g *gateway.Gateway) error {
+	w.admin("remove "+m.name, func(ctx context.Context, g *gateway.Gateway) error {
 		w.leaving.Add(1)
 		err := remove(ctx, g, m.name)
 		switch {
 		case err == nil:
-			w.running.Go(func() { w.settles(0) })
+			w.running.Go(func() { w.awaitSettled(0) })
 		case errs.CodeOf(err) == errs.UnknownOutcome: // the removal may still take effect
-			w.running.Go(func() { w.settles(undecided) })
+			w.running.Go(func() { w.awaitSettled(removalGrace) })
 		default:
 			w.leaving.Add(-1)
 		}

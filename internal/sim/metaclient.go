@@ -12,37 +12,37 @@ const cursors = 3
 
 // metaClient updates cursors through one node at a time, like a caller of meta.Meta. If that node is not the leader,
 // the update is forwarded in a call whose response can be lost.
-type clerk struct {
-	c       *council
-	number  int
-	count   int
-	now     *move
-	at      *seat
-	pending *meta.Pending
-	asked   bool // a forwarded call is in flight
-	applied uint64
-	wait    bool
-	tries   int
+type metaClient struct {
+	c          *metaWorld
+	number     int
+	count      int
+	current    *cursorUpdate
+	at         *metaNode
+	pending    *meta.Pending
+	forwarding bool // a forwarded call is in flight
+	applied    uint64
+	wait       bool
+	tries      int
 }
 
 // cursorUpdate is one update of a cursor.
-type move struct {
-	clerk, cursor     int
+type cursorUpdate struct {
+	client, cursor    int
 	position          string
 	expect            *string
 	invoked, returned int64
 	acked, conflict   bool
-	nothing           bool // never proposed, or rejected on every attempt
+	notProposed       bool // never proposed, or rejected on every attempt
 	actual            string
 }
 
 // forwardedCall is an update that is forwarded to another node. It is in transit, pending there, or returning its
 // response.
-type ask struct {
-	clerk   *clerk
-	move    *move
+type forwardedCall struct {
+	client  *metaClient
+	update  *cursorUpdate
 	try     int
-	to      *seat
+	to      *metaNode
 	payload []byte
 	at      *meta.Stepped // the instance that it was proposed to
 	pending *meta.Pending
@@ -51,35 +51,35 @@ type ask struct {
 	back    bool
 }
 
-func (k *clerk) act() error {
+func (k *metaClient) act() error {
 	switch {
-	case k.now == nil:
+	case k.current == nil:
 		return k.begin()
 	case k.pending != nil:
 		return k.poll()
 	case k.wait:
-		k.seen()
+		k.finishIfApplied()
 	}
 	return nil
 }
 
-func (k *clerk) begin() error {
-	at := k.c.seats[k.c.rng.IntN(len(k.c.seats))]
-	if at.meta == nil || k.c.calm {
+func (k *metaClient) begin() error {
+	at := k.c.nodes[k.c.rng.IntN(len(k.c.nodes))]
+	if at.meta == nil || k.c.faultsStopped {
 		return nil
 	}
 	k.count++
-	m := &move{clerk: k.number, cursor: k.c.rng.IntN(cursors), position: fmt.Sprintf("p%d-%d", k.number, k.count), invoked: k.c.next()}
+	m := &cursorUpdate{client: k.number, cursor: k.c.rng.IntN(cursors), position: fmt.Sprintf("p%d-%d", k.number, k.count), invoked: k.c.next()}
 	if k.c.rng.IntN(3) > 0 {
 		was, _ := at.meta.Cursor(m.name())
 		m.expect = &was.Position
 	}
-	k.now, k.at, k.tries = m, at, 0
+	k.current, k.at, k.tries = m, at, 0
 	k.c.history = append(k.c.history, m)
 	return k.try()
 }
 
-func (m *move) String() string {
+func (m *cursorUpdate) String() string {
 	text := fmt.Sprintf("cursor %d to %s", m.cursor, m.position)
 	if m.expect != nil {
 		text += fmt.Sprintf(" expecting %q", *m.expect)
@@ -89,21 +89,21 @@ func (m *move) String() string {
 		return text + ": done"
 	case m.conflict:
 		return text + fmt.Sprintf(": conflict at %q", m.actual)
-	case m.nothing:
+	case m.notProposed:
 		return text + ": rejected"
 	}
 	return text + ": unknown outcome"
 }
 
-func (m *move) name() string { return fmt.Sprint("c", m.cursor) }
+func (m *cursorUpdate) name() string { return fmt.Sprint("c", m.cursor) }
 
-func (c *council) next() int64 {
+func (c *metaWorld) next() int64 {
 	c.moment++
 	return c.moment
 }
 
-func (k *clerk) try() error {
-	payload, err := meta.CursorCommand(k.now.name(), k.now.position, k.now.expect)
+func (k *metaClient) try() error {
+	payload, err := meta.CursorCommand(k.current.name(), k.current.position, k.current.expect)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (k *clerk) try() error {
 }
 
 // poll checks whether the update has a local result, and forwards it if another node is the leader.
-func (k *clerk) poll() error {
+func (k *metaClient) poll() error {
 	index, err, decided := k.pending.Outcome()
 	if !decided {
 		return nil
@@ -121,30 +121,30 @@ func (k *clerk) poll() error {
 	k.pending = nil
 	leader := k.at.meta.Status().Leader
 	if errs.CodeOf(err) == errs.NoLeader && leader != 0 && leader != k.at.id {
-		payload, err := meta.CursorCommand(k.now.name(), k.now.position, k.now.expect)
+		payload, err := meta.CursorCommand(k.current.name(), k.current.position, k.current.expect)
 		if err != nil {
 			return err
 		}
 		k.c.stats.Forwarded++
-		k.asked = true
-		k.c.asks = append(k.c.asks, &ask{clerk: k, move: k.now, try: k.tries, to: k.c.seats[leader-1], payload: payload})
+		k.forwarding = true
+		k.c.calls = append(k.c.calls, &forwardedCall{client: k, update: k.current, try: k.tries, to: k.c.nodes[leader-1], payload: payload})
 		return nil
 	}
-	return k.told(index, err)
+	return k.handleResult(index, err)
 }
 
 // advanceCall advances a random forwarded call by one step. The request or the response can be lost, and the outcome is
 // then unknown.
-func (c *council) carry() error {
-	if len(c.asks) == 0 {
+func (c *metaWorld) advanceCall() error {
+	if len(c.calls) == 0 {
 		return nil
 	}
-	i := c.rng.IntN(len(c.asks))
-	a := c.asks[i]
-	lost := !c.calm && c.rng.IntN(20) == 0
+	i := c.rng.IntN(len(c.calls))
+	a := c.calls[i]
+	lost := !c.faultsStopped && c.rng.IntN(20) == 0
 	switch {
 	case !a.back && a.pending == nil: // the request is in transit
-		if lost || a.to.meta == nil || c.cut[[2]uint64{a.clerk.at.id, a.to.id}] {
+		if lost || a.to.meta == nil || c.cut[[2]uint64{a.client.at.id, a.to.id}] {
 			a.err, a.back = errs.New(errs.UnknownOutcome, "request lost"), true
 			return nil
 		}
@@ -161,24 +161,24 @@ func (c *council) carry() error {
 		}
 		return nil
 	}
-	c.asks = append(c.asks[:i], c.asks[i+1:]...)
-	k := a.clerk
-	if k.now != a.move || k.tries != a.try || !k.asked {
+	c.calls = append(c.calls[:i], c.calls[i+1:]...)
+	k := a.client
+	if k.current != a.update || k.tries != a.try || !k.forwarding {
 		return nil
 	}
-	k.asked = false
-	return k.told(a.index, a.err)
+	k.forwarding = false
+	return k.handleResult(a.index, a.err)
 }
 
 // handleResult processes an update's result. An update that was not proposed is retried or abandoned.
-func (k *clerk) told(index uint64, err error) error {
+func (k *metaClient) handleResult(index uint64, err error) error {
 	switch errs.CodeOf(err) {
 	case "":
 		k.applied, k.wait = index, true
-		k.seen()
+		k.finishIfApplied()
 		return nil
 	case errs.Conflict:
-		k.now.conflict, k.now.actual = true, errs.As(err).Details["actual_position"]
+		k.current.conflict, k.current.actual = true, errs.As(err).Details["actual_position"]
 		k.c.stats.Refused++
 	case errs.UnknownOutcome:
 		k.c.stats.Unknown++
@@ -186,7 +186,7 @@ func (k *clerk) told(index uint64, err error) error {
 		if k.tries < 5 && k.at.meta != nil {
 			return k.try()
 		}
-		k.now.nothing = true
+		k.current.notProposed = true
 	default:
 		return fmt.Errorf("clerk %d got %w", k.number, err)
 	}
@@ -196,24 +196,24 @@ func (k *clerk) told(index uint64, err error) error {
 
 // finishIfApplied completes a successful update once the client's node has applied it, so that the client can read its
 // own write.
-func (k *clerk) seen() {
+func (k *metaClient) finishIfApplied() {
 	if k.at.meta == nil || k.at.meta.Status().Applied < k.applied {
 		return
 	}
-	k.now.acked = true
+	k.current.acked = true
 	k.c.stats.Acked++
 	k.end()
 }
 
-func (k *clerk) end() {
-	k.now.returned = k.c.next()
-	k.c.trace("clerk %d at node %d: %s", k.number, k.at.id, k.now)
-	k.now, k.wait, k.pending, k.asked = nil, false, nil, false
+func (k *metaClient) end() {
+	k.current.returned = k.c.next()
+	k.c.trace("clerk %d at node %d: %s", k.number, k.at.id, k.current)
+	k.current, k.wait, k.pending, k.forwarding = nil, false, nil, false
 }
 
 // crashed notifies the client that a node has crashed. A pending update on that node gets an unknown outcome.
-func (k *clerk) crashed(s *seat) {
-	if k.now != nil && k.at == s {
+func (k *metaClient) crashed(s *metaNode) {
+	if k.current != nil && k.at == s {
 		k.c.stats.Unknown++
 		k.end()
 	}

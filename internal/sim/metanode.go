@@ -14,16 +14,16 @@ import (
 )
 
 // metaNode is one node of the meta group.
-type seat struct {
-	id      uint64
-	disk    *crashfs.FS
-	faults  *faultfs.FS
-	meta    *meta.Stepped // nil while the node is down
-	applied uint64
-	doomed  bool // its process was killed, and it will lose power soon
+type metaNode struct {
+	id              uint64
+	disk            *crashfs.FS
+	faults          *faultfs.FS
+	meta            *meta.Stepped // nil while the node is down
+	applied         uint64
+	powerCutPending bool // its process was killed, and it will lose power soon
 }
 
-func (c *council) start(s *seat) error {
+func (c *metaWorld) start(s *metaNode) error {
 	var voters []uint64
 	for i := range c.cfg.Nodes {
 		voters = append(voters, uint64(i+1))
@@ -40,7 +40,7 @@ func (c *council) start(s *seat) error {
 
 // metaWriter writes a node's log to the trace and counts snapshot installations.
 type metaWriter struct {
-	c  *council
+	c  *metaWorld
 	id uint64
 }
 
@@ -52,9 +52,9 @@ func (t metaWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (c *council) advance(s *seat) error {
+func (c *metaWorld) advance(s *metaNode) error {
 	fails := math.MaxInt
-	if !c.calm && c.rng.IntN(100) == 0 { // affects saving or installing a snapshot
+	if !c.faultsStopped && c.rng.IntN(100) == 0 { // affects saving or installing a snapshot
 		n := 1 + c.rng.IntN(25)
 		fails = s.faults.Count() + n
 		s.faults.FailNth(n)
@@ -72,7 +72,7 @@ func (c *council) advance(s *seat) error {
 }
 
 // watch compares newly applied commands, and the resulting state, with those that any node applied at the same index.
-func (c *council) watch(s *seat) error {
+func (c *metaWorld) watch(s *metaNode) error {
 	st := s.meta.Status()
 	if st.Role == replica.Leader {
 		if other, ok := c.leaders[st.Term]; ok && other != s.id {
@@ -109,7 +109,7 @@ func (c *council) watch(s *seat) error {
 	return nil
 }
 
-func (c *council) store(s *seat) error {
+func (c *metaWorld) store(s *metaNode) error {
 	if s.meta == nil || s.meta.Waiting() == 0 {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (c *council) store(s *seat) error {
 	return c.advance(s)
 }
 
-func (c *council) tick(s *seat) error {
+func (c *metaWorld) tick(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (c *council) tick(s *seat) error {
 	return c.advance(s)
 }
 
-func (c *council) mark(s *seat) error {
+func (c *metaWorld) mark(s *metaNode) error {
 	if s.meta == nil || s.meta.Waiting() > 0 {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (c *council) mark(s *seat) error {
 }
 
 // crash stops a node, sometimes in the middle of a write.
-func (c *council) crash(s *seat) error {
+func (c *metaWorld) crash(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
@@ -148,10 +148,10 @@ func (c *council) crash(s *seat) error {
 
 // end stops a node immediately, with a power failure or a process crash. After half of the process crashes, the node
 // restarts immediately and loses power soon after.
-func (c *council) end(s *seat, power bool) error {
+func (c *metaWorld) end(s *metaNode, power bool) error {
 	c.trace("crash node %d (power %v)", s.id, power)
 	was := s.meta
-	s.meta, s.doomed = nil, false
+	s.meta, s.powerCutPending = nil, false
 	if power {
 		c.stats.Crashes++
 		s.disk = s.disk.Crash()
@@ -159,19 +159,19 @@ func (c *council) end(s *seat, power bool) error {
 		c.stats.Killed++
 		s.disk = s.disk.CrashKeepAll()
 		s.disk.Forget()
-		s.doomed = c.rng.IntN(2) == 0
+		s.powerCutPending = c.rng.IntN(2) == 0
 	}
 	_ = was.Close() // cannot affect the new disk
-	for _, k := range c.clerks {
+	for _, k := range c.clients {
 		k.crashed(s)
 	}
-	if s.doomed {
+	if s.powerCutPending {
 		return c.restart(s)
 	}
 	return nil
 }
 
-func (c *council) restart(s *seat) error {
+func (c *metaWorld) restart(s *metaNode) error {
 	if s.meta != nil {
 		return nil
 	}
@@ -179,39 +179,39 @@ func (c *council) restart(s *seat) error {
 	return c.start(s)
 }
 
-func (c *council) transfer(s *seat) error {
+func (c *metaWorld) transfer(s *metaNode) error {
 	if s.meta == nil {
 		return nil
 	}
-	s.meta.Transfer(1 + c.rng.Uint64N(uint64(len(c.seats))))
+	s.meta.Transfer(1 + c.rng.Uint64N(uint64(len(c.nodes))))
 	return c.advance(s)
 }
 
-func (c *council) deliver() error {
+func (c *metaWorld) deliver() error {
 	if len(c.net) == 0 {
 		return nil
 	}
 	i := c.rng.IntN(min(len(c.net), 8))
 	m := c.net[i]
-	luck := 100
-	if !c.calm {
-		luck = c.rng.IntN(100)
+	roll := 100
+	if !c.faultsStopped {
+		roll = c.rng.IntN(100)
 	}
-	if luck >= 4 { // otherwise it is delivered again
+	if roll >= 4 { // otherwise it is delivered again
 		c.net = slices.Delete(c.net, i, i+1)
 	}
-	to := c.seats[m.GetTo()-1]
-	if luck >= 4 && luck < 8 || c.cut[[2]uint64{m.GetFrom(), m.GetTo()}] || to.meta == nil {
+	to := c.nodes[m.GetTo()-1]
+	if roll >= 4 && roll < 8 || c.cut[[2]uint64{m.GetFrom(), m.GetTo()}] || to.meta == nil {
 		return nil
 	}
 	to.meta.Receive(m)
 	return c.advance(to)
 }
 
-func (c *council) partition(s *seat) {
+func (c *metaWorld) partition(s *metaNode) {
 	in, out := c.rng.IntN(2) == 0, c.rng.IntN(2) == 0
 	c.trace("partition node %d (in %v, out %v)", s.id, in, out)
-	for _, o := range c.seats {
+	for _, o := range c.nodes {
 		c.cut[[2]uint64{o.id, s.id}] = c.cut[[2]uint64{o.id, s.id}] || in
 		c.cut[[2]uint64{s.id, o.id}] = c.cut[[2]uint64{s.id, o.id}] || out
 	}

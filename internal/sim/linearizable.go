@@ -34,7 +34,7 @@ type Operation struct {
 }
 
 // streamModel is the sequential specification of a stream: a revision that only appends increase.
-var stream = porcupine.Model{
+var streamModel = porcupine.Model{
 	Init: func() any { return uint64(0) },
 	Step: func(state, input, _ any) (bool, any) {
 		at, o := state.(uint64), input.(Operation)
@@ -53,7 +53,7 @@ var stream = porcupine.Model{
 }
 
 // checkTimeout limits the linearizability search for one stream.
-const explainWithin = 20 * time.Second
+const checkTimeout = 20 * time.Second
 
 // Linearizable returns an error unless the operations on a stream are linearizable.
 func Linearizable(ops []Operation) error {
@@ -61,7 +61,7 @@ func Linearizable(ops []Operation) error {
 	for i, o := range ops {
 		all[i] = porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Invoked, Return: o.Returned}
 	}
-	if r := porcupine.CheckOperationsTimeout(stream, all, explainWithin); r != porcupine.Ok {
+	if r := porcupine.CheckOperationsTimeout(streamModel, all, checkTimeout); r != porcupine.Ok {
 		return fmt.Errorf("not linearizable (%v)", r)
 	}
 	return nil
