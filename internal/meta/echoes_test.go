@@ -22,7 +22,7 @@ func TestEchoesAreRefused(t *testing.T) {
 	refused := func(item resource.Item) {
 		t.Helper()
 		_, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{item}})
-		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "would go round in a circle") {
+		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "would create a loop") {
 			t.Error(err)
 		}
 	}

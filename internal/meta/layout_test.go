@@ -70,9 +70,9 @@ func TestLayoutsThatCannotBe(t *testing.T) {
 		says  string
 	}{
 		{Layout{Shards: []uint32{1, 9}}, errs.NotFound, "shards", "shard 9 not found (existing shards: 1, 2 and 3)"},
-		{Layout{Shards: []uint32{2, 2}}, errs.Invalid, "shards", "twice"},
-		{Layout{Partitions: 4}, errs.Invalid, "partitions", "there are 3"},
-		{Layout{Colocate: "nope"}, errs.NotFound, "colocate", "no topic nope"},
+		{Layout{Shards: []uint32{2, 2}}, errs.Invalid, "shards", "more than once"},
+		{Layout{Partitions: 4}, errs.Invalid, "partitions", "cluster has 3"},
+		{Layout{Colocate: "nope"}, errs.NotFound, "colocate", "topic nope not found"},
 	} {
 		next, err := create(t, s, "a", c.l)
 		if e := errs.As(err); err == nil || e.Code != c.code || e.Details["field"] != c.field || !strings.Contains(err.Error(), c.says) {

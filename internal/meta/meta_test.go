@@ -345,7 +345,7 @@ func TestRaftGivesUp(t *testing.T) {
 	m := open(t, o)
 	m.Deliver([]*pb.Message{{Type: pb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(100))}}}})
 	<-m.ended
-	if ready, why := m.Ready(); ready || !strings.Contains(why, "impossible") {
+	if ready, why := m.Ready(); ready || !strings.Contains(why, "inconsistent") {
 		t.Fatalf("ready %v: %s", ready, why)
 	}
 	if err := m.Close(); err != nil {

@@ -87,7 +87,7 @@ func TestEventsThatStatesStandFor(t *testing.T) {
 	}
 	reads := &event.States{Type: "order", Versions: []uint32{4, 3}}
 	for _, id := range []string{"3", "4"} {
-		if why := x.refused("a", id, reads); !strings.Contains(why, "order/4 or order/3") || !strings.Contains(why, "order/5, after revision 5") {
+		if why := x.refused("a", id, reads); !strings.Contains(why, "order/4 or order/3") || !strings.Contains(why, "order/5 at revision 5") {
 			t.Error(why)
 		}
 	}

@@ -43,7 +43,7 @@ func TestDamageAlone(t *testing.T) {
 		r.open().mustServe()
 		_, err := stream("ill")
 		wantCode(t, err, errs.Corrupt)
-		if e := errs.As(err); e.Details["file"] != first || e.Details["offset"] == "" || !strings.Contains(e.Message, "restore the data folder") {
+		if e := errs.As(err); e.Details["file"] != first || e.Details["offset"] == "" || !strings.Contains(e.Message, "restore the data directory") {
 			t.Fatalf("%v, %v", e, e.Details)
 		}
 		if got, err := stream("well"); err != nil || !slices.Equal(idsOf(t, got), []string{"well-event"}) {

@@ -301,7 +301,7 @@ func TestRaftGivesUp(t *testing.T) {
 	defer r.close()
 	r.s.Deliver([]*pb.Message{{Type: pb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(100))}}}})
 	wantCode(t, <-stopped, errs.Internal)
-	if ready, why := r.s.Ready(); ready || !strings.Contains(why[0], "impossible") {
+	if ready, why := r.s.Ready(); ready || !strings.Contains(why[0], "inconsistent") {
 		t.Fatalf("ready %v: %v", ready, why)
 	}
 }
