@@ -67,7 +67,7 @@ func encodeForwardRequest(batch []*outgoingCall, size int, now time.Time) rpc.En
 		if !p.deadline.IsZero() {
 			w.timeout = max(1, p.deadline.Sub(now))
 		}
-		p.logAt(&w)
+		p.fill(&w)
 		c := wire.Write(*b)
 		c.OpenAbout(1, p.size)
 		w.fields(&c)

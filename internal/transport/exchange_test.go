@@ -159,7 +159,7 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 	if n := c.logs.count("rejected a peer"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
-	if n := a.logs.count("cannot be reached"); n != 1 {
+	if n := a.logs.count("peer is unreachable"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
 }

@@ -55,9 +55,9 @@ type outgoingCall struct {
 // callPayload is the content of an outgoing call: a commit or a command.
 type callPayload interface {
 	// fill copies the payload into the wire message.
-	logAt(w *forwardCall)
+	fill(w *forwardCall)
 	// complete is called once with the result. The reply's contents are valid only during the call.
-	fail(r *reply)
+	complete(r *reply)
 }
 
 func newForwarder(l *link, peerDesc string, unsentCode errs.Code) *forwarder {
@@ -88,7 +88,7 @@ func (f *forwarder) submit(outgoing ...*outgoingCall) {
 	f.mu.Unlock()
 	f.wakeUp()
 	for i, p := range refused {
-		p.fail(&reply{err: reason[i]})
+		p.complete(&reply{err: reason[i]})
 	}
 }
 
@@ -125,7 +125,7 @@ func (f *forwarder) run() {
 	left := f.remove(func(*outgoingCall) bool { return true })
 	f.running = false
 	f.mu.Unlock()
-	f.complete(left, err)
+	f.fail(left, err)
 }
 
 // remove removes and returns the matching calls, which the caller must fail. The caller must hold f.mu.
@@ -145,13 +145,13 @@ func (f *forwarder) remove(match func(*outgoingCall) bool) (taken []*outgoingCal
 }
 
 // fail completes calls that got no reply. Those that were sent may have been written, so they fail with UnknownOutcome.
-func (f *forwarder) complete(left []*outgoingCall, reason error) {
+func (f *forwarder) fail(left []*outgoingCall, reason error) {
 	for _, p := range left {
 		err := f.notSent(reason)
 		if p.sent {
 			err = errs.New(errs.UnknownOutcome, "%s did not respond; the write may have been committed, so retry with the same ID: %w", f.peerDesc, reason)
 		}
-		p.fail(&reply{err: err})
+		p.complete(&reply{err: err})
 	}
 }
 
@@ -160,7 +160,7 @@ func (f *forwarder) failMatching(match func(*outgoingCall) bool, reason error) {
 	f.mu.Lock()
 	left := f.remove(match)
 	f.mu.Unlock()
-	f.complete(left, reason)
+	f.fail(left, reason)
 }
 
 // forward opens a stream and uses it until it ends. It never returns nil.
@@ -279,7 +279,7 @@ func (f *forwarder) handleReply(r *reply) {
 	f.signalIfIdle()
 	f.mu.Unlock()
 	if ok {
-		p.fail(r)
+		p.complete(r)
 	}
 }
 

@@ -130,7 +130,7 @@ func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	b.kill(t)
 	a.SetPeers([]uint64{2})
-	testkit.Eventually(t, "it cannot be reached", func() bool { return a.logs.count("cannot be reached") > 0 })
+	testkit.Eventually(t, "it cannot be reached", func() bool { return a.logs.count("peer is unreachable") > 0 })
 	if a.logs.count(`node=""`) > 0 || a.logs.count("addr="+b.addr) == 0 {
 		t.Error("it is not named by its address")
 	}

@@ -205,7 +205,7 @@ func (l *link) onDisconnected(class Class, accepted bool, err error) {
 	case reasonOf(err) == reasonForming, errors.Is(err, errMoved): // the new address is tried immediately
 		return
 	case seceded:
-		l.t.logOnce.fill(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(fields, "cluster", next)...)
+		l.t.logOnce.logAt(slog.LevelError, "seceded "+hex(l.to), "gesta recover split a member of this cluster into a new cluster", append(fields, "cluster", next)...)
 	default:
 		l.t.logOnce.warn("link "+hex(l.to)+" "+errorKind(err), "peer is unreachable; retrying", fields...)
 	}
