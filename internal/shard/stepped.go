@@ -220,7 +220,7 @@ func (s *Stepped) Stored() (last uint64, doubt bool) { return s.disk.Log.Last(),
 // Doubt describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
 func (s *Stepped) Doubt() replica.Doubt { return s.core.rep.Doubt() }
 
-// Openings returns the opening counters that the replica has recorded; see package replica.
+// Openings returns the ID of the current opening and the newest recorded opening of each peer; see package replica.
 func (s *Stepped) Openings() (own uint64, peers map[uint64]uint64) { return s.core.rep.Openings() }
 
 // Cut returns the possibly incomplete last batch that was truncated at open, if any.
