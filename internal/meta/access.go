@@ -7,15 +7,16 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Access is what the cluster keeps of who may do what, beside the rules that are declared. Who waits for a change of it waits for that of
-// what is declared.
+// Access returns the cluster's access-control state, other than the rules, which are resources. A change to it closes
+// the channel that Declared returns.
 func (m *Meta) Access() authz.State {
 	s := m.state.Load().Access
 	s.Closed = s.Closed || m.o.Closed && s.Changed.IsZero()
 	return s
 }
 
-// BeginClosed has the whole cluster know that it began closed, if it did and nobody has closed or opened it since.
+// BeginClosed records for the whole cluster that it was bootstrapped with access control enforced. It does nothing if
+// that is not the case, or if the mode has been set since.
 func (m *Meta) BeginClosed(ctx context.Context) error {
 	if !m.o.Closed || !m.state.Load().Access.Changed.IsZero() {
 		return nil
@@ -24,7 +25,7 @@ func (m *Meta) BeginClosed(ctx context.Context) error {
 	return m.ChangeAccess(ctx, authz.Change{Close: &closed, First: true})
 }
 
-// AccessIn is Access of a folder that nobody has open, as far as it can be made out.
+// AccessIn returns the access-control state in a closed meta directory, as far as it is readable.
 func AccessIn(fsys vfs.FS, dir string) authz.State { return stateIn(fsys, dir).Access() }
 
 // DropTokens revokes all tokens.
@@ -35,7 +36,7 @@ func (m *Meta) DropTokens(ctx context.Context) error {
 	return m.ChangeAccess(ctx, authz.Change{Drop: true})
 }
 
-// ChangeAccess changes it.
+// ChangeAccess applies a change to the access-control state.
 func (m *Meta) ChangeAccess(ctx context.Context, c authz.Change) error {
 	c.Time = m.o.Clock.Now().UTC()
 	return m.propose(ctx, command{Access: &c})

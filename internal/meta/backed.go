@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// mayBack refuses to give a topic's truth to another system, or to take it from one, when the topic has a history.
+// checkBacking rejects a change to the Kafka topic that backs a topic if the topic already has events, spans several
+// shards, or conflicts with a source.
 func (s *state) mayBack(t *Topic, truth string) error {
 	_, taken := s.Resources[ref{resource.KindSource, t.Name}]
 	switch {
@@ -30,7 +31,7 @@ func (s *state) mayBack(t *Topic, truth string) error {
 	return nil
 }
 
-// backed gives the shards of all topics that have their truth elsewhere; nil: there are none.
+// backed returns the shard of every Kafka-backed topic, or nil if there are none.
 func (s *state) backed() (all map[string]uint32) {
 	for name, t := range s.Topics {
 		if t.Kafka == "" {
@@ -44,7 +45,7 @@ func (s *state) backed() (all map[string]uint32) {
 	return all
 }
 
-// Backed gives the topics that have their truth elsewhere, and their shards; nil: there are none. Nobody changes it.
+// Backed returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
 func (m *Meta) Backed() map[string]uint32 {
 	if all := m.backed.Load(); all != nil {
 		return *all
@@ -52,7 +53,7 @@ func (m *Meta) Backed() map[string]uint32 {
 	return nil
 }
 
-// PauseOutward pauses all that reaches other systems, or is brought in from them.
+// PauseOutward pauses everything that connects to external systems: subscriptions, sources and Kafka-backed topics.
 func (m *Meta) PauseOutward(ctx context.Context) error {
 	for _, kind := range []string{resource.KindSubscription, resource.KindSource} {
 		if err := m.Pause(ctx, kind, "", true); err != nil {

@@ -7,10 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A replica that has stopped, because its disk failed, takes part in nothing until its node is restarted. Its node goes on: changes are made
-// at the leader, and the state is borrowed from there.
+// A replica that has stopped after a disk failure does not participate again until its node restarts. The node keeps
+// running in the meantime: it forwards changes to the leader and fetches the state from there.
 
-// Stopped tells why the replica here takes part in nothing any more; nil: it does, or was closed.
+// Stopped returns the error that stopped the local replica, or nil if it is running or was closed.
 func (m *Meta) Stopped() error {
 	select {
 	case <-m.stop:
@@ -22,7 +22,8 @@ func (m *Meta) Stopped() error {
 	return m.stopped
 }
 
-// elsewhere tells whether a change that was not made here can be made at the leader, and who that is; 0: the other nodes know.
+// forwardTarget reports whether a change that failed locally can be forwarded, and to which leader. A leader of 0 means
+// that the other nodes must be asked.
 func (m *Meta) elsewhere(err error) (leader uint64, can bool) {
 	code := errs.CodeOf(err)
 	if err == nil || code == errs.UnknownOutcome || m.o.Forward == nil {
@@ -35,7 +36,8 @@ func (m *Meta) elsewhere(err error) (leader uint64, can bool) {
 	return leader, code == errs.NoLeader && leader != 0 && leader != m.o.Replica
 }
 
-// Lend gives the state to a node whose own replica has stopped, with everything that was changed anywhere before the call.
+// Lend returns the encoded state for a node whose own replica has stopped. It includes every change committed before
+// the call.
 func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 	if err := m.Stopped(); err != nil {
 		return nil, errs.New(errs.Unavailable, "meta group is also stopped on this node: %w", err)
@@ -46,7 +48,7 @@ func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 	return json.Marshal(m.state.Load())
 }
 
-// borrow takes the state from the leader.
+// fetchFromLeader replaces the local state with the leader's, if that is newer.
 func (m *Meta) borrow(ctx context.Context) error {
 	why := m.Stopped()
 	if why == nil || m.o.Borrow == nil {

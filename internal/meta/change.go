@@ -10,17 +10,17 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// change is a command that waits for its outcome.
+// proposal is a command that waits for its outcome.
 type change struct {
 	payload []byte
 	term    uint64
 	done    chan outcome
-	// settled is set by whoever is first: the loop, which proposes the change, or its caller, who waits for a leader no longer. So nothing
-	// is changed that was said not to be.
+	// claimed is set by whichever comes first: the loop, when it proposes the command, or the caller, when it stops
+	// waiting for a leader. So a command that was reported as not applied is never proposed.
 	settled atomic.Bool
 }
 
-// outcome is what became of a change: the entry that holds it, or why it is not one.
+// outcome is the result of a proposal: the index of its entry, or an error.
 type outcome struct {
 	index uint64
 	err   error
@@ -28,13 +28,13 @@ type outcome struct {
 
 func (c *change) end(index uint64, err error) { c.done <- outcome{index, err} }
 
-// Patience is how long a change waits for a leader: longer than an election takes.
+// LeaderTimeout is how long a change waits for a leader. It is longer than an election takes.
 const Patience = 5 * time.Second
 
-// retryEvery is how long a node that is not the leader waits before it looks for another one.
+// retryInterval is the delay before a follower looks for the leader again.
 const retryEvery = 50 * time.Millisecond
 
-// PutMember takes a node into the cluster, or changes how it described itself.
+// PutMember adds a node to the cluster or updates its description.
 func (m *Meta) PutMember(ctx context.Context, member Member) error {
 	if member.Joined.IsZero() {
 		member.Joined = m.o.Clock.Now().UTC()
@@ -42,8 +42,9 @@ func (m *Meta) PutMember(ctx context.Context, member Member) error {
 	return m.propose(ctx, command{PutMember: &member})
 }
 
-// RemoveMember takes a node out of the cluster for good. It does so only where this replica leads, and tries once: whoever asks has made sure
-// that the checked groups can do without the node, which may not be so a moment later, or with replicas in other places than they had then.
+// RemoveMember permanently removes a node. It works only on the leader and makes a single attempt. The caller has
+// verified that the checked groups can do without the node, which may no longer hold a moment later, or if the
+// placement has changed.
 func (m *Meta) RemoveMember(ctx context.Context, node string, replica uint64, places map[uint32][]uint64, checked ...uint32) error {
 	payload, err := json.Marshal(command{RemoveMember: &removal{Node: node, Replica: replica, Checked: checked, Places: places}})
 	if err != nil {
@@ -56,22 +57,22 @@ func (m *Meta) RemoveMember(ctx context.Context, node string, replica uint64, pl
 	return err
 }
 
-// DrainMember lets a node lead nothing, or ends that.
+// DrainMember starts or stops draining a node.
 func (m *Meta) DrainMember(ctx context.Context, node string, on bool) error {
 	return m.propose(ctx, command{Drain: &drain{Node: node, On: on}})
 }
 
-// PlaceShard places a shard anew that had these replicas when it was decided: conflict when it has others by now.
+// PlaceShard changes a shard's placement. It returns a conflict unless the shard's replicas still equal was.
 func (m *Meta) PlaceShard(ctx context.Context, s Shard, was []uint64) error {
 	return m.propose(ctx, command{PutShard: &s, Was: was})
 }
 
-// ReplicateShard is PlaceShard for a shard that shall have another number of replicas from now on.
+// ReplicateShard is like PlaceShard, but also changes the replication factor.
 func (m *Meta) ReplicateShard(ctx context.Context, s Shard, was []uint64) error {
 	return m.propose(ctx, command{ReplicateShard: &s, Was: was})
 }
 
-// PutShard declares a shard or places it anew. Limit bounds how many there may be.
+// PutShard creates a shard or changes its placement. For a new shard, limit is the maximum number of shards.
 func (m *Meta) PutShard(ctx context.Context, s Shard, limit int) error {
 	if s.Created.IsZero() {
 		s.Created = m.o.Clock.Now().UTC()
@@ -79,17 +80,18 @@ func (m *Meta) PutShard(ctx context.Context, s Shard, limit int) error {
 	return m.propose(ctx, command{PutShard: &s, Limit: limit})
 }
 
-// RescueShard says that a shard may lose events, so that what is left of it goes on, and where, once that is known; or that it need not.
+// RescueShard sets or clears the flag that lets a shard continue from a surviving replica at the risk of losing events.
+// survivor is that replica, or 0 until it is chosen.
 func (m *Meta) RescueShard(ctx context.Context, number uint32, lost bool, survivor uint64) error {
 	return m.propose(ctx, command{Rescue: &rescue{number, lost, survivor}})
 }
 
-// Raise lets the cluster use a feature level.
+// Raise raises the cluster's feature level.
 func (m *Meta) Raise(ctx context.Context, level uint32) error {
 	return m.propose(ctx, command{Raise: &level})
 }
 
-// propose makes a change wherever the leader is, and returns when it is applied here.
+// propose commits a command, forwarding it to the leader if necessary, and waits until it is applied locally.
 func (m *Meta) propose(ctx context.Context, c command) error {
 	if err := m.allowed(ctx, &c); err != nil {
 		return err
@@ -104,7 +106,7 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 			index, err = m.o.Forward(ctx, leader, payload)
 		}
 		if err == nil {
-			// The change is made, also when it is seen here only a little later.
+			// The change is committed, even if it becomes visible locally only later.
 			if !m.waitApplied(ctx, index) && m.Stopped() != nil {
 				_ = m.borrow(ctx)
 			}
@@ -123,8 +125,8 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 	}
 }
 
-// Propose makes a change here, where this replica leads: no_leader otherwise, or when there is no leader for long, and then nothing was
-// changed, nor will be. It gives the entry that holds the change.
+// Propose commits a command on this replica and returns the index of its entry. It returns errs.NoLeader if another
+// replica leads or no leader is elected in time; the command then was not and will not be applied.
 func (m *Meta) Propose(ctx context.Context, payload []byte) (uint64, error) {
 	ch := &change{payload: payload, done: make(chan outcome, 1)}
 	m.post(func(in *inbox) { in.changes = append(in.changes, ch) })
@@ -151,13 +153,14 @@ func errLeaderless() error {
 	return errs.New(errs.NoLeader, "meta group has no leader: quorum is lost or an election is in progress; nothing was changed, retry when a majority of nodes is running")
 }
 
-// waiter waits until an entry is applied here.
+// waiter waits for an entry to be applied locally.
 type waiter struct {
 	index uint64
 	done  chan struct{}
 }
 
-// waitApplied waits until an entry that is committed is applied here too; false when there was no time for that, or it will never be.
+// waitApplied waits until a committed entry is applied locally. It returns false if ctx is done or the replica stops
+// first.
 func (m *Meta) waitApplied(ctx context.Context, index uint64) bool {
 	w := waiter{index: index, done: make(chan struct{})}
 	m.mu.Lock()
@@ -179,7 +182,8 @@ func (m *Meta) waitApplied(ctx context.Context, index uint64) bool {
 func (m *Meta) showApplied(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// A snapshot may be ahead of what the log knew to be committed when it was opened: what it holds comes again, and changes nothing.
+	// The snapshot may be ahead of the commit index that the log had at open. Its entries are then applied again,
+	// without effect.
 	m.applied = max(m.applied, index)
 	kept := m.waiters[:0]
 	for _, w := range m.waiters {
@@ -192,52 +196,52 @@ func (m *Meta) showApplied(index uint64) {
 	m.waiters = kept
 }
 
-// Status is the group as this replica sees it.
+// Status is this replica's view of the meta group.
 type Status struct {
 	replica.Status
-	// Members are the group's replicas as its leader sees them; nil elsewhere.
+	// Members is the leader's view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
 	Conf    replica.Conf
-	// Doubt is what this replica may have acknowledged and lost.
+	// Doubt describes the entries that this replica may have acknowledged and then lost.
 	Doubt replica.Doubt
 }
 
-// Status tells where the group is.
+// Status returns the group's current status.
 func (m *Meta) Status() Status { return *m.status.Load() }
 
 func (m *Meta) publish() {
 	m.status.Store(&Status{Status: m.rep.Status(), Members: m.rep.Members(), Conf: m.rep.Conf(), Doubt: m.rep.Doubt()})
 }
 
-// ChangeConf changes the group's members; only where it leads.
+// ChangeConf changes the group's membership. It works only on the leader.
 func (m *Meta) ChangeConf(changes ...replica.ConfChange) error {
 	return m.do(func(r *replica.Replica) error { return r.ChangeConf(changes...) })
 }
 
-// Transfer lets another voter lead.
+// Transfer transfers leadership to another voter.
 func (m *Meta) Transfer(to uint64) error {
 	return m.do(func(r *replica.Replica) error { r.Transfer(to); return nil })
 }
 
-// Unreachable tells that messages to a replica may be lost.
+// Unreachable reports that messages to a replica may have been lost.
 func (m *Meta) Unreachable(id uint64) {
 	m.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
-// ReportSnapshot tells this replica, if it leads, how another fared with the state it was offered.
+// ReportSnapshot reports to the leader whether a replica has installed the offered snapshot.
 func (m *Meta) ReportSnapshot(id uint64, installed bool) {
 	m.post(func(in *inbox) {
 		in.calls = append(in.calls, func(r *replica.Replica) { r.ReportSnapshot(id, installed) })
 	})
 }
 
-// Settled lists the members while nobody changes them; only where it leads.
+// Settled returns the members if no membership change is in progress. It works only on the leader.
 func (m *Meta) Settled() (ms []replica.Member, err error) {
 	err = m.do(func(r *replica.Replica) (err error) { ms, err = r.Settled(); return err })
 	return ms, err
 }
 
-// do runs f in the loop.
+// do runs f in the replica's loop.
 func (m *Meta) do(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
 	m.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })

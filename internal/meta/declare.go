@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Declared lists the resources of a kind in the order of their names, and the number of the newest change; an empty kind stands for all.
-// The channel is closed when any resource is another one, or is paused or resumed.
+// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
+// all. The channel is closed when any resource is changed, paused or resumed.
 func (m *Meta) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
 	m.mu.Lock()
 	changed = m.declared
 	m.mu.Unlock()
-	s := m.state.Load() // after the channel, which is closed when the state is there
+	s := m.state.Load() // Load the state after the channel, so that no change is missed.
 	for _, name := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
 		if kind == "" || name.Kind == kind {
 			all = append(all, s.Resources[name])
@@ -24,24 +24,25 @@ func (m *Meta) Declared(kind string) (all []resource.Resource, change uint64, ch
 	return all, s.Change, changed
 }
 
-// Resource gives one by its name.
+// Resource returns a resource by kind and name.
 func (m *Meta) Resource(kind, name string) (resource.Resource, bool) {
 	r, ok := m.state.Load().Resources[ref{kind, name}]
 	return r, ok
 }
 
-// Plan is what an application would do to what is declared here now.
+// Plan returns the effects that an application would have on the current resources.
 func (m *Meta) Plan(a resource.Application) ([]resource.Effect, uint64, error) {
 	s := *m.state.Load()
 	effects, err := s.declare(&a)
 	return effects, s.Change, err
 }
 
-// mostTries bounds how often an application is planned anew since others declare something at the same time.
+// maxApplyAttempts limits how often an application is replanned because of concurrent changes.
 const mostTries = 10
 
-// Declare makes an application hold, whole or not at all, and gives what it did and the number of the newest change. Where nothing differs
-// it writes nothing. Errors: conflict with Expect, exists and not_found for names, too_large.
+// Declare applies resources atomically, and returns the effects and the resulting resource version. It writes nothing
+// if nothing changes. It returns errs.Conflict if Expect does not match, errs.Exists or errs.NotFound for name
+// problems, or errs.TooLarge.
 func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.Effect, uint64, error) {
 	if err := a.CheckSize(); err != nil {
 		return nil, 0, err
@@ -54,7 +55,7 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 		}
 		planned := a
 		before := change - 1
-		planned.Expect = &before // so that what was planned is what happens
+		planned.Expect = &before // apply exactly what was planned
 		err = m.propose(ctx, command{Declare: &planned})
 		if errs.CodeOf(err) != errs.Conflict || a.Expect != nil || try == mostTries {
 			return effects, change, err
@@ -65,7 +66,8 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 	}
 }
 
-// Withdraw forgets a resource that was declared. Errors: not_found, conflict when expect is another than the newest change.
+// Withdraw deletes a resource. It returns errs.NotFound, or errs.Conflict if expect is not the current resource
+// version.
 func (m *Meta) Withdraw(ctx context.Context, kind, name string, expect *uint64) error {
 	r := ref{kind, name}
 	if _, ok := m.state.Load().Resources[r]; !ok {
@@ -74,7 +76,7 @@ func (m *Meta) Withdraw(ctx context.Context, kind, name string, expect *uint64) 
 	return m.propose(ctx, command{Withdraw: &withdrawal{Of: r, Expect: expect}})
 }
 
-// Pause lets nothing go out for a resource any more, or ends that; with no name, for all resources of the kind that there are.
+// Pause pauses or resumes a resource. An empty name selects all existing resources of the kind.
 func (m *Meta) Pause(ctx context.Context, kind, name string, on bool) error {
 	p := pause{On: on}
 	all, _, _ := m.Declared(kind)
@@ -92,7 +94,8 @@ func (m *Meta) Pause(ctx context.Context, kind, name string, on bool) error {
 	return m.propose(ctx, command{Pause: &p})
 }
 
-// PauseLane is Pause for one lane of a subscription, out of all that it has. A subscription that is paused as a whole goes on in that lane alone.
+// PauseLane pauses or resumes one lane of a subscription that has the given number of lanes. If the whole subscription
+// is paused, resuming a lane leaves the others paused.
 func (m *Meta) PauseLane(ctx context.Context, name string, lane, all int, on bool) error {
 	r, known := m.Resource(resource.KindSubscription, name)
 	if !known {
@@ -104,7 +107,8 @@ func (m *Meta) PauseLane(ctx context.Context, name string, lane, all int, on boo
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, On: on, Lane: &lane, Lanes: all}})
 }
 
-// HoldPolicy has a subscription try what fails for as long as it takes, whatever its declaration says, or ends that.
+// HoldPolicy sets or clears an override that makes a subscription retry failures indefinitely, regardless of its
+// failure policy.
 func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	r, known := m.Resource(resource.KindSubscription, name)
 	if !known {
@@ -116,12 +120,12 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, Patient: &on}})
 }
 
-// Laid gives the shards of every topic. The channel is closed when there is another topic, or one less.
+// Laid returns the shards of every topic. The channel is closed when a topic is created or deleted.
 func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
 	m.mu.Lock()
 	changed = m.laid
 	m.mu.Unlock()
-	s := m.state.Load() // after the channel, which is closed when the state is there
+	s := m.state.Load() // Load the state after the channel, so that no change is missed.
 	topics = make(map[string][]uint32, len(s.Topics))
 	for name, t := range s.Topics {
 		topics[name] = t.shards()
@@ -129,7 +133,7 @@ func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
 	return topics, changed
 }
 
-// keep makes a state the one that is read, and wakes who waits for what is declared, or for topics.
+// setState publishes a new state, and wakes the waiters for resources or topics if those have changed.
 func (m *Meta) keep(next *state) {
 	was := m.state.Swap(next)
 	declared := was == nil || was.Touched != next.Touched
@@ -149,7 +153,7 @@ func (m *Meta) keep(next *state) {
 	}
 }
 
-// wake closes the channel that was given out, and makes the next.
+// broadcast closes the current channel and replaces it with a new one.
 func wake(c *chan struct{}) {
 	if *c != nil {
 		close(*c)
@@ -157,5 +161,5 @@ func wake(c *chan struct{}) {
 	*c = make(chan struct{})
 }
 
-// Change is the number of the newest change of any resource that is applied here. It allocates nothing: it is asked with every append.
+// Change returns the resource version that is applied locally. It does not allocate, because every append calls it.
 func (m *Meta) Change() uint64 { return m.state.Load().Change }

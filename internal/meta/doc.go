@@ -1,41 +1,49 @@
-// Package meta keeps the cluster's small declared state: topics, and the resources that package resource describes. It is a Raft group of
-// its own.
+// Package meta implements the meta group: the Raft group that stores the cluster's metadata. That includes members,
+// shard placement, topics, named cursors, access-control state and the resources that package resource defines. Package
+// cluster opens one replica on each node.
 //
-// # What it promises
+// Start with the state machine in state.go, then read propose.go for the write path and meta.go for the main loop.
 //
-// A change is answered when it is committed by the group and applied here. Reads are answered from memory, from the newest state
-// applied here. The state survives as a snapshot and the log behind it; it is the one thing in a data folder that is not
-// a fold of a shard's log, and is backed up with the logs.
+// # Guarantees
 //
-// # What it does not know
+// A change is acknowledged once the group has committed it and it is applied locally. Reads are served from memory,
+// from the latest locally applied state. The state is persisted as a snapshot plus the log that follows it. It is the
+// only data in a data directory that cannot be derived from the shard logs, and is backed up with them.
 //
-// What a resource's spec says: it compares specs, and keeps their versions. Whoever declares a topic says beside the spec where it lies.
+// # Out of scope
 //
-// What is in the shards: whether a topic is empty is asked of who calls DeleteTopic. That no event is written at the same moment through
-// another node is decided here: a shard's leader has a topic marked (UseTopics) before it accepts the topic's first event, and a marked
-// topic is not deleted. Which of the two comes first in this group's log is what happens.
+// The package does not interpret most resource specs; it compares them and keeps their versions. The caller that
+// applies a topic supplies its layout with the spec.
+//
+// It does not see the shards' contents either, so the caller of DeleteTopic must check that the topic is empty. The
+// package does prevent a race with a concurrent append through another node: a shard's leader marks a topic (UseTopics)
+// before it accepts the topic's first event, and a marked topic cannot be deleted. The order of the two commands in the
+// meta log decides.
 //
 // # Format
 //
-//	meta/*.seg      the log (see seglog); an entry's record of kind 1 is one command in JSON
-//	meta/hardstate  see replica
-//	meta/snapshot   magic u32 | format u32 | length u32 | crc32c of all the rest u32 | state in JSON, up to and including its "index"
+//	meta/*.seg      the log (see seglog); a record of kind 1 holds one command in JSON
+//	meta/hardstate  see package replica
+//	meta/snapshot   magic u32 | format u32 | length u32 | crc32c of the rest u32 | state in JSON
 //
-// A snapshot is written to a temporary file, synced and renamed; only then segments wholly below it are removed. A crash in between
-// leaves entries that the snapshot already covers: applying begins behind its index.
+// The snapshot covers all entries up to and including its "index". It is written to a temporary file, synced and
+// renamed, and only then are the segments entirely before it deleted. A crash in between leaves entries that the
+// snapshot already covers, which replay skips.
 //
 // # Resources
 //
-// An application of several declarations is one command. It is planned here by the same code that applies it, and holds only if no other
-// change came in between; so what was planned is what happens, and a plan is what a dry run shows. What was decided about a resource since
-// (it is paused, it began at these positions) stands beside its versions, and a new version leaves it as it is.
+// Applying several resources is a single command. It is planned by the same code that applies it, and takes effect only
+// if no other change was committed in between. The result therefore always matches the plan, which is also the output
+// of a dry run. A resource's runtime state, such as whether it is paused and its starting positions, is stored
+// separately from its versions, and a new version does not change it.
 //
 // # Failure
 //
-// After a failed write or sync the replica here stops until its node is restarted: see borrow.go for how the node goes on.
+// After a failed write or sync, the local replica stops until its node is restarted. stopped.go explains how the node
+// keeps working.
 //
-// # Damage
+// # Corruption
 //
-// What is damaged on one of several members is set aside (meta/damaged), and the others give it again: see mend.go. Alone, the group does not
-// open, and says where the damage is.
+// If the group has several members, a corrupt replica moves its files to meta/damaged and receives the state from the
+// others; see repair.go. A sole replica fails to open and reports the location of the corruption.
 package meta

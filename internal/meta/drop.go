@@ -9,20 +9,21 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// A topic that is deleted with its events ends in three steps. It is taken out of the topics, so that nobody writes to it any more; then the leader of each of
-// its shards removes its events, and says so; then the name is free for who creates the topic again. Its name is remembered: a program that still runs would
-// otherwise have it back at once.
+// Deleting a topic with its events has three steps. First, the topic is removed from the metadata, which stops writes
+// to it. Then the leader of each of its shards removes the events and reports completion. Finally, the name can be
+// reused by creating the topic explicitly. The name is remembered, because a running application would otherwise
+// recreate the topic with its next append.
 
-// mostDropped bounds the names that are remembered of topics of which nothing is left. Beyond it, the first in their order are forgotten.
+// maxDropped limits the remembered names of completely deleted topics. Beyond it, names are forgotten in sorted order.
 const mostDropped = 10_000
 
-// topicOnShard is the part of a topic on one of its shards.
+// topicOnShard identifies the part of a topic on one shard.
 type topicOnShard struct {
 	Topic string `json:"topic"`
 	Shard uint32 `json:"shard"`
 }
 
-// dropTopic takes out a topic that may have events.
+// dropTopic removes a topic that may have events.
 func (s *state) dropTopic(name string) error {
 	t, ok := s.Topics[name]
 	if !ok {
@@ -43,7 +44,7 @@ func (s *state) dropTopic(name string) error {
 	return nil
 }
 
-// closeTopic notes that a shard has removed a topic's events.
+// closeTopic records that a shard has removed a topic's events.
 func (s *state) closeTopic(c *topicOnShard) {
 	left, ok := s.Dropped[c.Topic]
 	if !ok {
@@ -62,7 +63,7 @@ func (s *state) closeTopic(c *topicOnShard) {
 	}
 }
 
-// takeAgain frees the name of a topic of which nothing is left.
+// reclaimName frees the name of a deleted topic once all its events are removed.
 func (s *state) takeAgain(name string) error {
 	left, dropped := s.Dropped[name]
 	if !dropped {
@@ -76,20 +77,20 @@ func (s *state) takeAgain(name string) error {
 	return nil
 }
 
-// DropTopic takes out a topic whose events are to go as well.
+// DropTopic deletes a topic and schedules the removal of its events.
 func (m *Meta) DropTopic(ctx context.Context, name string) error {
 	return m.propose(ctx, command{DropTopic: &name})
 }
 
-// TopicClosed notes that a shard has removed all events of a topic that was dropped.
+// TopicClosed records that a shard has removed all events of a dropped topic.
 func (m *Meta) TopicClosed(ctx context.Context, name string, shard uint32) error {
 	return m.propose(ctx, command{CloseTopic: &topicOnShard{name, shard}})
 }
 
-// Dropped are the topics that were deleted with their events, and the shards that still have some.
+// Dropped returns the topics that were deleted with their events, and the shards that still have some.
 func (m *Meta) Dropped() map[string][]uint32 { return m.state.Load().Dropped }
 
-// UsersOf names the resources that name a topic, beside its own: each by its kind and its name.
+// UsersOf returns the kind and name of every other resource that refers to a topic.
 func (m *Meta) UsersOf(topic string) (users []string) {
 	s := m.state.Load()
 	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {

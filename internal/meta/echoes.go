@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkEchoes refuses subscriptions that write to the topic of Kafka which has the truth of what they read: each record
-// would come back as an event, and go out again.
+// checkKafkaLoops rejects a subscription that writes to the Kafka topic backing a topic that it reads. Every record
+// would come back as an event and be delivered again.
 func (s *state) checkEchoes(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool {
 		return d.Kind == resource.KindSubscription || d.Kind == resource.KindTopic
@@ -36,7 +36,7 @@ func (s *state) checkEchoes(a *resource.Application) error {
 		}
 		sub, err := r.Subscription()
 		if err != nil {
-			continue // it does nothing
+			continue // an undecodable subscription does not run
 		}
 		for _, name := range names {
 			if of := truths[name]; sub.Reads(name) && sub.WritesTo(&of.KafkaCluster, of.Topic) {

@@ -10,17 +10,17 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// maxExpected bounds the nodes that may be expected at a time: a cluster grows by a few.
+// maxExpected limits the nodes that can be waiting to join at once.
 const maxExpected = 64
 
-// Expected is a node that shall become a member, and has not joined yet.
+// Expected is a node that has been added to the cluster but has not joined yet.
 type Expected struct {
 	Node  string    `json:"node"`
-	Peer  string    `json:"peer"` // HOST:PORT at which the others reach it
+	Peer  string    `json:"peer"` // HOST:PORT at which the other nodes reach it
 	Added time.Time `json:"added"`
 }
 
-// Expect lets a node be expected. A name or an address of a member: exists.
+// Expect adds a node that will join later. It returns errs.Exists if the name or the address is taken.
 func (m *Meta) Expect(ctx context.Context, node, peer string) error {
 	return m.propose(ctx, command{Expect: &Expected{Node: node, Peer: peer, Added: m.o.Clock.Now().UTC()}})
 }
@@ -42,7 +42,7 @@ func (s *state) expect(e *Expected) error {
 	return nil
 }
 
-// at is the node that has an address, or is expected there.
+// nodeAt returns the member or expected node that has an address.
 func (s *state) at(peer string) string {
 	for _, o := range s.Members {
 		if o.Peer == peer {
@@ -57,7 +57,7 @@ func (s *state) at(peer string) string {
 	return ""
 }
 
-// came takes a node out of those that are expected: it has joined, or shall not.
+// clearExpected removes a node from the expected nodes, because it has joined or was removed.
 func (s *state) came(node string) {
 	if _, ok := s.Expected[node]; ok {
 		s.Expected = maps.Clone(s.Expected)
@@ -65,16 +65,16 @@ func (s *state) came(node string) {
 	}
 }
 
-// Expected lists the nodes that are expected, in the order of their names.
+// Expected returns the expected nodes, sorted by name.
 func (m *Meta) Expected() []Expected {
 	return slices.SortedFunc(maps.Values(m.state.Load().Expected), func(a, b Expected) int { return cmp.Compare(a.Node, b.Node) })
 }
 
-// IsExpected tells whether a node is expected, and where.
+// IsExpected returns an expected node by name.
 func (m *Meta) IsExpected(node string) (Expected, bool) {
 	e, ok := m.state.Load().Expected[node]
 	return e, ok
 }
 
-// At is the node that has an address, or is expected there; empty: none.
+// At returns the name of the member or expected node that has an address, or "" if there is none.
 func (m *Meta) At(peer string) string { return m.state.Load().at(peer) }

@@ -9,30 +9,30 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The feature levels. What a level brings is written only once every member of the cluster can follow it, and from then on no release
-// that cannot is let in: it would fold the same log to another state.
+// Feature levels. The data that a level introduces is written only once every member supports the level. From then on,
+// releases that do not support it are rejected, because they would derive a different state from the same log.
 const (
 	// FeatureCluster is the first level: members, shards, cursors, and topics on the first shard.
 	FeatureCluster = 1
-	// FeatureLayouts brings topics elsewhere than on the first shard (an older member would look for their events there), members that
-	// are expected before they join, topics that are marked before their first event is written, places that are judged against what they were
-	// decided on, shards that go on with what is left of them, and other numbers of replicas for shards that are there.
+	// FeatureLayouts adds topics on other shards (an older member would look for their events on the first), expected
+	// nodes, marking topics before their first event, conditional placement changes, recovery of a shard from a
+	// surviving replica, and changing an existing shard's replication factor.
 	FeatureLayouts = 2
-	// FeatureResources brings what is declared beside topics, who may do what, topics that are reserved for their entities' handler,
-	// commits that carry the state after each of their events, and streams that begin above revision 1.
+	// FeatureResources adds resources, access control, topics reserved for their entity handler, commits with a
+	// snapshot after each event, and streams that start above revision 1.
 	FeatureResources = 3
-	// FeatureTruths brings topics that have their truth in another system.
+	// FeatureTruths adds Kafka-backed topics.
 	FeatureTruths = 4
-	// FeatureRemovals brings topics that do not keep everything, and removals in the logs of shards.
+	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
-	// Feature is the highest that this release can follow.
+	// Feature is the highest level that this release supports.
 	Feature = FeatureRemovals
-	// FeatureUnasked is the highest that a cluster follows by itself. What is above comes with the first use of what it brings, so that a
-	// release without it can take over again until then.
+	// FeatureUnasked is the highest level that a cluster adopts automatically. A higher level is adopted on the first
+	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureUnasked = FeatureLayouts
 )
 
-// needs tells which level a command is of, and what of it.
+// requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) needs() (level uint32, what string) {
 	switch {
 	case c.Declare != nil && c.Declare.Removes():
@@ -62,14 +62,15 @@ func (c *command) needs() (level uint32, what string) {
 	}
 }
 
-// allowed waits until the cluster follows the level of a command. Where a member holds the level back there is nothing to wait for:
-// unsupported, and the error names it.
+// awaitLevel waits until the cluster has the feature level that a command requires. If a member does not support it, it
+// returns errs.Unsupported and names that member.
 func (m *Meta) allowed(ctx context.Context, c *command) error {
 	level, what := c.needs()
 	return m.Require(ctx, level, what)
 }
 
-// Require waits until the cluster follows a level, for something that needs it and is no command.
+// Require waits until the cluster has a feature level, raising it if necessary. It is for features that are not meta
+// commands.
 func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 	for level > FeatureCluster && m.Feature() < level {
 		for _, o := range m.Members() {
@@ -95,7 +96,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 	return nil
 }
 
-// Lowest is the highest feature level that every member knows; 0 without members.
+// Lowest returns the highest feature level that every member supports, or 0 if there are no members.
 func (m *Meta) Lowest() uint32 {
 	members := m.Members()
 	if len(members) == 0 {

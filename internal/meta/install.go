@@ -12,22 +12,23 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// A replica that is behind the first entry of its leader's log is given the whole state instead. Installing it changes snapshot, log and
-// hard state, so it begins with a note, the file install: before it has its name, the folder is as it was; from then on only what it
-// says can become of the folder, and every open ends that first. Each step may be done again. The note goes last.
+// A replica that is behind the first entry of its leader's log receives a snapshot of the whole state. Installing it
+// changes the snapshot, the log and the hard state, so it starts by writing an intent file. Until that file has its
+// final name, the directory is unchanged. From then on the only possible outcome is the state that it describes, and
+// every open completes the installation first. Each step is idempotent, and the intent file is deleted last.
 
 const noteName = "install"
 
-// installation is what a leader offers, and what the note says.
+// installation is the content of a leader's snapshot offer and of the intent file.
 type installation struct {
-	State     *state       `json:"state"` // as of its index
-	Term      uint64       `json:"term"`  // of that entry
+	State     *state       `json:"state"` // as of State.Index
+	Term      uint64       `json:"term"`  // of the entry at State.Index
 	Conf      replica.Conf `json:"conf"`
 	ConfIndex uint64       `json:"conf_index"`
 	Doubt     uint64       `json:"doubt,omitempty"` // this replica's own; see package replica
 }
 
-// offer is what this replica offers as a leader: its state as it is. It is called by Raft, in the loop.
+// offer returns a snapshot of the current state for a lagging follower. Raft calls it in the loop.
 func (m *Meta) offer() (replica.Snapshot, error) {
 	s := *m.state.Load()
 	s.Index = m.applied
@@ -56,8 +57,8 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 	return in, nil
 }
 
-// install takes what a leader offers in place of this replica's state and log, unless the log is not behind any more, and goes on with a
-// replica opened anew. What waits for entries of its own is not decided here any more.
+// install replaces this replica's state and log with a leader's snapshot and reopens the replica, unless the log has
+// caught up meanwhile. Proposals in flight fail with an unknown outcome.
 func (m *Meta) install(offer replica.Snapshot) error {
 	in, err := decodeInstallation("the leader's snapshot", offer.Data)
 	if err == nil && (in.State.Index == 0 || in.State.Index != offer.Index || in.Term != offer.Term) {
@@ -72,7 +73,7 @@ func (m *Meta) install(offer replica.Snapshot) error {
 	}
 	m.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
 	m.rest()
-	// The newest writes may have been stored meanwhile.
+	// The last writes may have completed meanwhile.
 	held := m.disk.Holds(offer.Index, offer.Term)
 	in.Doubt = m.disk.Doubt()
 	if err := m.disk.Close(); err != nil {
@@ -83,7 +84,7 @@ func (m *Meta) install(offer replica.Snapshot) error {
 			return err
 		}
 	}
-	if err := m.begin(); err != nil { // it finishes what the note says
+	if err := m.begin(); err != nil { // completes the installation
 		return err
 	}
 	if m.pump != nil {
@@ -95,7 +96,7 @@ func (m *Meta) install(offer replica.Snapshot) error {
 	return nil
 }
 
-// rest ends storing, and forgets what only the replica of before can answer.
+// quiesce stops the disk writer and fails the proposals that only the old replica could resolve.
 func (m *Meta) rest() {
 	if m.pump != nil {
 		m.pump.Close()
@@ -120,7 +121,8 @@ func writeNote(fsys vfs.FS, dir string, in *installation) error {
 	return vfs.Replace(fsys, filepath.Join(dir, noteName), encodeSnapshot(body))
 }
 
-// finishInstall does what the note says, if there is one. It comes first whenever the folder is opened.
+// finishInstall completes the installation described by the intent file, if there is one. It must run before anything
+// else opens the directory.
 func finishInstall(o seglog.Options) error {
 	name := filepath.Join(o.Dir, noteName)
 	b, err := readFile(o.FS, name)

@@ -9,24 +9,25 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Layout says where a new topic shall lie. At most one part is set; the zero value is the first shard.
+// Layout selects the shards of a new topic. At most one way of selecting them is set; the zero value selects the first
+// shard.
 type Layout struct {
-	// Shards are the topic's, in the order by which keys find theirs.
+	// Shards lists the topic's shards in partition order.
 	Shards []uint32 `json:"shards,omitempty"`
-	// Partitions is over how many shards it shall lie; which, is chosen when the command is applied.
+	// Partitions is the number of shards. They are chosen when the command is applied.
 	Partitions int `json:"partitions,omitempty"`
-	// Colocate names the topic whose shards it shall have.
+	// Colocate names a topic whose shards to use.
 	Colocate string `json:"colocate,omitempty"`
-	// Again makes a topic that was deleted with its events; no append does.
+	// Again allows recreating a topic that was deleted with its events. An append never sets it.
 	Again bool `json:"-"`
 }
 
 func (l *Layout) any() bool { return len(l.Shards) > 0 || l.Partitions > 0 || l.Colocate != "" }
 
-// firstShard is where a topic lies when nobody says.
+// firstShard is the default shard of a topic.
 const firstShard = 1
 
-// lay gives a topic its shards. It depends on the state alone, so every replica chooses alike.
+// assignShards assigns shards to a topic. The choice depends only on the state, so every replica makes the same one.
 func (s *state) lay(t *Topic, l *Layout) error {
 	shards, err := s.laid(l)
 	if err != nil {
@@ -62,7 +63,7 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 	return l.Shards, nil
 }
 
-// spread chooses the shards that the fewest topics lie on, the lowest numbers first.
+// leastUsedShards returns the n shards with the fewest topics, preferring lower numbers.
 func (s *state) spread(n int) ([]uint32, error) {
 	if n > len(s.Shards) {
 		return nil, errs.New(errs.Invalid, "%d partitions require as many shards, but the cluster has %d; add shards with gesta shards add", n, len(s.Shards)).With("field", "partitions")
@@ -87,7 +88,7 @@ func (t *Topic) shards() []uint32 {
 	return []uint32{t.Shard}
 }
 
-// numbers writes 1, 2 and 3.
+// joinNumbers formats a list as "1, 2 and 3".
 func numbers(list []uint32) string {
 	text := ""
 	for i, n := range list {

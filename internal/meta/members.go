@@ -9,86 +9,88 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Member is a node of the cluster, as it described itself last.
+// Member is a node of the cluster, as it last registered.
 type Member struct {
-	// Node names it to people. Replica is its number in every group: a folder that was lost and made anew has another.
+	// Node is the node's name. Replica is its ID in every Raft group; a recreated data directory gets a new one.
 	Node    string `json:"node"`
 	Replica uint64 `json:"replica"`
-	// Where other nodes and clients reach it: HOST:PORT.
+	// Peer, GRPC and HTTP are the HOST:PORT addresses for other nodes and for clients.
 	Peer string `json:"peer"`
 	GRPC string `json:"grpc,omitempty"`
 	HTTP string `json:"http,omitempty"`
-	// Zone is what fails together with it; empty: unknown.
+	// Zone is the node's failure domain, or empty if unknown.
 	Zone    string `json:"zone,omitempty"`
 	Version string `json:"version,omitempty"`
-	// Feature is the highest feature level that it can follow.
+	// Feature is the highest feature level that the node supports.
 	Feature uint32 `json:"feature,omitempty"`
-	// Draining: it shall lead nothing and get no new replica.
+	// Draining is set if the node should lead no group and receive no new replicas.
 	Draining bool `json:"draining,omitempty"`
-	// Stopping: it is about to stop and leads nothing until it is back.
+	// Stopping is set while the node shuts down. It leads no group until it has restarted.
 	Stopping bool      `json:"stopping,omitempty"`
 	Joined   time.Time `json:"joined"`
 }
 
-// Leads tells whether the node may lead.
+// Leads reports whether the node is eligible for leadership.
 func (m *Member) Leads() bool { return !m.Draining && !m.Stopping }
 
-// Shard is a log of the cluster and where its replicas shall be.
+// Shard is the desired placement of one shard.
 type Shard struct {
 	Number uint32 `json:"number"`
-	// Initial are the voters that its group began with: a new replica opens its log with them, and learns what changed from the log.
+	// Initial lists the group's initial voters. A new replica opens its log with them and learns later changes from the
+	// log.
 	Initial []uint64 `json:"initial"`
-	// Replicas are the replicas it shall have; the group's own configuration follows.
+	// Replicas is the desired replica set, to which the group's Raft configuration converges.
 	Replicas []uint64 `json:"replicas"`
-	// Factor is how many replicas it shall have once there are nodes enough.
+	// Factor is the desired number of replicas, once there are enough nodes.
 	Factor int `json:"factor"`
-	// Leader is the replica that shall lead when nothing speaks against it; 0: any.
+	// Leader is the preferred leader, or 0 if there is no preference.
 	Leader uint64 `json:"leader,omitempty"`
-	// Pinned tells that somebody chose the leader by hand: it is not moved for the sake of balance.
+	// Pinned is set if an operator chose the leader. Rebalancing does not move it.
 	Pinned  bool      `json:"pinned,omitempty"`
 	Created time.Time `json:"created"`
-	// Lost: somebody accepted that events may be lost, because too many replicas are. Survivor is the one that goes on with what it has; 0: it
-	// is still to be found.
+	// Lost is set if an operator has accepted data loss because too many replicas are lost. Survivor is the replica
+	// from which the shard continues, or 0 until it is chosen.
 	Lost     bool   `json:"lost,omitempty"`
 	Survivor uint64 `json:"survivor,omitempty"`
-	// History and Forks say how the shard's log was forked by forced recoveries; 0 and none: never.
+	// History and Forks record the forks of the shard's log by forced recoveries. Both are zero if there were none.
 	History uint64 `json:"history,omitempty"`
 	Forks   []Fork `json:"forks,omitempty"`
 }
 
-// Fork is where a forced recovery left an older history: what it had up to Offset is in the log, what came after is not.
+// Fork is the point at which a forced recovery left an older history. The log contains that history's events up to
+// Offset, but no later ones.
 type Fork struct {
 	History uint64 `json:"history"`
 	Offset  uint64 `json:"offset"`
 }
 
-// removal takes a member out of the cluster.
+// removal is the command that removes a member.
 type removal struct {
 	Node string `json:"node"`
-	// Replica guards against removing another node that got the same name since; 0: any.
+	// Replica, if not 0, guards against removing another node that has since taken the same name.
 	Replica uint64 `json:"replica,omitempty"`
-	// Checked are the groups that can do without it, the meta group being 0. A shard that was placed there since is none of them. Empty: it
-	// does not matter.
+	// Checked lists the groups that were verified to tolerate the removal; 0 is the meta group. The removal fails if
+	// another shard has since been placed on the node. An empty list disables this check.
 	Checked []uint32 `json:"checked,omitempty"`
-	// Places are where the replicas of the checked shards were to be when that was found out. If others than removed nodes have lost theirs
-	// since, the shard may be left to this one.
+	// Places holds the desired replicas of the checked shards at the time of the check. If a shard has since lost a
+	// replica other than on a removed node, it may now depend on this node.
 	Places map[uint32][]uint64 `json:"places,omitempty"`
 }
 
-// rescue says that a shard may lose events, and who goes on with it; or that it need not.
+// rescue is the command that sets a shard's Lost and Survivor fields.
 type rescue struct {
 	Shard    uint32 `json:"shard"`
 	Lost     bool   `json:"lost,omitempty"`
 	Survivor uint64 `json:"survivor,omitempty"`
 }
 
-// drain sets or ends a member's draining.
+// drain is the command that starts or stops draining a member.
 type drain struct {
 	Node string `json:"node"`
 	On   bool   `json:"on"`
 }
 
-// putMember takes in a node, or a node's newer description of itself.
+// putMember adds a node or updates its description.
 func (s *state) putMember(m *Member) error {
 	was, known := s.Members[m.Node]
 	if _, gone := s.Gone[m.Replica]; gone {
@@ -156,8 +158,8 @@ func (s *state) drainMember(d *drain) error {
 	return nil
 }
 
-// putShard declares a shard, which limit is for, or places one anew in the place of what it was judged on. An older member does not
-// know that judgement: it counts from the level on that brings it.
+// putShard creates a shard, subject to limit, or changes its placement if its replicas still equal expected. Older
+// members do not know that condition, so it applies only from FeatureLayouts on.
 func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 	next := *sh
 	was, known := s.Shards[sh.Number]
@@ -174,7 +176,8 @@ func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 		if next.History == 0 {
 			next.History, next.Forks = was.History, was.Forks
 		}
-		if next.Lost, next.Survivor = was.Lost, was.Survivor; next.History != was.History { // it goes on, in another one
+		// A new history completes the rescue.
+		if next.Lost, next.Survivor = was.Lost, was.Survivor; next.History != was.History {
 			next.Lost, next.Survivor = false, 0
 		}
 		next.Initial, next.Factor, next.Created = was.Initial, was.Factor, was.Created
@@ -187,13 +190,14 @@ func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 	return nil
 }
 
-// replicateShard places a shard anew for another number of replicas than it had.
+// replicateShard changes a shard's placement and replication factor.
 func (s *state) replicateShard(sh *Shard, judged []uint64) error {
 	was, known := s.Shards[sh.Number]
 	if !known {
 		return errs.New(errs.NotFound, "shard %d not found", sh.Number).With("field", "shard")
 	}
-	if slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" }) { // it may be the only one that was to stay
+	// It may be the only replica that was meant to stay.
+	if slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" }) {
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	}
 	placed := *sh
@@ -203,7 +207,7 @@ func (s *state) replicateShard(sh *Shard, judged []uint64) error {
 	}
 	placed = s.Shards[sh.Number]
 	placed.Factor = sh.Factor
-	s.Shards[sh.Number] = placed // putShard has made a map of its own
+	s.Shards[sh.Number] = placed // putShard has already cloned the map
 	return nil
 }
 
@@ -218,7 +222,7 @@ func (s *state) rescueShard(r *rescue) error {
 	return nil
 }
 
-// raise lets the cluster use a feature level, when every member can.
+// raise raises the feature level if every member supports it.
 func (s *state) raise(level uint32) error {
 	for _, m := range s.Members {
 		if m.Feature < level {
@@ -229,16 +233,16 @@ func (s *state) raise(level uint32) error {
 	return nil
 }
 
-// Members lists the nodes in the order of their names.
+// Members returns the cluster's nodes, sorted by name.
 func (m *Meta) Members() []Member {
 	st := m.state.Load()
 	return slices.SortedFunc(maps.Values(st.Members), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
 }
 
-// Size is how many nodes the cluster has.
+// Size returns the number of nodes in the cluster.
 func (m *Meta) Size() int { return len(m.state.Load().Members) }
 
-// Member finds a node by its replica number.
+// Member returns a node by its replica ID.
 func (m *Meta) Member(replica uint64) (Member, bool) {
 	for _, o := range m.state.Load().Members {
 		if o.Replica == replica {
@@ -248,13 +252,13 @@ func (m *Meta) Member(replica uint64) (Member, bool) {
 	return Member{}, false
 }
 
-// Gone tells whether a replica was removed from the cluster, and which node it was.
+// Gone reports whether a replica was removed from the cluster, and returns its node's name.
 func (m *Meta) Gone(replica uint64) (node string, gone bool) {
 	node, gone = m.state.Load().Gone[replica]
 	return node, gone
 }
 
-// Removed names the nodes that were removed from the cluster and are not members again.
+// Removed returns the names of the nodes that were removed and have not rejoined.
 func (m *Meta) Removed() []string {
 	st := m.state.Load()
 	var nodes []string
@@ -267,17 +271,17 @@ func (m *Meta) Removed() []string {
 	return slices.Compact(nodes)
 }
 
-// Shards lists the shards in the order of their numbers.
+// Shards returns the shards, sorted by number.
 func (m *Meta) Shards() []Shard {
 	st := m.state.Load()
 	return slices.SortedFunc(maps.Values(st.Shards), func(a, b Shard) int { return cmp.Compare(a.Number, b.Number) })
 }
 
-// Shard gives a shard by its number.
+// Shard returns a shard by its number.
 func (m *Meta) Shard(number uint32) (Shard, bool) {
 	s, ok := m.state.Load().Shards[number]
 	return s, ok
 }
 
-// Feature is the level that every member of the cluster follows.
+// Feature returns the cluster's feature level.
 func (m *Meta) Feature() uint32 { return m.state.Load().Feature }

@@ -11,23 +11,25 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// A damaged log, or snapshot, of one member is not mended piece by piece: the others have the whole state, and it is small. The member sets
-// aside what it has and begins its log anew, as a member that was left far behind, with its term and vote, and with a doubt about all
-// that its log can have held (see package replica). Its leader then gives it entries or the state. The note that Install begins with
-// makes it one step: a state with index 0 stands for nothing at all.
+// A corrupt meta log or snapshot is not repaired piecemeal, because the other members have the whole state and it is
+// small. The member moves its files aside and starts an empty log, like a member that is far behind. It keeps its term
+// and vote, and is in doubt about every entry that its log may have held (see package replica). Its leader then sends
+// it entries or a snapshot. The installation intent file makes this atomic; a state with index 0 stands for an empty
+// replica.
 //
-// Alone, or without a whole hard state, or when no file of the log is left, there is nobody to ask, or no bound to what this replica has
-// acknowledged: then it is not opened, and says so.
+// This is impossible for a sole replica, without an intact hard state, or if no log file remains: there is then no peer
+// to ask, or no bound on what the replica has acknowledged. Open fails with an explanation in those cases.
 
-// asideDir is the folder in the meta group's folder with what was damaged. It is kept for who looks for the cause; nothing rests on it.
+// quarantineDir is the subdirectory that receives the corrupt files. They are kept for diagnosis; correctness does not
+// depend on them.
 const asideDir = "damaged"
 
-// damaged tells that an error is of bytes on disk.
+// isFileCorruption reports whether an error indicates corruption in a file.
 func damaged(err error) bool {
 	return errs.CodeOf(err) == errs.Corrupt && errs.As(err).Details["file"] != ""
 }
 
-// mend makes the folder open again after damage, and gives the error with what to do when that cannot be.
+// repair makes a corrupt directory usable again. If that is impossible, it returns the error with a remedy.
 func (m *Meta) mend(log seglog.Options, cause error) error {
 	if !damaged(cause) {
 		return cause
@@ -51,7 +53,8 @@ func (m *Meta) mend(log seglog.Options, cause error) error {
 	return errors.Join(writeNote(m.o.FS, m.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
 }
 
-// hopeless says what to do about damage that this node cannot mend; the file and the offset stay those of the cause.
+// errUnrepairable adds a remedy to an error for corruption that this node cannot repair. It preserves the file and
+// offset of the cause.
 func hopeless(what string, cause error) error {
 	e := errs.New(errs.Corrupt, "meta group is corrupt (%w), and %s", cause, what)
 	for name, value := range errs.As(cause).Details {
@@ -60,8 +63,8 @@ func hopeless(what string, cause error) error {
 	return e
 }
 
-// moveAside puts the log and the snapshot into the folder for what was damaged, in place of what an earlier damage has left there. It may
-// be done again.
+// quarantine moves the log and the snapshot to quarantineDir, overwriting files from an earlier corruption. It is
+// idempotent.
 func moveAside(o seglog.Options) error {
 	aside := filepath.Join(o.Dir, asideDir)
 	names, err := o.FS.List(o.Dir)
@@ -82,8 +85,8 @@ func moveAside(o seglog.Options) error {
 	return errors.Join(o.FS.SyncDir(aside), o.FS.SyncDir(o.Dir))
 }
 
-// Remains are the members that can be made out in what was set aside, while the group's state has not come from the others yet: where
-// they were then is the best that this node knows about whom to ask.
+// Remains returns the members that can be read from the quarantined files, until the state has arrived from the other
+// members. Their old addresses are this node's best guess at whom to contact.
 func (m *Meta) Remains() []Member {
 	if !m.mending.Load() {
 		return nil
@@ -92,13 +95,13 @@ func (m *Meta) Remains() []Member {
 	return members
 }
 
-// In reads what can be made out in a folder of the meta group that nobody has open: the members, and the shards.
+// In returns the members and shards that can be read from a closed meta directory.
 func In(fsys vfs.FS, dir string) ([]Member, []Shard) {
 	m := stateIn(fsys, dir)
 	return m.Members(), m.Shards()
 }
 
-// stateIn is a Meta that only has the state of a folder that nobody has open, as far as it can be made out.
+// stateIn returns a Meta that holds only the state of a closed directory, as far as it is readable.
 func stateIn(fsys vfs.FS, dir string) *Meta {
 	s, err := loadSnapshot(fsys, dir)
 	if err != nil {

@@ -21,18 +21,18 @@ import (
 )
 
 const (
-	// segmentBytes is small: a change is some hundred bytes, and a segment is what the log is trimmed by.
+	// segmentBytes is small, because a change takes a few hundred bytes and the log is trimmed by whole segments.
 	segmentBytes = 4 << 20
 	entryBytes   = 1 << 20
-	// snapshotEvery bounds what is read at start, and what a snapshot lets go.
+	// snapshotEntries is the number of entries between snapshots. It bounds the replay at startup.
 	snapshotEvery = 10_000
 	tickEvery     = 50 * time.Millisecond
 	kindCommand   = 1
-	// group is the meta group's number in its log's checksums; shards count from 1.
+	// group is the meta group's number in its log's checksums. Shards are numbered from 1.
 	group = 0
 )
 
-// Options is what the meta group is opened with.
+// Options configures a Meta.
 type Options struct {
 	FS      vfs.FS
 	Dir     string
@@ -40,77 +40,80 @@ type Options struct {
 	// Voters and Hold are as in shard.Options.
 	Voters []uint64
 	Hold   func() error
-	// Topics bounds how many topics there can be.
+	// Topics is the maximum number of topics.
 	Topics int
 	Clock  clock.Clock
 	Logger *slog.Logger
-	// Send gives messages to peers; nil for a group of one.
+	// Send sends messages to peers. It is nil for a single replica.
 	Send func([]*pb.Message)
-	// Forward makes a change at the leader, and gives the entry that holds it; nil for a group of one. Leader is 0 when the replica here has
-	// stopped, and does not know it.
+	// Forward proposes a command on the leader and returns the index of its entry. It is nil for a single replica.
+	// leader is 0 if the local replica has stopped and does not know the leader.
 	Forward func(ctx context.Context, leader uint64, payload []byte) (uint64, error)
-	// Borrow gives what Lend does at the leader, once the replica here has stopped; nil for a group of one.
+	// Borrow calls Lend on the leader after the local replica has stopped. It is nil for a single replica.
 	Borrow func(ctx context.Context) ([]byte, error)
-	// Poisoned, which may be nil, hears that a write or sync of the log has failed.
+	// Poisoned, if set, is called when a write or sync of the log fails.
 	Poisoned func(error)
-	// Changed, which may be nil, hears that members or shards may be others. It must not block.
+	// Changed, if set, is called when the members or shards may have changed. It must not block.
 	Changed func()
-	// Complete reports whether every founder of the cluster has described itself; nil: yes. Until then the feature level stays as it is.
+	// Complete reports whether every founder has registered. The feature level is not raised until then. Nil means
+	// true.
 	Complete func() bool
-	// Closed: this node founded the cluster closed. That holds until somebody closes or opens it.
+	// Closed is set if this node bootstrapped the cluster with access control enforced. It applies until the mode is
+	// set explicitly.
 	Closed bool
-	// Salt draws the number of each segment file; nil: from the system.
+	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
 
-	// segment and every stand in for segmentBytes and snapshotEvery when they are set.
+	// segment and every, if set, override segmentBytes and snapshotEntries.
 	segment int64
 	every   uint64
 }
 
-// Meta runs the meta group's replica on this node.
+// Meta is this node's replica of the meta group.
 type Meta struct {
 	o    Options
 	disk *replica.Disk
 	rep  *replica.Replica
 	pump *replica.Pump
-	// pumped is closed when the pump has ended; offered is a leader's newest offer.
+	// pumpDone is closed when the pump has exited. offered is the leader's latest snapshot offer.
 	pumped  chan struct{}
 	offered *replica.Snapshot
-	// writes and messages are what steps have brought that is not handed on yet. Messages wait until what is committed is applied: who
-	// learns that an entry is stored here may count on this replica's knowing its group by then.
+	// writes and messages hold output that has not been dispatched yet. Messages wait until committed entries are
+	// applied, so a peer that learns that an entry is stored here can rely on this replica knowing its group's
+	// configuration.
 	writes   []*replica.Write
 	messages []*pb.Message
 
 	state    atomic.Pointer[state]
 	backed   atomic.Pointer[map[string]uint32]
 	status   atomic.Pointer[Status]
-	snapshot uint64 // the newest snapshot's index
-	// mending: what this replica had was damaged, and nothing has come from the others yet.
+	snapshot uint64 // index of the latest snapshot
+	// repairing is set after corruption, until the first data has arrived from the other members.
 	mending atomic.Bool
 
-	borrowing sync.Mutex // held while the state is taken from the leader
+	borrowing sync.Mutex // held while installing a state fetched from the leader
 
 	mu    sync.Mutex
 	inbox inbox
-	// declared is closed, and made anew, when what is declared changes.
+	// resourcesChanged is closed and replaced whenever the resources change.
 	declared chan struct{}
-	laid     chan struct{} // the same for the topics that there are
+	laid     chan struct{} // likewise for the set of topics
 	stopped  error
 	applied  uint64
 	waiters  []waiter
 
 	flights map[uint64]*change
-	asking  map[uint64]chan uint64 // who waits for the answers to which questions
+	asking  map[uint64]chan uint64 // Refresh calls, by confirmation round
 	asked   uint64
-	waiting []*change // until there is a leader
+	waiting []*change // proposals waiting for a leader
 	role    replica.Role
 	leader  uint64
 	term    uint64
 	fatal   error
 
 	wake, stop chan struct{}
-	ended      chan struct{} // closed when the loop has ended
-	caughtUp   chan struct{} // closed when an entry of this replica's own term was applied, or never will be
+	ended      chan struct{} // closed when the loop has exited
+	caughtUp   chan struct{} // closed once an entry of this leader's own term is applied, or on stop
 	current    sync.Once
 	running    sync.WaitGroup
 	once       sync.Once
@@ -131,7 +134,7 @@ func (m *Meta) wrote(ws []*replica.Write, err error) {
 	})
 }
 
-// Deliver takes messages of peers.
+// Deliver passes Raft messages from peers to the replica.
 func (m *Meta) Deliver(ms []*pb.Message) {
 	m.post(func(in *inbox) { in.messages = append(in.messages, ms...) })
 }
@@ -179,7 +182,7 @@ func (m *Meta) loop() {
 	}
 }
 
-// step does what is due, and takes what a leader offers.
+// step performs the work that is due and installs a leader's snapshot offer, if any.
 func (m *Meta) step() {
 	m.advance()
 	offer := m.offered
@@ -191,7 +194,7 @@ func (m *Meta) step() {
 	}
 }
 
-// handOn gives writes to the pump and messages to peers.
+// dispatch passes writes to the pump and sends messages to peers.
 func (m *Meta) handOn() {
 	m.pump.Add(m.writes)
 	if len(m.messages) > 0 && m.o.Send != nil {
@@ -200,7 +203,7 @@ func (m *Meta) handOn() {
 	m.writes, m.messages = nil, nil
 }
 
-// again opens the folder again after damage that was met on the way, if that can be mended.
+// reopenAfterCorruption reopens the directory after corruption was found at run time, if it can be repaired.
 func (m *Meta) again(cause error) error {
 	if !replica.HasPeers(m.o.FS, m.o.Dir) {
 		return cause
@@ -239,10 +242,11 @@ func (m *Meta) feed() {
 	m.queue(in.changes)
 }
 
-// mostWaiting bounds the changes that wait for a leader: more than a node's callers make during an election.
+// maxWaiting limits the proposals that wait for a leader. It is more than a node's callers submit during an election.
 const mostWaiting = 1000
 
-// queue has changes wait, as far as there is room once those are gone whose callers are.
+// queue adds proposals to the waiting list. If the list is full, it drops abandoned proposals and then rejects the
+// newest.
 func (m *Meta) queue(changes []*change) {
 	m.waiting = append(m.waiting, changes...)
 	if len(m.waiting) <= mostWaiting {
@@ -256,7 +260,7 @@ func (m *Meta) queue(changes []*change) {
 	}
 }
 
-// advance proposes what waits, once there is a leader, and does what is due.
+// advance proposes the waiting commands once there is a leader, and processes Raft's output.
 func (m *Meta) advance() {
 	m.ready()
 	switch {
@@ -277,7 +281,7 @@ func (m *Meta) advance() {
 
 func (m *Meta) start(c *change) {
 	if c.settled.Swap(true) {
-		return // its caller was told that nothing is changed
+		return // the caller has given up and reported that nothing was changed
 	}
 	data := seglog.AppendRecord(nil, group, m.rep.Next(), kindCommand, c.payload)
 	index, term, err := m.rep.Propose(data)
@@ -308,10 +312,10 @@ func (m *Meta) ready() {
 	}
 }
 
-// Apply folds a committed entry and answers who waits for it.
+// Apply applies a committed entry and completes the proposal that waits for it.
 func (m *Meta) Apply(e replica.Entry) {
 	if m.fatal != nil {
-		return // what comes behind an entry that was not folded must not be folded either
+		return // never apply entries after one that failed
 	}
 	before := m.state.Load()
 	refusal, err := m.fold(e)
@@ -333,10 +337,11 @@ func (m *Meta) Apply(e replica.Entry) {
 	}
 }
 
-// decide answers who waits for an entry, and who proposed in an earlier term what is not in the log: terms never fall along it.
+// settleProposals completes the proposal of an entry. It also fails pending proposals from earlier terms, which are
+// lost because terms never decrease along a log.
 func (m *Meta) decide(e replica.Entry, refusal error) {
 	if len(m.flights) > 0 {
-		m.publish() // whoever has an answer sees its entry in the status
+		m.publish() // so that an acknowledged caller sees its entry in the status
 	}
 	for index, c := range m.flights {
 		switch {
@@ -351,7 +356,7 @@ func (m *Meta) decide(e replica.Entry, refusal error) {
 	}
 }
 
-// trim writes a snapshot and lets the log before it go. Failing costs space only; it is tried again later.
+// trim writes a snapshot and deletes the log before it. A failure only costs disk space, and is retried later.
 func (m *Meta) trim(index uint64) {
 	s := *m.state.Load()
 	s.Index = index
@@ -365,12 +370,12 @@ func (m *Meta) trim(index uint64) {
 	}
 }
 
-// RoleChanged notes who leads.
+// RoleChanged records the current term, role and leader.
 func (m *Meta) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	m.term, m.role, m.leader = term, role, leader
 }
 
-// Ready tells whether changes can be made here or at a known leader.
+// Ready reports whether the local replica is usable, and if not, why.
 func (m *Meta) Ready() (bool, string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -398,17 +403,17 @@ func (m *Meta) halt(why error) {
 	}
 	m.inbox, m.waiters = inbox{}, nil
 	last := *m.status.Load()
-	last.Role, last.Leader, last.Members = replica.Follower, 0, nil // it knows no more
+	last.Role, last.Leader, last.Members = replica.Follower, 0, nil // a stopped replica knows no leader
 	m.status.Store(&last)
 	close(m.ended)
 	select {
-	case <-m.stop: // it was asked to
+	case <-m.stop: // stopped by Close
 	default:
 		m.o.Logger.Error("meta group stopped on this node; fix the cause and restart the node", "error", why)
 	}
 }
 
-// Close stops the group's replica here.
+// Close stops the local replica.
 func (m *Meta) Close() error {
 	var err error
 	m.once.Do(func() {

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Open opens the meta group's folder and begins to run.
+// Open opens the meta group's directory and starts the replica.
 func Open(o Options) (*Meta, error) {
 	m := &Meta{o: o, flights: map[uint64]*change{}, asking: map[uint64]chan uint64{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
 	if err := m.begin(); err != nil {
@@ -27,7 +27,7 @@ func Open(o Options) (*Meta, error) {
 	return m, nil
 }
 
-// begin opens the folder: at first, and again when a leader's state was installed in it, or it was found damaged.
+// openOrRepair opens the directory. It runs at startup, and again after a snapshot installation or corruption.
 func (m *Meta) begin() error {
 	log := seglog.Options{FS: m.o.FS, Dir: m.o.Dir, Shard: group, SegmentBytes: cmp.Or(m.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: m.o.Salt, Listener: &seglog.Listener{Poisoned: m.o.Poisoned}}
 	if err := finishInstall(log); err != nil {
@@ -53,7 +53,7 @@ func (m *Meta) open(log seglog.Options) error {
 			return fmt.Errorf("record meta group replica: %w", err)
 		}
 	}
-	m.disk, m.o.Voters = disk, nil // it may be opened again, and is not new then
+	m.disk, m.o.Voters = disk, nil // a reopened replica is not new
 	if err := m.load(); err != nil {
 		_ = disk.Close()
 		return fmt.Errorf("load meta: %w", err)
@@ -67,7 +67,8 @@ func (m *Meta) open(log seglog.Options) error {
 		return err
 	}
 	m.mending.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
-	m.showApplied(max(m.state.Load().Index, disk.Loadable())) // entries without a change leave the state as it was
+	// Entries without a command do not advance the state's index.
+	m.showApplied(max(m.state.Load().Index, disk.Loadable()))
 	return nil
 }
 
@@ -80,8 +81,8 @@ func (m *Meta) startPump() {
 	})
 }
 
-// catchUp waits until a group of one has applied everything that it ever acknowledged: the newest of it is committed again only with
-// the first entry of the new term.
+// catchUp waits until a sole replica has applied everything that it ever acknowledged. Its last entries are committed
+// again only with the first entry of the new term.
 func (m *Meta) catchUp() error {
 	<-m.caughtUp
 	m.mu.Lock()
@@ -94,7 +95,7 @@ func (m *Meta) catchUp() error {
 	return nil
 }
 
-// load folds the snapshot and the committed entries behind it.
+// load reads the snapshot and replays the committed entries after it.
 func (m *Meta) load() error {
 	s, err := loadSnapshot(m.o.FS, m.o.Dir)
 	if damaged(err) && m.disk.Log.First() == 1 {
@@ -127,7 +128,7 @@ func missing(dir string, first, snapshot uint64) error {
 		With("file", name).With("offset", "0")
 }
 
-// fold applies an entry's command, unless the state holds it already. The refusal is for who proposed it.
+// fold applies an entry's command unless the state already includes it. refusal is the result for the proposer.
 func (m *Meta) fold(e replica.Entry) (refusal, err error) {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 || e.Index <= m.state.Load().Index {
 		return nil, nil

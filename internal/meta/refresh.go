@@ -8,15 +8,17 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// askEvery is how long an answer of the leader may take before it is asked again: the question, or the answer, may be lost.
+// confirmRetryInterval is how long to wait for the leader before asking again, since the request or the response may be
+// lost.
 const askEvery = 150 * time.Millisecond
 
-// Refresh waits until everything that was changed anywhere before the call is applied here. A group of one has nothing to wait for.
+// Refresh waits until every change committed before the call is applied locally. It returns immediately on a sole
+// replica.
 func (m *Meta) Refresh(ctx context.Context) error {
 	if v := m.Status().Conf.Voters; len(v) == 1 && v[0] == m.o.Replica {
 		return nil
 	}
-	index := make(chan uint64, 1) // the answer to any of the questions will do
+	index := make(chan uint64, 1) // a response to any of the requests will do
 	for {
 		m.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { m.ask(r, index) }) })
 		select {
@@ -34,27 +36,27 @@ func (m *Meta) Refresh(ctx context.Context) error {
 	}
 }
 
-// ask asks the leader how far the log is committed. It runs in the loop.
+// requestCommitIndex asks the leader for the commit index. It runs in the loop.
 func (m *Meta) ask(r *replica.Replica, index chan uint64) {
 	m.asked++
 	m.asking[m.asked] = index
 	r.Confirm(m.asked)
 }
 
-// Confirmed answers who asked up to the n-th time.
+// Confirmed delivers the commit index to the requests up to confirmation round n.
 func (m *Meta) Confirmed(n, index uint64) {
 	for k, to := range m.asking {
 		if k <= n {
 			select {
 			case to <- index:
-			default: // another question was answered before
+			default: // an earlier request was already answered
 			}
 			delete(m.asking, k)
 		} else if k+maxAsking < m.asked {
-			delete(m.asking, k) // it asked again since, or gave up
+			delete(m.asking, k) // the caller has since retried or given up
 		}
 	}
 }
 
-// maxAsking bounds the questions that are remembered.
+// maxConfirmations limits the outstanding requests that are remembered.
 const maxAsking = 10_000

@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// The limits of what is declared: all of it is in every snapshot and in memory.
+// Limits on resources, all of which are held in memory and in every snapshot.
 const (
 	mostVersions      = 20
 	mostDeclaredBytes = 4 << 20
 	mostResources     = 10_000
 )
 
-// ref names a resource.
+// ref identifies a resource.
 type ref struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
@@ -28,10 +28,10 @@ type ref struct {
 
 func refOf(r *resource.Resource) ref { return ref{r.Kind, r.Name} }
 
-// MarshalText makes a ref the key of a JSON object.
+// MarshalText encodes a ref as a JSON object key.
 func (r ref) MarshalText() ([]byte, error) { return []byte(r.Kind + "/" + r.Name), nil }
 
-// UnmarshalText reads what MarshalText writes.
+// UnmarshalText decodes the output of MarshalText.
 func (r *ref) UnmarshalText(b []byte) error {
 	kind, name, ok := strings.Cut(string(b), "/")
 	if *r = (ref{kind, name}); !ok {
@@ -40,7 +40,7 @@ func (r *ref) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// declare applies a change of resources. Nothing of it holds when a part of it is refused.
+// declare applies a set of resources atomically. If any part is rejected, the state is unchanged.
 func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	if a.Expect != nil && *a.Expect != s.Change {
 		return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review the diff and apply again", s.Change, *a.Expect).
@@ -53,7 +53,7 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	}
 	next.Change++
 	effects := make([]resource.Effect, len(a.Items))
-	for _, topics := range []bool{true, false} { // others use them as they are declared
+	for _, topics := range []bool{true, false} { // Apply topics first, since other resources refer to them.
 		for i := range a.Items {
 			if (a.Items[i].Kind == resource.KindTopic) != topics {
 				continue
@@ -90,7 +90,7 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	return effects, nil
 }
 
-// put declares one resource in the maps that are this state's own.
+// put applies one resource. The state's maps must already be cloned.
 func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect, error) {
 	was, known, err := s.rename(d)
 	if err != nil {
@@ -143,7 +143,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	return resource.Effect{Action: action, Was: &was, Now: now}, nil
 }
 
-// rename finds what a declaration is to take the place of, and frees its old name.
+// rename finds the resource that an item replaces, and frees its old name.
 func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err error) {
 	was, known = s.Resources[ref{d.Kind, d.Name}]
 	if d.Was == "" {
@@ -153,7 +153,7 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	switch {
 	case known && there:
 		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the was field", d.Kind, d.Was, d.Name).With("field", "was")
-	case known: // it was renamed before
+	case known: // already renamed
 		return was, known, nil
 	case !there:
 		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the was field, or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
@@ -164,9 +164,9 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	return old, true, nil
 }
 
-// identify makes a name for others: it says to people what it is, and has not been there before, in this cluster or another.
+// newResourceID returns an ID for use in external systems. It is readable, and unique across clusters and over time.
 func (s *state) identify(name, salt string) string {
-	const most = 32 // of up to 63 bytes, which is what PostgreSQL allows
+	const most = 32 // PostgreSQL limits the whole identifier to 63 bytes
 	plain := strings.Map(func(r rune) rune {
 		if r == '.' || r == '-' || r == '@' {
 			return '_'
@@ -174,7 +174,7 @@ func (s *state) identify(name, salt string) string {
 		return r
 	}, strings.ToLower(name[:min(len(name), most)]))
 	id := fmt.Sprintf("%s_%d_%s", plain, s.Change, salt)
-	for n := 2; s.identifies(id); n++ { // one of the same change whose name begins so too
+	for n := 2; s.identifies(id); n++ { // another name in the same change has the same prefix
 		id = fmt.Sprintf("%s_%d_%d_%s", plain, s.Change, n, salt)
 	}
 	return id
@@ -189,7 +189,7 @@ func (s *state) identifies(id string) bool {
 	return false
 }
 
-// putTopic makes a topic as it is declared, or changes what can be changed.
+// putTopic creates a topic from its resource, or updates its mutable settings.
 func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 	var wanted resource.Topic
 	if err := json.Unmarshal(d.Spec, &wanted); err != nil {
@@ -217,7 +217,7 @@ func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 	return nil
 }
 
-// sameLayout refuses to move a topic. What is not said stays as it is.
+// checkSameLayout rejects a change to a topic's layout. Omitted fields stay unchanged.
 func (s *state) sameLayout(t *Topic, l *Layout) error {
 	other, together := s.Topics[l.Colocate]
 	switch {
@@ -230,7 +230,8 @@ func (s *state) sameLayout(t *Topic, l *Layout) error {
 	return nil
 }
 
-// trimVersions lets the oldest versions go until all fit. Those in force stay.
+// trimVersions drops the oldest versions until the resources fit in maxResourceBytes. Current versions are never
+// dropped.
 func (s *state) trimVersions() error {
 	total := 0
 	var old []oldVersion
@@ -263,7 +264,7 @@ func (s *state) trimVersions() error {
 	return errs.New(errs.TooLarge, "resources total %d bytes, exceeding the fixed limit of %d; delete unused resources", total, mostDeclaredBytes).With("limit", "declared_bytes")
 }
 
-// oldVersion is one that is not in force any more.
+// oldVersion is a superseded version of a resource.
 type oldVersion struct {
 	of     ref
 	change uint64
@@ -277,7 +278,7 @@ func compareRefs(a, b ref) int {
 	return strings.Compare(a.Name, b.Name)
 }
 
-// withdrawal removes a resource.
+// withdrawal is the command that deletes a resource.
 type withdrawal struct {
 	Of     ref     `json:"of"`
 	Expect *uint64 `json:"expect,omitempty"`
@@ -301,19 +302,19 @@ func (s *state) withdraw(w *withdrawal) error {
 	return nil
 }
 
-// pause stops what resources send out, or ends that.
+// pause is the command that pauses or resumes resources.
 type pause struct {
-	// Of are the resources; none: all that there are.
+	// Of lists the resources. If it is empty, the command applies to all.
 	Of []ref `json:"of,omitempty"`
 	On bool  `json:"on,omitempty"`
-	// Lane is one of a subscription's Lanes that alone is meant.
+	// Lane, if set, restricts the command to one of a subscription's Lanes.
 	Lane  *int `json:"lane,omitempty"`
 	Lanes int  `json:"lanes,omitempty"`
-	// Patient is Resource.Patient from now on, and nothing else changes.
+	// Patient, if set, changes only Resource.Patient.
 	Patient *bool `json:"patient,omitempty"`
 }
 
-// apply changes a resource.
+// apply applies the command to one resource.
 func (p *pause) apply(r *resource.Resource) {
 	switch {
 	case p.Patient != nil:
@@ -322,7 +323,7 @@ func (p *pause) apply(r *resource.Resource) {
 	case p.Lane == nil:
 		r.Paused, r.PausedLanes = p.On, nil
 		return
-	case r.Paused: // and so are all of its lanes
+	case r.Paused: // all its lanes are paused
 		r.PausedLanes = nil
 		for lane := range p.Lanes {
 			r.PausedLanes = append(r.PausedLanes, lane)

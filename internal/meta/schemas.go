@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkSchemas refuses a second schema for a type of a topic.
+// checkSchemas rejects a second schema for the same event type of a topic.
 func (s *state) checkSchemas(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(i resource.Item) bool { return i.Kind == resource.KindSchema }) {
 		return nil
@@ -22,7 +22,7 @@ func (s *state) checkSchemas(a *resource.Application) error {
 		r := s.Resources[at]
 		body, err := r.Schema()
 		if err != nil {
-			continue // of a newer version
+			continue // written by a newer version
 		}
 		for _, name := range append([]string{body.Type}, body.Aliases...) {
 			of := described{body.Topic, name}

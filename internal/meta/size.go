@@ -6,20 +6,20 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// The whole state travels to a node in one message, and is written in one piece. Past what such a message may have, a
-// node that was away could never come back: so what would make the state larger is refused before.
+// The whole state is sent to a node in one message and written in one piece. If it outgrew the message size limit, a
+// node that fell behind could never catch up, so changes that would make it too large are rejected.
 
 const (
-	// mostStateBytes leaves room for members and shards, which are few.
+	// maxStateBytes leaves room for members and shards, which are few.
 	mostStateBytes = limits.GroupBytes - 2*limits.MiB
-	// partBytes is more than the names and numbers of fields take in the state, for a topic, a cursor, a resource or one
-	// of its versions.
+	// itemOverhead is an upper bound for the field names and numbers of one topic, cursor, resource or resource
+	// version.
 	partBytes = 200
-	// partitionBytes is more than a shard's number takes.
+	// partitionBytes is an upper bound for the size of a shard number.
 	partitionBytes = 8
 )
 
-// bytes is more than the state has when it is written.
+// bytes returns an upper bound for the state's encoded size.
 func (s *state) bytes() (total int) {
 	for name := range s.Topics {
 		total += partBytes + 2*len(name) + partitionBytes*len(s.Topics[name].Partitions)
@@ -48,8 +48,8 @@ func bytesOf(r *resource.Resource) int {
 	return total
 }
 
-// room refuses a state that grew too large. Clusters that never declared anything are judged as releases without
-// resources judge.
+// checkSize rejects a state that has grown too large. Below FeatureResources it accepts everything, to match releases
+// without this limit.
 func (s *state) room() error {
 	if s.Feature < FeatureResources {
 		return nil

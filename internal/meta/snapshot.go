@@ -21,7 +21,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// saveSnapshot makes a state durable in place of the one before.
+// saveSnapshot durably replaces the previous snapshot.
 func saveSnapshot(fsys vfs.FS, dir string, s *state) error {
 	body, err := json.Marshal(s)
 	if err != nil {
@@ -38,7 +38,7 @@ func encodeSnapshot(body []byte) []byte {
 	return append(b, body...)
 }
 
-// loadSnapshot gives the newest snapshot; an empty state when there was none yet.
+// loadSnapshot returns the latest snapshot, or an empty state if there is none.
 func loadSnapshot(fsys vfs.FS, dir string) (*state, error) {
 	name := filepath.Join(dir, snapshotName)
 	b, err := readFile(fsys, name)
@@ -68,7 +68,7 @@ func readFile(fsys vfs.FS, name string) ([]byte, error) {
 	return b, nil
 }
 
-// snapshotSum covers what stands before the sum, and the state.
+// snapshotSum returns the checksum of the preceding header fields and the body.
 func snapshotSum(head, body []byte) uint32 {
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, body)
 }
@@ -89,7 +89,7 @@ func damagedSnapshot(name string) error {
 	return errs.New(errs.Corrupt, "%s is corrupt", name).With("file", name).With("offset", "0")
 }
 
-// snapshotBody is what a file's header and checksum stand for.
+// snapshotBody validates a snapshot's header and checksum, and returns its body.
 func snapshotBody(name string, b []byte) ([]byte, error) {
 	if len(b) < snapshotHeader || binary.LittleEndian.Uint32(b) != snapshotMagic {
 		return nil, damagedSnapshot(name)

@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// putSource makes the topics that a source writes to, and gives the shard in which it lives: that of its topics, since its cursor is written
-// with its events. 0: it may write to several.
+// putSource creates the topics that a source writes to, and returns the source's shard. That is the shard of its
+// topics, because its checkpoint is committed with its events. It returns 0 if the source may write to several shards.
 func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Application) (uint32, error) {
 	if d.Kind != resource.KindSource {
 		return 0, nil
@@ -33,7 +33,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 		if shard == 0 {
 			shard = firstShard
 		}
-		if shard != firstShard { // which there always is, also before the leader has noted it
+		if shard != firstShard { // The first shard always exists, even before the leader has recorded it.
 			at = &Layout{Shards: []uint32{shard}}
 		}
 	}
@@ -45,7 +45,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 	return shard, nil
 }
 
-// checkCircles refuses sources that would read, in the end, what they write.
+// checkSourceCycles rejects sources that would eventually read their own output.
 func (s *state) checkCircles(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool { return d.Kind == resource.KindSource }) {
 		return nil
@@ -56,7 +56,7 @@ func (s *state) checkCircles(a *resource.Application) error {
 		if r.Kind != resource.KindSource {
 			continue
 		}
-		if body, err := r.Source(); err == nil { // others do nothing
+		if body, err := r.Source(); err == nil { // an undecodable source does not run
 			all.Add(r.Name, body)
 		}
 	}
@@ -79,7 +79,7 @@ func errApart(source string, t *Topic, shard uint32) error {
 		With("topic", t.Name).With("field", "topic")
 }
 
-// writerOf names a source that is declared to write to a topic; empty: there is none.
+// writerOf returns the name of a source that writes to a topic, or "" if there is none.
 func (s *state) writerOf(topic string) string {
 	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
 		r := s.Resources[at]

@@ -12,46 +12,49 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Topic is a declared topic.
+// Topic is the metadata of a topic.
 type Topic struct {
 	Name    string    `json:"name"`
 	Created time.Time `json:"created"`
-	// Shard is where it lies, the first of them when there are several.
+	// Shard is the topic's shard, or its first shard if it has several.
 	Shard uint32 `json:"shard"`
-	// Partitions are its shards when there are several, in the order by which keys find theirs; they never change.
+	// Partitions lists the topic's shards in partition order, if it has several. They never change.
 	Partitions []uint32 `json:"partitions,omitzero"`
-	// Used: an event was about to be written, so it may hold some for ever, and is not deleted any more.
+	// Used is set just before the first event is written. From then on the topic may have events, and DeleteTopic
+	// rejects it.
 	Used bool `json:"used,omitzero"`
-	// Reserved: only the handler of the topic's entities appends.
+	// Reserved is set if only the topic's entity handler may append.
 	Reserved bool `json:"reserved,omitzero"`
-	// Kafka is the topic there that has the truth of this one; empty: none has.
+	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string `json:"kafka,omitzero"`
 }
 
-// Cursor is a position under a name: where a reader left off.
+// Cursor is a named position at which a reader can resume.
 type Cursor struct {
 	Name     string    `json:"name"`
 	Position string    `json:"position"`
 	Updated  time.Time `json:"updated"`
 }
 
-// setCursor moves a cursor. Expect is nil, or the position that it must have: empty when it must not be there yet.
+// setCursor is the command that moves a cursor. Expect, if not nil, is the required current position; empty means that
+// the cursor must not exist.
 type setCursor struct {
 	Cursor
 	Expect *string `json:"expect,omitempty"`
 }
 
-// command is one change of the state: an entry of the meta group's log. Exactly one part is set.
+// command is one change of the state, stored as an entry in the meta log. Exactly one operation is set.
 type command struct {
 	CreateTopic *Topic  `json:"create_topic,omitempty"`
-	Layout      *Layout `json:"layout,omitempty"` // of CreateTopic; nil: on the shard that it names
+	Layout      *Layout `json:"layout,omitempty"` // for CreateTopic; if nil, use the topic's Shard
 	DeleteTopic *string `json:"delete_topic,omitempty"`
-	// Again lets CreateTopic make a topic that was deleted with its events.
+	// Again lets CreateTopic recreate a topic that was deleted with its events.
 	Again      bool          `json:"again,omitempty"`
 	DropTopic  *string       `json:"drop_topic,omitempty"`
 	CloseTopic *topicOnShard `json:"close_topic,omitempty"`
 	UseTopics  []string      `json:"use_topics,omitempty"`
-	// Limit is how many topics there may be, as who proposed it has it configured: every replica must judge alike.
+	// Limit is the proposer's configured maximum number of topics or shards. It is part of the command so that every
+	// replica decides alike.
 	Limit        int        `json:"limit,omitempty"`
 	SetCursor    *setCursor `json:"set_cursor,omitempty"`
 	DeleteCursor *string    `json:"delete_cursor,omitempty"`
@@ -59,9 +62,9 @@ type command struct {
 	RemoveMember *removal   `json:"remove_member,omitempty"`
 	Drain        *drain     `json:"drain,omitempty"`
 	PutShard     *Shard     `json:"put_shard,omitempty"`
-	// ReplicateShard is PutShard that also changes the factor.
+	// ReplicateShard is like PutShard, but also changes the replication factor.
 	ReplicateShard *Shard `json:"replicate_shard,omitempty"`
-	// Was are the replicas that either was decided on.
+	// Was is the replica set on which a PutShard or ReplicateShard was based.
 	Was    []uint64  `json:"was,omitempty"`
 	Rescue *rescue   `json:"rescue,omitempty"`
 	Expect *Expected `json:"expect,omitempty"`
@@ -73,34 +76,35 @@ type command struct {
 	Access   *authz.Change         `json:"access,omitempty"`
 }
 
-// state is the fold of the commands. It is not changed in place: apply gives a new one, so readers need no lock.
+// state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
 type state struct {
 	Index   uint64            `json:"index"`
 	Topics  map[string]Topic  `json:"topics"`
 	Cursors map[string]Cursor `json:"cursors,omitempty"`
-	Members map[string]Member `json:"members,omitempty"` // by node
-	// Expected are nodes that shall become members, by node.
+	Members map[string]Member `json:"members,omitempty"` // by node name
+	// Expected holds the nodes that were added but have not joined, by name.
 	Expected map[string]Expected `json:"expected,omitempty"`
-	Gone     map[uint64]string   `json:"gone,omitempty"` // removed replicas, and which nodes they were
+	Gone     map[uint64]string   `json:"gone,omitempty"` // node names of removed replicas
 	Shards   map[uint32]Shard    `json:"shards,omitempty"`
 	Feature  uint32              `json:"feature,omitempty"`
 
-	// Resources are what was declared, Change the number of their newest change, and Touched the entry that changed or paused one last.
+	// Resources holds the applied resources. Change is the resource version, and Touched is the entry that last changed
+	// or paused a resource.
 	Resources map[ref]resource.Resource `json:"resources,omitempty"`
 	Change    uint64                    `json:"change,omitempty"`
 	Touched   uint64                    `json:"touched,omitempty"`
-	// Dropped are topics that were deleted with their events, and the shards that have not removed these yet.
+	// Dropped holds the topics that were deleted with their events, and the shards that have not removed those yet.
 	Dropped map[string][]uint32 `json:"dropped,omitempty"`
-	// Placed is the entry that made a topic last, or deleted one.
+	// Placed is the entry that last created or deleted a topic.
 	Placed uint64 `json:"placed,omitempty"`
-	// Access is who may do what, beside the rules among the resources.
+	// Access is the access-control state, other than the rules, which are resources.
 	Access authz.State `json:"access,omitzero"`
 }
 
 func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[string]Cursor{}} }
 
-// apply folds one command. What it does must depend on the state and the command alone: every replica does the same. A command that
-// the state refuses changes nothing; refusal says why to who asked.
+// apply applies one command. The result must depend only on the state and the command, so that all replicas agree. A
+// rejected command changes nothing, and refusal reports the reason to its proposer.
 func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err error) {
 	var c command
 	if err := json.Unmarshal(payload, &c); err != nil {
@@ -160,7 +164,7 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 	return next, refusal, nil
 }
 
-// createTopic makes a topic unless it exists, in a state that has room for it.
+// createTopic creates a topic unless it exists, provided that the state stays within its size limit.
 func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
 	if _, dropped := s.Dropped[t.Name]; dropped && !again {
 		return errs.New(errs.NotFound, "topic %s was deleted with its events and is not recreated automatically; create it with gesta topics create %[1]s", t.Name).With("topic", t.Name)
@@ -177,7 +181,8 @@ func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
 	return nil
 }
 
-// addTopic is createTopic in a map that is this state's own; who has several made looks for room in the end.
+// addTopic is like createTopic, but requires an already cloned map. The caller checks the size limit after adding all
+// topics.
 func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 	if _, ok := s.Topics[t.Name]; ok {
 		return nil
@@ -199,8 +204,8 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 	return nil
 }
 
-// useTopics marks topics before their first event is written. Either this comes first, and the topic stays, or its deletion does, and the
-// event is not written.
+// useTopics marks topics before their first event is written. Either the mark comes first and the topic stays, or the
+// deletion comes first and the event is not written.
 func (s *state) useTopics(names []string) error {
 	for _, name := range names {
 		if _, ok := s.Topics[name]; !ok {
@@ -232,7 +237,7 @@ func (s *state) deleteTopic(name string) error {
 	return nil
 }
 
-// maxCursors bounds the named cursors: all of them are in every snapshot and in memory.
+// maxCursors limits the named cursors, all of which are held in memory and in every snapshot.
 const maxCursors = 10_000
 
 func (s *state) setCursor(c *setCursor) error {
@@ -254,12 +259,12 @@ func (s *state) setCursor(c *setCursor) error {
 	return s.room()
 }
 
-// list gives the topics whose names begin with prefix and come after a name, in order.
+// list returns, in order, the topics whose names have the prefix and sort after the given name.
 func (s *state) list(prefix, after string, limit int) (ts []Topic, more bool) {
 	return page(s.Topics, prefix, after, limit)
 }
 
-// page gives what a map holds under names that begin with prefix and come after a name, in order.
+// page returns, in key order, the values whose keys have the prefix and sort after the given key.
 func page[T any](m map[string]T, prefix, after string, limit int) (found []T, more bool) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		if !strings.HasPrefix(name, prefix) || name <= after {

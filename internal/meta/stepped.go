@@ -8,13 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Stepped is a replica of the meta group without goroutines: whoever holds it decides when time passes, when a write reaches the disk
-// and which message arrives. It is the same state, log and installing as a running Meta; the simulator drives it.
+// Stepped is a meta group replica without goroutines, for the simulator. The caller decides when time passes, when a
+// write reaches the disk and which messages arrive. It uses the same state machine, log and snapshot installation as a
+// running Meta.
 type Stepped struct {
 	m *Meta
 }
 
-// OpenStepped opens the folder. Segment, in bytes, and every, in entries, stand for the sizes by which the log is trimmed.
+// OpenStepped opens the directory. segment is the segment size in bytes, and every is the number of entries between
+// snapshots.
 func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
 	o.segment, o.every = segment, every
 	m := &Meta{o: o, flights: map[uint64]*change{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
@@ -25,10 +27,10 @@ func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
 	return &Stepped{m: m}, nil
 }
 
-// Pending is a change that waits for its outcome.
+// Pending is a proposal that waits for its outcome.
 type Pending struct{ ch *change }
 
-// Outcome gives the entry that holds the change, or why it is not one; false as long as that is not decided.
+// Outcome returns the index of the proposal's entry, or its error. decided is false while it is pending.
 func (p *Pending) Outcome() (index uint64, err error, decided bool) {
 	select {
 	case o := <-p.ch.done:
@@ -38,25 +40,25 @@ func (p *Pending) Outcome() (index uint64, err error, decided bool) {
 	}
 }
 
-// CursorCommand is the command that moves a cursor; see Meta.SetCursor.
+// CursorCommand returns the command that moves a cursor; see Meta.SetCursor.
 func CursorCommand(name, position string, expect *string) ([]byte, error) {
 	return json.Marshal(command{SetCursor: &setCursor{Cursor: Cursor{Name: name, Position: position}, Expect: expect}})
 }
 
-// Propose makes a change here, where this replica leads; see Meta.Propose.
+// Propose proposes a command on this replica; see Meta.Propose.
 func (s *Stepped) Propose(payload []byte) *Pending {
 	ch := &change{payload: payload, done: make(chan outcome, 1)}
 	s.m.post(func(in *inbox) { in.changes = append(in.changes, ch) })
 	return &Pending{ch}
 }
 
-// Receive takes a peer's message.
+// Receive queues a Raft message from a peer.
 func (s *Stepped) Receive(m *pb.Message) { s.m.Deliver([]*pb.Message{m}) }
 
-// Tick passes one tick of time.
+// Tick advances time by one tick.
 func (s *Stepped) Tick() { s.m.rep.Tick() }
 
-// Advance does what is due; messages are the caller's to carry. An error ends the replica.
+// Advance performs the work that is due and returns the messages for the caller to send. An error stops the replica.
 func (s *Stepped) Advance() ([]*pb.Message, error) {
 	s.m.feed()
 	s.m.step()
@@ -65,10 +67,10 @@ func (s *Stepped) Advance() ([]*pb.Message, error) {
 	return ms, s.m.fatal
 }
 
-// Waiting is how many writes wait for the disk.
+// Waiting returns the number of writes that wait for the disk.
 func (s *Stepped) Waiting() int { return len(s.m.writes) }
 
-// Store makes the first writes that wait durable, as the pump would.
+// Store makes the first n waiting writes durable, as the pump would.
 func (s *Stepped) Store(n int) error {
 	ws := s.m.writes[:n]
 	s.m.writes = s.m.writes[n:]
@@ -82,21 +84,21 @@ func (s *Stepped) Store(n int) error {
 // Mark writes a durable mark.
 func (s *Stepped) Mark() error { return s.m.disk.Mark(s.m.rep.Status().Commit) }
 
-// Status tells where the replica is.
+// Status returns the replica's current status.
 func (s *Stepped) Status() Status { return s.m.Status() }
 
-// Cursor gives a cursor by its name.
+// Cursor returns a cursor by name.
 func (s *Stepped) Cursor(name string) (Cursor, bool) { return s.m.Cursor(name) }
 
-// State is what the replica has applied, in one form for every replica, and up to which entry.
+// State returns the applied index and a canonical encoding of the state, for comparing replicas.
 func (s *Stepped) State() (applied uint64, state []byte, err error) {
 	st := *s.m.state.Load()
-	st.Index = 0 // it counts entries without a command, or not, as a snapshot was made
+	st.Index = 0 // Depending on snapshots, it may or may not include entries without a command.
 	state, err = json.Marshal(&st)
 	return s.m.applied, state, err
 }
 
-// Entries gives stored entries from one on, as far as the log still has it.
+// Entries returns the entries in [lo, hi) that the log still has.
 func (s *Stepped) Entries(lo, hi uint64) (all []replica.Entry, err error) {
 	for lo = max(lo, s.m.disk.Log.First()); lo < hi; {
 		es, err := s.m.disk.Log.Entries(lo, hi, 1<<30)
@@ -109,7 +111,7 @@ func (s *Stepped) Entries(lo, hi uint64) (all []replica.Entry, err error) {
 	return all, nil
 }
 
-// Transfer lets another voter lead.
+// Transfer transfers leadership to another voter.
 func (s *Stepped) Transfer(to uint64) { s.m.rep.Transfer(to) }
 
 // Close closes the log.

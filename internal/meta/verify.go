@@ -7,18 +7,18 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Verify reads a meta folder that nobody has open, counts its topics, and lists the damage to its log. The error is damage to the
-// snapshot, entries that are missing or do not fold, or a folder that cannot be read.
+// Verify checks a closed meta directory. It returns the number of topics and the corruption found in the log. The error
+// reports a corrupt snapshot, missing or invalid entries, or an unreadable directory.
 func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err error) {
 	s, broken := loadSnapshot(fsys, dir)
 	if broken != nil {
-		s = newState() // the log is still worth a look
+		s = newState() // still verify the log
 	}
 	m := &Meta{}
 	m.keep(s)
 	last := s.Index
 	report, err := seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
-		// Behind a gap, which is damage already, nothing can be folded.
+		// Nothing can be applied after a gap, which is already reported as corruption.
 		if broken != nil || e.Index > last+1 {
 			return nil
 		}
