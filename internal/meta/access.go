@@ -48,7 +48,7 @@ func (s *state) changeAccess(c *authz.Change) error {
 	if next.Access, err = s.Access.Apply(c); err != nil {
 		return err
 	}
-	if err := next.room(); err != nil && next.Access.Bytes() > s.Access.Bytes() {
+	if err := next.checkSize(); err != nil && next.Access.Bytes() > s.Access.Bytes() {
 		return err
 	}
 	next.Touched = next.Index

@@ -11,13 +11,13 @@ import (
 
 // checkBacking rejects a change to the Kafka topic that backs a topic if the topic already has events, spans several
 // shards, or conflicts with a source.
-func (s *state) mayBack(t *Topic, truth string) error {
+func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
 	_, taken := s.Resources[ref{resource.KindSource, t.Name}]
 	switch {
-	case t.Kafka == truth:
+	case t.Kafka == kafkaTopic:
 		return nil
 	case len(t.shards()) > 1:
-		return errs.New(errs.Conflict, "topic %s spans shards %s, but a Kafka-backed topic must be on one shard; create a new topic", t.Name, numbers(t.shards())).With("topic", t.Name)
+		return errs.New(errs.Conflict, "topic %s spans shards %s, but a Kafka-backed topic must be on one shard; create a new topic", t.Name, joinNumbers(t.shards())).With("topic", t.Name)
 	case taken:
 		return errs.New(errs.Exists, "source %s already exists, and a Kafka-backed topic needs its own name for its source; rename the source or the topic", t.Name).With("topic", t.Name)
 	case t.Used && t.Kafka != "":
@@ -25,7 +25,7 @@ func (s *state) mayBack(t *Topic, truth string) error {
 	case t.Used:
 		return errs.New(errs.Conflict, "topic %s already has events and cannot become Kafka-backed; create a new topic, or a subscription that writes to Kafka", t.Name).With("topic", t.Name).With("field", "kafka")
 	}
-	if source := s.writerOf(t.Name); source != "" && truth != "" {
+	if source := s.writerOf(t.Name); source != "" && kafkaTopic != "" {
 		return errs.New(errs.Conflict, "source %s writes to topic %s, so the topic cannot be Kafka-backed; point the source at another topic", source, t.Name).With("topic", t.Name)
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 // recreate the topic with its next append.
 
 // maxDropped limits the remembered names of completely deleted topics. Beyond it, names are forgotten in sorted order.
-const mostDropped = 10_000
+const maxDropped = 10_000
 
 // topicOnShard identifies the part of a topic on one shard.
 type topicOnShard struct {
@@ -52,7 +52,7 @@ func (s *state) closeTopic(c *topicOnShard) {
 	}
 	s.Dropped = maps.Clone(s.Dropped)
 	s.Dropped[c.Topic] = slices.DeleteFunc(slices.Clone(left), func(shard uint32) bool { return shard == c.Shard })
-	if len(s.Dropped) <= mostDropped {
+	if len(s.Dropped) <= maxDropped {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Dropped)) {
@@ -64,7 +64,7 @@ func (s *state) closeTopic(c *topicOnShard) {
 }
 
 // reclaimName frees the name of a deleted topic once all its events are removed.
-func (s *state) takeAgain(name string) error {
+func (s *state) reclaimName(name string) error {
 	left, dropped := s.Dropped[name]
 	if !dropped {
 		return nil

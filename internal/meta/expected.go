@@ -29,8 +29,8 @@ func (s *state) expect(e *Expected) error {
 	if _, known := s.Members[e.Node]; known {
 		return errs.New(errs.Exists, "node %s is already a member of the cluster", e.Node).With("node", e.Node)
 	}
-	if who := s.at(e.Peer); who != "" && who != e.Node {
-		return errs.New(errs.Exists, "address %s is already used by node %s; use the new node's address, or remove the existing node first", e.Peer, who).With("node", who)
+	if owner := s.nodeAt(e.Peer); owner != "" && owner != e.Node {
+		return errs.New(errs.Exists, "address %s is already used by node %s; use the new node's address, or remove the existing node first", e.Peer, owner).With("node", owner)
 	}
 	if _, again := s.Expected[e.Node]; !again && len(s.Expected) >= maxExpected {
 		return errs.New(errs.TooLarge, "%d added nodes are waiting to join, which is the fixed limit; start or remove them", len(s.Expected)).With("limit", "expected_nodes")
@@ -43,7 +43,7 @@ func (s *state) expect(e *Expected) error {
 }
 
 // nodeAt returns the member or expected node that has an address.
-func (s *state) at(peer string) string {
+func (s *state) nodeAt(peer string) string {
 	for _, o := range s.Members {
 		if o.Peer == peer {
 			return o.Node
@@ -58,7 +58,7 @@ func (s *state) at(peer string) string {
 }
 
 // clearExpected removes a node from the expected nodes, because it has joined or was removed.
-func (s *state) came(node string) {
+func (s *state) clearExpected(node string) {
 	if _, ok := s.Expected[node]; ok {
 		s.Expected = maps.Clone(s.Expected)
 		delete(s.Expected, node)
@@ -77,4 +77,4 @@ func (m *Meta) IsExpected(node string) (Expected, bool) {
 }
 
 // At returns the name of the member or expected node that has an address, or "" if there is none.
-func (m *Meta) At(peer string) string { return m.state.Load().at(peer) }
+func (m *Meta) At(peer string) string { return m.state.Load().nodeAt(peer) }

@@ -33,7 +33,7 @@ const (
 )
 
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
-func (c *command) needs() (level uint32, what string) {
+func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
@@ -64,8 +64,8 @@ func (c *command) needs() (level uint32, what string) {
 
 // awaitLevel waits until the cluster has the feature level that a command requires. If a member does not support it, it
 // returns errs.Unsupported and names that member.
-func (m *Meta) allowed(ctx context.Context, c *command) error {
-	level, what := c.needs()
+func (m *Meta) awaitLevel(ctx context.Context, c *command) error {
+	level, what := c.requiredLevel()
 	return m.Require(ctx, level, what)
 }
 
@@ -90,7 +90,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 			return errs.New(errs.Unavailable, "%s requires cluster feature level %d, but the cluster is at level %d; the level rises once every initial member has started and a leader is elected, so retry later", what, level, m.Feature())
 		case <-m.stop:
 			return errs.New(errs.Unavailable, "node is shutting down")
-		case <-time.After(retryEvery):
+		case <-time.After(retryInterval):
 		}
 	}
 	return nil

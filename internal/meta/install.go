@@ -17,7 +17,7 @@ import (
 // final name, the directory is unchanged. From then on the only possible outcome is the state that it describes, and
 // every open completes the installation first. Each step is idempotent, and the intent file is deleted last.
 
-const noteName = "install"
+const intentName = "install"
 
 // installation is the content of a leader's snapshot offer and of the intent file.
 type installation struct {
@@ -72,7 +72,7 @@ func (m *Meta) install(offer replica.Snapshot) error {
 		return nil
 	}
 	m.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
-	m.rest()
+	m.quiesce()
 	// The last writes may have completed meanwhile.
 	held := m.disk.Holds(offer.Index, offer.Term)
 	in.Doubt = m.disk.Doubt()
@@ -80,11 +80,11 @@ func (m *Meta) install(offer replica.Snapshot) error {
 		return err
 	}
 	if !held {
-		if err := writeNote(m.o.FS, m.o.Dir, in); err != nil {
+		if err := writeIntent(m.o.FS, m.o.Dir, in); err != nil {
 			return err
 		}
 	}
-	if err := m.begin(); err != nil { // completes the installation
+	if err := m.openOrRepair(); err != nil { // completes the installation
 		return err
 	}
 	if m.pump != nil {
@@ -97,34 +97,34 @@ func (m *Meta) install(offer replica.Snapshot) error {
 }
 
 // quiesce stops the disk writer and fails the proposals that only the old replica could resolve.
-func (m *Meta) rest() {
+func (m *Meta) quiesce() {
 	if m.pump != nil {
 		m.pump.Close()
-		<-m.pumped
+		<-m.pumpDone
 	}
 	m.writes = nil
 	m.mu.Lock()
 	m.inbox.wrote = nil
 	m.mu.Unlock()
-	for index, c := range m.flights {
+	for index, c := range m.inFlight {
 		c.end(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was replicating; the change may have been applied, retry"))
-		delete(m.flights, index)
+		delete(m.inFlight, index)
 	}
 	m.role, m.leader = replica.Follower, 0
 }
 
-func writeNote(fsys vfs.FS, dir string, in *installation) error {
+func writeIntent(fsys vfs.FS, dir string, in *installation) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
-	return vfs.Replace(fsys, filepath.Join(dir, noteName), encodeSnapshot(body))
+	return vfs.Replace(fsys, filepath.Join(dir, intentName), encodeSnapshot(body))
 }
 
 // finishInstall completes the installation described by the intent file, if there is one. It must run before anything
 // else opens the directory.
 func finishInstall(o seglog.Options) error {
-	name := filepath.Join(o.Dir, noteName)
+	name := filepath.Join(o.Dir, intentName)
 	b, err := readFile(o.FS, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -137,7 +137,7 @@ func finishInstall(o seglog.Options) error {
 		return err
 	}
 	if in.State.Index == 0 {
-		if err := moveAside(o); err != nil {
+		if err := quarantine(o); err != nil {
 			return err
 		}
 	}

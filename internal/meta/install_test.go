@@ -129,7 +129,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
 		log := seglog.Options{FS: faults, Dir: "meta", Shard: group, SegmentBytes: 4 << 10}
-		failed := writeNote(faults, "meta", in)
+		failed := writeIntent(faults, "meta", in)
 		if failed == nil {
 			failed = finishInstall(log)
 		}
@@ -162,10 +162,10 @@ func TestInstallationDamage(t *testing.T) {
 	if err := disk.MkdirAll("meta"); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeNote(disk, "meta", &installation{State: s, Term: 1}); err != nil {
+	if err := writeIntent(disk, "meta", &installation{State: s, Term: 1}); err != nil {
 		t.Fatal(err)
 	}
-	b, err := disk.Bytes("meta/" + noteName)
+	b, err := disk.Bytes("meta/" + intentName)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func TestInstallationDamage(t *testing.T) {
 		}
 	}
 	s.Index = 0
-	if err := writeNote(disk, "meta", &installation{State: s}); err != nil {
+	if err := writeIntent(disk, "meta", &installation{State: s}); err != nil {
 		t.Fatal(err)
 	}
 	_, err = Open(small(disk))

@@ -28,8 +28,8 @@ func (l *Layout) any() bool { return len(l.Shards) > 0 || l.Partitions > 0 || l.
 const firstShard = 1
 
 // assignShards assigns shards to a topic. The choice depends only on the state, so every replica makes the same one.
-func (s *state) lay(t *Topic, l *Layout) error {
-	shards, err := s.laid(l)
+func (s *state) assignShards(t *Topic, l *Layout) error {
+	shards, err := s.resolveLayout(l)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (s *state) lay(t *Topic, l *Layout) error {
 	return nil
 }
 
-func (s *state) laid(l *Layout) ([]uint32, error) {
+func (s *state) resolveLayout(l *Layout) ([]uint32, error) {
 	switch {
 	case l.Colocate != "":
 		other, ok := s.Topics[l.Colocate]
@@ -48,13 +48,13 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 		}
 		return other.shards(), nil
 	case l.Partitions > 0:
-		return s.spread(l.Partitions)
+		return s.leastUsedShards(l.Partitions)
 	case len(l.Shards) == 0:
 		return []uint32{firstShard}, nil
 	}
 	for i, n := range l.Shards {
 		if _, ok := s.Shards[n]; !ok {
-			return nil, errs.New(errs.NotFound, "shard %d not found (existing shards: %s); create the next one with gesta shards add", n, numbers(slices.Sorted(maps.Keys(s.Shards)))).With("field", "shards")
+			return nil, errs.New(errs.NotFound, "shard %d not found (existing shards: %s); create the next one with gesta shards add", n, joinNumbers(slices.Sorted(maps.Keys(s.Shards)))).With("field", "shards")
 		}
 		if slices.Contains(l.Shards[:i], n) {
 			return nil, errs.New(errs.Invalid, "shard %d is listed more than once", n).With("field", "shards")
@@ -64,7 +64,7 @@ func (s *state) laid(l *Layout) ([]uint32, error) {
 }
 
 // leastUsedShards returns the n shards with the fewest topics, preferring lower numbers.
-func (s *state) spread(n int) ([]uint32, error) {
+func (s *state) leastUsedShards(n int) ([]uint32, error) {
 	if n > len(s.Shards) {
 		return nil, errs.New(errs.Invalid, "%d partitions require as many shards, but the cluster has %d; add shards with gesta shards add", n, len(s.Shards)).With("field", "partitions")
 	}
@@ -89,7 +89,7 @@ func (t *Topic) shards() []uint32 {
 }
 
 // joinNumbers formats a list as "1, 2 and 3".
-func numbers(list []uint32) string {
+func joinNumbers(list []uint32) string {
 	text := ""
 	for i, n := range list {
 		switch {

@@ -116,14 +116,14 @@ func (s *state) putMember(m *Member) error {
 		s.Members = map[string]Member{}
 	}
 	s.Members[m.Node] = next
-	s.came(m.Node)
+	s.clearExpected(m.Node)
 	return nil
 }
 
 func (s *state) removeMember(r *removal) error {
 	was, known := s.Members[r.Node]
 	if _, expected := s.Expected[r.Node]; expected && !known {
-		s.came(r.Node)
+		s.clearExpected(r.Node)
 		return nil
 	}
 	if !known || r.Replica != 0 && r.Replica != was.Replica {
@@ -160,11 +160,11 @@ func (s *state) drainMember(d *drain) error {
 
 // putShard creates a shard, subject to limit, or changes its placement if its replicas still equal expected. Older
 // members do not know that condition, so it applies only from FeatureLayouts on.
-func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
+func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 	next := *sh
 	was, known := s.Shards[sh.Number]
 	switch {
-	case known && len(judged) > 0 && s.Feature >= FeatureLayouts && (!slices.Equal(was.Replicas, judged) || was.Factor != sh.Factor):
+	case known && len(expected) > 0 && s.Feature >= FeatureLayouts && (!slices.Equal(was.Replicas, expected) || was.Factor != sh.Factor):
 		return errs.New(errs.Conflict, "placement of shard %d changed concurrently; retry", sh.Number)
 	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" && !slices.Contains(was.Replicas, id) }):
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
@@ -191,7 +191,7 @@ func (s *state) putShard(sh *Shard, limit int, judged []uint64) error {
 }
 
 // replicateShard changes a shard's placement and replication factor.
-func (s *state) replicateShard(sh *Shard, judged []uint64) error {
+func (s *state) replicateShard(sh *Shard, expected []uint64) error {
 	was, known := s.Shards[sh.Number]
 	if !known {
 		return errs.New(errs.NotFound, "shard %d not found", sh.Number).With("field", "shard")
@@ -202,7 +202,7 @@ func (s *state) replicateShard(sh *Shard, judged []uint64) error {
 	}
 	placed := *sh
 	placed.Factor = was.Factor
-	if err := s.putShard(&placed, 0, judged); err != nil {
+	if err := s.putShard(&placed, 0, expected); err != nil {
 		return err
 	}
 	placed = s.Shards[sh.Number]

@@ -25,9 +25,9 @@ const (
 	segmentBytes = 4 << 20
 	entryBytes   = 1 << 20
 	// snapshotEntries is the number of entries between snapshots. It bounds the replay at startup.
-	snapshotEvery = 10_000
-	tickEvery     = 50 * time.Millisecond
-	kindCommand   = 1
+	snapshotEntries = 10_000
+	tickInterval    = 50 * time.Millisecond
+	kindCommand     = 1
 	// group is the meta group's number in its log's checksums. Shards are numbered from 1.
 	group = 0
 )
@@ -76,8 +76,8 @@ type Meta struct {
 	rep  *replica.Replica
 	pump *replica.Pump
 	// pumpDone is closed when the pump has exited. offered is the leader's latest snapshot offer.
-	pumped  chan struct{}
-	offered *replica.Snapshot
+	pumpDone chan struct{}
+	offered  *replica.Snapshot
 	// writes and messages hold output that has not been dispatched yet. Messages wait until committed entries are
 	// applied, so a peer that learns that an entry is stored here can rely on this replica knowing its group's
 	// configuration.
@@ -89,27 +89,27 @@ type Meta struct {
 	status   atomic.Pointer[Status]
 	snapshot uint64 // index of the latest snapshot
 	// repairing is set after corruption, until the first data has arrived from the other members.
-	mending atomic.Bool
+	repairing atomic.Bool
 
-	borrowing sync.Mutex // held while installing a state fetched from the leader
+	fetchMu sync.Mutex // held while installing a state fetched from the leader
 
 	mu    sync.Mutex
 	inbox inbox
 	// resourcesChanged is closed and replaced whenever the resources change.
-	declared chan struct{}
-	laid     chan struct{} // likewise for the set of topics
-	stopped  error
-	applied  uint64
-	waiters  []waiter
+	resourcesChanged chan struct{}
+	topicsChanged    chan struct{} // likewise for the set of topics
+	stopped          error
+	applied          uint64
+	waiters          []waiter
 
-	flights map[uint64]*change
-	asking  map[uint64]chan uint64 // Refresh calls, by confirmation round
-	asked   uint64
-	waiting []*change // proposals waiting for a leader
-	role    replica.Role
-	leader  uint64
-	term    uint64
-	fatal   error
+	inFlight      map[uint64]*proposal
+	confirmations map[uint64]chan uint64 // Refresh calls, by confirmation round
+	confirmRound  uint64
+	waiting       []*proposal // proposals waiting for a leader
+	role          replica.Role
+	leader        uint64
+	term          uint64
+	fatal         error
 
 	wake, stop chan struct{}
 	ended      chan struct{} // closed when the loop has exited
@@ -120,7 +120,7 @@ type Meta struct {
 }
 
 type inbox struct {
-	changes  []*change
+	changes  []*proposal
 	messages []*pb.Message
 	wrote    []*replica.Write
 	calls    []func(*replica.Replica)
@@ -157,19 +157,19 @@ func (m *Meta) post(put func(*inbox)) {
 }
 
 func (m *Meta) loop() {
-	tick := time.NewTicker(tickEvery)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	defer func() { m.pump.Close() }()
 	for {
 		m.step()
-		if damaged(m.fatal) {
-			m.fatal = m.again(m.fatal)
+		if isFileCorruption(m.fatal) {
+			m.fatal = m.reopenAfterCorruption(m.fatal)
 		}
 		if m.fatal != nil {
 			m.halt(m.fatal)
 			return
 		}
-		m.handOn()
+		m.dispatch()
 		select {
 		case <-m.stop:
 			m.halt(errs.New(errs.Unavailable, "node is shutting down"))
@@ -195,7 +195,7 @@ func (m *Meta) step() {
 }
 
 // dispatch passes writes to the pump and sends messages to peers.
-func (m *Meta) handOn() {
+func (m *Meta) dispatch() {
 	m.pump.Add(m.writes)
 	if len(m.messages) > 0 && m.o.Send != nil {
 		m.o.Send(m.messages)
@@ -204,15 +204,15 @@ func (m *Meta) handOn() {
 }
 
 // reopenAfterCorruption reopens the directory after corruption was found at run time, if it can be repaired.
-func (m *Meta) again(cause error) error {
+func (m *Meta) reopenAfterCorruption(cause error) error {
 	if !replica.HasPeers(m.o.FS, m.o.Dir) {
 		return cause
 	}
-	m.rest()
+	m.quiesce()
 	if err := m.disk.Close(); err != nil {
 		m.o.Logger.Warn("failed to close the corrupt meta group log", "error", err)
 	}
-	if err := m.begin(); err != nil {
+	if err := m.openOrRepair(); err != nil {
 		return err
 	}
 	m.startPump()
@@ -243,19 +243,19 @@ func (m *Meta) feed() {
 }
 
 // maxWaiting limits the proposals that wait for a leader. It is more than a node's callers submit during an election.
-const mostWaiting = 1000
+const maxWaiting = 1000
 
 // queue adds proposals to the waiting list. If the list is full, it drops abandoned proposals and then rejects the
 // newest.
-func (m *Meta) queue(changes []*change) {
+func (m *Meta) queue(changes []*proposal) {
 	m.waiting = append(m.waiting, changes...)
-	if len(m.waiting) <= mostWaiting {
+	if len(m.waiting) <= maxWaiting {
 		return
 	}
-	m.waiting = slices.DeleteFunc(m.waiting, func(c *change) bool { return c.settled.Load() })
-	for len(m.waiting) > mostWaiting {
+	m.waiting = slices.DeleteFunc(m.waiting, func(c *proposal) bool { return c.claimed.Load() })
+	for len(m.waiting) > maxWaiting {
 		last := len(m.waiting) - 1
-		m.waiting[last].end(0, errs.New(errs.Busy, "%d changes are already waiting for a meta group leader; nothing was changed, retry later", mostWaiting))
+		m.waiting[last].end(0, errs.New(errs.Busy, "%d changes are already waiting for a meta group leader; nothing was changed, retry later", maxWaiting))
 		m.waiting = m.waiting[:last]
 	}
 }
@@ -279,8 +279,8 @@ func (m *Meta) advance() {
 	m.publish()
 }
 
-func (m *Meta) start(c *change) {
-	if c.settled.Swap(true) {
+func (m *Meta) start(c *proposal) {
+	if c.claimed.Swap(true) {
 		return // the caller has given up and reported that nothing was changed
 	}
 	data := seglog.AppendRecord(nil, group, m.rep.Next(), kindCommand, c.payload)
@@ -290,7 +290,7 @@ func (m *Meta) start(c *change) {
 		return
 	}
 	c.term = term
-	m.flights[index] = c
+	m.inFlight[index] = c
 }
 
 func (m *Meta) ready() {
@@ -323,13 +323,13 @@ func (m *Meta) Apply(e replica.Entry) {
 		m.fatal = err
 		return
 	}
-	m.mending.Store(false)
-	m.decide(e, refusal)
-	m.showApplied(e.Index)
+	m.repairing.Store(false)
+	m.settleProposals(e, refusal)
+	m.markApplied(e.Index)
 	if m.o.Changed != nil && m.state.Load() != before {
 		m.o.Changed()
 	}
-	if e.Index >= m.snapshot+cmp.Or(m.o.every, snapshotEvery) {
+	if e.Index >= m.snapshot+cmp.Or(m.o.every, snapshotEntries) {
 		m.trim(e.Index)
 	}
 	if m.role == replica.Leader && e.Term == m.term {
@@ -339,11 +339,11 @@ func (m *Meta) Apply(e replica.Entry) {
 
 // settleProposals completes the proposal of an entry. It also fails pending proposals from earlier terms, which are
 // lost because terms never decrease along a log.
-func (m *Meta) decide(e replica.Entry, refusal error) {
-	if len(m.flights) > 0 {
+func (m *Meta) settleProposals(e replica.Entry, refusal error) {
+	if len(m.inFlight) > 0 {
 		m.publish() // so that an acknowledged caller sees its entry in the status
 	}
-	for index, c := range m.flights {
+	for index, c := range m.inFlight {
 		switch {
 		case index == e.Index && c.term == e.Term:
 			c.end(e.Index, refusal)
@@ -352,7 +352,7 @@ func (m *Meta) decide(e replica.Entry, refusal error) {
 		default:
 			continue
 		}
-		delete(m.flights, index)
+		delete(m.inFlight, index)
 	}
 }
 
@@ -384,7 +384,7 @@ func (m *Meta) Ready() (bool, string) {
 		return false, fmt.Sprintf("meta group stopped: %v", m.stopped)
 	case m.status.Load().Doubt.Older:
 		return false, "the meta group directory on this node is a stale copy; it rejoins the quorum after catching up"
-	case m.mending.Load():
+	case m.repairing.Load():
 		return false, "the meta group log on this node was corrupt and is being restored from other members"
 	}
 	return true, ""
@@ -398,7 +398,7 @@ func (m *Meta) halt(why error) {
 	for _, c := range append(m.inbox.changes, m.waiting...) {
 		c.end(0, why)
 	}
-	for _, c := range m.flights {
+	for _, c := range m.inFlight {
 		c.end(0, errs.New(errs.UnknownOutcome, "meta group stopped; the change may have been applied: %w", why))
 	}
 	m.inbox, m.waiters = inbox{}, nil

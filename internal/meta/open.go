@@ -12,8 +12,8 @@ import (
 
 // Open opens the meta group's directory and starts the replica.
 func Open(o Options) (*Meta, error) {
-	m := &Meta{o: o, flights: map[uint64]*change{}, asking: map[uint64]chan uint64{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
-	if err := m.begin(); err != nil {
+	m := &Meta{o: o, inFlight: map[uint64]*proposal{}, confirmations: map[uint64]chan uint64{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
+	if err := m.openOrRepair(); err != nil {
 		return nil, err
 	}
 	m.startPump()
@@ -28,14 +28,14 @@ func Open(o Options) (*Meta, error) {
 }
 
 // openOrRepair opens the directory. It runs at startup, and again after a snapshot installation or corruption.
-func (m *Meta) begin() error {
+func (m *Meta) openOrRepair() error {
 	log := seglog.Options{FS: m.o.FS, Dir: m.o.Dir, Shard: group, SegmentBytes: cmp.Or(m.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: m.o.Salt, Listener: &seglog.Listener{Poisoned: m.o.Poisoned}}
 	if err := finishInstall(log); err != nil {
 		return fmt.Errorf("install meta group snapshot: %w", err)
 	}
 	err := m.open(log)
 	if err != nil {
-		if err = m.mend(log, err); err == nil {
+		if err = m.repair(log, err); err == nil {
 			err = m.open(log)
 		}
 	}
@@ -66,17 +66,17 @@ func (m *Meta) open(log seglog.Options) error {
 		_ = disk.Close()
 		return err
 	}
-	m.mending.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
+	m.repairing.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
 	// Entries without a command do not advance the state's index.
-	m.showApplied(max(m.state.Load().Index, disk.Loadable()))
+	m.markApplied(max(m.state.Load().Index, disk.Loadable()))
 	return nil
 }
 
 func (m *Meta) startPump() {
-	pump, pumped := replica.NewPump(m.disk, m.wrote), make(chan struct{})
-	m.pump, m.pumped = pump, pumped
+	pump, pumpDone := replica.NewPump(m.disk, m.wrote), make(chan struct{})
+	m.pump, m.pumpDone = pump, pumpDone
 	m.running.Go(func() {
-		defer close(pumped)
+		defer close(pumpDone)
 		pump.Run()
 	})
 }
@@ -98,7 +98,7 @@ func (m *Meta) catchUp() error {
 // load reads the snapshot and replays the committed entries after it.
 func (m *Meta) load() error {
 	s, err := loadSnapshot(m.o.FS, m.o.Dir)
-	if damaged(err) && m.disk.Log.First() == 1 {
+	if isFileCorruption(err) && m.disk.Log.First() == 1 {
 		m.o.Logger.Error("meta group snapshot is corrupt; replaying the full log, and the next snapshot will replace it", "error", err)
 		s, err = newState(), nil
 	}
@@ -106,9 +106,9 @@ func (m *Meta) load() error {
 		return err
 	}
 	m.snapshot = s.Index
-	m.keep(s)
+	m.setState(s)
 	if first := m.disk.Log.First(); first > s.Index+1 {
-		return missing(m.o.Dir, first, s.Index)
+		return errMissingEntries(m.o.Dir, first, s.Index)
 	}
 	for i := s.Index + 1; i <= m.disk.Loadable(); i++ {
 		es, err := m.disk.Log.Entries(i, i+1, 1)
@@ -122,7 +122,7 @@ func (m *Meta) load() error {
 	return nil
 }
 
-func missing(dir string, first, snapshot uint64) error {
+func errMissingEntries(dir string, first, snapshot uint64) error {
 	name := filepath.Join(dir, snapshotName)
 	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot ends at %d", first, snapshot).
 		With("file", name).With("offset", "0")
@@ -140,7 +140,7 @@ func (m *Meta) fold(e replica.Entry) (refusal, err error) {
 			return nil, err
 		}
 		refusal = no
-		m.keep(next)
+		m.setState(next)
 	}
 	return refusal, w.Err()
 }

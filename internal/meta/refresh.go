@@ -10,7 +10,7 @@ import (
 
 // confirmRetryInterval is how long to wait for the leader before asking again, since the request or the response may be
 // lost.
-const askEvery = 150 * time.Millisecond
+const confirmRetryInterval = 150 * time.Millisecond
 
 // Refresh waits until every change committed before the call is applied locally. It returns immediately on a sole
 // replica.
@@ -20,43 +20,45 @@ func (m *Meta) Refresh(ctx context.Context) error {
 	}
 	index := make(chan uint64, 1) // a response to any of the requests will do
 	for {
-		m.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { m.ask(r, index) }) })
+		m.post(func(in *inbox) {
+			in.calls = append(in.calls, func(r *replica.Replica) { m.requestCommitIndex(r, index) })
+		})
 		select {
 		case i := <-index:
-			if !m.waitApplied(ctx, i) && m.borrow(ctx) != nil {
+			if !m.waitApplied(ctx, i) && m.fetchFromLeader(ctx) != nil {
 				return errs.New(errs.Unavailable, "this node's cluster metadata is not up to date; retry, or use another node")
 			}
 			return nil
 		case <-ctx.Done():
 			return errs.New(errs.NoLeader, "meta group leader is unreachable, so this node's metadata may be stale: %w", ctx.Err())
 		case <-m.ended:
-			return m.borrow(ctx)
-		case <-time.After(askEvery):
+			return m.fetchFromLeader(ctx)
+		case <-time.After(confirmRetryInterval):
 		}
 	}
 }
 
 // requestCommitIndex asks the leader for the commit index. It runs in the loop.
-func (m *Meta) ask(r *replica.Replica, index chan uint64) {
-	m.asked++
-	m.asking[m.asked] = index
-	r.Confirm(m.asked)
+func (m *Meta) requestCommitIndex(r *replica.Replica, index chan uint64) {
+	m.confirmRound++
+	m.confirmations[m.confirmRound] = index
+	r.Confirm(m.confirmRound)
 }
 
 // Confirmed delivers the commit index to the requests up to confirmation round n.
 func (m *Meta) Confirmed(n, index uint64) {
-	for k, to := range m.asking {
+	for k, to := range m.confirmations {
 		if k <= n {
 			select {
 			case to <- index:
 			default: // an earlier request was already answered
 			}
-			delete(m.asking, k)
-		} else if k+maxAsking < m.asked {
-			delete(m.asking, k) // the caller has since retried or given up
+			delete(m.confirmations, k)
+		} else if k+maxConfirmations < m.confirmRound {
+			delete(m.confirmations, k) // the caller has since retried or given up
 		}
 	}
 }
 
 // maxConfirmations limits the outstanding requests that are remembered.
-const maxAsking = 10_000
+const maxConfirmations = 10_000

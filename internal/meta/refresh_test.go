@@ -23,7 +23,7 @@ func TestRefreshFailsWhereTheNodeStaysBehind(t *testing.T) {
 	go func() { refreshed <- m.Refresh(ctx) }()
 	for {
 		m.post(func(in *inbox) {
-			in.calls = append(in.calls, func(*replica.Replica) { m.Confirmed(m.asked, 1_000_000) })
+			in.calls = append(in.calls, func(*replica.Replica) { m.Confirmed(m.confirmRound, 1_000_000) })
 		})
 		select {
 		case err := <-refreshed:

@@ -15,9 +15,9 @@ import (
 
 // Limits on resources, all of which are held in memory and in every snapshot.
 const (
-	mostVersions      = 20
-	mostDeclaredBytes = 4 << 20
-	mostResources     = 10_000
+	maxVersions      = 20
+	maxResourceBytes = 4 << 20
+	maxResources     = 10_000
 )
 
 // ref identifies a resource.
@@ -67,22 +67,22 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	if !resource.Changes(effects) {
 		return effects, nil
 	}
-	if err := next.checkCircles(a); err != nil {
+	if err := next.checkSourceCycles(a); err != nil {
 		return nil, err
 	}
-	if err := next.checkEchoes(a); err != nil {
+	if err := next.checkKafkaLoops(a); err != nil {
 		return nil, err
 	}
 	if err := next.checkSchemas(a); err != nil {
 		return nil, err
 	}
-	if len(next.Resources) > mostResources {
-		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", len(next.Resources), mostResources).With("limit", "resources")
+	if len(next.Resources) > maxResources {
+		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", len(next.Resources), maxResources).With("limit", "resources")
 	}
 	if err := next.trimVersions(); err != nil {
 		return nil, err
 	}
-	if err := next.room(); err != nil {
+	if err := next.checkSize(); err != nil {
 		return nil, err
 	}
 	next.Touched = next.Index
@@ -111,7 +111,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	version := resource.Version{Change: s.Change, Time: a.Time, Actor: a.Actor, Spec: d.Spec}
 	if !known {
 		made := resource.Resource{
-			Kind: d.Kind, Name: d.Name, ID: s.identify(d.Name, a.Salt), Versions: []resource.Version{version},
+			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},
 			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused,
 		}
 		made.Keeps(nil, a.Time, d.Now)
@@ -125,12 +125,12 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	if !bytes.Equal(was.Version().Spec, d.Spec) {
 		action = resource.Changed
 		now.Versions = append(slices.Clone(was.Versions), version)
-		now.Versions = now.Versions[max(0, len(now.Versions)-mostVersions):]
+		now.Versions = now.Versions[max(0, len(now.Versions)-maxVersions):]
 		if d.Scopes != nil {
 			now.Scopes = d.Scopes
 		}
 		if d.Anew {
-			now.ID, now.From, now.Scopes = s.identify(d.Name, a.Salt), d.From, nil
+			now.ID, now.From, now.Scopes = s.newResourceID(d.Name, a.Salt), d.From, nil
 		}
 	}
 	if action == resource.Changed || d.Now {
@@ -165,22 +165,22 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 }
 
 // newResourceID returns an ID for use in external systems. It is readable, and unique across clusters and over time.
-func (s *state) identify(name, salt string) string {
-	const most = 32 // PostgreSQL limits the whole identifier to 63 bytes
+func (s *state) newResourceID(name, salt string) string {
+	const maxPrefix = 32 // PostgreSQL limits the whole identifier to 63 bytes
 	plain := strings.Map(func(r rune) rune {
 		if r == '.' || r == '-' || r == '@' {
 			return '_'
 		}
 		return r
-	}, strings.ToLower(name[:min(len(name), most)]))
+	}, strings.ToLower(name[:min(len(name), maxPrefix)]))
 	id := fmt.Sprintf("%s_%d_%s", plain, s.Change, salt)
-	for n := 2; s.identifies(id); n++ { // another name in the same change has the same prefix
+	for n := 2; s.hasResourceID(id); n++ { // another name in the same change has the same prefix
 		id = fmt.Sprintf("%s_%d_%d_%s", plain, s.Change, n, salt)
 	}
 	return id
 }
 
-func (s *state) identifies(id string) bool {
+func (s *state) hasResourceID(id string) bool {
 	for _, r := range s.Resources {
 		if r.ID == id {
 			return true
@@ -202,29 +202,29 @@ func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 			return err
 		}
 		t = s.Topics[d.Name]
-	} else if err := s.sameLayout(&t, &l); err != nil {
+	} else if err := s.checkSameLayout(&t, &l); err != nil {
 		return err
 	}
-	truth := ""
+	kafkaTopic := ""
 	if wanted.Kafka != nil {
-		truth = wanted.Kafka.Topic
+		kafkaTopic = wanted.Kafka.Topic
 	}
-	if err := s.mayBack(&t, truth); err != nil {
+	if err := s.checkBacking(&t, kafkaTopic); err != nil {
 		return err
 	}
-	t.Reserved, t.Kafka = wanted.Writers == resource.Handler, truth
+	t.Reserved, t.Kafka = wanted.Writers == resource.Handler, kafkaTopic
 	s.Topics[d.Name] = t
 	return nil
 }
 
 // checkSameLayout rejects a change to a topic's layout. Omitted fields stay unchanged.
-func (s *state) sameLayout(t *Topic, l *Layout) error {
+func (s *state) checkSameLayout(t *Topic, l *Layout) error {
 	other, together := s.Topics[l.Colocate]
 	switch {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
 		l.Colocate != "" && !(together && slices.Equal(other.shards(), t.shards())):
-		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit the layout, or copy the events to a new topic", t.Name, numbers(t.shards())).
+		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit the layout, or copy the events to a new topic", t.Name, joinNumbers(t.shards())).
 			With("topic", t.Name)
 	}
 	return nil
@@ -243,14 +243,14 @@ func (s *state) trimVersions() error {
 			}
 		}
 	}
-	if total <= mostDeclaredBytes {
+	if total <= maxResourceBytes {
 		return nil
 	}
 	slices.SortFunc(old, func(a, b oldVersion) int {
 		return cmp.Or(cmp.Compare(a.change, b.change), compareRefs(a.of, b.of))
 	})
 	for _, v := range old {
-		if total <= mostDeclaredBytes {
+		if total <= maxResourceBytes {
 			return nil
 		}
 		r := s.Resources[v.of]
@@ -258,10 +258,10 @@ func (s *state) trimVersions() error {
 		s.Resources[v.of] = r
 		total -= v.bytes
 	}
-	if total <= mostDeclaredBytes {
+	if total <= maxResourceBytes {
 		return nil
 	}
-	return errs.New(errs.TooLarge, "resources total %d bytes, exceeding the fixed limit of %d; delete unused resources", total, mostDeclaredBytes).With("limit", "declared_bytes")
+	return errs.New(errs.TooLarge, "resources total %d bytes, exceeding the fixed limit of %d; delete unused resources", total, maxResourceBytes).With("limit", "declared_bytes")
 }
 
 // oldVersion is a superseded version of a resource.
@@ -284,13 +284,13 @@ type withdrawal struct {
 	Expect *uint64 `json:"expect,omitempty"`
 }
 
-func errUndeclared(r ref) error {
+func errResourceNotFound(r ref) error {
 	return errs.New(errs.NotFound, "%s %s not found among the applied resources", r.Kind, r.Name).With(r.Kind, r.Name)
 }
 
 func (s *state) withdraw(w *withdrawal) error {
 	if _, known := s.Resources[w.Of]; !known {
-		return errUndeclared(w.Of)
+		return errResourceNotFound(w.Of)
 	}
 	if w.Expect != nil && *w.Expect != s.Change {
 		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.Change, *w.Expect).With("actual", fmt.Sprint(s.Change))
@@ -344,7 +344,7 @@ func (s *state) pause(p *pause) error {
 	}
 	for _, name := range of {
 		if _, known := s.Resources[name]; !known {
-			return errUndeclared(name)
+			return errResourceNotFound(name)
 		}
 	}
 	s.Resources = maps.Clone(s.Resources)

@@ -157,14 +157,14 @@ func TestOldVersionsGo(t *testing.T) {
 	}
 	total := 0
 	for _, r := range s.Resources {
-		if n := len(r.Versions); n > mostVersions || n < 15 || string(r.Version().Spec) != string(spec(29)) {
+		if n := len(r.Versions); n > maxVersions || n < 15 || string(r.Version().Spec) != string(spec(29)) {
 			t.Errorf("%s has %d versions", r.Name, n)
 		}
 		for _, v := range r.Versions {
 			total += len(v.Spec)
 		}
 	}
-	if total > mostDeclaredBytes {
+	if total > maxResourceBytes {
 		t.Errorf("%d bytes are kept", total)
 	}
 	var all []resource.Item

@@ -11,10 +11,10 @@ import (
 
 const (
 	// maxStateBytes leaves room for members and shards, which are few.
-	mostStateBytes = limits.GroupBytes - 2*limits.MiB
+	maxStateBytes = limits.GroupBytes - 2*limits.MiB
 	// itemOverhead is an upper bound for the field names and numbers of one topic, cursor, resource or resource
 	// version.
-	partBytes = 200
+	itemOverhead = 200
 	// partitionBytes is an upper bound for the size of a shard number.
 	partitionBytes = 8
 )
@@ -22,10 +22,10 @@ const (
 // bytes returns an upper bound for the state's encoded size.
 func (s *state) bytes() (total int) {
 	for name := range s.Topics {
-		total += partBytes + 2*len(name) + partitionBytes*len(s.Topics[name].Partitions)
+		total += itemOverhead + 2*len(name) + partitionBytes*len(s.Topics[name].Partitions)
 	}
 	for name := range s.Cursors {
-		total += partBytes + 2*len(name) + len(s.Cursors[name].Position)
+		total += itemOverhead + 2*len(name) + len(s.Cursors[name].Position)
 	}
 	for at := range s.Resources {
 		r := s.Resources[at]
@@ -35,28 +35,28 @@ func (s *state) bytes() (total int) {
 }
 
 func bytesOf(r *resource.Resource) int {
-	total := partBytes + 2*len(r.Name) + len(r.ID) + len(r.From)
+	total := itemOverhead + 2*len(r.Name) + len(r.ID) + len(r.From)
 	for _, scope := range r.Scopes {
-		total += partBytes + len(scope.From)
+		total += itemOverhead + len(scope.From)
 		for _, topic := range scope.Topics {
 			total += len(topic) + partitionBytes
 		}
 	}
 	for i := range r.Versions {
-		total += partBytes + len(r.Versions[i].Spec) + len(r.Versions[i].Actor)
+		total += itemOverhead + len(r.Versions[i].Spec) + len(r.Versions[i].Actor)
 	}
 	return total
 }
 
 // checkSize rejects a state that has grown too large. Below FeatureResources it accepts everything, to match releases
 // without this limit.
-func (s *state) room() error {
+func (s *state) checkSize() error {
 	if s.Feature < FeatureResources {
 		return nil
 	}
-	if size := s.bytes(); size > mostStateBytes {
+	if size := s.bytes(); size > maxStateBytes {
 		return errs.New(errs.TooLarge, "topics, cursors and resources would total %d bytes, exceeding the fixed limit of %d for cluster metadata; delete unused topics, cursors or resources",
-			size, mostStateBytes).With("limit", "meta_bytes")
+			size, maxStateBytes).With("limit", "meta_bytes")
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 		s = next
 	}
 	body, err := json.Marshal(s)
-	if err != nil || len(body) > mostStateBytes || len(body) < limits.GroupBytes/2 {
+	if err != nil || len(body) > maxStateBytes || len(body) < limits.GroupBytes/2 {
 		t.Fatalf("%d bytes: %v", len(body), err)
 	}
 	for i := 0; ; i++ {
@@ -89,14 +89,14 @@ func TestSmallDeclarations(t *testing.T) {
 	a.Items[1].From = strings.Repeat("p", resource.MostAtOnceBytes+1)
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	s := newState()
-	for i := 0; i <= mostResources; i += resource.MostAtOnce {
+	for i := 0; i <= maxResources; i += resource.MostAtOnce {
 		a := resource.Application{}
 		for n := range resource.MostAtOnce {
 			a.Items = append(a.Items, subscription(fmt.Sprint(i+n), `{}`))
 		}
-		if _, err := s.declare(&a); i < mostResources && err != nil {
+		if _, err := s.declare(&a); i < maxResources && err != nil {
 			t.Fatal(err)
-		} else if i == mostResources {
+		} else if i == maxResources {
 			wantCode(t, err, errs.TooLarge)
 		}
 	}

@@ -80,23 +80,23 @@ func decodeSnapshot(name string, b []byte) (*state, error) {
 	}
 	s := newState()
 	if err := json.Unmarshal(body, s); err != nil || s.Topics == nil {
-		return nil, damagedSnapshot(name)
+		return nil, errCorruptSnapshot(name)
 	}
 	return s, nil
 }
 
-func damagedSnapshot(name string) error {
+func errCorruptSnapshot(name string) error {
 	return errs.New(errs.Corrupt, "%s is corrupt", name).With("file", name).With("offset", "0")
 }
 
 // snapshotBody validates a snapshot's header and checksum, and returns its body.
 func snapshotBody(name string, b []byte) ([]byte, error) {
 	if len(b) < snapshotHeader || binary.LittleEndian.Uint32(b) != snapshotMagic {
-		return nil, damagedSnapshot(name)
+		return nil, errCorruptSnapshot(name)
 	}
 	body := b[snapshotHeader:]
 	if uint32(len(body)) != binary.LittleEndian.Uint32(b[8:]) || snapshotSum(b[:12], body) != binary.LittleEndian.Uint32(b[12:]) {
-		return nil, damagedSnapshot(name)
+		return nil, errCorruptSnapshot(name)
 	}
 	if v := binary.LittleEndian.Uint32(b[4:]); v != snapshotFormat {
 		return nil, errs.New(errs.Unsupported, "%s has format %d, but this version supports %d; run the version that wrote it or a newer one", name, v, snapshotFormat)

@@ -23,7 +23,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 		case t.Reserved:
 			return 0, errs.New(errs.Conflict, "topic %s accepts events only from its entity handler; point source %s at another topic", name, d.Name).With("topic", name)
 		case d.Together && (len(t.shards()) > 1 || shard != 0 && t.shards()[0] != shard):
-			return 0, errApart(d.Name, &t, shard)
+			return 0, errWrongShard(d.Name, &t, shard)
 		case d.Together:
 			shard = t.shards()[0]
 		}
@@ -46,7 +46,7 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 }
 
 // checkSourceCycles rejects sources that would eventually read their own output.
-func (s *state) checkCircles(a *resource.Application) error {
+func (s *state) checkSourceCycles(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool { return d.Kind == resource.KindSource }) {
 		return nil
 	}
@@ -70,12 +70,12 @@ func (s *state) checkCircles(a *resource.Application) error {
 	return nil
 }
 
-func errApart(source string, t *Topic, shard uint32) error {
+func errWrongShard(source string, t *Topic, shard uint32) error {
 	where := ", but a source writes to a single shard"
 	if shard != 0 {
-		where = ", but the source writes to shard " + numbers([]uint32{shard})
+		where = ", but the source writes to shard " + joinNumbers([]uint32{shard})
 	}
-	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; write to a new topic and derive %s from it", source, t.Name, numbers(t.shards()), where, t.Name).
+	return errs.New(errs.Conflict, "source %s cannot write to topic %s: the topic is on shard %s%s; write to a new topic and derive %s from it", source, t.Name, joinNumbers(t.shards()), where, t.Name).
 		With("topic", t.Name).With("field", "topic")
 }
 

@@ -174,7 +174,7 @@ func (s *state) createTopic(t *Topic, l *Layout, limit int, again bool) error {
 	if err := next.addTopic(t, l, limit); err != nil {
 		return err
 	}
-	if err := next.room(); err != nil {
+	if err := next.checkSize(); err != nil {
 		return err
 	}
 	*s = next
@@ -187,7 +187,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 	if _, ok := s.Topics[t.Name]; ok {
 		return nil
 	}
-	if err := s.takeAgain(t.Name); err != nil {
+	if err := s.reclaimName(t.Name); err != nil {
 		return err
 	}
 	if limit > 0 && len(s.Topics) >= limit {
@@ -195,7 +195,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 	}
 	laid := *t
 	if l != nil {
-		if err := s.lay(&laid, l); err != nil {
+		if err := s.assignShards(&laid, l); err != nil {
 			return err
 		}
 	}
@@ -256,7 +256,7 @@ func (s *state) setCursor(c *setCursor) error {
 	if len(c.Position) <= len(was.Position) {
 		return nil
 	}
-	return s.room()
+	return s.checkSize()
 }
 
 // list returns, in order, the topics whose names have the prefix and sort after the given name.

@@ -19,8 +19,8 @@ type Stepped struct {
 // snapshots.
 func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
 	o.segment, o.every = segment, every
-	m := &Meta{o: o, flights: map[uint64]*change{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
-	if err := m.begin(); err != nil {
+	m := &Meta{o: o, inFlight: map[uint64]*proposal{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
+	if err := m.openOrRepair(); err != nil {
 		return nil, err
 	}
 	m.publish()
@@ -28,7 +28,7 @@ func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
 }
 
 // Pending is a proposal that waits for its outcome.
-type Pending struct{ ch *change }
+type Pending struct{ ch *proposal }
 
 // Outcome returns the index of the proposal's entry, or its error. decided is false while it is pending.
 func (p *Pending) Outcome() (index uint64, err error, decided bool) {
@@ -47,7 +47,7 @@ func CursorCommand(name, position string, expect *string) ([]byte, error) {
 
 // Propose proposes a command on this replica; see Meta.Propose.
 func (s *Stepped) Propose(payload []byte) *Pending {
-	ch := &change{payload: payload, done: make(chan outcome, 1)}
+	ch := &proposal{payload: payload, done: make(chan outcome, 1)}
 	s.m.post(func(in *inbox) { in.changes = append(in.changes, ch) })
 	return &Pending{ch}
 }

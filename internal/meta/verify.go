@@ -15,7 +15,7 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 		s = newState() // still verify the log
 	}
 	m := &Meta{}
-	m.keep(s)
+	m.setState(s)
 	last := s.Index
 	report, err := seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
 		// Nothing can be applied after a gap, which is already reported as corruption.
@@ -31,7 +31,7 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 	} else if err == nil && len(report.Segments) == 0 && len(report.Damages) == 0 {
 		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.Remedy).With("file", dir).With("offset", "0")
 	} else if err == nil && report.First > s.Index+1 {
-		err = missing(dir, report.First, s.Index)
+		err = errMissingEntries(dir, report.First, s.Index)
 	}
 	return m.Count(), report.Damages, err
 }

@@ -23,7 +23,7 @@ func TestWhatWasRefusedIsNotMadeLater(t *testing.T) {
 	waiting, leave := context.WithCancel(t.Context())
 	defer leave()
 	refused := make(chan error)
-	for i := range mostWaiting + 1 {
+	for i := range maxWaiting + 1 {
 		go func() {
 			_, err := m.EnsureTopic(waiting, fmt.Sprint("refused-", i), Layout{})
 			refused <- err
@@ -31,7 +31,7 @@ func TestWhatWasRefusedIsNotMadeLater(t *testing.T) {
 	}
 	wantCode(t, <-refused, errs.Busy)
 	leave()
-	for range mostWaiting {
+	for range maxWaiting {
 		wantCode(t, <-refused, errs.NoLeader)
 	}
 	g.start(t, 2, crashfs.New(2), nil)

@@ -13,7 +13,7 @@ import (
 // all. The channel is closed when any resource is changed, paused or resumed.
 func (m *Meta) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
 	m.mu.Lock()
-	changed = m.declared
+	changed = m.resourcesChanged
 	m.mu.Unlock()
 	s := m.state.Load() // Load the state after the channel, so that no change is missed.
 	for _, name := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
@@ -38,7 +38,7 @@ func (m *Meta) Plan(a resource.Application) ([]resource.Effect, uint64, error) {
 }
 
 // maxApplyAttempts limits how often an application is replanned because of concurrent changes.
-const mostTries = 10
+const maxApplyAttempts = 10
 
 // Declare applies resources atomically, and returns the effects and the resulting resource version. It writes nothing
 // if nothing changes. It returns errs.Conflict if Expect does not match, errs.Exists or errs.NotFound for name
@@ -57,7 +57,7 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 		before := change - 1
 		planned.Expect = &before // apply exactly what was planned
 		err = m.propose(ctx, command{Declare: &planned})
-		if errs.CodeOf(err) != errs.Conflict || a.Expect != nil || try == mostTries {
+		if errs.CodeOf(err) != errs.Conflict || a.Expect != nil || try == maxApplyAttempts {
 			return effects, change, err
 		}
 		if err := m.Refresh(ctx); err != nil {
@@ -71,7 +71,7 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 func (m *Meta) Withdraw(ctx context.Context, kind, name string, expect *uint64) error {
 	r := ref{kind, name}
 	if _, ok := m.state.Load().Resources[r]; !ok {
-		return errUndeclared(r)
+		return errResourceNotFound(r)
 	}
 	return m.propose(ctx, command{Withdraw: &withdrawal{Of: r, Expect: expect}})
 }
@@ -86,7 +86,7 @@ func (m *Meta) Pause(ctx context.Context, kind, name string, on bool) error {
 		}
 	}
 	if _, known := m.Resource(kind, name); name != "" && !known {
-		return errUndeclared(ref{kind, name})
+		return errResourceNotFound(ref{kind, name})
 	}
 	if len(p.Of) == 0 {
 		return nil
@@ -99,7 +99,7 @@ func (m *Meta) Pause(ctx context.Context, kind, name string, on bool) error {
 func (m *Meta) PauseLane(ctx context.Context, name string, lane, all int, on bool) error {
 	r, known := m.Resource(resource.KindSubscription, name)
 	if !known {
-		return errUndeclared(ref{resource.KindSubscription, name})
+		return errResourceNotFound(ref{resource.KindSubscription, name})
 	}
 	if (r.Paused || slices.Contains(r.PausedLanes, lane)) == on {
 		return nil
@@ -112,7 +112,7 @@ func (m *Meta) PauseLane(ctx context.Context, name string, lane, all int, on boo
 func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	r, known := m.Resource(resource.KindSubscription, name)
 	if !known {
-		return errUndeclared(ref{resource.KindSubscription, name})
+		return errResourceNotFound(ref{resource.KindSubscription, name})
 	}
 	if r.Patient == on {
 		return nil
@@ -123,7 +123,7 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 // Laid returns the shards of every topic. The channel is closed when a topic is created or deleted.
 func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
 	m.mu.Lock()
-	changed = m.laid
+	changed = m.topicsChanged
 	m.mu.Unlock()
 	s := m.state.Load() // Load the state after the channel, so that no change is missed.
 	topics = make(map[string][]uint32, len(s.Topics))
@@ -134,7 +134,7 @@ func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
 }
 
 // setState publishes a new state, and wakes the waiters for resources or topics if those have changed.
-func (m *Meta) keep(next *state) {
+func (m *Meta) setState(next *state) {
 	was := m.state.Swap(next)
 	declared := was == nil || was.Touched != next.Touched
 	laid := was == nil || was.Placed != next.Placed || len(was.Topics) != len(next.Topics)
@@ -146,15 +146,15 @@ func (m *Meta) keep(next *state) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if declared {
-		wake(&m.declared)
+		broadcast(&m.resourcesChanged)
 	}
 	if laid {
-		wake(&m.laid)
+		broadcast(&m.topicsChanged)
 	}
 }
 
 // broadcast closes the current channel and replaces it with a new one.
-func wake(c *chan struct{}) {
+func broadcast(c *chan struct{}) {
 	if *c != nil {
 		close(*c)
 	}

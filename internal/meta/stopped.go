@@ -24,7 +24,7 @@ func (m *Meta) Stopped() error {
 
 // forwardTarget reports whether a change that failed locally can be forwarded, and to which leader. A leader of 0 means
 // that the other nodes must be asked.
-func (m *Meta) elsewhere(err error) (leader uint64, can bool) {
+func (m *Meta) forwardTarget(err error) (leader uint64, can bool) {
 	code := errs.CodeOf(err)
 	if err == nil || code == errs.UnknownOutcome || m.o.Forward == nil {
 		return 0, false
@@ -49,7 +49,7 @@ func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 }
 
 // fetchFromLeader replaces the local state with the leader's, if that is newer.
-func (m *Meta) borrow(ctx context.Context) error {
+func (m *Meta) fetchFromLeader(ctx context.Context) error {
 	why := m.Stopped()
 	if why == nil || m.o.Borrow == nil {
 		return errs.New(errs.Unavailable, "meta group is stopped")
@@ -62,12 +62,12 @@ func (m *Meta) borrow(ctx context.Context) error {
 	if err != nil {
 		return errs.New(errs.Unavailable, "meta group has stopped on this node (%w), and its state cannot be fetched from other nodes: %w; retry, or use another node", why, err)
 	}
-	m.borrowing.Lock()
+	m.fetchMu.Lock()
 	newer := next.Index > m.state.Load().Index
 	if newer {
-		m.keep(next)
+		m.setState(next)
 	}
-	m.borrowing.Unlock()
+	m.fetchMu.Unlock()
 	if newer && m.o.Changed != nil {
 		m.o.Changed()
 	}

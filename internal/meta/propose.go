@@ -11,13 +11,13 @@ import (
 )
 
 // proposal is a command that waits for its outcome.
-type change struct {
+type proposal struct {
 	payload []byte
 	term    uint64
 	done    chan outcome
 	// claimed is set by whichever comes first: the loop, when it proposes the command, or the caller, when it stops
 	// waiting for a leader. So a command that was reported as not applied is never proposed.
-	settled atomic.Bool
+	claimed atomic.Bool
 }
 
 // outcome is the result of a proposal: the index of its entry, or an error.
@@ -26,13 +26,13 @@ type outcome struct {
 	err   error
 }
 
-func (c *change) end(index uint64, err error) { c.done <- outcome{index, err} }
+func (c *proposal) end(index uint64, err error) { c.done <- outcome{index, err} }
 
 // LeaderTimeout is how long a change waits for a leader. It is longer than an election takes.
 const Patience = 5 * time.Second
 
 // retryInterval is the delay before a follower looks for the leader again.
-const retryEvery = 50 * time.Millisecond
+const retryInterval = 50 * time.Millisecond
 
 // PutMember adds a node to the cluster or updates its description.
 func (m *Meta) PutMember(ctx context.Context, member Member) error {
@@ -93,7 +93,7 @@ func (m *Meta) Raise(ctx context.Context, level uint32) error {
 
 // propose commits a command, forwarding it to the leader if necessary, and waits until it is applied locally.
 func (m *Meta) propose(ctx context.Context, c command) error {
-	if err := m.allowed(ctx, &c); err != nil {
+	if err := m.awaitLevel(ctx, &c); err != nil {
 		return err
 	}
 	payload, err := json.Marshal(c)
@@ -102,13 +102,13 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 	}
 	for began := time.Now(); ; {
 		index, err := m.Propose(ctx, payload)
-		if leader, can := m.elsewhere(err); can {
+		if leader, can := m.forwardTarget(err); can {
 			index, err = m.o.Forward(ctx, leader, payload)
 		}
 		if err == nil {
 			// The change is committed, even if it becomes visible locally only later.
 			if !m.waitApplied(ctx, index) && m.Stopped() != nil {
-				_ = m.borrow(ctx)
+				_ = m.fetchFromLeader(ctx)
 			}
 			return nil
 		}
@@ -120,7 +120,7 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 			return err
 		case <-m.stop:
 			return err
-		case <-time.After(retryEvery):
+		case <-time.After(retryInterval):
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 // Propose commits a command on this replica and returns the index of its entry. It returns errs.NoLeader if another
 // replica leads or no leader is elected in time; the command then was not and will not be applied.
 func (m *Meta) Propose(ctx context.Context, payload []byte) (uint64, error) {
-	ch := &change{payload: payload, done: make(chan outcome, 1)}
+	ch := &proposal{payload: payload, done: make(chan outcome, 1)}
 	m.post(func(in *inbox) { in.changes = append(in.changes, ch) })
 	late := time.NewTimer(Patience)
 	defer late.Stop()
@@ -137,11 +137,11 @@ func (m *Meta) Propose(ctx context.Context, payload []byte) (uint64, error) {
 		case o := <-ch.done:
 			return o.index, o.err
 		case <-late.C:
-			if !ch.settled.Swap(true) {
+			if !ch.claimed.Swap(true) {
 				return 0, errLeaderless()
 			}
 		case <-ctx.Done():
-			if !ch.settled.Swap(true) {
+			if !ch.claimed.Swap(true) {
 				return 0, errLeaderless()
 			}
 			return 0, errs.New(errs.UnknownOutcome, "stopped waiting for the change (%w); it may still be applied, so check before retrying", ctx.Err())
@@ -179,7 +179,7 @@ func (m *Meta) waitApplied(ctx context.Context, index uint64) bool {
 	return false
 }
 
-func (m *Meta) showApplied(index uint64) {
+func (m *Meta) markApplied(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// The snapshot may be ahead of the commit index that the log had at open. Its entries are then applied again,

@@ -22,41 +22,41 @@ import (
 
 // quarantineDir is the subdirectory that receives the corrupt files. They are kept for diagnosis; correctness does not
 // depend on them.
-const asideDir = "damaged"
+const quarantineDir = "damaged"
 
 // isFileCorruption reports whether an error indicates corruption in a file.
-func damaged(err error) bool {
+func isFileCorruption(err error) bool {
 	return errs.CodeOf(err) == errs.Corrupt && errs.As(err).Details["file"] != ""
 }
 
 // repair makes a corrupt directory usable again. If that is impossible, it returns the error with a remedy.
-func (m *Meta) mend(log seglog.Options, cause error) error {
-	if !damaged(cause) {
+func (m *Meta) repair(log seglog.Options, cause error) error {
+	if !isFileCorruption(cause) {
 		return cause
 	}
 	const unknown = "this node's Raft term and vote are lost; " + replica.Remedy
 	if !replica.HasPeers(m.o.FS, m.o.Dir) {
 		if replica.VerifyState(m.o.FS, m.o.Dir) != nil {
-			return hopeless(unknown, cause)
+			return errUnrepairable(unknown, cause)
 		}
-		return hopeless("no other replica exists; restore the directory "+m.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
+		return errUnrepairable("no other replica exists; restore the directory "+m.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
 	}
 	kept, err := replica.Forget(log)
 	if errs.CodeOf(err) == errs.Corrupt {
-		return hopeless(unknown, cause)
+		return errUnrepairable(unknown, cause)
 	}
 	if err != nil {
 		return errors.Join(cause, err)
 	}
 	m.o.Logger.Error("meta group log is corrupt; moving it aside and fetching the state from other members",
-		"aside", filepath.Join(m.o.Dir, asideDir), "error", cause)
-	return errors.Join(writeNote(m.o.FS, m.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
+		"aside", filepath.Join(m.o.Dir, quarantineDir), "error", cause)
+	return errors.Join(writeIntent(m.o.FS, m.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
 }
 
 // errUnrepairable adds a remedy to an error for corruption that this node cannot repair. It preserves the file and
 // offset of the cause.
-func hopeless(what string, cause error) error {
-	e := errs.New(errs.Corrupt, "meta group is corrupt (%w), and %s", cause, what)
+func errUnrepairable(remedy string, cause error) error {
+	e := errs.New(errs.Corrupt, "meta group is corrupt (%w), and %s", cause, remedy)
 	for name, value := range errs.As(cause).Details {
 		e = e.With(name, value)
 	}
@@ -65,8 +65,8 @@ func hopeless(what string, cause error) error {
 
 // quarantine moves the log and the snapshot to quarantineDir, overwriting files from an earlier corruption. It is
 // idempotent.
-func moveAside(o seglog.Options) error {
-	aside := filepath.Join(o.Dir, asideDir)
+func quarantine(o seglog.Options) error {
+	aside := filepath.Join(o.Dir, quarantineDir)
 	names, err := o.FS.List(o.Dir)
 	if err == nil {
 		err = o.FS.MkdirAll(aside)
@@ -88,10 +88,10 @@ func moveAside(o seglog.Options) error {
 // Remains returns the members that can be read from the quarantined files, until the state has arrived from the other
 // members. Their old addresses are this node's best guess at whom to contact.
 func (m *Meta) Remains() []Member {
-	if !m.mending.Load() {
+	if !m.repairing.Load() {
 		return nil
 	}
-	members, _ := In(m.o.FS, filepath.Join(m.o.Dir, asideDir))
+	members, _ := In(m.o.FS, filepath.Join(m.o.Dir, quarantineDir))
 	return members
 }
 
@@ -108,7 +108,7 @@ func stateIn(fsys vfs.FS, dir string) *Meta {
 		s = newState()
 	}
 	m := &Meta{}
-	m.keep(s)
+	m.setState(s)
 	_, _ = seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
 		_, err := m.fold(e)
 		return err

@@ -15,7 +15,7 @@ func TestEchoesAreRefused(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
-	truth := resource.Item{Kind: "topic", Name: "orders", Spec: json.RawMessage(`{"kafka":{"brokers":["k:9092"],"topic":"shop"}}`)}
+	kafkaTopic := resource.Item{Kind: "topic", Name: "orders", Spec: json.RawMessage(`{"kafka":{"brokers":["k:9092"],"topic":"shop"}}`)}
 	to := func(name, topic string) resource.Item {
 		return resource.Item{Kind: "subscription", Name: name, Spec: json.RawMessage(`{"topic":"orders","to":{"kafka":{"brokers":["k:9092"],"topic":"` + topic + `"}}}`)}
 	}
@@ -27,9 +27,9 @@ func TestEchoesAreRefused(t *testing.T) {
 		}
 	}
 	declare(t, m, to("out", "shop"))
-	refused(truth)
+	refused(kafkaTopic)
 	declare(t, m, to("out", "copy"))
-	declare(t, m, truth)
+	declare(t, m, kafkaTopic)
 	refused(to("again", "shop"))
 	declare(t, m, to("again", "copy"))
 }

@@ -10,25 +10,25 @@ import (
 
 // checkKafkaLoops rejects a subscription that writes to the Kafka topic backing a topic that it reads. Every record
 // would come back as an event and be delivered again.
-func (s *state) checkEchoes(a *resource.Application) error {
+func (s *state) checkKafkaLoops(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool {
 		return d.Kind == resource.KindSubscription || d.Kind == resource.KindTopic
 	}) {
 		return nil
 	}
-	truths := map[string]*resource.KafkaTopic{}
+	backing := map[string]*resource.KafkaTopic{}
 	for at, r := range s.Resources {
 		if at.Kind != resource.KindTopic {
 			continue
 		}
 		if t, err := r.Topic(); err == nil && t.Kafka != nil {
-			truths[r.Name] = t.Kafka
+			backing[r.Name] = t.Kafka
 		}
 	}
-	if len(truths) == 0 {
+	if len(backing) == 0 {
 		return nil
 	}
-	names := slices.Sorted(maps.Keys(truths))
+	names := slices.Sorted(maps.Keys(backing))
 	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
 		r := s.Resources[at]
 		if r.Kind != resource.KindSubscription {
@@ -39,7 +39,7 @@ func (s *state) checkEchoes(a *resource.Application) error {
 			continue // an undecodable subscription does not run
 		}
 		for _, name := range names {
-			if of := truths[name]; sub.Reads(name) && sub.WritesTo(&of.KafkaCluster, of.Topic) {
+			if of := backing[name]; sub.Reads(name) && sub.WritesTo(&of.KafkaCluster, of.Topic) {
 				return errs.New(errs.Invalid, "subscription %s would create a loop: it reads topic %s and writes to Kafka topic %s, which backs it; write to another Kafka topic", r.Name, name, of.Topic).With("subscription", r.Name).With("field", "to.kafka.topic")
 			}
 		}
