@@ -229,7 +229,7 @@ func TestClosing(t *testing.T) {
 	create(t, s, "ops", 0)
 	orders, _ := s.Identify(t.Context(), authz.Credential{Addr: "10.0.0.7", Program: "orders"})
 	_ = s.Judge.Allow(orders, authz.Append, []byte("orders"))
-	refused("callers would be refused (1)")
+	refused("callers would be denied (1)")
 	status, err := s.GetAccess(t.Context(), &gestav1.GetAccessRequest{})
 	if err != nil || status.GetClosed() || len(status.GetRefusals()) != 1 || status.GetRefusals()[0].GetProgram() != "orders" || len(status.GetObstacles()) != 1 {
 		t.Fatal(status, err)

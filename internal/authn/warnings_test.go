@@ -18,7 +18,7 @@ func TestRulesComeWithWarnings(t *testing.T) {
 	all := map[string]authz.Rule{
 		"":                              {Subjects: []string{authz.Anyone}, Actions: []authz.Action{authz.Read}},
 		"more than read to all callers": {Subjects: []string{"token:billing", authz.Anyone}, Actions: []authz.Action{authz.Read, authz.Append}},
-		"there is no token new":         {Subjects: []string{"token:new", "token:billing"}, Actions: []authz.Action{authz.Read}},
+		"token new does not exist":      {Subjects: []string{"token:new", "token:billing"}, Actions: []authz.Action{authz.Read}},
 	}
 	for says, rule := range all {
 		rule.Name = "r"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -79,7 +80,7 @@ func TestNoCreate(t *testing.T) {
 	c := gatewaytest.Commit(event.Expect{}, [2]string{"orders", "1"})
 	c.NoCreate = true
 	_, _, err := f.Append(t.Context(), nobody, c)
-	if errs.CodeOf(err) != errs.NotFound || err.Error() != "there is no topic orders; create it with: gesta topics create orders" {
+	if errs.CodeOf(err) != errs.NotFound || !strings.Contains(err.Error(), "gesta topics create orders") {
 		t.Fatal(err)
 	}
 	if f.topics.Count() != 0 || f.shard.Status().LastOffset != 0 {

@@ -54,7 +54,7 @@ func TestWhatTokensProve(t *testing.T) {
 		"begins in a moment":         {"", with{"nbf": start.Add(50 * time.Second).Unix()}, "user:corp/u1"},
 		"begins later":               {"", with{"nbf": start.Add(2 * time.Minute).Unix()}, "not valid before 2026-03-01T12:02:00Z (nbf; now 2026-03-01T12:00:00Z"},
 		"ended a moment ago":         {"", with{"exp": start.Add(-50 * time.Second).Unix()}, "user:corp/u1"},
-		"ended":                      {"", with{"exp": start.Add(-time.Minute).Unix()}, "ended at 2026-03-01T11:59:00Z, and it is 2026-03-01T12:00:00Z"},
+		"ended":                      {"", with{"exp": start.Add(-time.Minute).Unix()}, "expired at 2026-03-01T11:59:00Z (now 2026-03-01T12:00:00Z)"},
 		"never ends":                 {"", with{"exp": nil}, "has no exp"},
 		"of another name": {"", with{"iss": strings.TrimSuffix(p.name, "/")},
 			fmt.Sprintf("iss claim is %q, but issuer corp is configured as %q", strings.TrimSuffix(p.name, "/"), p.name)},
@@ -127,7 +127,7 @@ func TestSignatures(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if notes, err := Try(t.Context(), b.declared()[0].spec); err != nil || len(notes) != 1 || !strings.HasPrefix(notes[0], "5 ") {
+	if notes, err := Try(t.Context(), b.declared()[0].spec); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "5 keys") {
 		t.Error(notes, err)
 	}
 }
