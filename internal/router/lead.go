@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Lead is a shard that this node leads, for who works beside the leader in one term. It reads and writes the replica
-// here, never another node's. What it is to write after its end fails with no_leader, and is not written.
+// Lead is a worker's handle on a shard that this node leads, valid for one term. It reads and writes only the local
+// replica. Once it has expired, writes fail with errs.NoLeader and are not applied.
 type Lead struct {
 	Shard uint32
 	Term  uint64
@@ -17,7 +17,7 @@ type Lead struct {
 	tenure  *event.Tenure
 }
 
-// Submit queues commits of streams of this shard, in their order. Each call's Done is called once, and must not block.
+// Submit queues commits for streams of this shard, in order. Each call's Done is called once and must not block.
 func (l Lead) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		c.Tenure = l.tenure
@@ -30,22 +30,23 @@ func (l Lead) Append(ctx context.Context, commit *event.Commit) (event.Outcome, 
 	return await(ctx, commit, l.Submit)
 }
 
-// Read reads what this shard has: a stream, its part of a topic, or all of it.
+// Read reads from this shard: a stream, the shard's part of a topic, or the whole log.
 func (l Lead) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	return l.replica.Read(ctx, spec)
 }
 
-// Head says where a stream of this shard ends.
+// Head returns the head of a stream in this shard.
 func (l Lead) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
 	return l.replica.Head(ctx, topic, key)
 }
 
-// Load reads an entity of this shard.
+// Load reads an entity in this shard.
 func (l Lead) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
 	return l.replica.Load(ctx, spec)
 }
 
-// Streams lists those of a topic that this shard has, in the byte order of their keys: with a prefix, and after a key when hasAfter.
+// Streams lists a topic's streams in this shard, in byte order of their keys. It returns keys with the given prefix
+// and, if hasAfter is set, only those after the given key.
 func (l Lead) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
 	return l.replica.Streams(topic, prefix, after, hasAfter, limit)
 }

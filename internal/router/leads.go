@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// handoverWait bounds how long a planned handover of the leadership waits for the workers of the shard.
+	// handoverWait limits how long a planned leadership transfer waits for the shard's workers.
 	handoverWait = time.Second
-	// resumeAfter is how long after the last try to hand it over the workers of a shard begin again that is still led
-	// here: some times as long as a try takes.
+	// resumeAfter is the delay after the last transfer attempt before the workers restart on a shard that this node
+	// still leads. It is a few times the duration of an attempt.
 	resumeAfter = 3 * time.Second
-	// stuckAfter is how long the work of a term that is over may go on before it is worth a line in the log.
+	// stuckAfter is how long a worker may outlive its term before a warning is logged.
 	stuckAfter = 10 * time.Second
 )
 
-// leads runs the workers of the shards that this node leads.
+// workerSupervisor runs the workers of the shards that this node leads.
 type leads struct {
 	log      *slog.Logger
 	panicked func()
@@ -32,13 +32,13 @@ type leads struct {
 	closed  bool
 }
 
-// worker is what Leads was given.
+// worker is a function registered with Leads.
 type worker struct {
 	work func(context.Context, Lead)
-	last map[uint32]*run // by shard: the next one waits for it
+	last map[uint32]*run // the latest run by shard; the next one waits for it
 }
 
-// term is a shard that is led here, in one term.
+// term is one term in which this node leads a shard.
 type term struct {
 	shard   uint32
 	number  uint64
@@ -47,12 +47,12 @@ type term struct {
 	ctx     context.Context
 	end     context.CancelFunc
 	runs    []*run
-	yielded time.Time   // when it was first to be handed over; zero: it is not
-	tried   time.Time   // when it was last to be
-	resume  *time.Timer // begins the workers again when the handover came to nothing
+	yielded time.Time   // time of the first transfer attempt, or zero
+	tried   time.Time   // time of the latest transfer attempt
+	resume  *time.Timer // restarts the workers if the transfer fails
 }
 
-// run is one worker in one term.
+// run is the execution of one worker in one term.
 type run struct {
 	tenure event.Tenure
 	done   chan struct{}
@@ -67,12 +67,12 @@ func (r *run) ended() bool {
 	}
 }
 
-// Leads runs work for every shard that this node leads, in a goroutine of its own for each, from the moment that the
-// shard serves appends in the leader's term: at once for those that it leads already, and again in each later term.
+// Leads registers a worker that runs for every shard that this node leads, each in its own goroutine. It starts once
+// the leader serves appends: immediately for shards that are already led, and again in every later term.
 //
-// Its context ends when the leadership is lost, and before it is handed over or the node stops. Then work may still
-// write where it is, through its Lead, and is waited for: for a second at most, after which the Lead writes nothing
-// more. One worker never runs twice at a time for one shard. A panic ends only the work that it comes from, until the
+// The worker's context is canceled when leadership is lost, before it is transferred, and before the node stops. The
+// worker may then still write its checkpoint through its Lead. It is given at most a second, after which the Lead
+// rejects writes. A worker never runs twice concurrently for the same shard. A panic stops only that worker, until the
 // next term.
 func (r *Router) Leads(work func(context.Context, Lead)) {
 	l := &r.leads
@@ -87,7 +87,8 @@ func (r *Router) Leads(work func(context.Context, Lead)) {
 	}
 }
 
-// Leading notes that the replica here leads a shard, from now on, in a term; 0: it no longer does. It does not block.
+// Leading records that the local replica leads a shard in the given term, or no longer leads it if the term is 0. It
+// does not block.
 func (r *Router) Leading(shard uint32, replica Replica, number uint64) {
 	l := &r.leads
 	l.mu.Lock()
@@ -104,9 +105,9 @@ func (r *Router) Leading(shard uint32, replica Replica, number uint64) {
 	}
 }
 
-// Yield ends the work for a shard whose leadership is to be handed over, and reports whether it may be: the workers
-// have returned, or had their time. It does not block, and is to be called again until then, and before each further
-// try.
+// Yield stops a shard's workers ahead of a leadership transfer. It reports whether the transfer may proceed, because
+// the workers have returned or their time is up. It does not block. Call it until it returns true, and again before
+// every further attempt.
 func (r *Router) Yield(shard uint32) bool {
 	l := &r.leads
 	l.mu.Lock()
@@ -127,8 +128,8 @@ func (r *Router) Yield(shard uint32) bool {
 	return true
 }
 
-// Drain ends the work beside all leaders here. It waits for it as a handover does, or until ctx ends; none begins
-// later.
+// Drain stops the workers of all shards and prevents new ones from starting. It waits for them as long as a leadership
+// transfer would, or until ctx is done.
 func (r *Router) Drain(ctx context.Context) {
 	l := &r.leads
 	ctx, cancel := context.WithTimeout(ctx, handoverWait)
@@ -153,7 +154,7 @@ func (l *leads) close() (runs []*run) {
 	return runs
 }
 
-// begin starts all workers in a term. l.mu is held.
+// startAll starts all workers for a term. The caller must hold l.mu.
 func (l *leads) begin(t *term) {
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.runs, t.yielded = nil, time.Time{}
@@ -162,7 +163,7 @@ func (l *leads) begin(t *term) {
 	}
 }
 
-// start starts a worker in a term, after what it still does for the shard since an earlier one. l.mu is held.
+// start starts a worker for a term, once its previous run for the shard has finished. The caller must hold l.mu.
 func (l *leads) start(t *term, w *worker) {
 	before, ctx := w.last[t.shard], t.ctx
 	r := &run{done: make(chan struct{})}
@@ -178,7 +179,7 @@ func (l *leads) start(t *term, w *worker) {
 	}()
 }
 
-// await waits for what a worker still does since an earlier term, and says so when that takes long.
+// awaitPrevious waits for a worker's previous run, and logs a warning if that takes long.
 func (l *leads) await(before *run, t *term) {
 	if before == nil {
 		return
@@ -192,7 +193,7 @@ func (l *leads) await(before *run, t *term) {
 	}
 }
 
-// run keeps a panic of the work from the rest of the node.
+// run runs a worker and contains its panics.
 func (l *leads) run(ctx context.Context, w *worker, lead Lead) {
 	defer func() {
 		if why := recover(); why != nil {
@@ -204,17 +205,17 @@ func (l *leads) run(ctx context.Context, w *worker, lead Lead) {
 	w.work(ctx, lead)
 }
 
-// resume begins the workers again in a term that was to end by a handover, and did not.
+// resume restarts the workers of a term after a failed leadership transfer.
 func (l *leads) resume(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.terms[t.shard] == t && !l.closed && time.Since(t.tried) >= resumeAfter {
-		t.cut() // those that were asked to end have had their time
+		t.cut() // the old runs have had their time to finish
 		l.begin(t)
 	}
 }
 
-// stop asks the workers of a term to end.
+// stop cancels the term's workers.
 func (t *term) stop() {
 	t.end()
 	if t.resume != nil {
@@ -222,7 +223,7 @@ func (t *term) stop() {
 	}
 }
 
-// cut lets them write nothing more.
+// fence rejects all further writes of the term's workers.
 func (t *term) cut() {
 	for _, r := range t.runs {
 		r.tenure.End()

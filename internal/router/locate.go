@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Locate finds the shard of a commit. Known is false when a topic does not exist. A commit whose streams live in
-// different shards is invalid, as is a stream without a key in a topic of several partitions.
+// Locate returns the shard of a commit. known is false if a topic does not exist. A commit that spans shards is
+// invalid, as is a stream without a key in a partitioned topic.
 func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err error) {
 	for i := range commit.Streams {
 		s := &commit.Streams[i]
@@ -48,8 +48,8 @@ func streamField(i int, name string) string { return "appends[" + strconv.Itoa(i
 
 func text(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
-// ShardOf is where a stream lives, as far as is known on this node. One whose topic does not exist would be on the
-// first shard.
+// ShardOf returns a stream's shard according to this node's metadata. It returns FirstShard if the topic does not
+// exist.
 func (r *Router) ShardOf(topic, key []byte) uint32 {
 	if t, ok := r.o.Topics.Topic(topic); ok {
 		return t.ShardOf(key)
@@ -57,8 +57,7 @@ func (r *Router) ShardOf(topic, key []byte) uint32 {
 	return FirstShard
 }
 
-// Head says where a stream ends, linearizably. It is zero for a stream without events, also of a topic that does not
-// exist.
+// Head returns a stream's head, linearizably. The head is zero if the stream has no events or its topic does not exist.
 func (r *Router) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
 	t, ok, err := r.Topic(ctx, topic)
 	if err != nil {
@@ -84,8 +83,8 @@ func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, e
 	return s.Load(ctx, spec)
 }
 
-// Look fills in where streams of one shard end, and what became of commands, when everything acknowledged before the
-// call is counted.
+// Look looks up stream heads and command outcomes in one shard. The results include every write acknowledged before the
+// call.
 func (r *Router) Look(ctx context.Context, shard uint32, looks []*event.Look) error {
 	s, err := r.Shard(shard)
 	if err != nil {
@@ -94,8 +93,7 @@ func (r *Router) Look(ctx context.Context, shard uint32, looks []*event.Look) er
 	return s.Look(ctx, looks)
 }
 
-// Command finds the newest outcome of a command id, and the digest of what was asked for then, as far as it is known on
-// this node.
+// Command returns the newest outcome of a command ID and the digest of that request, as far as this node knows.
 func (r *Router) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	s, err := r.Shard(r.ShardOf(topic, key))
 	if err != nil {
@@ -104,7 +102,7 @@ func (r *Router) Command(topic, key, id []byte) (o event.Outcome, digest [32]byt
 	return s.Command(topic, key, id)
 }
 
-// Batch gathers the calls of one caller for their shards, each shard's in their order.
+// Batch groups one caller's calls by shard, preserving their order within each shard.
 type Batch struct {
 	r    *Router
 	room int
@@ -116,10 +114,10 @@ type shardBatch struct {
 	calls []*event.Call
 }
 
-// Batch begins one, with room for so many calls for each shard.
+// Batch returns an empty batch with the given capacity per shard.
 func (r *Router) Batch(room int) Batch { return Batch{r: r, room: room} }
 
-// Add puts a call behind those for its shard.
+// Add appends a call to those for its shard.
 func (b *Batch) Add(number uint32, c *event.Call) error {
 	for i := range b.by {
 		if b.by[i].shard.number == number {
@@ -136,7 +134,7 @@ func (b *Batch) Add(number uint32, c *event.Call) error {
 	return nil
 }
 
-// Len is how many calls Flush would hand over.
+// Len returns the number of calls that Flush would submit.
 func (b *Batch) Len() (n int) {
 	for i := range b.by {
 		n += len(b.by[i].calls)
@@ -144,7 +142,7 @@ func (b *Batch) Len() (n int) {
 	return n
 }
 
-// Flush hands over what was gathered.
+// Flush submits the collected calls.
 func (b *Batch) Flush() {
 	for i := range b.by {
 		if calls := b.by[i].calls; len(calls) > 0 {

@@ -14,45 +14,46 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// partsReader reads the shards of a topic at once, each by a goroutine of its own that waits for the batch to be taken
-// before it reads on: so the memory is that of one batch for each, and a slow shard does not hold up the others.
+// multiReader reads the shards of a partitioned topic concurrently. Each has a goroutine that waits for its batch to be
+// consumed before it reads the next, so memory is bounded by one batch per shard and a slow shard does not delay the
+// others.
 //
-// Every batch is of one shard, and its position is that in all of them. So nothing is given before each shard has said
-// where it begins.
+// Every batch comes from one shard, but its position covers all of them. Nothing is therefore returned until every
+// shard has reported its starting position.
 type partsReader struct {
 	spec  event.ReadSpec
-	parts []*part // in the order of their shards' numbers
+	parts []*part // sorted by shard number
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
-	got   chan *part // what has come; never full
+	got   chan *part // shards with a new result; never full
 
 	begun  bool
-	ready  []*part // that have a batch, in the order in which it came
-	taken  *part   // whose batch the caller has
-	left   uint64  // events until the limit
+	ready  []*part // shards with a batch, in arrival order
+	taken  *part   // the shard whose batch the caller holds
+	left   uint64  // events remaining until the limit
 	over   bool
 	others position.List
 }
 
-// part is the read of one shard.
+// shardReader is the read of one shard.
 type part struct {
 	shard  uint32
 	log    *Shard
 	reader event.Reader
-	next   chan struct{} // asks for a batch
+	next   chan struct{} // requests the next batch
 
 	batch event.Batch
 	err   error
 
-	at       position.Position // up to where it was given
+	at       position.Position // the position returned to the caller so far
 	live     bool
 	done     bool
-	pending  bool              // batch holds what was not given yet
-	recorded int64             // time of the batch's first event
-	reached  position.Position // the batch's end
+	pending  bool              // batch has content that was not returned yet
+	recorded int64             // recorded time of the batch's first event
+	reached  position.Position // the position at the end of the batch
 }
 
-// readAll begins a read of several shards.
+// readAll starts a read of several shards.
 func (r *Router) readAll(ctx context.Context, shards []uint32, spec event.ReadSpec) (event.Reader, error) {
 	ctx, stop := context.WithCancel(ctx)
 	all := &partsReader{spec: spec, stop: stop, left: spec.Limit, got: make(chan *part, len(shards))}
@@ -76,14 +77,14 @@ func (r *Router) readAll(ctx context.Context, shards []uint32, spec event.ReadSp
 	return all, nil
 }
 
-// open begins the reads, all at once: each asks its shard's leader how far the log is.
+// open starts the reads concurrently, since each asks its shard's leader for the commit index.
 func (r *partsReader) open(ctx context.Context) error {
 	where := &shared{Predicate: r.spec.Where}
 	failed := make([]error, len(r.parts))
 	var opening sync.WaitGroup
 	for i, p := range r.parts {
 		spec := r.spec
-		spec.TellEnd = !spec.Backwards // where each of them is, also without events
+		spec.TellEnd = !spec.Backwards // get each shard's position even if it has no events
 		if spec.From.Kind == event.AtPosition {
 			spec.From.Position, _ = r.spec.From.Place().In(p.shard)
 			spec.From.Others = nil
@@ -97,7 +98,7 @@ func (r *partsReader) open(ctx context.Context) error {
 	return errors.Join(failed...)
 }
 
-// run reads on whenever it is asked to.
+// run reads the next batch whenever one is requested.
 func (p *part) run(ctx context.Context, got chan<- *part) {
 	for first := true; ; first = false {
 		select {
@@ -116,10 +117,11 @@ func (p *part) run(ctx context.Context, got chan<- *part) {
 	}
 }
 
-// begin finds out where the read begins: in front of its first event, or where it came without any.
+// findStart determines the read's starting position: just before its first event or, without events, the position that
+// it reached.
 func (p *part) begin(ctx context.Context) {
 	switch {
-	case errors.Is(p.err, io.EOF): // backwards, and there was nothing
+	case errors.Is(p.err, io.EOF): // a backward read without events
 		_, at, err := p.log.Head(ctx, nil, nil)
 		if p.at = at; err != nil {
 			p.err = err
@@ -136,7 +138,7 @@ func (p *part) begin(ctx context.Context) {
 	if p.err = err; err != nil {
 		return
 	}
-	if p.at.Offset = v.Offset; p.batch.Position.Offset >= v.Offset { // forwards
+	if p.at.Offset = v.Offset; p.batch.Position.Offset >= v.Offset { // a forward read
 		p.at.Offset--
 	}
 }
@@ -148,7 +150,7 @@ func viewed(recorded []byte) (v eventwire.View, err error) {
 	return v, nil
 }
 
-// Next gives the next batch of any shard, or, by recorded time, of the shard whose turn it is.
+// Next returns the next batch from any shard or, when ordering by recorded time, from the shard with the next event.
 func (r *partsReader) Next(ctx context.Context) (event.Batch, error) {
 	r.readOn()
 	for !r.over {
@@ -168,7 +170,7 @@ func (r *partsReader) Next(ctx context.Context) (event.Batch, error) {
 	return event.Batch{}, io.EOF
 }
 
-// readOn lets the shard read on whose batch has been used.
+// requestNext asks the shard whose batch has been consumed for its next one.
 func (r *partsReader) readOn() {
 	if p := r.taken; p != nil && !p.pending && !p.done && !r.over {
 		p.next <- struct{}{}
@@ -176,7 +178,7 @@ func (r *partsReader) readOn() {
 	r.taken = nil
 }
 
-// turn gives the shard whose batch is next; nil: there are no more.
+// nextShard returns the shard whose batch is next, or nil if all are finished.
 func (r *partsReader) turn(ctx context.Context) (*part, error) {
 	if r.spec.Order == event.ByRecorded || !r.begun {
 		if err := r.waitAll(ctx); err != nil {
@@ -200,7 +202,7 @@ func (r *partsReader) turn(ctx context.Context) (*part, error) {
 	return p, nil
 }
 
-// waitAll waits until every shard has a batch, or no more.
+// waitAll waits until every shard has a batch or is finished.
 func (r *partsReader) waitAll(ctx context.Context) error {
 	for slices.ContainsFunc(r.parts, func(p *part) bool { return !p.pending && !p.done }) {
 		if err := r.wait(ctx); err != nil {
@@ -210,7 +212,7 @@ func (r *partsReader) waitAll(ctx context.Context) error {
 	return nil
 }
 
-// wait takes in what comes next.
+// wait waits for the next result from any shard.
 func (r *partsReader) wait(ctx context.Context) error {
 	select {
 	case p := <-r.got:
@@ -220,7 +222,7 @@ func (r *partsReader) wait(ctx context.Context) error {
 	}
 }
 
-// came notes what a shard has given.
+// receive records a shard's result.
 func (r *partsReader) came(p *part) error {
 	switch {
 	case errors.Is(p.err, io.EOF):
@@ -239,7 +241,7 @@ func (r *partsReader) came(p *part) error {
 	return nil
 }
 
-// look notes when the batch's first event was recorded.
+// updateRecorded records the time of the batch's first event.
 func (p *part) look() error {
 	if len(p.batch.Events) == 0 {
 		return nil
@@ -249,8 +251,8 @@ func (p *part) look() error {
 	return err
 }
 
-// earliest gives the shard whose next event was recorded first (backwards: last). What came without events goes before:
-// it tells how far a filter has left everything out.
+// earliest returns the shard whose next event was recorded first, or last in a backward read. A batch without events
+// takes precedence, since it only reports a filter's progress.
 func (r *partsReader) earliest() (best *part) {
 	for _, p := range r.parts {
 		switch {
@@ -264,7 +266,7 @@ func (r *partsReader) earliest() (best *part) {
 	return best
 }
 
-// before reports whether the next event of a comes before that of b.
+// before reports whether the next event of a precedes that of b.
 func (r *partsReader) before(a, b *part) bool {
 	order := cmp.Or(cmp.Compare(a.recorded, b.recorded), cmp.Compare(a.shard, b.shard))
 	if r.spec.Backwards {
@@ -273,7 +275,7 @@ func (r *partsReader) before(a, b *part) bool {
 	return order < 0
 }
 
-// give makes the caller's batch of a shard's; ok is false when there is nothing to tell.
+// emit builds the caller's batch from a shard's. ok is false if there is nothing to report.
 func (r *partsReader) give(p *part) (b event.Batch, ok bool, err error) {
 	r.taken = p
 	b, p.pending = p.batch, false
@@ -301,14 +303,14 @@ func (r *partsReader) give(p *part) (b event.Batch, ok bool, err error) {
 	if b.Live {
 		p.live, p.done = true, !r.spec.Follow
 	}
-	// What is live is so once, with the last shard to catch up.
+	// Report Live only once, when the last shard has caught up.
 	b.Live = b.Live && (r.spec.Follow || r.spec.TellEnd) &&
 		!slices.ContainsFunc(r.parts, func(p *part) bool { return !p.live })
 	b.Position, b.Others = p.at, r.elsewhere(p)
 	return b, len(b.Events) > 0 || b.Unmigrated.Events > 0 || b.Live || !p.batch.Live, nil
 }
 
-// run gives the events of a shard that come before those of all others.
+// leadingEvents returns the events of a shard that precede those of all other shards.
 func (r *partsReader) run(p *part) ([][]byte, error) {
 	var rival *part
 	for _, o := range r.parts {
@@ -334,7 +336,7 @@ func (r *partsReader) run(p *part) ([][]byte, error) {
 	return events, nil
 }
 
-// after is the position behind an event (backwards: at which it is not read again).
+// after returns the position at which a read resumes without repeating the given event.
 func (r *partsReader) after(recorded []byte, at position.Position) (position.Position, error) {
 	v, err := viewed(recorded)
 	if at.Offset = v.Offset; r.spec.Backwards {
@@ -343,7 +345,7 @@ func (r *partsReader) after(recorded []byte, at position.Position) (position.Pos
 	return at, err
 }
 
-// elsewhere is where the read is in all shards but one.
+// otherPositions returns the read's positions in all shards except one.
 func (r *partsReader) elsewhere(but *part) position.List {
 	r.others = r.others[:0]
 	for _, p := range r.parts {
@@ -354,7 +356,7 @@ func (r *partsReader) elsewhere(but *part) position.List {
 	return r.others
 }
 
-// Close ends the reads.
+// Close stops the reads.
 func (r *partsReader) Close() {
 	r.stop()
 	r.tasks.Wait()

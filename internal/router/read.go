@@ -11,11 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Read begins a read of a stream, a topic, or, for ScopeAll, of the shard that the spec names. The caller closes the
-// reader. A topic that does not exist is not_found; a stream without events is a read without events.
+// Read starts a read of a stream, a topic or, for ScopeAll, the shard named in spec. The caller must close the reader.
+// It returns errs.NotFound if the topic does not exist; a stream without events yields an empty read.
 //
-// A topic of several partitions is read from all of its shards: each batch is from one, and its position is that in all
-// of them.
+// A partitioned topic is read from all its shards. Each batch comes from one shard, and its position covers all of
+// them.
 func (r *Router) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Follow && spec.Order == event.ByRecorded {
 		return nil, errs.New(errs.Invalid,
@@ -45,7 +45,7 @@ func (r *Router) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, e
 	return &awaitedReader{reader, where}, nil
 }
 
-// scope finds the shards that are read, and holds the starting point against them.
+// scope returns the shards to read, and validates the starting point against them.
 func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint32, err error) {
 	if spec.Scope == event.ScopeAll {
 		return []uint32{spec.Shard}, oneShard(spec, spec.Shard, "the requested log")
@@ -63,8 +63,8 @@ func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint
 	return t.Partitions, sameShards(spec, &t)
 }
 
-// oneShard refuses a position in several shards for a read of one. That of a stream may begin at one that its topic's
-// read has given.
+// checkSingleShard rejects a multi-shard position for a read of one shard. As an exception, a stream read may start at
+// a position from a read of its topic.
 func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
 	if spec.From.Kind != event.AtPosition || len(spec.From.Others) == 0 {
 		return nil
@@ -80,8 +80,8 @@ func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
 	return nil
 }
 
-// sameShards refuses a position that is not in just the shards of the topic: what is missing would be read twice, or
-// not at all.
+// checkSameShards rejects a position that does not cover exactly the topic's shards. A missing shard would be read
+// twice or not at all.
 func sameShards(spec *event.ReadSpec, t *Topic) error {
 	if spec.From.Kind != event.AtPosition {
 		return nil
@@ -111,7 +111,7 @@ func plural(place position.List) string {
 	return "shards " + numbers(list)
 }
 
-// numbers writes 1, 2 and 3.
+// joinNumbers formats a list as "1, 2 and 3".
 func numbers(list []uint32) string {
 	all := ""
 	for i, n := range list {
@@ -126,14 +126,14 @@ func numbers(list []uint32) string {
 	return all
 }
 
-// awaited ends a search that nobody waits for any more: a condition may be held against very many events before one
-// matches.
+// cancelablePredicate stops a search once its caller has stopped waiting. A filter may examine very many events before
+// one matches.
 type awaited struct {
 	event.Predicate
-	ctx context.Context // of the call of Next that is under way
+	ctx context.Context // of the current call to Next
 }
 
-// Match looks at an event.
+// Match reports whether an event satisfies the predicate.
 func (a *awaited) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	if err := a.ctx.Err(); err != nil {
 		return false, err
@@ -141,38 +141,38 @@ func (a *awaited) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	return a.Predicate.Match(recorded, v)
 }
 
-// String is the condition's text, for a read that goes on at another node.
+// String returns the predicate's expression, for a read that is forwarded to another node.
 func (a *awaited) String() string { return textOf(a.Predicate) }
 
-// awaitedReader says who waits for its condition.
+// cancelableReader passes the context of each call to Next on to its predicate.
 type awaitedReader struct {
 	event.Reader
 	where *awaited
 }
 
-// Next gives the next batch.
+// Next returns the next batch.
 func (r *awaitedReader) Next(ctx context.Context) (event.Batch, error) {
 	r.where.ctx = ctx
 	return r.Reader.Next(ctx)
 }
 
-// shared lets the goroutines of several shards use one condition, one after another.
+// lockedPredicate serializes the use of one predicate by the goroutines of several shards.
 type shared struct {
 	event.Predicate
 	mu sync.Mutex
 }
 
-// Match looks at an event.
+// Match reports whether an event satisfies the predicate.
 func (s *shared) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Predicate.Match(recorded, v)
 }
 
-// String is the condition's text, for a read that goes on at another node.
+// String returns the predicate's expression, for a read that is forwarded to another node.
 func (s *shared) String() string { return textOf(s.Predicate) }
 
-// textOf is a condition's text; empty when it has none.
+// textOf returns a predicate's expression, or "" if it has none.
 func textOf(p event.Predicate) string {
 	if t, ok := p.(fmt.Stringer); ok {
 		return t.String()

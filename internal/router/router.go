@@ -14,72 +14,72 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// FirstShard is the shard that every cluster begins with, and where topics live when nobody says.
+// FirstShard is a cluster's initial shard and the default shard of a topic.
 const FirstShard = 1
 
-// Cluster is what the router needs to know of the cluster. It is asked with every append, and answers from memory.
+// Cluster is the router's view of the cluster. Every append consults it, so it must answer from memory.
 type Cluster interface {
-	// Alone reports that this is the only node: what leads, leads here.
+	// Alone reports whether this is the only node, in which case every leader is local.
 	Alone() bool
-	// Shards lists the shards in ascending order. The list may be kept, not changed.
+	// Shards returns the shards in ascending order. The caller may retain the slice but must not modify it.
 	Shards() []uint32
-	// Replica is the one on this node; nil: there is none.
+	// Replica returns this node's replica of a shard, or nil if it has none.
 	Replica(shard uint32) Replica
-	// Leader is the replica that leads, as far as is known here; 0: unknown. OthersOf are those on other nodes.
+	// Leader returns the leader known to this node, or 0. OthersOf returns the replicas on other nodes.
 	Leader(shard uint32) uint64
 	OthersOf(shard uint32) []uint64
-	// Status is the shard as this node sees it.
+	// Status returns this node's view of a shard.
 	Status(shard uint32) *gestav1.ShardStatus
 }
 
-// Replica is a replica of a shard on this node.
+// Replica is this node's replica of a shard.
 type Replica interface {
 	event.Log
-	// Running reports that it has not stopped.
+	// Running reports whether the replica has not stopped.
 	Running() bool
-	// Submit queues the calls in order and returns when all are queued or done; it may look up things on disk before.
+	// Submit queues the calls in order and returns once all are queued or done. It may read from disk first.
 	Submit(calls []*event.Call)
-	// Read resolves the starting point; what it can refuse it refuses here.
+	// Read resolves the starting point, and rejects an invalid read as early as possible.
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
-	// Command finds the newest outcome of a command id, and the digest of what was asked for then.
+	// Command returns the newest outcome of a command ID and the digest of that request.
 	Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error)
 }
 
-// Transport is the way to replicas on other nodes, which are named by their numbers.
+// Transport connects to the replicas on other nodes, which are addressed by replica ID.
 type Transport interface {
-	// Connected reports whether a node can be reached at the moment.
+	// Connected reports whether a node is currently reachable.
 	Connected(to uint64) bool
-	// Submit hands commits to a shard's leader; each call ends by its Done.
+	// Submit forwards commits to a shard's leader. Each call completes through its Done.
 	Submit(to uint64, shard uint32, calls []*event.Call)
-	// Recall ends the calls that a node has not answered which no longer leads the shard.
+	// Recall fails the unanswered calls to a node that no longer leads the shard.
 	Recall(to uint64, shard uint32)
 	Read(ctx context.Context, to uint64, shard uint32, spec event.ReadSpec) (event.Reader, error)
-	// RemoteShard asks about a shard at the node that at names with every question.
+	// RemoteShard returns a remote view of a shard. It calls at before every request to choose the node.
 	RemoteShard(shard uint32, at func() (to uint64, ok bool)) event.Log
 }
 
-// Options is what a router is made of.
+// Options configures a Router.
 type Options struct {
 	Cluster   Cluster
 	Topics    Topics
-	Self      uint64    // the number of this node's replicas
-	Transport Transport // nil: other nodes cannot be reached
+	Self      uint64    // this node's replica ID
+	Transport Transport // nil if other nodes cannot be reached
 	Limits    *limits.Limits
-	Clock     clock.Clock  // nil: the system's
-	Logger    *slog.Logger // nil: silent
-	// Panicked counts the workers that failed; nil: nobody counts.
+	Clock     clock.Clock  // defaults to the system clock
+	Logger    *slog.Logger // nil discards log output
+	// Panicked, if set, is called when a worker panics.
 	Panicked func()
 }
 
-// Router is safe for concurrent use.
+// Router routes requests to shards. It is safe for concurrent use.
 type Router struct {
 	o      Options
-	shards sync.Map // of *Shard, by number: they are asked for with every append
+	shards sync.Map // shard number → *Shard; read on every append
 	closed atomic.Bool
 	leads  leads
 }
 
-// New makes a router.
+// New returns a Router.
 func New(o Options) *Router {
 	if o.Clock == nil {
 		o.Clock = clock.System()
@@ -93,7 +93,7 @@ func New(o Options) *Router {
 	return &Router{o: o, leads: leads{log: o.Logger, panicked: o.Panicked, terms: map[uint32]*term{}}}
 }
 
-// Close ends what waits for a leader, and all work beside leaders that Drain has left.
+// Close fails the calls that wait for a leader, and stops any workers that Drain has not.
 func (r *Router) Close() {
 	r.closed.Store(true)
 	ended, cancel := context.WithCancel(context.Background())
@@ -101,10 +101,10 @@ func (r *Router) Close() {
 	r.Drain(ended)
 }
 
-// Shards lists the shards in ascending order. The list may be kept, not changed.
+// Shards returns the shards in ascending order. The caller may retain the slice but must not modify it.
 func (r *Router) Shards() []uint32 { return r.o.Cluster.Shards() }
 
-// Shard is the way to the shard of a number.
+// Shard returns the route to a shard.
 func (r *Router) Shard(number uint32) (*Shard, error) {
 	if s, ok := r.shards.Load(number); ok {
 		return s.(*Shard), nil
@@ -124,7 +124,8 @@ func errNoShard(number uint32, have []uint32) error {
 		"shard %d not found; see gesta shards list", number).With("field", "shard")
 }
 
-// Submit brings commits to the leaders of their shards, those for one shard in their order. Their topics must exist.
+// Submit sends commits to the leaders of their shards, preserving their order within each shard. Their topics must
+// exist.
 func (r *Router) Submit(calls []*event.Call) {
 	b := r.Batch(len(calls))
 	for _, c := range calls {
@@ -143,12 +144,12 @@ func (r *Router) Submit(calls []*event.Call) {
 	b.Flush()
 }
 
-// Append is Submit for one commit, awaited.
+// Append submits one commit and waits for its outcome.
 func (r *Router) Append(ctx context.Context, commit *event.Commit) (event.Outcome, error) {
 	return await(ctx, commit, r.Submit)
 }
 
-// await submits a commit and waits for its outcome, or until ctx ends.
+// await submits a commit and waits for its outcome, or until ctx is done.
 func await(ctx context.Context, commit *event.Commit, submit func([]*event.Call)) (event.Outcome, error) {
 	done := make(chan struct{})
 	c := &event.Call{Commit: commit, Done: func(*event.Call) { close(done) }}
@@ -165,7 +166,7 @@ func await(ctx context.Context, commit *event.Commit, submit func([]*event.Call)
 	}
 }
 
-// Status lists the shards as this node sees them.
+// Status returns this node's view of every shard.
 func (r *Router) Status() (all []*gestav1.ShardStatus) {
 	for _, number := range r.Shards() {
 		all = append(all, r.o.Cluster.Status(number))

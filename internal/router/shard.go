@@ -11,19 +11,20 @@ import (
 )
 
 const (
-	// askWithin bounds what is asked of another node, askOnce one try: whoever is asked may stop in the midst of it.
+	// queryTimeout limits a query to other nodes. attemptTimeout limits one attempt, since a node may stop while
+	// handling it.
 	askWithin = 10 * time.Second
 	askOnce   = 3 * time.Second
-	// askRest is how long to wait before the next try.
+	// queryRetryInterval is the pause between attempts.
 	askRest = 50 * time.Millisecond
 )
 
-// Shard is the way to one shard's log: appends go to its leader, and questions to the replica here, or to another node
-// where there is none that runs.
+// Shard is the route to one shard. Appends go to its leader. Queries go to the local replica or, if none is running, to
+// another node.
 type Shard struct {
 	r      *Router
 	number uint32
-	remote event.Log // nil: other nodes cannot be reached
+	remote event.Log // nil if other nodes cannot be reached
 	queue  queue
 }
 
@@ -36,7 +37,7 @@ func newShard(r *Router, number uint32) *Shard {
 	return s
 }
 
-// local is the replica here, if it runs.
+// local returns the local replica if it is running.
 func (s *Shard) local() Replica {
 	if l := s.r.o.Cluster.Replica(s.number); l != nil && l.Running() {
 		return l
@@ -44,7 +45,8 @@ func (s *Shard) local() Replica {
 	return nil
 }
 
-// log answers questions about the shard. Where no other node can be reached, a replica that has stopped says why.
+// log returns the target for queries. If no other node can be reached, it returns even a stopped replica, whose errors
+// explain the cause.
 func (s *Shard) log() (event.Log, error) {
 	l := s.r.o.Cluster.Replica(s.number)
 	switch {
@@ -60,8 +62,8 @@ func (s *Shard) errNotHere() error {
 	return errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", s.number)
 }
 
-// answers is who can be asked about the shard where there is no replica: the leader, or, when that cannot be reached,
-// any that can.
+// remoteTarget returns the node to query when there is no local replica: the leader or, if that is unreachable, any
+// reachable replica.
 func (s *Shard) answers() (uint64, bool) {
 	leader, way := s.r.o.Cluster.Leader(s.number), s.r.o.Transport
 	if leader != 0 && way.Connected(leader) {
@@ -75,7 +77,7 @@ func (s *Shard) answers() (uint64, bool) {
 	return leader, leader != 0
 }
 
-// Read reads from the replica here, or from another node where there is none that runs.
+// Read reads from the local replica or, if none is running, from another node.
 func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if l := s.local(); l != nil {
 		return l.Read(ctx, spec)
@@ -90,7 +92,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	return s.r.o.Transport.Read(ctx, to, s.number, spec)
 }
 
-// Head says where a stream ends, linearizably.
+// Head returns a stream's head, linearizably.
 func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
 	l, err := s.log()
 	if err != nil {
@@ -99,7 +101,7 @@ func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, positi
 	return l.Head(ctx, topic, key)
 }
 
-// Streams lists streams of a topic that are here.
+// Streams lists a topic's streams in this shard.
 func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
 	l, err := s.log()
 	if err != nil {
@@ -108,7 +110,7 @@ func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 	return l.Streams(topic, prefix, after, hasAfter, limit)
 }
 
-// TopicEvents counts the events of a topic that are here.
+// TopicEvents returns the number of a topic's events in this shard.
 func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
 	l, err := s.log()
 	if err != nil {
@@ -117,7 +119,7 @@ func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
 	return l.TopicEvents(topic)
 }
 
-// Counts counts them over time.
+// Counts returns the number of a topic's events in this shard for each time bucket.
 func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	l, err := s.log()
 	if err != nil {
@@ -135,12 +137,12 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loa
 	return loaded, err
 }
 
-// Look fills in where streams end, and what became of commands.
+// Look looks up stream heads and command outcomes.
 func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
 	return s.ask(ctx, func(ctx context.Context, l event.Log) error { return l.Look(ctx, looks) })
 }
 
-// Command finds the newest outcome of a command id on this node; with no replica here, nothing is found.
+// Command returns the newest outcome of a command ID from the local replica. Without one, it finds nothing.
 func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	if l := s.r.o.Cluster.Replica(s.number); l != nil {
 		return l.Command(topic, key, id)
@@ -151,10 +153,11 @@ func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 	return o, digest, false, err
 }
 
-// Status is the shard as this node sees it.
+// Status returns this node's view of the shard.
 func (s *Shard) Status() *gestav1.ShardStatus { return s.r.o.Cluster.Status(s.number) }
 
-// ask asks the replica here once, or other nodes until one answers: leaders and nodes come and go.
+// query runs a query once on the local replica, or retries it on other nodes until one answers, since leaders change
+// and nodes restart.
 func (s *Shard) ask(ctx context.Context, question func(context.Context, event.Log) error) error {
 	l, err := s.log()
 	if err != nil {

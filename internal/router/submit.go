@@ -11,48 +11,48 @@ import (
 )
 
 const (
-	// retryInterval is how long appends rest that found no leader before they look for one again.
+	// retryInterval is the pause before appends that found no leader are retried.
 	retryInterval = 10 * time.Millisecond
-	// recallInterval is how often the leader is compared, while appends are under way to another node, with who has
-	// them: a fraction of an election.
+	// recallInterval is how often the router checks that the node with its in-flight appends is still the leader. It is
+	// a fraction of an election.
 	recallInterval = 50 * time.Millisecond
 )
 
-// queue keeps the appends of this node to one shard in their order, wherever the leader is.
+// queue keeps this node's appends to one shard in order, wherever the leader is.
 //
-// An append that ends with no_leader was not written, so it waits for the next leader within its deadline. Its order is
-// kept: from the first such end on, everything that comes is parked, nothing is sent before all that was sent has
-// ended, and what comes while the parked ones are sent waits until they are.
+// An append that fails with no_leader was not written, so it waits for the next leader until its deadline. Three rules
+// preserve the order: after the first such failure, all new appends are parked; nothing is resent until all appends in
+// flight have completed; and appends that arrive while the parked ones are being resent wait for that to finish.
 //
-// One that ends with unknown_outcome may have been written; it is sent again too, because its events have ids, and the
-// log answers a repeat with the first outcome.
+// An append that fails with unknown_outcome may have been written. It is resent too, because its events have IDs and
+// the shard answers a duplicate with the original outcome.
 type queue struct {
 	mu        sync.Mutex
 	sequence  uint64
-	sent      int   // calls that were sent and have not ended
-	bytes     int64 // of what has no outcome yet, sent or parked
+	sent      int   // calls in flight
+	bytes     int64 // size of all incomplete calls, in flight or parked
 	parked    []*forwardedCall
-	scheduled bool // a timer runs that sends what is parked
-	retries   int  // those under way; another may begin before one has returned
+	scheduled bool // a timer will resend the parked calls
+	retries   int  // resends in progress; one may start before another has returned
 	retried   sync.Cond
-	asked     uint64 // the node that has calls of ours; 0: none, or the replica here
-	watching  bool   // a timer runs that recalls them when another one leads
+	asked     uint64 // the remote node that has our calls, or 0
+	watching  bool   // a timer will recall them if the leader changes
 }
 
-// forwardedCall is a call on its way to the leader.
+// forwardedCall wraps a call on its way to the leader.
 type forwardedCall struct {
 	shard    *Shard
 	call     *event.Call
 	done     func(*event.Call)
 	user     any
 	sequence uint64
-	unsure   bool // an earlier try may have been written
+	unsure   bool // an earlier attempt may have been written
 }
 
-// Submit brings calls to the leader in their order.
+// Submit sends calls to the leader in order.
 func (s *Shard) Submit(calls []*event.Call) {
 	if l := s.r.o.Cluster.Replica(s.number); l != nil && s.r.o.Cluster.Alone() {
-		l.Submit(calls) // nobody else can lead
+		l.Submit(calls) // no other node can lead
 		return
 	}
 	s.recall()
@@ -84,8 +84,9 @@ func (s *Shard) Submit(calls []*event.Call) {
 	s.refuse(refused)
 }
 
-// admit bounds what waits here, as the leader does with what waits there: without one nobody else would. Behind the
-// first call that finds no room none is taken, so that none overtakes it. The queue is locked.
+// admit limits the bytes queued on this node, since the leader's own limit does not apply while there is no leader. It
+// rejects the first call that does not fit and all later ones, so that none overtakes it. The caller must hold the
+// queue's lock.
 func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 	for i, c := range calls {
 		if s.queue.bytes+int64(c.Commit.Bytes) > s.r.o.Limits.UncommittedBytes {
@@ -104,7 +105,7 @@ func (s *Shard) refuse(calls []*event.Call) {
 	}
 }
 
-// send hands calls to the leader. Without one that is known, they come back with no_leader.
+// send passes calls to the leader. If none is known, they fail with no_leader.
 func (s *Shard) send(calls []*event.Call) {
 	leader := s.r.o.Cluster.Leader(s.number)
 	if leader == 0 || leader == s.r.o.Self {
@@ -131,7 +132,7 @@ func (s *Shard) turnAway(calls []*event.Call, why string) {
 	}
 }
 
-// asks notes which node has calls of ours, and has somebody watch whether it still leads.
+// trackTarget records the node that has our calls, and starts to watch whether it is still the leader.
 func (s *Shard) asks(leader uint64) {
 	q := &s.queue
 	q.mu.Lock()
@@ -142,7 +143,7 @@ func (s *Shard) asks(leader uint64) {
 	}
 }
 
-// watch goes on while calls are under way.
+// watch calls recall periodically while calls are in flight.
 func (s *Shard) watch() {
 	s.recall()
 	q := &s.queue
@@ -153,8 +154,8 @@ func (s *Shard) watch() {
 	}
 }
 
-// recall takes back what was sent to a leader that was followed by another one since. It may be out of reach, and all
-// that comes later would wait for its answers.
+// recall takes back the calls sent to a deposed leader. It may be unreachable, and all later calls would wait for its
+// responses.
 func (s *Shard) recall() {
 	leader, q := s.r.o.Cluster.Leader(s.number), &s.queue
 	q.mu.Lock()
@@ -169,7 +170,7 @@ func (s *Shard) recall() {
 	}
 }
 
-// ended is the Done of every call that was sent.
+// onCallDone is the Done callback of every call that was sent.
 func ended(c *event.Call) {
 	f := c.User.(*forwardedCall)
 	s, retry := f.shard, false
@@ -198,7 +199,8 @@ func (s *Shard) late(c *event.Call) bool {
 	return !c.Deadline.IsZero() && !s.r.o.Clock.Now().Before(c.Deadline)
 }
 
-// scheduleRetry has what is parked sent after a rest, once all that was sent has ended. The queue is locked.
+// scheduleRetry schedules a resend of the parked calls once no call is in flight. The caller must hold the queue's
+// lock.
 func (s *Shard) scheduleRetry() {
 	if q := &s.queue; q.sent == 0 && len(q.parked) > 0 && !q.scheduled {
 		q.scheduled = true
@@ -206,7 +208,7 @@ func (s *Shard) scheduleRetry() {
 	}
 }
 
-// retry sends what is parked. Submit waits meanwhile.
+// retry resends the parked calls. Submit blocks meanwhile.
 func (s *Shard) retry() {
 	calls, late := s.takeParked()
 	if len(calls) > 0 {
@@ -226,8 +228,8 @@ func (s *Shard) retry() {
 	}
 }
 
-// takeParked returns what is parked in its order, and apart what is not sent any more: nobody waits for what is late,
-// and its caller may have asked elsewhere since.
+// takeParked returns the parked calls in order, and separately the expired ones. Those are not resent, because their
+// callers have stopped waiting and may have retried elsewhere.
 func (s *Shard) takeParked() (calls []*event.Call, late []*forwardedCall) {
 	q := &s.queue
 	q.mu.Lock()
@@ -249,9 +251,9 @@ func (s *Shard) takeParked() (calls []*event.Call, late []*forwardedCall) {
 	return calls, late
 }
 
-// end gives the call back as it came. Who asked once does not learn that it was repeated on the way. But for a command
-// that is said: the log may have it from long ago, with other events than those decided now, and who decided must know
-// that these were not written.
+// complete restores the call's original callback and invokes it. A caller that sent an append once does not see the
+// router's own retry as a duplicate. Commands are the exception: the log may have the command from long ago, with other
+// events than were decided now, and the caller must know that the new events were not written.
 func (f *forwardedCall) end() {
 	c := f.call
 	if f.unsure && c.Err == nil && c.Commit.Request == nil {
@@ -265,13 +267,14 @@ func (f *forwardedCall) end() {
 	c.Done(c)
 }
 
-// final reports that no try of an append was written, nor will be. An earlier one that was sent and not answered may
-// lie, unjudged, on the wire or with a leader that was deposed, and be judged yet: then the log's ids decide when this
-// one was written, and when this one was refused, only a refusal that holds for ever answers for both. It is one if an
-// expectation of the append can never be met again, or if an id is taken by another content. What an earlier leader had
-// judged and proposed is not in question: a refusal is confirmed by its leader's later quorum, so what of earlier terms
-// is not in its log by then is lost. Any other refusal, a full queue or disk, or a revision that is not reached yet,
-// speaks of the last try alone.
+// isFinal reports whether an error proves that no attempt of an append was or will be written.
+//
+// An unanswered earlier attempt may still be on the wire or queued at a deposed leader, and may be validated later. If
+// the current attempt was written, ID deduplication handles that. If it was rejected, only a permanent rejection covers
+// both attempts: an expectation that can never be met again, or an ID that is taken by different content. An attempt
+// that an earlier leader had already proposed is no concern, because a rejection is confirmed by a later quorum, and
+// entries of earlier terms that are not in the leader's log by then are lost. Any other rejection, such as a full
+// queue, a full disk or a revision that is not reached yet, applies only to the last attempt.
 func final(err error) bool {
 	e := errs.As(err)
 	return e.Code == errs.Invalid || e.Code == errs.Conflict && e.Details["lasting"] != ""

@@ -11,27 +11,27 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Topics says where topics live.
+// Topics looks up the shards of topics.
 type Topics interface {
-	// Topic looks a name up in memory; it does not keep the slice.
+	// Topic looks up a topic in memory. It does not retain name.
 	Topic(name []byte) (Topic, bool)
-	// Refresh waits until what was changed anywhere before the call can be looked up here.
+	// Refresh waits until every change committed before the call is visible to Topic.
 	Refresh(ctx context.Context) error
 }
 
-// Topic is a named set of streams and where it lives.
+// Topic is a named set of streams, with its shards.
 type Topic struct {
 	Name string
-	// Shard is where it lives, the first of them when there are several.
+	// Shard is the topic's shard, or its first shard if it has several.
 	Shard uint32
-	// Partitions are its shards when there are several, in the order by which keys find theirs; nil: Shard alone.
+	// Partitions lists the topic's shards in partition order. It is nil if the topic has only one.
 	Partitions []uint32
 	Created    time.Time
-	// Kafka is the topic there that has the truth of this one; empty: none has.
+	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string
 }
 
-// Shards are those that the topic lives on.
+// Shards returns the topic's shards.
 func (t *Topic) Shards() []uint32 {
 	if len(t.Partitions) == 0 {
 		return []uint32{t.Shard}
@@ -39,7 +39,7 @@ func (t *Topic) Shards() []uint32 {
 	return t.Partitions
 }
 
-// ShardOf is where the stream of a key lives.
+// ShardOf returns the shard of the stream with the given key.
 func (t *Topic) ShardOf(key []byte) uint32 {
 	if len(t.Partitions) == 0 {
 		return t.Shard
@@ -47,9 +47,8 @@ func (t *Topic) ShardOf(key []byte) uint32 {
 	return t.Partitions[partition.Of(key, len(t.Partitions))]
 }
 
-// Topic looks a topic up. One that is not known here may have been made through another node a moment ago: before that
-// is denied, what was changed anywhere before the question is waited for. What cannot be waited for is not denied: that
-// is the error.
+// Topic looks up a topic. A topic that is unknown locally may just have been created through another node, so it
+// refreshes the metadata before it reports the topic as missing. If the refresh fails, it returns that error instead.
 func (r *Router) Topic(ctx context.Context, name []byte) (Topic, bool, error) {
 	t, ok := r.o.Topics.Topic(name)
 	if ok {
@@ -62,7 +61,7 @@ func (r *Router) Topic(ctx context.Context, name []byte) (Topic, bool, error) {
 	return t, ok, nil
 }
 
-// Existing is Topic for who needs one: without it the error is not_found.
+// Existing is like Topic, but returns errs.NotFound for a missing topic.
 func (r *Router) Existing(ctx context.Context, name []byte) (Topic, error) {
 	t, ok, err := r.Topic(ctx, name)
 	if err == nil && !ok {
@@ -75,13 +74,13 @@ func errNoTopic(name []byte) error {
 	return errs.New(errs.NotFound, "topic %s not found", name).With("topic", string(name))
 }
 
-// errNoTopicOf names the first topic of a commit that does not exist.
+// errNoTopicOf returns the error for the first topic of a commit that does not exist.
 func (r *Router) errNoTopicOf(c *event.Commit) error {
 	i := slices.IndexFunc(c.Streams, func(s event.Append) bool { _, ok := r.o.Topics.Topic(s.Topic); return !ok })
-	return errNoTopic(c.Streams[max(i, 0)].Topic) // it may have been made a moment ago
+	return errNoTopic(c.Streams[max(i, 0)].Topic) // it may just have been created
 }
 
-// over asks all shards of a topic, one after another.
+// eachShard calls fn for each of a topic's shards in turn.
 func (r *Router) over(t *Topic, ask func(*Shard) error) error {
 	for _, number := range t.Shards() {
 		s, err := r.Shard(number)
@@ -95,7 +94,7 @@ func (r *Router) over(t *Topic, ask func(*Shard) error) error {
 	return nil
 }
 
-// TopicEvents counts a topic's events.
+// TopicEvents returns the number of events in a topic.
 func (r *Router) TopicEvents(t *Topic) (sum uint64, err error) {
 	name := []byte(t.Name)
 	err = r.over(t, func(s *Shard) error {
@@ -106,7 +105,7 @@ func (r *Router) TopicEvents(t *Topic) (sum uint64, err error) {
 	return sum, err
 }
 
-// Counts counts a topic's events in even parts of the time from one moment, included, to another, excluded.
+// Counts divides the time range [from, to) into equal buckets and returns the number of a topic's events in each.
 func (r *Router) Counts(ctx context.Context, t *Topic, from, to time.Time, buckets int) ([]uint64, error) {
 	sums := make([]uint64, buckets)
 	err := r.over(t, func(s *Shard) error {
@@ -127,9 +126,9 @@ func (r *Router) Settle(ctx context.Context, t *Topic) error {
 	})
 }
 
-// Streams lists a topic's streams in the byte order of their keys: those with the prefix, after a key when hasAfter. No
-// key is in two shards. What is behind the end of a shard's list that has more is left for the next page: that list may
-// have something before it.
+// Streams lists a topic's streams in byte order of their keys. It returns keys with the given prefix and, if hasAfter
+// is set, only those after the given key. No key is in two shards. Keys beyond the end of any shard's truncated list
+// are left for the next page, because that shard may have smaller keys.
 func (r *Router) Streams(t *Topic, prefix, after []byte, hasAfter bool, limit int) (
 	all []event.StreamHead, more bool, err error,
 ) {
@@ -152,7 +151,7 @@ func (r *Router) Streams(t *Topic, prefix, after []byte, hasAfter bool, limit in
 	if more {
 		byKey := func(s event.StreamHead, key []byte) int { return bytes.Compare(s.Key, key) }
 		n, _ = slices.BinarySearchFunc(all, cut, byKey)
-		n++ // cut itself is whole
+		n++ // include cut itself
 	}
 	n = min(n, limit)
 	return all[:n], more || n < len(all), nil
