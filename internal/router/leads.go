@@ -22,7 +22,7 @@ const (
 )
 
 // workerSupervisor runs the workers of the shards that this node leads.
-type leads struct {
+type workerSupervisor struct {
 	log      *slog.Logger
 	panicked func()
 
@@ -95,13 +95,13 @@ func (r *Router) Leading(shard uint32, replica Replica, number uint64) {
 	defer l.mu.Unlock()
 	if t := l.terms[shard]; t != nil {
 		t.stop()
-		t.cut()
+		t.fence()
 		delete(l.terms, shard)
 	}
 	if number != 0 && !l.closed {
 		t := &term{shard: shard, number: number, replica: replica}
 		l.terms[shard] = t
-		l.begin(t)
+		l.startAll(t)
 	}
 }
 
@@ -124,7 +124,7 @@ func (r *Router) Yield(shard uint32) bool {
 	if t.busy() && time.Since(t.yielded) < handoverWait {
 		return false
 	}
-	t.cut()
+	t.fence()
 	return true
 }
 
@@ -143,7 +143,7 @@ func (r *Router) Drain(ctx context.Context) {
 	}
 }
 
-func (l *leads) close() (runs []*run) {
+func (l *workerSupervisor) close() (runs []*run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
@@ -155,7 +155,7 @@ func (l *leads) close() (runs []*run) {
 }
 
 // startAll starts all workers for a term. The caller must hold l.mu.
-func (l *leads) begin(t *term) {
+func (l *workerSupervisor) startAll(t *term) {
 	t.ctx, t.end = context.WithCancel(context.Background())
 	t.runs, t.yielded = nil, time.Time{}
 	for _, w := range l.workers {
@@ -164,7 +164,7 @@ func (l *leads) begin(t *term) {
 }
 
 // start starts a worker for a term, once its previous run for the shard has finished. The caller must hold l.mu.
-func (l *leads) start(t *term, w *worker) {
+func (l *workerSupervisor) start(t *term, w *worker) {
 	before, ctx := w.last[t.shard], t.ctx
 	r := &run{done: make(chan struct{})}
 	r.tenure.Term = t.number
@@ -172,7 +172,7 @@ func (l *leads) start(t *term, w *worker) {
 	go func() {
 		defer close(r.done)
 		defer r.tenure.End()
-		l.await(before, t)
+		l.awaitPrevious(before, t)
 		if ctx.Err() == nil {
 			l.run(ctx, w, Lead{Shard: t.shard, Term: t.number, replica: t.replica, tenure: &r.tenure})
 		}
@@ -180,7 +180,7 @@ func (l *leads) start(t *term, w *worker) {
 }
 
 // awaitPrevious waits for a worker's previous run, and logs a warning if that takes long.
-func (l *leads) await(before *run, t *term) {
+func (l *workerSupervisor) awaitPrevious(before *run, t *term) {
 	if before == nil {
 		return
 	}
@@ -194,7 +194,7 @@ func (l *leads) await(before *run, t *term) {
 }
 
 // run runs a worker and contains its panics.
-func (l *leads) run(ctx context.Context, w *worker, lead Lead) {
+func (l *workerSupervisor) run(ctx context.Context, w *worker, lead Lead) {
 	defer func() {
 		if why := recover(); why != nil {
 			l.log.Error("shard worker panicked; it will restart after the next leader change",
@@ -206,12 +206,12 @@ func (l *leads) run(ctx context.Context, w *worker, lead Lead) {
 }
 
 // resume restarts the workers of a term after a failed leadership transfer.
-func (l *leads) resume(t *term) {
+func (l *workerSupervisor) resume(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.terms[t.shard] == t && !l.closed && time.Since(t.tried) >= resumeAfter {
-		t.cut() // the old runs have had their time to finish
-		l.begin(t)
+		t.fence() // the old runs have had their time to finish
+		l.startAll(t)
 	}
 }
 
@@ -224,7 +224,7 @@ func (t *term) stop() {
 }
 
 // fence rejects all further writes of the term's workers.
-func (t *term) cut() {
+func (t *term) fence() {
 	for _, r := range t.runs {
 		r.tenure.End()
 	}

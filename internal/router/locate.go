@@ -104,9 +104,9 @@ func (r *Router) Command(topic, key, id []byte) (o event.Outcome, digest [32]byt
 
 // Batch groups one caller's calls by shard, preserving their order within each shard.
 type Batch struct {
-	r    *Router
-	room int
-	by   []shardBatch
+	r        *Router
+	capacity int
+	by       []shardBatch
 }
 
 type shardBatch struct {
@@ -115,7 +115,7 @@ type shardBatch struct {
 }
 
 // Batch returns an empty batch with the given capacity per shard.
-func (r *Router) Batch(room int) Batch { return Batch{r: r, room: room} }
+func (r *Router) Batch(capacity int) Batch { return Batch{r: r, capacity: capacity} }
 
 // Add appends a call to those for its shard.
 func (b *Batch) Add(number uint32, c *event.Call) error {
@@ -129,7 +129,7 @@ func (b *Batch) Add(number uint32, c *event.Call) error {
 	if err != nil {
 		return err
 	}
-	calls := make([]*event.Call, 0, b.room)
+	calls := make([]*event.Call, 0, b.capacity)
 	b.by = append(b.by, shardBatch{s, append(calls, c)})
 	return nil
 }

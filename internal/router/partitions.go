@@ -20,23 +20,23 @@ import (
 //
 // Every batch comes from one shard, but its position covers all of them. Nothing is therefore returned until every
 // shard has reported its starting position.
-type partsReader struct {
-	spec  event.ReadSpec
-	parts []*part // sorted by shard number
-	stop  context.CancelFunc
-	tasks sync.WaitGroup
-	got   chan *part // shards with a new result; never full
+type multiReader struct {
+	spec    event.ReadSpec
+	parts   []*shardReader // sorted by shard number
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
+	results chan *shardReader // shards with a new result; never full
 
 	begun  bool
-	ready  []*part // shards with a batch, in arrival order
-	taken  *part   // the shard whose batch the caller holds
-	left   uint64  // events remaining until the limit
+	ready  []*shardReader // shards with a batch, in arrival order
+	taken  *shardReader   // the shard whose batch the caller holds
+	left   uint64         // events remaining until the limit
 	over   bool
 	others position.List
 }
 
 // shardReader is the read of one shard.
-type part struct {
+type shardReader struct {
 	shard  uint32
 	log    *Shard
 	reader event.Reader
@@ -56,30 +56,30 @@ type part struct {
 // readAll starts a read of several shards.
 func (r *Router) readAll(ctx context.Context, shards []uint32, spec event.ReadSpec) (event.Reader, error) {
 	ctx, stop := context.WithCancel(ctx)
-	all := &partsReader{spec: spec, stop: stop, left: spec.Limit, got: make(chan *part, len(shards))}
+	all := &multiReader{spec: spec, stop: stop, left: spec.Limit, results: make(chan *shardReader, len(shards))}
 	for _, number := range shards {
 		s, err := r.Shard(number)
 		if err != nil {
 			stop()
 			return nil, err
 		}
-		all.parts = append(all.parts, &part{shard: number, log: s, next: make(chan struct{}, 1)})
+		all.parts = append(all.parts, &shardReader{shard: number, log: s, next: make(chan struct{}, 1)})
 	}
-	slices.SortFunc(all.parts, func(a, b *part) int { return cmp.Compare(a.shard, b.shard) })
+	slices.SortFunc(all.parts, func(a, b *shardReader) int { return cmp.Compare(a.shard, b.shard) })
 	if err := all.open(ctx); err != nil {
 		all.Close()
 		return nil, err
 	}
 	for _, p := range all.parts {
-		all.tasks.Go(func() { p.run(ctx, all.got) })
+		all.tasks.Go(func() { p.run(ctx, all.results) })
 		p.next <- struct{}{}
 	}
 	return all, nil
 }
 
 // open starts the reads concurrently, since each asks its shard's leader for the commit index.
-func (r *partsReader) open(ctx context.Context) error {
-	where := &shared{Predicate: r.spec.Where}
+func (r *multiReader) open(ctx context.Context) error {
+	where := &lockedPredicate{Predicate: r.spec.Where}
 	failed := make([]error, len(r.parts))
 	var opening sync.WaitGroup
 	for i, p := range r.parts {
@@ -90,7 +90,7 @@ func (r *partsReader) open(ctx context.Context) error {
 			spec.From.Others = nil
 		}
 		if spec.Where != nil {
-			spec.Where = &awaited{Predicate: where, ctx: ctx}
+			spec.Where = &cancelablePredicate{Predicate: where, ctx: ctx}
 		}
 		opening.Go(func() { p.reader, failed[i] = p.log.Read(ctx, spec) })
 	}
@@ -99,7 +99,7 @@ func (r *partsReader) open(ctx context.Context) error {
 }
 
 // run reads the next batch whenever one is requested.
-func (p *part) run(ctx context.Context, got chan<- *part) {
+func (p *shardReader) run(ctx context.Context, got chan<- *shardReader) {
 	for first := true; ; first = false {
 		select {
 		case <-p.next:
@@ -108,7 +108,7 @@ func (p *part) run(ctx context.Context, got chan<- *part) {
 		}
 		p.batch, p.err = p.reader.Next(ctx)
 		if first {
-			p.begin(ctx)
+			p.findStart(ctx)
 		}
 		got <- p
 		if p.err != nil {
@@ -119,7 +119,7 @@ func (p *part) run(ctx context.Context, got chan<- *part) {
 
 // findStart determines the read's starting position: just before its first event or, without events, the position that
 // it reached.
-func (p *part) begin(ctx context.Context) {
+func (p *shardReader) findStart(ctx context.Context) {
 	switch {
 	case errors.Is(p.err, io.EOF): // a backward read without events
 		_, at, err := p.log.Head(ctx, nil, nil)
@@ -134,7 +134,7 @@ func (p *part) begin(ctx context.Context) {
 	if p.at = p.batch.Position; len(p.batch.Events) == 0 {
 		return
 	}
-	v, err := viewed(p.batch.Events[0])
+	v, err := viewEvent(p.batch.Events[0])
 	if p.err = err; err != nil {
 		return
 	}
@@ -143,7 +143,7 @@ func (p *part) begin(ctx context.Context) {
 	}
 }
 
-func viewed(recorded []byte) (v eventwire.View, err error) {
+func viewEvent(recorded []byte) (v eventwire.View, err error) {
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		return v, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
@@ -151,10 +151,10 @@ func viewed(recorded []byte) (v eventwire.View, err error) {
 }
 
 // Next returns the next batch from any shard or, when ordering by recorded time, from the shard with the next event.
-func (r *partsReader) Next(ctx context.Context) (event.Batch, error) {
-	r.readOn()
+func (r *multiReader) Next(ctx context.Context) (event.Batch, error) {
+	r.requestNext()
 	for !r.over {
-		p, err := r.turn(ctx)
+		p, err := r.nextShard(ctx)
 		if err != nil {
 			return event.Batch{}, err
 		}
@@ -162,16 +162,16 @@ func (r *partsReader) Next(ctx context.Context) (event.Batch, error) {
 			r.over = true
 			break
 		}
-		if b, ok, err := r.give(p); ok || err != nil {
+		if b, ok, err := r.emit(p); ok || err != nil {
 			return b, err
 		}
-		r.readOn()
+		r.requestNext()
 	}
 	return event.Batch{}, io.EOF
 }
 
 // requestNext asks the shard whose batch has been consumed for its next one.
-func (r *partsReader) readOn() {
+func (r *multiReader) requestNext() {
 	if p := r.taken; p != nil && !p.pending && !p.done && !r.over {
 		p.next <- struct{}{}
 	}
@@ -179,7 +179,7 @@ func (r *partsReader) readOn() {
 }
 
 // nextShard returns the shard whose batch is next, or nil if all are finished.
-func (r *partsReader) turn(ctx context.Context) (*part, error) {
+func (r *multiReader) nextShard(ctx context.Context) (*shardReader, error) {
 	if r.spec.Order == event.ByRecorded || !r.begun {
 		if err := r.waitAll(ctx); err != nil {
 			return nil, err
@@ -190,7 +190,7 @@ func (r *partsReader) turn(ctx context.Context) (*part, error) {
 		return r.earliest(), nil
 	}
 	for len(r.ready) == 0 {
-		if !slices.ContainsFunc(r.parts, func(p *part) bool { return !p.done }) {
+		if !slices.ContainsFunc(r.parts, func(p *shardReader) bool { return !p.done }) {
 			return nil, nil
 		}
 		if err := r.wait(ctx); err != nil {
@@ -203,8 +203,8 @@ func (r *partsReader) turn(ctx context.Context) (*part, error) {
 }
 
 // waitAll waits until every shard has a batch or is finished.
-func (r *partsReader) waitAll(ctx context.Context) error {
-	for slices.ContainsFunc(r.parts, func(p *part) bool { return !p.pending && !p.done }) {
+func (r *multiReader) waitAll(ctx context.Context) error {
+	for slices.ContainsFunc(r.parts, func(p *shardReader) bool { return !p.pending && !p.done }) {
 		if err := r.wait(ctx); err != nil {
 			return err
 		}
@@ -213,17 +213,17 @@ func (r *partsReader) waitAll(ctx context.Context) error {
 }
 
 // wait waits for the next result from any shard.
-func (r *partsReader) wait(ctx context.Context) error {
+func (r *multiReader) wait(ctx context.Context) error {
 	select {
-	case p := <-r.got:
-		return r.came(p)
+	case p := <-r.results:
+		return r.receive(p)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
 // receive records a shard's result.
-func (r *partsReader) came(p *part) error {
+func (r *multiReader) receive(p *shardReader) error {
 	switch {
 	case errors.Is(p.err, io.EOF):
 		p.done = true
@@ -232,7 +232,7 @@ func (r *partsReader) came(p *part) error {
 		return p.err
 	}
 	p.reached = p.batch.Position
-	if err := p.look(); err != nil {
+	if err := p.updateRecorded(); err != nil {
 		return err
 	}
 	if p.pending = true; r.spec.Order == event.ByShard {
@@ -242,18 +242,18 @@ func (r *partsReader) came(p *part) error {
 }
 
 // updateRecorded records the time of the batch's first event.
-func (p *part) look() error {
+func (p *shardReader) updateRecorded() error {
 	if len(p.batch.Events) == 0 {
 		return nil
 	}
-	v, err := viewed(p.batch.Events[0])
+	v, err := viewEvent(p.batch.Events[0])
 	p.recorded = v.Recorded
 	return err
 }
 
 // earliest returns the shard whose next event was recorded first, or last in a backward read. A batch without events
 // takes precedence, since it only reports a filter's progress.
-func (r *partsReader) earliest() (best *part) {
+func (r *multiReader) earliest() (best *shardReader) {
 	for _, p := range r.parts {
 		switch {
 		case !p.pending:
@@ -267,7 +267,7 @@ func (r *partsReader) earliest() (best *part) {
 }
 
 // before reports whether the next event of a precedes that of b.
-func (r *partsReader) before(a, b *part) bool {
+func (r *multiReader) before(a, b *shardReader) bool {
 	order := cmp.Or(cmp.Compare(a.recorded, b.recorded), cmp.Compare(a.shard, b.shard))
 	if r.spec.Backwards {
 		return order > 0
@@ -276,11 +276,11 @@ func (r *partsReader) before(a, b *part) bool {
 }
 
 // emit builds the caller's batch from a shard's. ok is false if there is nothing to report.
-func (r *partsReader) give(p *part) (b event.Batch, ok bool, err error) {
+func (r *multiReader) emit(p *shardReader) (b event.Batch, ok bool, err error) {
 	r.taken = p
 	b, p.pending = p.batch, false
 	if r.spec.Order == event.ByRecorded {
-		if b.Events, err = r.run(p); err != nil {
+		if b.Events, err = r.leadingEvents(p); err != nil {
 			return b, false, err
 		}
 	}
@@ -294,7 +294,7 @@ func (r *partsReader) give(p *part) (b event.Batch, ok bool, err error) {
 		}
 		p.batch.Events, p.batch.ResolvedOffset = p.batch.Events[len(b.Events):], 0
 		p.batch.Unmigrated = event.Unmigrated{}
-		if err := p.look(); err != nil {
+		if err := p.updateRecorded(); err != nil {
 			return b, false, err
 		}
 	} else {
@@ -305,14 +305,14 @@ func (r *partsReader) give(p *part) (b event.Batch, ok bool, err error) {
 	}
 	// Report Live only once, when the last shard has caught up.
 	b.Live = b.Live && (r.spec.Follow || r.spec.TellEnd) &&
-		!slices.ContainsFunc(r.parts, func(p *part) bool { return !p.live })
-	b.Position, b.Others = p.at, r.elsewhere(p)
+		!slices.ContainsFunc(r.parts, func(p *shardReader) bool { return !p.live })
+	b.Position, b.Others = p.at, r.otherPositions(p)
 	return b, len(b.Events) > 0 || b.Unmigrated.Events > 0 || b.Live || !p.batch.Live, nil
 }
 
 // leadingEvents returns the events of a shard that precede those of all other shards.
-func (r *partsReader) run(p *part) ([][]byte, error) {
-	var rival *part
+func (r *multiReader) leadingEvents(p *shardReader) ([][]byte, error) {
+	var rival *shardReader
 	for _, o := range r.parts {
 		if o != p && o.pending && (rival == nil || r.before(o, rival)) {
 			rival = o
@@ -322,9 +322,9 @@ func (r *partsReader) run(p *part) ([][]byte, error) {
 	if rival == nil || len(events) == 0 {
 		return events, nil
 	}
-	next := part{shard: p.shard}
+	next := shardReader{shard: p.shard}
 	for i, e := range events {
-		v, err := viewed(e)
+		v, err := viewEvent(e)
 		if err != nil {
 			return nil, err
 		}
@@ -337,8 +337,8 @@ func (r *partsReader) run(p *part) ([][]byte, error) {
 }
 
 // after returns the position at which a read resumes without repeating the given event.
-func (r *partsReader) after(recorded []byte, at position.Position) (position.Position, error) {
-	v, err := viewed(recorded)
+func (r *multiReader) after(recorded []byte, at position.Position) (position.Position, error) {
+	v, err := viewEvent(recorded)
 	if at.Offset = v.Offset; r.spec.Backwards {
 		at.Offset--
 	}
@@ -346,7 +346,7 @@ func (r *partsReader) after(recorded []byte, at position.Position) (position.Pos
 }
 
 // otherPositions returns the read's positions in all shards except one.
-func (r *partsReader) elsewhere(but *part) position.List {
+func (r *multiReader) otherPositions(but *shardReader) position.List {
 	r.others = r.others[:0]
 	for _, p := range r.parts {
 		if p != but {
@@ -357,7 +357,7 @@ func (r *partsReader) elsewhere(but *part) position.List {
 }
 
 // Close stops the reads.
-func (r *partsReader) Close() {
+func (r *multiReader) Close() {
 	r.stop()
 	r.tasks.Wait()
 	for _, p := range r.parts {

@@ -36,19 +36,19 @@ func (r *Router) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, e
 	if spec.Where == nil {
 		return s.Read(ctx, spec)
 	}
-	where := &awaited{Predicate: spec.Where}
+	where := &cancelablePredicate{Predicate: spec.Where}
 	spec.Where = where
 	reader, err := s.Read(ctx, spec)
 	if err != nil {
 		return nil, err
 	}
-	return &awaitedReader{reader, where}, nil
+	return &cancelableReader{reader, where}, nil
 }
 
 // scope returns the shards to read, and validates the starting point against them.
 func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint32, err error) {
 	if spec.Scope == event.ScopeAll {
-		return []uint32{spec.Shard}, oneShard(spec, spec.Shard, "the requested log")
+		return []uint32{spec.Shard}, checkSingleShard(spec, spec.Shard, "the requested log")
 	}
 	t, err := r.Existing(ctx, spec.Topic)
 	switch {
@@ -56,16 +56,16 @@ func (r *Router) scope(ctx context.Context, spec *event.ReadSpec) (shards []uint
 		return nil, err
 	case spec.Scope == event.ScopeStream:
 		shard := t.ShardOf(spec.Key)
-		return []uint32{shard}, oneShard(spec, shard, "stream "+t.Name+"/"+string(spec.Key))
+		return []uint32{shard}, checkSingleShard(spec, shard, "stream "+t.Name+"/"+string(spec.Key))
 	case len(t.Partitions) == 0:
-		return []uint32{t.Shard}, oneShard(spec, t.Shard, "topic "+t.Name)
+		return []uint32{t.Shard}, checkSingleShard(spec, t.Shard, "topic "+t.Name)
 	}
-	return t.Partitions, sameShards(spec, &t)
+	return t.Partitions, checkSameShards(spec, &t)
 }
 
 // checkSingleShard rejects a multi-shard position for a read of one shard. As an exception, a stream read may start at
 // a position from a read of its topic.
-func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
+func checkSingleShard(spec *event.ReadSpec, shard uint32, what string) error {
 	if spec.From.Kind != event.AtPosition || len(spec.From.Others) == 0 {
 		return nil
 	}
@@ -74,7 +74,7 @@ func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
 	if !ok || spec.Scope != event.ScopeStream {
 		return errs.New(errs.Invalid,
 			"position refers to %s, but %s is only in shard %d; use a position returned by the same kind of read",
-			plural(place), what, shard).With("field", "from")
+			formatShards(place), what, shard).With("field", "from")
 	}
 	spec.From.Position, spec.From.Others = p, nil
 	return nil
@@ -82,7 +82,7 @@ func oneShard(spec *event.ReadSpec, shard uint32, what string) error {
 
 // checkSameShards rejects a position that does not cover exactly the topic's shards. A missing shard would be read
 // twice or not at all.
-func sameShards(spec *event.ReadSpec, t *Topic) error {
+func checkSameShards(spec *event.ReadSpec, t *Topic) error {
 	if spec.From.Kind != event.AtPosition {
 		return nil
 	}
@@ -97,22 +97,22 @@ func sameShards(spec *event.ReadSpec, t *Topic) error {
 	}
 	return errs.New(errs.Invalid,
 		"position refers to %s, but topic %s is in shards %s; use a position returned by a read of this topic (an append's position is valid only for its stream)",
-		plural(place), t.Name, numbers(t.Partitions)).With("field", "from").With("topic", t.Name)
+		formatShards(place), t.Name, joinNumbers(t.Partitions)).With("field", "from").With("topic", t.Name)
 }
 
-func plural(place position.List) string {
+func formatShards(place position.List) string {
 	list := make([]uint32, len(place))
 	for i, p := range place {
 		list[i] = p.Shard
 	}
 	if len(list) == 1 {
-		return "shard " + numbers(list)
+		return "shard " + joinNumbers(list)
 	}
-	return "shards " + numbers(list)
+	return "shards " + joinNumbers(list)
 }
 
 // joinNumbers formats a list as "1, 2 and 3".
-func numbers(list []uint32) string {
+func joinNumbers(list []uint32) string {
 	all := ""
 	for i, n := range list {
 		switch {
@@ -128,13 +128,13 @@ func numbers(list []uint32) string {
 
 // cancelablePredicate stops a search once its caller has stopped waiting. A filter may examine very many events before
 // one matches.
-type awaited struct {
+type cancelablePredicate struct {
 	event.Predicate
 	ctx context.Context // of the current call to Next
 }
 
 // Match reports whether an event satisfies the predicate.
-func (a *awaited) Match(recorded []byte, v *eventwire.View) (bool, error) {
+func (a *cancelablePredicate) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	if err := a.ctx.Err(); err != nil {
 		return false, err
 	}
@@ -142,35 +142,35 @@ func (a *awaited) Match(recorded []byte, v *eventwire.View) (bool, error) {
 }
 
 // String returns the predicate's expression, for a read that is forwarded to another node.
-func (a *awaited) String() string { return textOf(a.Predicate) }
+func (a *cancelablePredicate) String() string { return textOf(a.Predicate) }
 
 // cancelableReader passes the context of each call to Next on to its predicate.
-type awaitedReader struct {
+type cancelableReader struct {
 	event.Reader
-	where *awaited
+	where *cancelablePredicate
 }
 
 // Next returns the next batch.
-func (r *awaitedReader) Next(ctx context.Context) (event.Batch, error) {
+func (r *cancelableReader) Next(ctx context.Context) (event.Batch, error) {
 	r.where.ctx = ctx
 	return r.Reader.Next(ctx)
 }
 
 // lockedPredicate serializes the use of one predicate by the goroutines of several shards.
-type shared struct {
+type lockedPredicate struct {
 	event.Predicate
 	mu sync.Mutex
 }
 
 // Match reports whether an event satisfies the predicate.
-func (s *shared) Match(recorded []byte, v *eventwire.View) (bool, error) {
+func (s *lockedPredicate) Match(recorded []byte, v *eventwire.View) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Predicate.Match(recorded, v)
 }
 
 // String returns the predicate's expression, for a read that is forwarded to another node.
-func (s *shared) String() string { return textOf(s.Predicate) }
+func (s *lockedPredicate) String() string { return textOf(s.Predicate) }
 
 // textOf returns a predicate's expression, or "" if it has none.
 func textOf(p event.Predicate) string {

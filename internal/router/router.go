@@ -76,7 +76,7 @@ type Router struct {
 	o      Options
 	shards sync.Map // shard number → *Shard; read on every append
 	closed atomic.Bool
-	leads  leads
+	leads  workerSupervisor
 }
 
 // New returns a Router.
@@ -90,7 +90,7 @@ func New(o Options) *Router {
 	if o.Panicked == nil {
 		o.Panicked = func() {}
 	}
-	return &Router{o: o, leads: leads{log: o.Logger, panicked: o.Panicked, terms: map[uint32]*term{}}}
+	return &Router{o: o, leads: workerSupervisor{log: o.Logger, panicked: o.Panicked, terms: map[uint32]*term{}}}
 }
 
 // Close fails the calls that wait for a leader, and stops any workers that Drain has not.

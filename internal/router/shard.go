@@ -13,10 +13,10 @@ import (
 const (
 	// queryTimeout limits a query to other nodes. attemptTimeout limits one attempt, since a node may stop while
 	// handling it.
-	askWithin = 10 * time.Second
-	askOnce   = 3 * time.Second
+	queryTimeout   = 10 * time.Second
+	attemptTimeout = 3 * time.Second
 	// queryRetryInterval is the pause between attempts.
-	askRest = 50 * time.Millisecond
+	queryRetryInterval = 50 * time.Millisecond
 )
 
 // Shard is the route to one shard. Appends go to its leader. Queries go to the local replica or, if none is running, to
@@ -32,7 +32,7 @@ func newShard(r *Router, number uint32) *Shard {
 	s := &Shard{r: r, number: number}
 	s.queue.retried.L = &s.queue.mu
 	if r.o.Transport != nil {
-		s.remote = r.o.Transport.RemoteShard(number, s.answers)
+		s.remote = r.o.Transport.RemoteShard(number, s.remoteTarget)
 	}
 	return s
 }
@@ -64,7 +64,7 @@ func (s *Shard) errNotHere() error {
 
 // remoteTarget returns the node to query when there is no local replica: the leader or, if that is unreachable, any
 // reachable replica.
-func (s *Shard) answers() (uint64, bool) {
+func (s *Shard) remoteTarget() (uint64, bool) {
 	leader, way := s.r.o.Cluster.Leader(s.number), s.r.o.Transport
 	if leader != 0 && way.Connected(leader) {
 		return leader, true
@@ -85,7 +85,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 	if s.remote == nil {
 		return nil, s.errNotHere()
 	}
-	to, ok := s.answers()
+	to, ok := s.remoteTarget()
 	if !ok {
 		return nil, errs.New(errs.NoLeader, "shard %d has no known leader; retry", s.number)
 	}
@@ -130,7 +130,7 @@ func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, bu
 
 // Load reads an entity.
 func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loaded, err error) {
-	err = s.ask(ctx, func(ctx context.Context, l event.Log) error {
+	err = s.query(ctx, func(ctx context.Context, l event.Log) error {
 		loaded, err = l.Load(ctx, spec)
 		return err
 	})
@@ -139,7 +139,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loa
 
 // Look looks up stream heads and command outcomes.
 func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
-	return s.ask(ctx, func(ctx context.Context, l event.Log) error { return l.Look(ctx, looks) })
+	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Look(ctx, looks) })
 }
 
 // Command returns the newest outcome of a command ID from the local replica. Without one, it finds nothing.
@@ -158,19 +158,19 @@ func (s *Shard) Status() *gestav1.ShardStatus { return s.r.o.Cluster.Status(s.nu
 
 // query runs a query once on the local replica, or retries it on other nodes until one answers, since leaders change
 // and nodes restart.
-func (s *Shard) ask(ctx context.Context, question func(context.Context, event.Log) error) error {
+func (s *Shard) query(ctx context.Context, fn func(context.Context, event.Log) error) error {
 	l, err := s.log()
 	if err != nil {
 		return err
 	}
 	if l != s.remote {
-		return question(ctx, l)
+		return fn(ctx, l)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for {
-		once, cancel := context.WithTimeout(ctx, askOnce)
-		err := question(once, l)
+		once, cancel := context.WithTimeout(ctx, attemptTimeout)
+		err := fn(once, l)
 		cancel()
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Unavailable {
 			return err
@@ -178,7 +178,7 @@ func (s *Shard) ask(ctx context.Context, question func(context.Context, event.Lo
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(askRest):
+		case <-time.After(queryRetryInterval):
 		}
 	}
 }

@@ -35,18 +35,18 @@ type queue struct {
 	scheduled bool // a timer will resend the parked calls
 	retries   int  // resends in progress; one may start before another has returned
 	retried   sync.Cond
-	asked     uint64 // the remote node that has our calls, or 0
+	target    uint64 // the remote node that has our calls, or 0
 	watching  bool   // a timer will recall them if the leader changes
 }
 
 // forwardedCall wraps a call on its way to the leader.
 type forwardedCall struct {
-	shard    *Shard
-	call     *event.Call
-	done     func(*event.Call)
-	user     any
-	sequence uint64
-	unsure   bool // an earlier attempt may have been written
+	shard        *Shard
+	call         *event.Call
+	done         func(*event.Call)
+	user         any
+	sequence     uint64
+	maybeWritten bool // an earlier attempt may have been written
 }
 
 // Submit sends calls to the leader in order.
@@ -67,7 +67,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 		f := &store[i]
 		q.sequence++
 		*f = forwardedCall{shard: s, call: c, done: c.Done, user: c.User, sequence: q.sequence}
-		c.Done, c.User = ended, f
+		c.Done, c.User = onCallDone, f
 	}
 	parks := len(q.parked) > 0
 	if parks {
@@ -113,19 +113,19 @@ func (s *Shard) send(calls []*event.Call) {
 			l.Submit(calls)
 			return
 		}
-		s.turnAway(calls, "shard %d has no known leader; nothing was written, retry")
+		s.failNoLeader(calls, "shard %d has no known leader; nothing was written, retry")
 		return
 	}
 	if s.remote == nil {
-		s.turnAway(calls,
+		s.failNoLeader(calls,
 			"shard %d is led by another node, but this node has no peer listener; nothing was written. Start it with --peer-listen")
 		return
 	}
-	s.asks(leader)
+	s.trackTarget(leader)
 	s.r.o.Transport.Submit(leader, s.number, calls)
 }
 
-func (s *Shard) turnAway(calls []*event.Call, why string) {
+func (s *Shard) failNoLeader(calls []*event.Call, why string) {
 	for _, c := range calls {
 		c.Err = errs.New(errs.NoLeader, why, s.number)
 		c.Done(c)
@@ -133,11 +133,11 @@ func (s *Shard) turnAway(calls []*event.Call, why string) {
 }
 
 // trackTarget records the node that has our calls, and starts to watch whether it is still the leader.
-func (s *Shard) asks(leader uint64) {
+func (s *Shard) trackTarget(leader uint64) {
 	q := &s.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.asked = leader; !q.watching {
+	if q.target = leader; !q.watching {
 		q.watching = true
 		time.AfterFunc(recallInterval, s.watch)
 	}
@@ -159,10 +159,10 @@ func (s *Shard) watch() {
 func (s *Shard) recall() {
 	leader, q := s.r.o.Cluster.Leader(s.number), &s.queue
 	q.mu.Lock()
-	asked := q.asked
+	asked := q.target
 	stale := leader != 0 && asked != 0 && leader != asked
 	if stale {
-		q.asked = 0
+		q.target = 0
 	}
 	q.mu.Unlock()
 	if stale {
@@ -171,16 +171,16 @@ func (s *Shard) recall() {
 }
 
 // onCallDone is the Done callback of every call that was sent.
-func ended(c *event.Call) {
+func onCallDone(c *event.Call) {
 	f := c.User.(*forwardedCall)
 	s, retry := f.shard, false
 	switch errs.CodeOf(c.Err) {
 	case errs.NoLeader:
 		retry = true
 	case errs.UnknownOutcome:
-		retry, f.unsure = true, true
+		retry, f.maybeWritten = true, true
 	}
-	retry = retry && !s.late(c) && !s.r.closed.Load()
+	retry = retry && !s.isExpired(c) && !s.r.closed.Load()
 	q := &s.queue
 	q.mu.Lock()
 	if q.sent--; retry {
@@ -191,11 +191,11 @@ func ended(c *event.Call) {
 	s.scheduleRetry()
 	q.mu.Unlock()
 	if !retry {
-		f.end()
+		f.complete()
 	}
 }
 
-func (s *Shard) late(c *event.Call) bool {
+func (s *Shard) isExpired(c *event.Call) bool {
 	return !c.Deadline.IsZero() && !s.r.o.Clock.Now().Before(c.Deadline)
 }
 
@@ -224,7 +224,7 @@ func (s *Shard) retry() {
 			f.call.Err = errs.New(errs.NoLeader,
 				"deadline exceeded before shard %d elected a leader; nothing was written, retry", s.number)
 		}
-		f.end()
+		f.complete()
 	}
 }
 
@@ -238,7 +238,7 @@ func (s *Shard) takeParked() (calls []*event.Call, late []*forwardedCall) {
 	q.parked, q.scheduled = nil, false
 	slices.SortFunc(parked, func(a, b *forwardedCall) int { return cmp.Compare(a.sequence, b.sequence) })
 	for _, f := range parked {
-		if s.late(f.call) {
+		if s.isExpired(f.call) {
 			q.bytes -= int64(f.call.Commit.Bytes)
 			late = append(late, f)
 			continue
@@ -254,12 +254,12 @@ func (s *Shard) takeParked() (calls []*event.Call, late []*forwardedCall) {
 // complete restores the call's original callback and invokes it. A caller that sent an append once does not see the
 // router's own retry as a duplicate. Commands are the exception: the log may have the command from long ago, with other
 // events than were decided now, and the caller must know that the new events were not written.
-func (f *forwardedCall) end() {
+func (f *forwardedCall) complete() {
 	c := f.call
-	if f.unsure && c.Err == nil && c.Commit.Request == nil {
+	if f.maybeWritten && c.Err == nil && c.Commit.Request == nil {
 		c.Outcome.Repeated = false
 	}
-	if f.unsure && c.Err != nil && !final(c.Err) {
+	if f.maybeWritten && c.Err != nil && !isFinal(c.Err) {
 		c.Err = errs.New(errs.UnknownOutcome,
 			"the leader of shard %d did not respond to an earlier attempt, which may still be committed; retry with the same IDs (%w)", f.shard.number, c.Err)
 	}
@@ -275,7 +275,7 @@ func (f *forwardedCall) end() {
 // that an earlier leader had already proposed is no concern, because a rejection is confirmed by a later quorum, and
 // entries of earlier terms that are not in the leader's log by then are lost. Any other rejection, such as a full
 // queue, a full disk or a revision that is not reached yet, applies only to the last attempt.
-func final(err error) bool {
+func isFinal(err error) bool {
 	e := errs.As(err)
 	return e.Code == errs.Invalid || e.Code == errs.Conflict && e.Details["lasting"] != ""
 }

@@ -30,8 +30,8 @@ func TestALaterRefusalIsNoFailure(t *testing.T) {
 			}
 			var got error
 			c := &event.Call{Err: refusal}
-			p := &forwardedCall{shard: &Shard{number: 1}, call: c, done: func(c *event.Call) { got = c.Err }, unsure: again}
-			p.end()
+			p := &forwardedCall{shard: &Shard{number: 1}, call: c, done: func(c *event.Call) { got = c.Err }, maybeWritten: again}
+			p.complete()
 			if errs.CodeOf(got) != want {
 				t.Errorf("%s, tried before: %v: got %v", code, again, got)
 			}
@@ -46,9 +46,9 @@ func TestARepeatedCommandIsToldAfterAnotherTry(t *testing.T) {
 		var got bool
 		commit := &event.Commit{CommandID: []byte("c1"), Request: command}
 		c := &event.Call{Commit: commit, Outcome: event.Outcome{Repeated: true}}
-		f := &forwardedCall{shard: &Shard{number: 1}, call: c, unsure: true}
+		f := &forwardedCall{shard: &Shard{number: 1}, call: c, maybeWritten: true}
 		f.done = func(c *event.Call) { got = c.Outcome.Repeated }
-		f.end()
+		f.complete()
 		if got != (command != nil) {
 			t.Errorf("a command %v: repeated is %v", command != nil, got)
 		}
@@ -83,7 +83,7 @@ func TestWhoAnswers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, ok := s.answers(); got != c.want || ok != (c.want != 0) {
+		if got, ok := s.remoteTarget(); got != c.want || ok != (c.want != 0) {
 			t.Errorf("%+v: got %d, %v", c, got, ok)
 		}
 	}

@@ -81,11 +81,11 @@ func (r *Router) errNoTopicOf(c *event.Commit) error {
 }
 
 // eachShard calls fn for each of a topic's shards in turn.
-func (r *Router) over(t *Topic, ask func(*Shard) error) error {
+func (r *Router) eachShard(t *Topic, fn func(*Shard) error) error {
 	for _, number := range t.Shards() {
 		s, err := r.Shard(number)
 		if err == nil {
-			err = ask(s)
+			err = fn(s)
 		}
 		if err != nil {
 			return err
@@ -97,7 +97,7 @@ func (r *Router) over(t *Topic, ask func(*Shard) error) error {
 // TopicEvents returns the number of events in a topic.
 func (r *Router) TopicEvents(t *Topic) (sum uint64, err error) {
 	name := []byte(t.Name)
-	err = r.over(t, func(s *Shard) error {
+	err = r.eachShard(t, func(s *Shard) error {
 		n, err := s.TopicEvents(name)
 		sum += n
 		return err
@@ -108,7 +108,7 @@ func (r *Router) TopicEvents(t *Topic) (sum uint64, err error) {
 // Counts divides the time range [from, to) into equal buckets and returns the number of a topic's events in each.
 func (r *Router) Counts(ctx context.Context, t *Topic, from, to time.Time, buckets int) ([]uint64, error) {
 	sums := make([]uint64, buckets)
-	err := r.over(t, func(s *Shard) error {
+	err := r.eachShard(t, func(s *Shard) error {
 		counts, err := s.Counts(ctx, []byte(t.Name), from, to, buckets)
 		for i, n := range counts {
 			sums[i] += n
@@ -120,7 +120,7 @@ func (r *Router) Counts(ctx context.Context, t *Topic, from, to time.Time, bucke
 
 // Settle waits until everything that was proposed to a topic's shards before the call is applied.
 func (r *Router) Settle(ctx context.Context, t *Topic) error {
-	return r.over(t, func(s *Shard) error {
+	return r.eachShard(t, func(s *Shard) error {
 		_, _, err := s.Head(ctx, []byte(t.Name), nil)
 		return err
 	})
@@ -133,7 +133,7 @@ func (r *Router) Streams(t *Topic, prefix, after []byte, hasAfter bool, limit in
 	all []event.StreamHead, more bool, err error,
 ) {
 	var cut []byte
-	err = r.over(t, func(s *Shard) error {
+	err = r.eachShard(t, func(s *Shard) error {
 		list, hasMore, err := s.Streams([]byte(t.Name), prefix, after, hasAfter, limit)
 		if err == nil && hasMore && len(list) > 0 {
 			if end := list[len(list)-1].Key; !more || bytes.Compare(end, cut) < 0 {
