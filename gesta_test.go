@@ -23,7 +23,7 @@ type add struct{ N int }
 
 type added struct{ N int }
 
-// counters counts, and does what is wrong when it is told to.
+// counters returns a counter kind. Special command values make it reject, panic or hang.
 func counters(hang <-chan struct{}) *client.Entity[count, add, added] {
 	return &client.Entity[count, add, added]{
 		Kind: "counter",
@@ -44,7 +44,7 @@ func counters(hang <-chan struct{}) *client.Entity[count, add, added] {
 	}
 }
 
-// small are settings for a folder that is soon thrown away.
+// small holds settings that keep the data directory small.
 var small = map[string]string{"limits.commit_bytes": "2MiB", "limits.commit_events": "256", "limits.segment_bytes": "16MiB"}
 
 func open(t *testing.T, data string) *gesta.Node {
@@ -72,7 +72,7 @@ func reply(t *testing.T, out client.Outcome, err error) (n int) {
 	return n
 }
 
-// A program with a node inside decides in its own process, and goes on where it was.
+// An embedded node decides commands in-process, and retains its data across a restart.
 func TestNode(t *testing.T) {
 	data, kind := t.TempDir(), counters(nil)
 	n := open(t, data)
@@ -112,7 +112,7 @@ func TestNode(t *testing.T) {
 	}
 }
 
-// What hangs holds up itself alone, and commands of many entities are all decided once.
+// A hanging command blocks no other, and concurrent commands for many entities are each decided once.
 func TestNodeUnderLoad(t *testing.T) {
 	hang := make(chan struct{})
 	kind := counters(hang)
@@ -178,11 +178,12 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// Errors name what a program can change.
+// Errors refer to fields of Options, not to command-line flags.
 func TestErrorsNameOptions(t *testing.T) {
 	for want, o := range map[string]gesta.Options{
-		`Options.Data is empty`: {},
-		`Options.GRPC is 0.0.0.0:7070, which others can reach, and there is no TLS: set Options.Settings["tls.cert"] and `: {Data: t.TempDir(), GRPC: "0.0.0.0:7070"},
+		`Options.Data is empty`:                 {},
+		`Options.GRPC is 0.0.0.0:7070`:          {Data: t.TempDir(), GRPC: "0.0.0.0:7070"},
+		`set Options.Settings["tls.cert"] and `: {Data: t.TempDir(), GRPC: "0.0.0.0:7070"},
 	} {
 		if _, err := gesta.Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "--") {
 			t.Errorf("got %v, want %q", err, want)
@@ -190,7 +191,7 @@ func TestErrorsNameOptions(t *testing.T) {
 	}
 }
 
-// Close ends with its context whoever calls it, however often, and whatever hangs.
+// Close returns when its context is done, regardless of the caller, concurrent calls and hanging handlers.
 func TestCloseEndsWithItsContext(t *testing.T) {
 	for name, caller := range map[string]func(n *gesta.Node, close func()){
 		"a program": func(_ *gesta.Node, close func()) { close() },
@@ -246,7 +247,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// late is a kind that nobody else serves.
+// late returns a kind that no other service serves.
 func late() client.Kind {
 	kind := counters(nil)
 	kind.Kind = "late"

@@ -117,11 +117,11 @@ func TestNextAddressIsTried(t *testing.T) {
 	}
 }
 
-// A node that answers nothing is left, if there is another: what it may have written is sent again with the same ids.
+// The client fails over from an unresponsive node, and resends the unanswered calls with the same IDs.
 func TestASilentNodeIsLeft(t *testing.T) {
-	frozen, well := newFake(t), newFake(t)
+	frozen, healthy := newFake(t), newFake(t)
 	frozen.script = func(int, *gestav1.AppendCall) action { return action{skip: true} }
-	c := newClient(t, Options{}, frozen, well)
+	c := newClient(t, Options{}, frozen, healthy)
 	began := time.Now()
 	res, err := c.Append(t.Context(), Append{Topic: "orders", Key: "1", Events: []Event{{ID: "a", Type: "T"}}})
 	if err != nil || res.Streams[0].LastRevision != 1 {
@@ -132,14 +132,14 @@ func TestASilentNodeIsLeft(t *testing.T) {
 	}
 	frozen.mu.Lock()
 	defer frozen.mu.Unlock()
-	well.mu.Lock()
-	defer well.mu.Unlock()
-	if !slices.Equal(frozen.seen, []string{"a"}) || !slices.Equal(well.seen, []string{"a"}) {
-		t.Errorf("sent %v and %v", frozen.seen, well.seen)
+	healthy.mu.Lock()
+	defer healthy.mu.Unlock()
+	if !slices.Equal(frozen.seen, []string{"a"}) || !slices.Equal(healthy.seen, []string{"a"}) {
+		t.Errorf("sent %v and %v", frozen.seen, healthy.seen)
 	}
 }
 
-// The only node that is left is waited for, however long it looks for a leader: it knows that nothing was written.
+// The client keeps waiting for the last reachable node, because only that node can confirm that nothing was written.
 func TestTheLastNodeIsNotLeft(t *testing.T) {
 	alone, dead := newFake(t), newFake(t)
 	dead.server.Stop()
@@ -196,7 +196,7 @@ func TestGivingUp(t *testing.T) {
 			} else {
 				_, err = c.Append(ctx, a)
 			}
-			// On a busy machine the last try may be under way when the time is over.
+			// On a busy machine, the last attempt may still be in flight at the deadline.
 			if code := CodeOf(err); code != tc.code && code != CodeUnknownOutcome || !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s, %s: %v", tc.name, how, err)
 			}
@@ -236,7 +236,7 @@ func TestCancelledWhileUnderway(t *testing.T) {
 	if CodeOf(err) != CodeUnknownOutcome || !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	// The session goes on, and the slot is not confused with the next call's.
+	// The session survives, and the abandoned slot is not confused with the next call's.
 	if res, err := c.Append(t.Context(), Append{Topic: "t", Events: one("b")}); err != nil || res.Streams[0].FirstRevision != 2 {
 		t.Errorf("%+v %v", res, err)
 	}

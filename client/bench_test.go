@@ -16,7 +16,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// echo is the fastest server there can be: it acknowledges every frame at once, without a log.
+// echo is a minimal server that acknowledges every frame immediately, without a log.
 type echo struct{ events []byte }
 
 func newEcho(b testing.TB) (*echo, string) {

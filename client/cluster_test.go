@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// leader asks through c who leads shard 1, once all nodes are ready.
-func (c *trio) leader(cl *Client) (name string) {
+// leader waits until all nodes are ready, and returns the leader of shard 1 as reported through cl.
+func (c *testCluster) leader(cl *Client) (name string) {
 	c.t.Helper()
 	testkit.Eventually(c.t, "three nodes that are ready, and a leader", func() bool {
 		s, err := cl.Cluster(c.t.Context())
@@ -37,13 +37,13 @@ func (c *trio) leader(cl *Client) (name string) {
 	return name
 }
 
-// writers append numbered events, each to a stream of its own, until they are told to stop.
+// writers append numbered events until they are stopped, each to its own stream.
 type writers struct {
 	stop   atomic.Bool
 	run    sync.WaitGroup
 	mu     sync.Mutex
-	acked  map[string][]string // by stream, in the order of their calls
-	open   map[string]bool     // ids whose outcome is open
+	acked  map[string][]string // by stream, in call order
+	open   map[string]bool     // IDs with an unknown outcome
 	failed []error
 }
 
@@ -76,7 +76,8 @@ func (w *writers) one(c *Client, key, id string, timeout time.Duration) {
 	}
 }
 
-// verify reads every stream: what was acknowledged is there once and in order, and nothing else than what may be.
+// verify checks that every acknowledged event is stored once and in order, and that any other stored event had an
+// unknown outcome.
 func (w *writers) verify(t *testing.T, c *Client) (events int) {
 	t.Helper()
 	for key, acked := range w.acked {
@@ -110,7 +111,7 @@ func (w *writers) verify(t *testing.T, c *Client) (events int) {
 	return events
 }
 
-// count tells how many appends were acknowledged.
+// count returns the number of acknowledged appends.
 func (w *writers) count() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,15 +121,15 @@ func (w *writers) count() (n int) {
 	return n
 }
 
-// One address is enough: the client learns the others and appends at the leader.
+// Given one address, the client discovers the other nodes and sends appends to the leader.
 func TestTheClientLearnsTheLeader(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		cl := newClient(t, Options{Addrs: []string{c.nodes[name].addr}, Timeout: longEnough})
 		leader := ""
 		testkit.Eventually(t, "appends go to the leader", func() bool {
-			leader = c.leader(cl) // it may move while the cluster settles
+			leader = c.leader(cl) // leadership may move while the cluster settles
 			_, err := cl.Append(t.Context(), Append{Topic: "orders", Key: name, Events: []Event{{Type: "T"}}})
 			return err == nil && cl.nodes.count() == 3 && cl.nodes.writeTarget(nil).addr == c.nodes[leader].addr
 		})
@@ -143,10 +144,10 @@ func TestTheClientLearnsTheLeader(t *testing.T) {
 	}
 }
 
-// Node after node is stopped well and started again, and no call of the client fails.
+// No call fails during a graceful rolling restart.
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	var w writers
@@ -168,10 +169,10 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Logf("%d events", w.verify(t, cl))
 }
 
-// The leader is gone at once: calls end within their deadline, and as they say.
+// When the leader crashes, calls finish within their deadline and report accurate outcomes.
 func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	was := c.leader(cl)
 	var w writers
@@ -186,16 +187,16 @@ func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
 	t.Logf("%d events, %d calls failed: %v", w.verify(t, cl), len(w.failed), w.failed)
 }
 
-// A client that knows one node removes it through itself, and goes on with the others.
+// A client that knows only one node can remove that node and continue with the others.
 func TestTheClientGoesOnWithoutTheNodeThatItRemoved(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	if err := cl.RemoveNode(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	c.kill("n1") // it may have stopped by itself
+	c.kill("n1") // it may already have stopped
 	if s, err := cl.Cluster(t.Context()); err != nil || s.NodeID == "n1" {
 		t.Errorf("%+v %v", s, err)
 	}

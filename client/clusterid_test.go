@@ -8,11 +8,11 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// One of three nodes is made a cluster of its own beside the others. A client that worked with the three stays with the two, also when it
-// tries the one; when they are gone, one call says so, and it goes on with the one.
+// A forced recovery splits one of three nodes into its own cluster. The client stays with the other two, even after
+// trying the recovered node. Once they are gone, one call reports the switch and the client uses the recovered node.
 func TestAClientDoesNotMixClusters(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr, c.nodes["n1"].addr, c.nodes["n2"].addr}, Timeout: longEnough})
 	c.leader(cl)
 	put := func() error {
@@ -30,7 +30,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		for _, name := range []string{"n1", "n2"} { // as if these had failed
+		for _, name := range []string{"n1", "n2"} { // simulate failures of these nodes
 			cl.nodes.mu.Lock()
 			n := cl.nodes.find(c.nodes[name].addr)
 			cl.nodes.mu.Unlock()
@@ -49,7 +49,8 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 
 	c.kill("n1")
 	c.kill("n2")
-	for end := time.Now().Add(clusterSwitchTimeout + time.Second); time.Now().Before(end); { // refusals of which no call learns change nothing
+	// rejections that no caller sees must not cause a switch
+	for end := time.Now().Add(clusterSwitchTimeout + time.Second); time.Now().Before(end); {
 		s, err := cl.appends.defaultLane.open()
 		if err != nil {
 			continue
@@ -61,7 +62,7 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	if err := put(); CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "from now on") {
+	if err := put(); CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "has switched") {
 		t.Fatalf("the client's cluster is gone: %v", err)
 	}
 	t.Logf("after %v", time.Since(began))

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// proxying is a proxy that lets in who knows the password.
-func proxying(t *testing.T) *url.URL {
+// startProxy starts an HTTP CONNECT proxy that requires a password.
+func startProxy(t *testing.T) *url.URL {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := proxyAuth(r); r.Method != http.MethodConnect || user != "ann" || password != "secret" {
@@ -56,7 +56,7 @@ func proxyAuth(r *http.Request) (user, password string, ok bool) {
 func TestProxy(t *testing.T) {
 	echo := httptest.NewServer(http.NotFoundHandler())
 	defer echo.Close()
-	proxy := proxying(t)
+	proxy := startProxy(t)
 	proxy.User = url.UserPassword("ann", "secret")
 	conn, err := dialVia(t.Context(), proxy, echo.Listener.Addr().String())
 	if err != nil {
@@ -72,22 +72,22 @@ func TestProxy(t *testing.T) {
 }
 
 func TestAProxyInTheWayIsNamed(t *testing.T) {
-	stranger := proxying(t)
-	nobody := &url.URL{Scheme: "http", Host: echoless(t)}
-	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": nobody} {
+	stranger := startProxy(t)
+	unreachable := &url.URL{Scheme: "http", Host: unusedAddr(t)}
+	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": unreachable} {
 		_, err := dialVia(t.Context(), proxy, "db.example.org:7070")
 		said := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
 		if !strings.Contains(said, "through proxy "+proxy.Host) || !strings.Contains(said, want) || !strings.Contains(said, "NO_PROXY") {
 			t.Error(said)
 		}
-		if proxy == nobody && !errors.Is(err, syscall.ECONNREFUSED) {
+		if proxy == unreachable && !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("%v has lost its cause", err)
 		}
 	}
 }
 
-// echoless is an address where nobody listens.
-func echoless(t *testing.T) string {
+// unusedAddr returns an address with no listener.
+func unusedAddr(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -97,7 +97,7 @@ func echoless(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestDialOfTheProgram has a program connect by itself: it is asked for the address as it was given.
+// A custom dialer receives the address exactly as it was configured.
 func TestDialOfTheProgram(t *testing.T) {
 	asked := make(chan string, 64)
 	c, err := New(Options{Addrs: []string{"far.invalid:7070"}, Dial: func(_ context.Context, addr string) (net.Conn, error) {

@@ -7,8 +7,7 @@ type several struct {
 	End bool
 }
 
-// TestEveryState has decisions bring the state after each event, where the log is to keep every one; and where one
-// is too large for that, no more.
+// With every_state, decisions include the state after each event until the size budget is exhausted.
 func TestEveryState(t *testing.T) { inBothWays(t, everyState) }
 
 func everyState(t *testing.T, play player) {

@@ -44,7 +44,8 @@ func Example() {
 	}
 }
 
-// Optimistic concurrency: read, decide, append at the revision that was read; when somebody else was faster, do it again.
+// This example uses optimistic concurrency control: it appends at the revision that it read, and retries after a
+// conflict.
 func ExampleClient_Append_conflict() {
 	ctx := context.Background()
 	c := open()
@@ -69,7 +70,7 @@ func ExampleClient_Append_conflict() {
 	}
 }
 
-// Two streams change together, or not at all.
+// This example updates two streams atomically.
 func ExampleClient_Commit() {
 	c := open()
 	defer c.Close()
@@ -83,7 +84,7 @@ func ExampleClient_Commit() {
 	fmt.Println(res.Streams[0].LastRevision, res.Streams[1].LastRevision, res.Repeated)
 }
 
-// Many commits are under way at once, and keep their order per stream.
+// This example pipelines many commits, which keep their order within each stream.
 func ExampleClient_Start() {
 	ctx := context.Background()
 	c := open()
@@ -101,13 +102,14 @@ func ExampleClient_Start() {
 	}
 }
 
-// A projection follows a topic and keeps its position beside what it makes of the events, so that it can go on after a restart.
+// This example follows a topic. A projection stores the position with its results, so that it can resume after a
+// restart.
 func ExampleClient_Read_follow() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	c := open()
 	defer c.Close()
-	from := "start" // or "pos:" + what was kept
+	from := "start" // or "pos:" + the stored position
 	r := c.Read(ctx, client.TopicScope("orders"), client.ReadOptions{
 		From: from, Follow: true, OnLive: func() { fmt.Println("caught up") },
 	})
@@ -120,11 +122,11 @@ func ExampleClient_Read_follow() {
 		if err != nil {
 			log.Fatal(err)
 		}
-		fmt.Println(e.Key, e.Type, "then keep", r.Position())
+		fmt.Println(e.Key, e.Type, "resume from", r.Position())
 	}
 }
 
-// A read model in PostgreSQL. Its position is in a table that was made with
+// This example maintains a read model in PostgreSQL. Its position is in a table created with
 //
 //	create table progress (name text primary key, position text not null);
 //	insert into progress values ('orders', '');
@@ -157,7 +159,7 @@ func ExampleClient_Project() {
 	}
 }
 
-// The newest ten events of a stream.
+// This example reads the ten newest events of a stream.
 func ExampleClient_Read_backwards() {
 	c := open()
 	defer c.Close()
@@ -170,7 +172,7 @@ func ExampleClient_Read_backwards() {
 	}
 }
 
-// What to do about a failure is in its code.
+// This example handles an error according to its code.
 func ExampleError() {
 	c := open()
 	defer c.Close()
@@ -178,8 +180,8 @@ func ExampleError() {
 	var e *client.Error
 	switch {
 	case errors.As(err, &e) && e.Code == client.CodeConflict:
-		fmt.Println("somebody was faster: the stream is at revision", e.Details["actual_revision"])
+		fmt.Println("conflict: the stream is at revision", e.Details["actual_revision"])
 	case errors.As(err, &e) && e.Code == client.CodeUnknownOutcome:
-		fmt.Println("perhaps written: append again with the same ids")
+		fmt.Println("outcome unknown: retry with the same IDs")
 	}
 }

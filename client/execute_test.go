@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// What is written by hand is what the generated code would write.
+// The hand-written encoding matches the generated code.
 func TestCommandsAreProtobuf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := Command{
@@ -45,13 +45,13 @@ func TestCommandsAreProtobuf(t *testing.T) {
 	})
 }
 
-// cashier answers every call at once.
-type cashier struct {
+// fakeEntities is an Entities server that answers every call immediately.
+type fakeEntities struct {
 	gestav1.UnimplementedEntitiesServer
 	last *gestav1.ExecuteRequest
 }
 
-func (c *cashier) ExecuteStream(s grpc.BidiStreamingServer[gestav1.ExecuteStreamRequest, gestav1.ExecuteStreamResponse]) error {
+func (c *fakeEntities) ExecuteStream(s grpc.BidiStreamingServer[gestav1.ExecuteStreamRequest, gestav1.ExecuteStreamResponse]) error {
 	for {
 		in, err := s.Recv()
 		if err != nil {
@@ -67,7 +67,7 @@ func (c *cashier) ExecuteStream(s grpc.BidiStreamingServer[gestav1.ExecuteStream
 	}
 }
 
-func (c *cashier) reply(call *gestav1.ExecuteCall) *gestav1.ExecuteReply {
+func (c *fakeEntities) reply(call *gestav1.ExecuteCall) *gestav1.ExecuteReply {
 	r := call.GetRequest()
 	c.last = r
 	if r.GetCommand() == "Refuse" {
@@ -81,22 +81,22 @@ func (c *cashier) reply(call *gestav1.ExecuteCall) *gestav1.ExecuteReply {
 	}}}
 }
 
-func (c *cashier) State(_ context.Context, r *gestav1.StateRequest) (*gestav1.StateResponse, error) {
+func (c *fakeEntities) State(_ context.Context, r *gestav1.StateRequest) (*gestav1.StateResponse, error) {
 	return &gestav1.StateResponse{Revision: 7, Position: "p", State: &gestav1.EntityState{Type: "counter", Data: []byte(`{"N":8}`), Revision: r.GetRevision()}}, nil
 }
 
-func (c *cashier) Delete(_ context.Context, r *gestav1.DeleteRequest) (*gestav1.DeleteResponse, error) {
+func (c *fakeEntities) Delete(_ context.Context, r *gestav1.DeleteRequest) (*gestav1.DeleteResponse, error) {
 	return &gestav1.DeleteResponse{Revision: r.GetExpectedRevision() + 1, Position: "p", Repeated: r.GetId() == ""}, nil
 }
 
-func newCashier(t testing.TB) (*cashier, *Client) {
-	s := &cashier{}
+func newFakeEntities(t testing.TB) (*fakeEntities, *Client) {
+	s := &fakeEntities{}
 	f := newFakeWith(t, func(g *grpc.Server) { gestav1.RegisterEntitiesServer(g, s) })
 	return s, newClient(t, Options{}, f)
 }
 
 func TestExecute(t *testing.T) {
-	s, c := newCashier(t)
+	s, c := newFakeEntities(t)
 	kind := counting(nil)
 	out, err := kind.Send(t.Context(), c, "k", add{5}, "id-1")
 	if err != nil {
@@ -136,7 +136,7 @@ func TestExecute(t *testing.T) {
 	}
 }
 
-// BenchmarkWorker does hot tasks of one command in frames of 64, as Attach does, without the connection.
+// BenchmarkWorker executes hot single-command tasks in frames of 64, as an attachment does, without a connection.
 func BenchmarkWorker(b *testing.B) {
 	kind := counting(nil)
 	w, err := newWorker([]Kind{kind}, 1<<30)

@@ -20,52 +20,52 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fake is a server that keeps a log in memory and judges it as the real one does, but does what a script says beside.
+// fake is a server with an in-memory log. It validates appends like the real server, and a script can inject faults.
 type fake struct {
 	gestav1.UnimplementedLogServer
 	gestav1.UnimplementedTopicsServer
 	gestav1.UnimplementedNodeServer
 	addr   string
 	server *grpc.Server
-	extra  func(*grpc.Server) // registers more services
+	extra  func(*grpc.Server) // registers additional services
 
 	mu       sync.Mutex
 	log      []*gestav1.RecordedEvent
 	heads    map[string]uint64
-	ids      map[string]uint64 // stream and id → offset
-	seen     []string          // ids of the first events of the calls, in the order in which they arrived
+	ids      map[string]uint64 // stream and ID → offset
+	seen     []string          // first event ID of each call, in order of arrival
 	timeouts []*durationpb.Duration
 	opened   int
 	meta     metadata.MD
-	// script is asked about each call before it is judged; nil: it proceeds.
+	// script, if set, chooses the action for each call before it is processed.
 	script func(n int, call *gestav1.AppendCall) action
-	// frames is how many events a Read puts into a frame; breakAfter how many it sends before it breaks, once for each entry.
+	// frames is the number of events per Read frame. Each entry of breakAfter breaks one Read after that many events.
 	frames     int
 	breakAfter []int
 	reads      []*gestav1.ReadRequest
 	refuseRead []error
-	refused    func(left int) // hears of each of these errors; nil: nobody
+	refused    func(left int) // optional; called for each error from refuseRead
 	more       chan struct{}  // closed and replaced when the log grows
 	topics     []string
 	before     *gestav1.AppendReply
 	after      *gestav1.AppendReply
 }
 
-// action is what happens to a call.
+// action is a fault to inject into a call.
 type action struct {
-	refuse string // with this code, without judging
-	unsure bool   // judged, and answered with unknown_outcome
-	skip   bool   // neither judged nor answered
-	silent bool   // judged, not answered
-	hang   bool   // the stream breaks: after judging, unless skip
-	last   bool   // answered after the others of its frame
-	before bool   // answered just before the next call of the stream
-	after  bool   // answered just after it
+	refuse string // reject with this code, without processing
+	unsure bool   // process, but answer with unknown_outcome
+	skip   bool   // neither process nor answer
+	silent bool   // process, but do not answer
+	hang   bool   // break the stream, after processing unless skip is set
+	last   bool   // answer after the other calls of the frame
+	before bool   // answer just before the stream's next call
+	after  bool   // answer just after the stream's next call
 }
 
 func newFake(t testing.TB) *fake { return newFakeWith(t, nil) }
 
-// newFakeWith is newFake with more services.
+// newFakeWith is like newFake, with additional services.
 func newFakeWith(t testing.TB, extra func(*grpc.Server)) *fake {
 	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, more: make(chan struct{}), extra: extra}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -85,15 +85,15 @@ func (f *fake) serve(t testing.TB, l net.Listener, opts ...grpc.ServerOption) {
 	if f.extra != nil {
 		f.extra(f.server)
 	}
-	served, server := make(chan struct{}), f.server // another may take its place
+	served, server := make(chan struct{}), f.server // f.server may be replaced later
 	go func() {
 		defer close(served)
-		_ = server.Serve(l) // ends with Stop
+		_ = server.Serve(l) // returns on Stop
 	}()
 	t.Cleanup(func() { server.Stop(); <-served })
 }
 
-// client returns one that talks to the fakes.
+// newClient returns a client for the given fakes.
 func newClient(t testing.TB, o Options, fakes ...*fake) *Client {
 	for _, f := range fakes {
 		o.Addrs = append(o.Addrs, f.addr)
@@ -122,7 +122,7 @@ func (f *fake) AppendStream(s grpc.BidiStreamingServer[gestav1.AppendStreamReque
 	for {
 		in, err := s.Recv()
 		if err != nil {
-			return nil // the client has gone
+			return nil // the client disconnected
 		}
 		out, broken := f.frame(in)
 		if len(out.GetReplies()) > 0 {
@@ -154,7 +154,7 @@ func (f *fake) frame(in *gestav1.AppendStreamRequest) (*gestav1.AppendStreamResp
 		case a.refuse != "":
 			reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: a.refuse, Message: "so says the script"}}
 		default:
-			f.judge(call.GetRequest(), reply)
+			f.process(call.GetRequest(), reply)
 		}
 		if a.unsure {
 			reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: "unknown_outcome", Message: "who knows"}}
@@ -196,8 +196,8 @@ func firstID(call *gestav1.AppendCall) string {
 
 func nameOf(s *gestav1.StreamAppend) string { return s.GetTopic() + "/" + s.GetKey() }
 
-// judge is the real thing in small: repeated ids first, then the expectations, then the log.
-func (f *fake) judge(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
+// process imitates the real server: it checks for duplicate IDs, then checks expectations, then appends.
+func (f *fake) process(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
 	refuse := func(code string, details map[string]string) {
 		reply.Outcome = &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: code, Message: "the log says no", Details: details}}
 	}
@@ -220,7 +220,7 @@ func (f *fake) judge(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
 		return
 	}
 	for _, s := range r.GetStreams() {
-		if !responded(s.GetExpectation(), f.heads[nameOf(s)]) {
+		if !satisfies(s.GetExpectation(), f.heads[nameOf(s)]) {
 			refuse("conflict", map[string]string{"actual_revision": "9"})
 			return
 		}
@@ -232,7 +232,7 @@ func (f *fake) judge(r *gestav1.AppendRequest, reply *gestav1.AppendReply) {
 	reply.Outcome = &gestav1.AppendReply_Response{Response: res}
 }
 
-func responded(x *gestav1.Expectation, head uint64) bool {
+func satisfies(x *gestav1.Expectation, head uint64) bool {
 	switch rule := x.GetRule().(type) {
 	case *gestav1.Expectation_Revision:
 		return head == rule.Revision
@@ -258,7 +258,7 @@ func (f *fake) write(s *gestav1.StreamAppend) *gestav1.StreamOutcome {
 	return o
 }
 
-// stream returns the ids of a stream's events in order.
+// stream returns the IDs of a stream's events in order.
 func (f *fake) stream(name string) (ids []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -270,7 +270,7 @@ func (f *fake) stream(name string) (ids []string) {
 	return ids
 }
 
-// arrivals returns the first ids of the calls that arrived.
+// arrivals returns the first event ID of each call received.
 func (f *fake) arrivals() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -286,13 +286,13 @@ func (f *fake) fill(topic, key string, n int) {
 	}
 }
 
-// revive lets a stopped server listen again at its address.
+// revive restarts a stopped server at its previous address.
 func revive(t *testing.T, f *fake) {
 	t.Helper()
 	f.serve(t, relisten(t, f))
 }
 
-// relisten listens at the address of a stopped server.
+// relisten listens on the address of a stopped server.
 func relisten(t testing.TB, f *fake) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", f.addr)

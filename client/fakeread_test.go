@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// refusal is the next of the errors that a test wants; nil when there are none left. f.mu is held.
-func (f *fake) refusal() error {
+// nextError returns the next scripted error, or nil if there is none. f.mu must be held.
+func (f *fake) nextError() error {
 	if len(f.refuseRead) == 0 {
 		return nil
 	}
@@ -26,11 +26,11 @@ func (f *fake) refusal() error {
 	return err
 }
 
-// Read serves offsets only: from is start, end or a position.
+// Read supports only the starting points start, end and a position.
 func (f *fake) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gestav1.ReadResponse]) error {
 	f.mu.Lock()
 	f.reads = append(f.reads, r)
-	if err := f.refusal(); err != nil {
+	if err := f.nextError(); err != nil {
 		f.mu.Unlock()
 		return err
 	}
@@ -55,7 +55,7 @@ func (f *fake) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gestav1
 			next += step(r)
 		}
 		f.mu.Unlock()
-		out.Position = position.Position{Shard: 1, History: 7, Offset: place(r, next)}.String()
+		out.Position = position.Position{Shard: 1, History: 7, Offset: positionOffset(r, next)}.String()
 		sent += len(out.GetEvents())
 		switch {
 		case len(out.GetEvents()) > 0:
@@ -97,8 +97,8 @@ func step(r *gestav1.ReadRequest) uint64 {
 	return 1
 }
 
-// place is the position that continues with the event at next.
-func place(r *gestav1.ReadRequest, next uint64) uint64 {
+// positionOffset returns the offset of the position from which a read resumes at next.
+func positionOffset(r *gestav1.ReadRequest, next uint64) uint64 {
 	if r.GetBackwards() {
 		return next
 	}
@@ -133,7 +133,7 @@ func (f *fake) startOf(r *gestav1.ReadRequest) (uint64, error) {
 func (f *fake) Head(_ context.Context, r *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.refusal(); err != nil {
+	if err := f.nextError(); err != nil {
 		return nil, err
 	}
 	return &gestav1.HeadResponse{Revision: f.heads[r.GetStream().GetTopic()+"/"+r.GetStream().GetKey()], Position: "p"}, nil

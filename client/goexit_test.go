@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A handler that ends its goroutine has failed, as one that panics has: the commands beside it are decided.
+// runtime.Goexit in a handler fails only its own command, as a panic does.
 func TestServeContainsExits(t *testing.T) { inBothWays(t, containsExits) }
 
 func containsExits(t *testing.T, play player) {

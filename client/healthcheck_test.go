@@ -14,24 +14,24 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// relay stands before a server and can be frozen: its connections stay, and nothing goes through them any more, as those of a process
-// that was stopped.
+// relay is a TCP proxy that can be frozen. Its connections then stay open but carry no data, like those of a suspended
+// process.
 type relay struct {
 	listener net.Listener
 	to       string
 	mu       sync.Mutex
-	frozen   chan struct{} // of the connections that are accepted now
+	frozen   chan struct{} // freezes the connections that are accepted from now on
 	gone     sync.WaitGroup
 }
 
-// freeze silences the connections there are, and those that come.
+// freeze silences all current and future connections.
 func (r *relay) freeze() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.frozen)
 }
 
-// forget silences the connections there are, as a firewall does that has forgotten them. New ones work.
+// forget silences the current connections, like a firewall that has dropped them. New connections work.
 func (r *relay) forget() {
 	r.freeze()
 	r.mu.Lock()
@@ -93,7 +93,7 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 	ways.Wait()
 }
 
-// within is much longer than a frozen node may be taken for a quiet one, for a machine that has other work.
+// within is a generous limit for detecting a frozen node on a busy machine.
 const within = 8 * time.Second
 
 func TestAFollowingReaderLeavesAFrozenNode(t *testing.T) {
@@ -146,7 +146,7 @@ func TestAnIdleReaderStaysAtANodeThatAnswers(t *testing.T) {
 		t.Error("the reader began anew")
 	case err := <-ended:
 		t.Error(err)
-	case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two looks
+	case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two health checks
 	}
 	_ = c.Close()
 	<-ended
@@ -194,7 +194,7 @@ func TestWhatChangesSomethingIsNotAskedTwice(t *testing.T) {
 	}
 }
 
-// put appends events as another client does.
+// put appends events through a separate client.
 func (f *fake) put(t *testing.T, ids ...string) {
 	t.Helper()
 	c := newClient(t, Options{}, f)
@@ -205,14 +205,14 @@ func (f *fake) put(t *testing.T, ids ...string) {
 	}
 }
 
-// attaches accepts every handler, and tells how often one came.
-type attaches struct {
+// fakeRuntime accepts every handler and reports each attachment.
+type fakeRuntime struct {
 	gestav1.UnimplementedRuntimeServer
 	came chan string
 	name string
 }
 
-func (a *attaches) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
+func (a *fakeRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, gestav1.ServerFrame]) error {
 	if _, err := s.Recv(); err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ func TestAHandlerLeavesAFrozenNode(t *testing.T) {
 	t.Parallel()
 	came := make(chan string, 8)
 	serve := func(name string) func(*grpc.Server) {
-		return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &attaches{came: came, name: name}) }
+		return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &fakeRuntime{came: came, name: name}) }
 	}
 	first, second := newFakeWith(t, serve("first")), newFakeWith(t, serve("second"))
 	r := newRelay(t, first)
@@ -257,8 +257,8 @@ func TestAHandlerLeavesAFrozenNode(t *testing.T) {
 	}
 }
 
-// TestWhatWaitsForAMoveIsSentWhenTheOldSessionBreaks: calls are queued until all is answered at the node that is to be left, and that
-// node may never answer.
+// Calls are queued during a migration until the old node has answered everything. They must be sent even if that node's
+// session breaks instead.
 func TestWhatWaitsForAMoveIsSentWhenTheOldSessionBreaks(t *testing.T) {
 	first, second := newFake(t), newFake(t)
 	arrived := make(chan struct{})

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// leads tells by what c learned which node's lane a stream's appends take; empty: that of all.
-func (c *Client) leads(topic, key string) string {
+// routeOf returns the address of the node to which c routes a stream's appends, or "" for the default lane.
+func (c *Client) routeOf(topic, key string) string {
 	n := c.appends.pick([]Append{{Topic: topic, Key: key}}).preferred.Load()
 	if n == nil {
 		return ""
@@ -18,8 +18,9 @@ func (c *Client) leads(topic, key string) string {
 	return n.addr
 }
 
-// spreadTopic makes a topic of three partitions, each led by another node, and tells who leads the shard of a key.
-func (c *trio) spreadTopic(cl *Client, name string) (leaderOf func(key string) string) {
+// spreadTopic creates a topic with three partitions, each led by a different node. It returns a function that finds the
+// leader for a key.
+func (c *testCluster) spreadTopic(cl *Client, name string) (leaderOf func(key string) string) {
 	t := c.t
 	t.Helper()
 	c.leader(cl)
@@ -51,7 +52,7 @@ func (c *trio) spreadTopic(cl *Client, name string) (leaderOf func(key string) s
 		for _, s := range shards {
 			if node := fmt.Sprint("n", s.Shard); s.Leader != node {
 				all = false
-				_ = cl.TransferShard(t.Context(), s.Shard, node) // until it is heard
+				_ = cl.TransferShard(t.Context(), s.Shard, node) // retried until it takes effect
 			}
 		}
 		return all
@@ -59,11 +60,11 @@ func (c *trio) spreadTopic(cl *Client, name string) (leaderOf func(key string) s
 	return leaderOf
 }
 
-// The appends of a topic of several partitions go straight to each one's leader, and follow it; what was started on a stream keeps its
-// order meanwhile.
+// Appends to a partitioned topic go directly to each partition's leader and follow leader changes, while started
+// appends keep their order.
 func TestEachPartitionHasItsLeader(t *testing.T) {
 	t.Parallel()
-	c := startTrio(t)
+	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
 	leaderOf := c.spreadTopic(cl, "orders")
 	var keys []string
@@ -85,12 +86,12 @@ func TestEachPartitionHasItsLeader(t *testing.T) {
 		t.Helper()
 		testkit.Eventually(t, "each partition's appends go to its leader", func() bool {
 			start()
-			for _, p := range started[len(started)-len(keys)/2:] { // so that most are under way
+			for _, p := range started[len(started)-len(keys)/2:] { // leave the others in flight
 				if _, err := p.Wait(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 			}
-			return !slices.ContainsFunc(keys, func(key string) bool { return cl.leads("orders", key) != leaderOf(key) })
+			return !slices.ContainsFunc(keys, func(key string) bool { return cl.routeOf("orders", key) != leaderOf(key) })
 		})
 	}
 	straight()

@@ -17,10 +17,10 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// player has a service play a script, and gives what it logged.
+// player runs a script against a service and returns the service's log.
 type player func(t *testing.T, s Service, script string) string
 
-// inBothWays tests a handler that is attached by a stream, and one that is called in the process: the scripts are the same.
+// inBothWays runs the same test with a handler attached over gRPC and with one attached in-process.
 func inBothWays(t *testing.T, test func(t *testing.T, play player)) {
 	t.Run("stream", func(t *testing.T) {
 		test(t, func(t *testing.T, s Service, script string) string {
@@ -36,7 +36,7 @@ func inBothWays(t *testing.T, test func(t *testing.T, play player)) {
 	})
 }
 
-// wireLinks attaches to a server as if it was in this process: what is handed over as Go values is put on the wire behind it.
+// wireLinks returns an in-process Attach that relays its Go values to the gRPC server at addr.
 func wireLinks(addr string) Attach {
 	return func(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 		conn, err := grpc.NewClient(passthrough+addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -61,7 +61,7 @@ func wireLinks(addr string) Attach {
 }
 
 type wireLink struct {
-	sending sync.Mutex // Detach may come at any time
+	sending sync.Mutex // Detach may be called at any time
 	ended   bool
 	stream  grpc.BidiStreamingClient[gestav1.HandlerFrame, gestav1.ServerFrame]
 }
@@ -79,7 +79,7 @@ func (l *wireLink) Receive(f *handling.Frame) error {
 	if err != nil {
 		return err
 	}
-	var parsed frame // fresh: what is handed over lasts
+	var parsed frame // a new frame, because the receiver retains its contents
 	if err := parsed.parse(raw); err != nil {
 		return err
 	}
@@ -101,24 +101,24 @@ func (l *wireLink) send(raw []byte) {
 	if err := proto.Unmarshal(raw, &m); err != nil {
 		panic(fmt.Sprintf("what is written is no HandlerFrame: %v", err))
 	}
-	l.say(&m, false)
+	l.sendFrame(&m, false)
 }
 
 func (l *wireLink) Drain(reason string) {
-	l.say(&gestav1.HandlerFrame{Drain: &gestav1.Drain{Reason: reason}}, false)
+	l.sendFrame(&gestav1.HandlerFrame{Drain: &gestav1.Drain{Reason: reason}}, false)
 }
 
 func (l *wireLink) Detach(reason string) {
-	l.say(&gestav1.HandlerFrame{Goodbye: &gestav1.Goodbye{Reason: reason}}, true)
+	l.sendFrame(&gestav1.HandlerFrame{Goodbye: &gestav1.Goodbye{Reason: reason}}, true)
 }
 
-func (l *wireLink) say(m *gestav1.HandlerFrame, last bool) {
+func (l *wireLink) sendFrame(m *gestav1.HandlerFrame, last bool) {
 	l.sending.Lock()
 	defer l.sending.Unlock()
 	if l.ended {
 		return
 	}
-	_ = l.stream.Send(m) // receiving tells of the stream's end
+	_ = l.stream.Send(m) // Receive reports a broken stream
 	if l.ended = last; last {
 		_ = l.stream.CloseSend()
 	}

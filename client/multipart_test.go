@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// A load that is given up leaves nothing behind, whether its parts were done before the handler is told or not.
+// An evicted multipart task leaks nothing, whether or not its parts were executed before the eviction.
 func TestLoadGivenUp(t *testing.T) {
 	for _, doneFirst := range []bool{true, false} {
 		w, err := newWorker([]Kind{counting(nil)}, 1<<30)

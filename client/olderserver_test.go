@@ -18,7 +18,8 @@ func (upgraded) ListResources(context.Context, *gestav1.ListResourcesRequest) (*
 	return &gestav1.ListResourcesResponse{Change: 7}, nil
 }
 
-// While a cluster is upgraded, some nodes do not know a call yet: another one answers it. Without any, the error says what to do.
+// During a rolling upgrade, the client finds a node that implements the call. If there is none, the error says to
+// upgrade.
 func TestACallThatSomeNodesDoNotKnow(t *testing.T) {
 	newer := newFakeWith(t, func(s *grpc.Server) { gestav1.RegisterResourcesServer(s, upgraded{}) })
 	c := newClient(t, Options{}, newFake(t), newFake(t), newer)
@@ -29,7 +30,7 @@ func TestACallThatSomeNodesDoNotKnow(t *testing.T) {
 		t.Error(err)
 	}
 	c = newClient(t, Options{}, newFake(t), newFake(t))
-	if _, _, err := c.Resources(t.Context(), ""); CodeOf(err) != CodeUnsupported || !strings.Contains(err.Error(), "upgrade that node") {
+	if _, _, err := c.Resources(t.Context(), ""); CodeOf(err) != CodeUnsupported || !strings.Contains(err.Error(), "upgrade the node") {
 		t.Error(err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Chained expectations under way together all hold, although some of them fail in passing.
+// Pipelined appends with consecutive expected revisions all succeed despite transient failures.
 func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 	for name, a := range map[string]action{
 		"busy": {refuse: "busy"}, "unknown": {refuse: "unknown_outcome"}, "broken before": {hang: true, skip: true}, "broken after": {hang: true},
@@ -45,7 +45,7 @@ func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 	}
 }
 
-// What waits in the queue when a connection breaks does not overtake what was on the wire: all of it is written, in order.
+// When a connection breaks, queued calls do not overtake those in flight, and all are written in order.
 func TestTheQueueDoesNotOvertake(t *testing.T) {
 	for _, skip := range []bool{false, true} {
 		f := newFake(t)
@@ -68,8 +68,7 @@ func TestTheQueueDoesNotOvertake(t *testing.T) {
 	}
 }
 
-// A later append that was accepted while an earlier one was refused is not followed by the earlier one; one with an exact
-// expectation needs no such care.
+// A rejected append is not retried after a later one has been accepted, unless it has an exact expected revision.
 func TestOvertakenIsNotSlippedIn(t *testing.T) {
 	for _, refusal := range []action{{refuse: "busy", before: true}, {refuse: "busy", after: true}} {
 		f := newFake(t)
@@ -107,7 +106,7 @@ func TestOvertakenIsNotSlippedIn(t *testing.T) {
 	}
 }
 
-// What was refused is given up as well when a later append may have been accepted: its answer was lost.
+// A rejected append is also not retried if a later one has an unknown outcome.
 func TestPerhapsOvertaken(t *testing.T) {
 	f := newFake(t)
 	f.script = func(n int, call *gestav1.AppendCall) action {
@@ -129,7 +128,7 @@ func TestPerhapsOvertaken(t *testing.T) {
 	}
 }
 
-// Whatever happens to single calls, the events of a stream are in the log in the order in which their appends were started.
+// Under random failures, the events of a stream are stored in the order in which their appends were started.
 func TestOrderUnderRandomFailures(t *testing.T) {
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -173,7 +172,7 @@ func orderUnderFailures(t *testing.T, r *rand.Rand) {
 			streams = append(streams, Append{Topic: "t", Key: strconv.Itoa(k), Events: one(fmt.Sprintf("%04d", n))})
 		}
 		if plan.IntN(10) == 0 {
-			_, _ = c.Append(ctx, streams[0]) // whatever it comes to: the order of the others is not disturbed
+			_, _ = c.Append(ctx, streams[0]) // its outcome must not disturb the order of the others
 			continue
 		}
 		all = append(all, started{n, streams, c.Start(ctx, streams)})

@@ -16,19 +16,19 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// queues counts what is logged.
-type queues struct {
+// logCounter collects log output and counts occurrences in it.
+type logCounter struct {
 	mu  sync.Mutex
 	all bytes.Buffer
 }
 
-func (l *queues) Write(b []byte) (int, error) {
+func (l *logCounter) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all.Write(b)
 }
 
-func (l *queues) count(text string) int {
+func (l *logCounter) count(text string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Count(l.all.String(), text)
@@ -38,7 +38,7 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.fill("t", "a", 1)
-	var log queues
+	var log logCounter
 	c := newClient(t, Options{Timeout: 20 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, f)
 	r := c.Read(t.Context(), TopicScope("t"), ReadOptions{Follow: true})
 	defer r.Close()
@@ -83,7 +83,7 @@ func TestAFollowerWaitsForItsTopic(t *testing.T) {
 			if e, err := r.Next(); err != nil || e.Offset != 1 || lives == 0 {
 				t.Errorf("from %q: %+v %v, live %d times", from, e, err, lives)
 			}
-		} else if _, err := r.Next(); CodeOf(err) != CodeInvalid { // the fake knows no revisions
+		} else if _, err := r.Next(); CodeOf(err) != CodeInvalid { // the fake does not support revisions
 			t.Error(err)
 		}
 		r.Close()
@@ -137,7 +137,7 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 		"question": func(t *testing.T, c *Client, _ *fake) func() error {
 			ask := func() error {
 				_, err := c.Status(t.Context())
-				if CodeOf(err) == CodeUnsupported { // the fake has heard it
+				if CodeOf(err) == CodeUnsupported { // the fake responded
 					return nil
 				}
 				return err
@@ -182,7 +182,7 @@ func TestAReaderIsClosedByAnother(t *testing.T) {
 			}
 		}()
 		for range i * 10 {
-			runtime.Gosched() // each time it is elsewhere
+			runtime.Gosched() // vary the timing
 		}
 		r.Close()
 		if err := <-ended; !errors.Is(err, net.ErrClosed) {

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/types/known/apipb"
 )
 
-// JSON is read however it was stored, and whatever JSON type it was given.
+// JSON is decoded regardless of its encoding and JSON media type.
 func TestJSONIsReadAsItWasStored(t *testing.T) {
 	for contentType, data := range map[string]string{
 		"":                                 "{\"A\":7}\n",
@@ -26,8 +26,7 @@ func TestJSONIsReadAsItWasStored(t *testing.T) {
 	}
 }
 
-// TestJSONOfANewerMessage reads a Protobuf message that came as JSON, as states of subscriptions do, and has a field that
-// this program does not know yet.
+// A Protobuf message in JSON, as subscriptions deliver states, is decoded even if it has an unknown field.
 func TestJSONOfANewerMessage(t *testing.T) {
 	var v apipb.Method
 	err := EntityState{ContentType: "application/json", Data: []byte(`{"name":"a","added":{"later":1}}`)}.Into(&v)

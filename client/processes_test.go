@@ -15,9 +15,9 @@ import (
 // longEnough is a call timeout that only a broken cluster exceeds.
 const longEnough = testkit.Timeout
 
-// trio is a cluster of three gesta processes on fixed ports. The client's tests must not import the server, or every
+// testCluster is a cluster of three gesta processes on fixed ports. The client's tests must not import the server, or every
 // program that uses the client would download the server's dependencies.
-type trio struct {
+type testCluster struct {
 	t       *testing.T
 	members []string
 	nodes   map[string]*nodeProcess
@@ -28,10 +28,10 @@ type nodeProcess struct {
 	cmd             *exec.Cmd
 }
 
-func startTrio(t *testing.T) *trio {
+func startTestCluster(t *testing.T) *testCluster {
 	t.Helper()
 	testkit.Slow(t, "starts a cluster")
-	c := &trio{t: t, nodes: map[string]*nodeProcess{}}
+	c := &testCluster{t: t, nodes: map[string]*nodeProcess{}}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := &nodeProcess{dir: t.TempDir(), addr: testkit.FreeAddr(t), peer: testkit.FreeAddr(t)}
 		c.nodes[name], c.members = n, append(c.members, name+"="+n.peer)
@@ -52,13 +52,13 @@ func startTrio(t *testing.T) *trio {
 }
 
 // start restarts a stopped node and waits until it is ready.
-func (c *trio) start(name string) {
+func (c *testCluster) start(name string) {
 	c.t.Helper()
 	c.launch(name)
 	c.awaitReady(name)
 }
 
-func (c *trio) launch(name string) {
+func (c *testCluster) launch(name string) {
 	c.t.Helper()
 	n := c.nodes[name]
 	log, err := os.OpenFile(filepath.Join(n.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -75,7 +75,7 @@ func (c *trio) launch(name string) {
 	}
 }
 
-func (c *trio) awaitReady(name string) {
+func (c *testCluster) awaitReady(name string) {
 	c.t.Helper()
 	probe := newClient(c.t, Options{Addrs: []string{c.nodes[name].addr}})
 	defer probe.Close()
@@ -86,13 +86,13 @@ func (c *trio) awaitReady(name string) {
 }
 
 // kill stops a node as a crash would. It does nothing if the node has already stopped.
-func (c *trio) kill(name string) {
+func (c *testCluster) kill(name string) {
 	_ = c.nodes[name].cmd.Process.Kill()
 	_ = c.nodes[name].cmd.Wait()
 }
 
 // drainAndStop shuts a node down gracefully.
-func (c *trio) drainAndStop(name string) {
+func (c *testCluster) drainAndStop(name string) {
 	c.t.Helper()
 	if err := c.nodes[name].cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		c.t.Fatal(err)
@@ -103,7 +103,7 @@ func (c *trio) drainAndStop(name string) {
 }
 
 // forceRecovery turns a stopped node into a separate cluster while the others keep running.
-func (c *trio) forceRecovery(name string) {
+func (c *testCluster) forceRecovery(name string) {
 	c.t.Helper()
 	out, err := exec.Command(testbin.Gesta(c.t), "recover", filepath.Join(c.nodes[name].dir, "data"),
 		"--accept-loss-of-acknowledged-events", "--although-other-nodes-answer").CombinedOutput()

@@ -60,7 +60,7 @@ func TestReadEverythingBothWays(t *testing.T) {
 	}
 }
 
-// The filter reaches the server whole.
+// The complete filter is sent to the server.
 func TestFilterIsSent(t *testing.T) {
 	c := newClient(t, Options{}, newFake(t))
 	r := c.Read(t.Context(), ShardScope(1), ReadOptions{Types: []string{"A"}, KeyPrefix: "k", Tags: []string{"x", "y"}, Where: "data.n > 1"})
@@ -175,7 +175,7 @@ func TestFollow(t *testing.T) {
 	lives := 0
 	r := c.Read(t.Context(), TopicScope("t"), ReadOptions{Follow: true, OnLive: func() {
 		lives++
-		f.fill("t", "a", 2) // what comes while it waits
+		f.fill("t", "a", 2) // arrives while the reader is waiting
 	}})
 	defer r.Close()
 	for want := uint64(1); want <= 9; want++ {
@@ -192,7 +192,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// A read from the end must not lose what is written while the connection is down.
+// A read from the end must not lose events that are written while it is disconnected.
 func TestFollowFromTheEndOverABreak(t *testing.T) {
 	f := newFake(t)
 	f.fill("t", "a", 3)
@@ -204,7 +204,7 @@ func TestFollowFromTheEndOverABreak(t *testing.T) {
 			f.mu.Lock()
 			f.refuseRead = []error{failure(codes.Unavailable, "no_leader", "wait", nil)}
 			f.mu.Unlock()
-			f.server.Stop() // the stream breaks with nothing read
+			f.server.Stop() // break the stream before any event is read
 			close(stopped)
 		}
 	}})
@@ -285,7 +285,7 @@ func TestReadGivesUpWithoutContact(t *testing.T) {
 func TestReadWaitsForTheFirstAnswerNoLongerThanTheTimeout(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{Timeout: 50 * time.Millisecond}, f)
-	f.mu.Lock() // it answers nothing
+	f.mu.Lock() // block all responses
 	defer f.mu.Unlock()
 	r := c.Read(t.Context(), TopicScope("t"), ReadOptions{})
 	defer r.Close()

@@ -2,14 +2,14 @@ package client
 
 import "testing"
 
-// TestVerdictKeepsDoubt ends calls of two attempts: what the first left open stays open, unless the server then judged the ids.
+// An unknown outcome of the first attempt persists, unless the second attempt is rejected definitively.
 func TestVerdictKeepsDoubt(t *testing.T) {
 	for _, c := range []struct{ first, second, want Code }{
 		{CodeUnknownOutcome, CodeNoSpace, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeForbidden, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeUnsupported, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeBusy, CodeUnknownOutcome},
-		{CodeUnknownOutcome, CodeConflict, CodeUnknownOutcome}, // it may hold when the first attempt arrives
+		{CodeUnknownOutcome, CodeConflict, CodeUnknownOutcome}, // the first attempt may still meet the expectation
 		{CodeUnknownOutcome, CodeRejected, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeNotFound, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeInvalid, CodeInvalid},

@@ -25,7 +25,7 @@ type add struct{ N int }
 
 type added struct{ N int }
 
-// counting is a kind that does what its commands say: besides adding, to panic, fail, and wait.
+// counting returns a counter kind. Special command values make it panic, fail, retry, block or delete.
 func counting(block <-chan struct{}) *Entity[counter, add, added] {
 	return &Entity[counter, add, added]{
 		Kind: "counter",
@@ -55,7 +55,7 @@ func counting(block <-chan struct{}) *Entity[counter, add, added] {
 	}
 }
 
-// serveScript has a service play a script, and gives what it logged.
+// serveScript runs a script against a service and returns the service's log.
 func serveScript(t *testing.T, s Service, script string, serve func(ctx context.Context, c *Client, addr string, s Service) error) string {
 	t.Helper()
 	parsed, err := conformance.Parse("script", script)
@@ -104,7 +104,7 @@ func (l *lockedText) String() string {
 	return l.text.String()
 }
 
-// adds is a cold task for a counter without events.
+// adds returns a cold task that adds numbers to a new counter.
 func adds(id int, key string, numbers ...int) string {
 	var commands []string
 	for _, n := range numbers {
@@ -135,7 +135,7 @@ credit 11
 	}
 }
 
-// A command that hangs holds up neither those of its frame nor those that come later.
+// A hanging command blocks neither the rest of its frame nor later frames.
 func TestServeHangs(t *testing.T) { inBothWays(t, hangs) }
 
 func hangs(t *testing.T, play player) {
@@ -165,7 +165,7 @@ drain
 `)
 }
 
-// What does not fit the budget is forgotten, the longest unused first, and told as missing.
+// Entities over the cache budget are evicted, least recently used first, and then reported as missing.
 func TestServeBudget(t *testing.T) { inBothWays(t, budget) }
 
 func budget(t *testing.T, play player) {
@@ -229,7 +229,7 @@ func oldStates(t *testing.T, play player) {
 `)
 }
 
-// refusing is a server that refuses handlers, as often as it has errors, and then waits for what they say.
+// refusing is a server that rejects one attachment for each of its errors, and then records the handler's frames.
 type refusing struct {
 	gestav1.UnimplementedRuntimeServer
 	mu     sync.Mutex
@@ -267,7 +267,7 @@ func serveRefusing(t *testing.T, refused ...error) (*refusing, *Client) {
 	return r, newClient(t, Options{}, f)
 }
 
-// Serve waits for a server that will take it, and says drain and goodbye when its context ends.
+// Serve retries until a server accepts it, and sends Drain and Goodbye when its context is done.
 func TestServeAgainAndDrain(t *testing.T) {
 	r, c := serveRefusing(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
 	ctx, stop := context.WithCancel(t.Context())

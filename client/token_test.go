@@ -22,7 +22,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// guard lets calls with one token through to a fake, and ends those that are open when it changes.
+// guard admits only calls with the current token, and ends open streams when the token changes.
 type guard struct {
 	mu      sync.Mutex
 	token   string
@@ -42,7 +42,7 @@ func newGuarded(t *testing.T, token string) (*guard, *fake) {
 	return g, f
 }
 
-// set has another token be the right one.
+// set changes the valid token.
 func (g *guard) set(token string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -97,7 +97,7 @@ func (g *guard) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, h
 	case err := <-ended:
 		return err
 	case <-changed:
-		return errExpired // what waits in handle ends with the stream
+		return errExpired // handle is unblocked when the stream ends
 	}
 }
 
@@ -108,7 +108,7 @@ func writeToken(t *testing.T, file, token string) {
 	}
 }
 
-// TestTokenIsReadAgain has each kind of call go on when its token is over and the file has a newer one.
+// Every kind of call continues after its token expires if the file has a newer one.
 func TestTokenIsReadAgain(t *testing.T) {
 	g, f := newGuarded(t, "first")
 	file := filepath.Join(t.TempDir(), "token")
@@ -140,7 +140,7 @@ func TestTokenIsReadAgain(t *testing.T) {
 	}
 }
 
-// TestRefusedTokenIsReturned: what no newer token can mend is the caller's to know, and the server is not asked again and again.
+// If refreshing the token does not help, the error is returned without retrying indefinitely.
 func TestRefusedTokenIsReturned(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	writeToken(t, file, "wrong")
@@ -168,7 +168,7 @@ func TestRefusedTokenIsReturned(t *testing.T) {
 	}
 }
 
-// TestTokenSourceThatFails: the last token stays; without one, the call fails and says why.
+// If the source fails, the client keeps the previous token. Without one, the call fails with the source's error.
 func TestTokenSourceThatFails(t *testing.T) {
 	_, f := newGuarded(t, "right")
 	file := filepath.Join(t.TempDir(), "token")
@@ -191,7 +191,7 @@ func TestTokenSourceThatFails(t *testing.T) {
 	}
 }
 
-// TestTokenIsAskedForEachMinute: a token is renewed before the server refuses it.
+// The token is refreshed periodically, before the server rejects it.
 func TestTokenIsAskedForEachMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -215,7 +215,7 @@ func TestTokenIsAskedForEachMinute(t *testing.T) {
 	})
 }
 
-// TestLocalTokenStaysHere: the token of a node's admin is sent to this machine alone.
+// The local admin token is sent only to loopback addresses.
 func TestLocalTokenStaysHere(t *testing.T) {
 	p := newTokenCache(Options{LocalTokenSource: func(context.Context) (string, error) { return "admin", nil }})
 	for host, want := range map[string]bool{"127.0.0.1": true, "localhost": true, "::1": true, "10.0.0.1": false, "example.org": false} {
@@ -225,7 +225,8 @@ func TestLocalTokenStaysHere(t *testing.T) {
 	}
 }
 
-// TestLocalTokenStaysAtItsNode: where a node's admin is a stranger, the client does not go by itself, though a leader is there.
+// The client does not switch to a discovered node at which its local admin token is invalid, even if that node is the
+// leader.
 func TestLocalTokenStaysAtItsNode(t *testing.T) {
 	closed, open := &gestav1.StatusResponse{NodeId: "n2"}, &gestav1.StatusResponse{NodeId: "n2", Uptime: durationpb.New(time.Second)}
 	give := func(token string) TokenSource {
@@ -233,7 +234,7 @@ func TestLocalTokenStaysAtItsNode(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		o    Options
-		want bool // in a closed cluster
+		want bool // in enforced mode
 	}{
 		"a node's admin":        {Options{LocalTokenSource: give("admin")}, false},
 		"who has no such token": {Options{LocalTokenSource: give("")}, true},
@@ -248,7 +249,7 @@ func TestLocalTokenStaysAtItsNode(t *testing.T) {
 	}
 }
 
-// TestTokenIsNotPrinted prints what has a token, in all ways that logs do.
+// No common way of logging or formatting a value reveals its token.
 func TestTokenIsNotPrinted(t *testing.T) {
 	o := Options{Addrs: []string{"127.0.0.1:7070"}, Token: "gesta_marked"}
 	p := newTokenCache(o)

@@ -46,7 +46,7 @@ func TestEventsKeepTheTraceparent(t *testing.T) {
 	}
 }
 
-// The node-wide test shows that the server's spans belong to the trace; here it is told at all.
+// This checks only that the traceparent is sent. A node test checks that the server's spans join the trace.
 func TestCallsTellTheTraceparent(t *testing.T) {
 	ctx := withTraceMetadata(WithTraceparent(t.Context(), someTrace))
 	if m, _ := metadata.FromOutgoingContext(ctx); len(m["traceparent"]) != 1 || m["traceparent"][0] != someTrace {

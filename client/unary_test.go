@@ -24,7 +24,7 @@ import (
 func (f *fake) CreateTopic(_ context.Context, r *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.refusal(); err != nil {
+	if err := f.nextError(); err != nil {
 		return nil, err
 	}
 	f.topics = append(f.topics, r.GetName())
@@ -49,7 +49,7 @@ func (f *fake) ListTopics(_ context.Context, r *gestav1.ListTopicsRequest) (*ges
 	return m, nil
 }
 
-// ListStreams has the streams "", "a", "b", one to a page.
+// ListStreams returns the streams "", "a" and "b", one per page.
 func (f *fake) ListStreams(_ context.Context, r *gestav1.ListStreamsRequest) (*gestav1.ListStreamsResponse, error) {
 	keys := []string{"", "a", "b"}
 	i := 0
@@ -151,7 +151,7 @@ func TestUnaryRetries(t *testing.T) {
 	}
 }
 
-// A node that starts is asked again until it serves, unless its state is all that is asked for.
+// The client waits for a starting node, unless NoWait is set.
 func TestAStartingNodeIsWaitedFor(t *testing.T) {
 	starting := failure(codes.Unavailable, "unavailable", "it waits for n2", map[string]string{"reason": "starting"})
 	for _, noWait := range []bool{false, true} {
@@ -165,7 +165,7 @@ func TestAStartingNodeIsWaitedFor(t *testing.T) {
 	}
 }
 
-// everyCall makes one call of each kind and wants the hint in all errors, soon.
+// everyCall makes one call of each kind, and checks that each fails promptly with the given hint.
 func everyCall(t *testing.T, name string, o Options, substring string) {
 	t.Helper()
 	c := newClient(t, o)
@@ -185,7 +185,8 @@ func everyCall(t *testing.T, name string, o Options, substring string) {
 	}
 }
 
-// What a server says at the end of its time stands: another try would have none left, and its outcome be open, or say only that the time was up.
+// An error that arrives just before the deadline is returned as is. Another attempt could only time out or have an
+// unknown outcome.
 func TestTheLastWordStands(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"a change":   func(ctx context.Context, c *Client) error { _, err := c.CreateTopic(ctx, "a"); return err },

@@ -11,17 +11,18 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// teller says who leads shard 1; empty: nobody.
-type teller struct {
+// fakeCluster reports the leader of shard 1, or none if leader is empty.
+type fakeCluster struct {
 	gestav1.UnimplementedClusterServer
 	leader string
 }
 
-func (s teller) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
+func (s fakeCluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
 	return &gestav1.ClusterStatusResponse{Groups: []*gestav1.ClusterGroup{{Shard: 0, Leader: "n2"}, {Shard: 1, Leader: s.leader}}}, nil
 }
 
-// A node that waits for a leader is left only when another node knows one. Otherwise its word counts: nothing was written.
+// The client leaves a node that is waiting for a leader only if a leader is known. Otherwise it waits for the node to
+// confirm that nothing was written.
 func TestANodeIsNotLeftForWantOfALeader(t *testing.T) {
 	for _, c := range []struct {
 		name, here, there string
@@ -33,10 +34,10 @@ func TestANodeIsNotLeftForWantOfALeader(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			advice := func(leader string) func(*grpc.Server) {
-				return func(s *grpc.Server) { gestav1.RegisterClusterServer(s, teller{leader: leader}) }
+			withLeader := func(leader string) func(*grpc.Server) {
+				return func(s *grpc.Server) { gestav1.RegisterClusterServer(s, fakeCluster{leader: leader}) }
 			}
-			waits, other := newFakeWith(t, advice(c.here)), newFakeWith(t, advice(c.there))
+			waits, other := newFakeWith(t, withLeader(c.here)), newFakeWith(t, withLeader(c.there))
 			waits.script = func(_ int, call *gestav1.AppendCall) action {
 				<-time.After(call.GetTimeout().AsDuration())
 				return action{refuse: "no_leader"}

@@ -36,7 +36,7 @@ func eventGen(t *rapid.T) (Event, *gestav1.Event) {
 	return e, m
 }
 
-// What is written by hand is what the generated code would write.
+// The hand-written encoding matches the generated code.
 func TestRequestsAreProtobuf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := &gestav1.AppendRequest{CommandId: rapid.SampledFrom([]string{"", "pay-7", "ü"}).Draw(t, "command"), NoCreate: rapid.Bool().Draw(t, "no create"),
@@ -79,7 +79,7 @@ func TestRequestsAreProtobuf(t *testing.T) {
 	})
 }
 
-// takeIDs checks the ids that were given to events without one, and takes them off. With a command id none is given.
+// takeIDs checks and removes the generated event IDs. None are generated if there is a command ID.
 func takeIDs(t *rapid.T, got, want *gestav1.AppendRequest) {
 	if want.GetCommandId() != "" {
 		return
@@ -97,7 +97,7 @@ func takeIDs(t *rapid.T, got, want *gestav1.AppendRequest) {
 	}
 }
 
-// Whoever calls again with the same command id asks for the same commit, though the events have no ids.
+// A retry with the same command ID encodes the same request, even if the events have no IDs.
 func TestARepeatWithTheCommandIDIsTheSameRequest(t *testing.T) {
 	streams := []Append{{Topic: "t", Key: "k", Events: []Event{{Type: "A"}, {Type: "B"}}}}
 	requestOf := func(opts ...AppendOption) string {

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// certified makes a certificate that signs itself, for a name and until a time.
-func certified(t *testing.T, name string, until time.Time) (tls.Certificate, *x509.CertPool) {
+// selfSigned returns a self-signed certificate for name that expires at until.
+func selfSigned(t *testing.T, name string, until time.Time) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -48,8 +48,8 @@ func certified(t *testing.T, name string, until time.Time) (tls.Certificate, *x5
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, roots
 }
 
-// secure is a fake server that wants TLS.
-func secure(t *testing.T, config *tls.Config) string {
+// startTLSFake starts a fake server that requires TLS.
+func startTLSFake(t *testing.T, config *tls.Config) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -60,14 +60,14 @@ func secure(t *testing.T, config *tls.Config) string {
 	return f.addr
 }
 
-// pages is an HTTP server that has no such page.
-func pages(t *testing.T, config *tls.Config) string {
+// startNotFoundServer starts an HTTP server that always returns 404.
+func startNotFoundServer(t *testing.T, config *tls.Config) string {
 	t.Helper()
-	return answering(t, config, http.StatusNotFound)
+	return startStatusServer(t, config, http.StatusNotFound)
 }
 
-// answering is an HTTP server that answers everything with one status.
-func answering(t *testing.T, config *tls.Config, code int) string {
+// startStatusServer starts an HTTP server that always returns the given status.
+func startStatusServer(t *testing.T, config *tls.Config, code int) string {
 	t.Helper()
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -81,35 +81,35 @@ func answering(t *testing.T, config *tls.Config, code int) string {
 	return s.Listener.Addr().String()
 }
 
-// Whoever names the wrong address, or knows the server wrongly, learns at once what is wrong, and that nothing was written.
+// A wrong address or TLS configuration fails immediately, with a diagnosis and without an unknown outcome.
 func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 	tomorrow := time.Now().Add(24 * time.Hour)
-	good, trusted := certified(t, "127.0.0.1", tomorrow)
-	other, otherRoots := certified(t, "db.example.org", tomorrow)
-	old, oldRoots := certified(t, "127.0.0.1", time.Now().Add(-time.Hour))
+	good, trusted := selfSigned(t, "127.0.0.1", tomorrow)
+	other, otherRoots := selfSigned(t, "db.example.org", tomorrow)
+	old, oldRoots := selfSigned(t, "127.0.0.1", time.Now().Add(-time.Hour))
 	trusting := func(roots *x509.CertPool) *tls.Config { return &tls.Config{RootCAs: roots} }
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
+	unreachable, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody.Close()
+	unreachable.Close()
 	for name, want := range map[string]struct {
 		addr   string
 		tls    *tls.Config
 		advice string
 		cause  func(error) bool
 	}{
-		"nobody":               {nobody.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
-		"plain to HTTP":        {pages(t, nil), nil, "looks like an HTTP port", nil},
-		"plain to HTTPS":       {pages(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
-		"plain to TLS":         {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
+		"nobody":               {unreachable.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
+		"plain to HTTP":        {startNotFoundServer(t, nil), nil, "looks like an HTTP port", nil},
+		"plain to HTTPS":       {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
+		"plain to TLS":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
 		"TLS to plain":         {newFake(t).addr, trusting(trusted), "does not use TLS", isA[tls.RecordHeaderError]},
-		"TLS to HTTP":          {pages(t, nil), trusting(trusted), "looks like an HTTP port", isA[tls.RecordHeaderError]},
-		"TLS to HTTPS":         {pages(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(trusted), "looks like an HTTP port", nil},
-		"an unknown authority": {secure(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "untrusted authority", isA[x509.UnknownAuthorityError]},
-		"another name":         {secure(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "not valid for this host name", isA[x509.HostnameError]},
-		"an old certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "has expired", isA[x509.CertificateInvalidError]},
-		"no own certificate":   {secure(t, &tls.Config{Certificates: []tls.Certificate{good}, ClientAuth: tls.RequireAnyClientCert}), trusting(trusted), "requires a trusted client certificate", nil},
+		"TLS to HTTP":          {startNotFoundServer(t, nil), trusting(trusted), "looks like an HTTP port", isA[tls.RecordHeaderError]},
+		"TLS to HTTPS":         {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(trusted), "looks like an HTTP port", nil},
+		"an unknown authority": {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), trusting(otherRoots), "untrusted authority", isA[x509.UnknownAuthorityError]},
+		"another name":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{other}}), trusting(otherRoots), "not valid for this host name", isA[x509.HostnameError]},
+		"an old certificate":   {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{old}}), trusting(oldRoots), "has expired", isA[x509.CertificateInvalidError]},
+		"no own certificate":   {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}, ClientAuth: tls.RequireAnyClientCert}), trusting(trusted), "requires a trusted client certificate", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,9 +144,9 @@ func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 	}
 }
 
-// What a proxy answers is not taken for another server's: it refuses who calls, or does not know whether the server behind it had the call.
+// A proxy's response is not mistaken for a wrong server. It is either an authorization failure or an unknown outcome.
 func TestAnswersOfProxies(t *testing.T) {
-	mine, roots := certified(t, "127.0.0.1", time.Now().Add(time.Hour))
+	mine, roots := selfSigned(t, "127.0.0.1", time.Now().Add(time.Hour))
 	for code, want := range map[int]Code{
 		http.StatusUnauthorized:   CodeUnauthenticated,
 		http.StatusForbidden:      CodeForbidden,
@@ -156,7 +156,7 @@ func TestAnswersOfProxies(t *testing.T) {
 	} {
 		t.Run(http.StatusText(code), func(t *testing.T) {
 			t.Parallel()
-			addr := answering(t, &tls.Config{Certificates: []tls.Certificate{mine}}, code)
+			addr := startStatusServer(t, &tls.Config{Certificates: []tls.Certificate{mine}}, code)
 			c := newClient(t, Options{Addrs: []string{addr}, TLS: &tls.Config{RootCAs: roots}, Timeout: time.Second})
 			if _, err := c.CreateTopic(t.Context(), "x"); CodeOf(err) != want {
 				t.Errorf("a change: %v, want %s", err, want)

@@ -16,7 +16,7 @@ func write(t *testing.T, n *gesta.Node) error {
 	return err
 }
 
-// Each test has a log of its own, which is small, and which a second node can go on with.
+// Each node has its own small data directory, which a later node can reopen.
 func TestOpen(t *testing.T) {
 	data := t.TempDir()
 	in := func(o *gesta.Options) { o.Data = data }

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// TestAttributesAreThoseOfTheLine: binary mode has what the line in JSON has, in the same order.
+// Binary mode has the same attributes as structured mode, in the same order.
 func TestAttributesAreThoseOfTheLine(t *testing.T) {
 	texts := rapid.SampledFrom([]string{"", "a", "12", "true", "a\"b\n", "\xff\xfeé", "007", "1.50", "x y"})
 	names := rapid.SampledFrom([]string{"actor", "sampledrate", "correlation_id", "correlationid", "X-Y", "n", "id", "deprecated", eventwire.AttributeTypes})

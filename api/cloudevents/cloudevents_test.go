@@ -18,7 +18,7 @@ import (
 
 var sameButEmpty = cmp.Options{cmpopts.EquateEmpty()}
 
-// diff compares two events, whatever blanks their JSON data has.
+// diff compares two events, ignoring insignificant whitespace in JSON data.
 func diff(a, b eventwire.Event) string {
 	if jsondata.Same(a.Data, b.Data) {
 		b.Data = a.Data
@@ -92,15 +92,15 @@ func TestParseRefuses(t *testing.T) {
 		`{"specversion":"0.3"}`:                "only 1.0",
 		`{"specversion":1.0}`:                  "must be a string",
 		`{"specversion":"1.0"}`:                "source is missing",
-		head + `,"type":"U"}`:                  "type comes twice",
-		head + `,"t\u0079pe":"U"}`:             "type comes twice",
+		head + `,"type":"U"}`:                  "duplicate attribute type",
+		head + `,"t\u0079pe":"U"}`:             "duplicate attribute type",
 		head + `,"id":7}`:                      "id must be a string",
 		head + `,"time":"yesterday"}`:          "RFC 3339",
 		`{"eventId":"1","metadata":{"a":"b"}}`: "specversion is missing",
 		head + `,"x":{"y":1}}`:                 "x must be",
 		head + `,"data_base64":"%"}`:           "base64",
 		head + `,"data_base64":12}`:            "base64",
-		head + `,"data":1,"data_base64":""}`:   "both",
+		head + `,"data":1,"data_base64":""}`:   "mutually exclusive",
 		head + `,"gestaschemaversion":-1}`:     "gestaschemaversion",
 		head + `,"gestatags":7}`:               "gestatags",
 		head + `,"gestametadata":"[]"}`:        "gestametadata",
@@ -135,8 +135,8 @@ func TestMarshalIsWhatReadersSee(t *testing.T) {
 	}
 }
 
-// TestDataForms: whatever the bytes and the content type, they come back in the form that reads best; JSON without the blanks that
-// cannot stand in a line.
+// Data of any content type round-trips in its most readable form. JSON loses only whitespace that cannot be part of a
+// line.
 func TestDataForms(t *testing.T) {
 	for _, c := range []struct{ contentType, data, form, back string }{
 		{"", `{"a": 1}`, `"data":{"a": 1}`, ""},
@@ -165,7 +165,7 @@ func TestDataForms(t *testing.T) {
 	}
 }
 
-// TestIntegersOfCloudEvents: an Integer has 32 bits, and the official SDKs refuse an event with a larger one.
+// A CloudEvents Integer has 32 bits, and the official SDKs reject larger ones.
 func TestIntegersOfCloudEvents(t *testing.T) {
 	for offset, want := range map[uint64]string{1<<31 - 1: `"gestaoffset":2147483647}`, 1 << 31: `"gestaoffset":"2147483648"}`, 1<<64 - 1: `"gestaoffset":"18446744073709551615"}`} {
 		r := eventwire.Recorded{Event: eventwire.Event{ID: "1", Type: "T", SchemaVersion: 1<<32 - 1}, Offset: offset, Revision: 7, Topic: "t"}
@@ -179,8 +179,8 @@ func TestIntegersOfCloudEvents(t *testing.T) {
 	}
 }
 
-// TestExtensionsKeepTheirTypes: numbers and booleans are written as such, text that looks like one as text, and what CloudEvents defines as
-// it defines it, also when it came as text in a header.
+// Extensions keep their types: numbers and booleans stay unquoted, and strings that resemble them stay quoted. Standard
+// extensions get their defined type even if they arrived as strings.
 func TestExtensionsKeepTheirTypes(t *testing.T) {
 	const attributes = `"big":"3000000000","deprecated":true,"n":-5,"partitionkey":"12","sampledrate":30,"sequence":"7","severitynumber":"x","urgent":false}`
 	_, e, err := ParseJSON([]byte(`{"specversion":"1.0","source":"s","type":"T",` + attributes))
@@ -199,7 +199,7 @@ func TestExtensionsKeepTheirTypes(t *testing.T) {
 	}
 }
 
-// TestOwnAttributeTypes: metadata of that name that did not come from a CloudEvent is an entry like any other.
+// An attribute_types entry that did not come from a CloudEvent round-trips like any other metadata.
 func TestOwnAttributeTypes(t *testing.T) {
 	for _, own := range []string{"", "n", "n m", "m n", "x y", "n n"} {
 		r := eventwire.Recorded{Event: eventwire.Event{ID: "1", Type: "T", Metadata: map[string]string{"attribute_types": own, "n": "-5", "m": "text"}}}
@@ -210,7 +210,7 @@ func TestOwnAttributeTypes(t *testing.T) {
 	}
 }
 
-// TestSourceAndIDAreUnique: where nobody states an event, its stream does, and it still has no source when it is read back.
+// An event without a source gets a placeholder that is unique to its stream and is removed again by parsing.
 func TestSourceAndIDAreUnique(t *testing.T) {
 	sources := map[string]string{}
 	for _, stream := range [][2]string{{"orders", "o-1"}, {"orders", "o/1"}, {"orders", "o%2F1"}, {"orders", ""}, {"orders2", "o-1"}, {"orders", "é \x00"}} {
@@ -301,7 +301,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzParseJSON: no line breaks it, and what it accepts it writes and reads again as the same.
+// FuzzParseJSON checks that parsing never panics, and that accepted events round-trip.
 func FuzzParseJSON(f *testing.F) {
 	f.Add([]byte(`{"specversion":"1.0","id":"1","source":"git","type":"T","subject":"k","time":"2014-08-22T21:31:18-07:00","data":{"a":[1,"}"]}}`))
 	f.Add([]byte(`{"specversion":"1.0","source":"s","type":"T","gestametadata":"{\"a\":\"b\"}","gestatags":["x"],"n":1,"data_base64":"AA=="}`))
@@ -316,7 +316,7 @@ func FuzzParseJSON(f *testing.F) {
 		}
 		again, err := MarshalJSON(&eventwire.Recorded{Event: e, Key: key})
 		if err != nil {
-			return // a time in the year 0 whose UTC is before it
+			return // a time in year 0 that is before year 0 in UTC
 		}
 		key2, e2, err := ParseJSON(again)
 		if err != nil || key2 != key {

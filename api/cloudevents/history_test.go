@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// TestHistoryComesBack writes events with what their history is brought in with, and reads it again.
+// The fields needed to import a history round-trip.
 func TestHistoryComesBack(t *testing.T) {
 	for _, revision := range []uint64{57, math.MaxInt32 + 1} {
 		r := eventwire.Recorded{

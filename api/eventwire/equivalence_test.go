@@ -19,7 +19,7 @@ import (
 
 var deterministic = proto.MarshalOptions{Deterministic: true}
 
-// toProto and toWire say which field is which; every equivalence below rests on them.
+// toProto and toWire define the field mapping that the equivalence tests below rely on.
 func toProto(e *Event) *gestav1.Event {
 	p := &gestav1.Event{
 		Id: e.ID, Type: e.Type, SchemaVersion: e.SchemaVersion, ContentType: e.ContentType, Data: e.Data,
@@ -154,15 +154,15 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 	})
 }
 
-// FuzzDecodeEvent: what the generated code accepts is accepted and means the same; what it refuses is refused.
+// FuzzDecodeEvent checks that DecodeEvent accepts, rejects and interprets input as the generated code does.
 func FuzzDecodeEvent(f *testing.F) {
 	for _, e := range samples() {
 		f.Add(AppendEvent(nil, &e))
 	}
 	f.Add([]byte{0x0b, 0x0c})                         // a group
 	f.Add([]byte{0x42, 0x00, 0x42, 0x02, 0x0a, 0x00}) // metadata entries without name and value
-	f.Add([]byte{0x8a, 0x00, 0x01, 'x'})              // a tag that is longer than it must be
-	f.Add([]byte{0x32, 0x00})                         // a time of 1970
+	f.Add([]byte{0x8a, 0x00, 0x01, 'x'})              // a non-minimal tag
+	f.Add([]byte{0x32, 0x00})                         // the Unix epoch
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var p gestav1.Event
 		wantErr := proto.Unmarshal(b, &p)
@@ -179,7 +179,7 @@ func FuzzDecodeEvent(f *testing.F) {
 		}
 		want := toWire(&p)
 		if countField(b, 6) > 1 || p.GetTime().CheckValid() != nil {
-			want.Time, e.Time = time.Time{}, time.Time{} // times outside of the calendar are told apart by the server, not here
+			want.Time, e.Time = time.Time{}, time.Time{} // the server, not this package, rejects invalid times
 		}
 		if d := cmp.Diff(want, e, sameButEmpty); d != "" {
 			t.Fatal(d)
@@ -191,7 +191,8 @@ func FuzzDecodeEvent(f *testing.F) {
 	})
 }
 
-// FuzzDecodeRecorded holds the same for recorded events, and that a view of canonical bytes sees what decoding sees.
+// FuzzDecodeRecorded checks the same for recorded events, and that ViewRecorded agrees with decoding on canonical
+// input.
 func FuzzDecodeRecorded(f *testing.F) {
 	for _, e := range samples() {
 		recorded := AppendRecorded(nil, AppendEvent(nil, &e), 300, 7, []byte("orders"), []byte("order-7"), 1700000000123456789)
@@ -218,7 +219,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 		if s := p.GetState(); s != nil {
 			want.State = &State{Type: s.GetType(), Version: s.GetVersion(), ContentType: s.GetContentType(), Data: s.GetData()}
 		}
-		want.Time, r.Time = time.Time{}, time.Time{} // held by FuzzDecodeEvent
+		want.Time, r.Time = time.Time{}, time.Time{} // covered by FuzzDecodeEvent
 		if d := cmp.Diff(want, r, sameButEmpty); d != "" {
 			t.Fatal(d)
 		}
@@ -236,7 +237,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 	})
 }
 
-// countField tells how often a field occurs in a valid encoding.
+// countField returns the number of occurrences of a field in a valid encoding.
 func countField(b []byte, field protowire.Number) (times int) {
 	for len(b) > 0 {
 		number, _, n := protowire.ConsumeField(b)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestGoldenBytes holds the encoding that is on disks: these bytes must decode, and be written again, for ever.
+// TestGoldenBytes pins the stored encoding. These bytes must always decode and encode unchanged.
 func TestGoldenBytes(t *testing.T) {
 	const golden = "0a37" + "0a02" + "6531" + "1206" + "506c61636564" + "1802" + "2a027b7d" + "3206" + "08b09edaaf06" +
 		"3a02" + "2f73" + "420e" + "0a0561" + "63746f72" + "1205" + "416e6e6965" + "4a01" + "78" + "4a01" + "79" + "4a01" + "7a" +
@@ -79,7 +79,7 @@ func TestViewRefusesWhatDoesNotAscend(t *testing.T) {
 	}
 }
 
-// hot is an event like those of the benchmarks: 256 bytes of data, an id, a type.
+// hot returns an event like those of the benchmarks, with an ID, a type and 256 bytes of data.
 func hot() (event, recorded []byte) {
 	e := Event{ID: "0190f5c2-7d3e-7c40-8000-0123456789ab", Type: "OrderPlaced", Data: bytes.Repeat([]byte("x"), 256)}
 	event = AppendEvent(nil, &e)

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// in16 saves a text as Windows' "Unicode" does, or with its bytes the other way around.
+// in16 encodes text as UTF-16 with a byte order mark.
 func in16(text string, order binary.AppendByteOrder) string {
 	b := order.AppendUint16(nil, 0xfeff)
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -112,7 +112,8 @@ func TestSame(t *testing.T) {
 	}
 }
 
-// FuzzClassify: no bytes break it; what it calls JSON is JSON, stays what it is, and can stand in a line.
+// FuzzClassify checks that Classify never panics, and that its JSON output is valid, stable and can be written as one
+// line.
 func FuzzClassify(f *testing.F) {
 	f.Add([]byte("\ufeff{\"a\":\n1}"), "")
 	f.Add([]byte("\xfe\xff\x00{\xd8\x34\xdd\x1e"), "application/json")

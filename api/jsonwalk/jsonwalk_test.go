@@ -53,7 +53,7 @@ func TestOthers(t *testing.T) {
 	}
 }
 
-// FuzzObject: what is valid is walked as encoding/json reads it.
+// FuzzObject checks that walking valid JSON agrees with encoding/json.
 func FuzzObject(f *testing.F) {
 	f.Add([]byte(`{"a":[1,{"b":"\""}],"c":" "}`))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -25,7 +25,7 @@ func TestUnquote(t *testing.T) {
 	}
 }
 
-// FuzzUnquote: what is text is read as encoding/json reads it.
+// FuzzUnquote checks that valid strings are decoded as encoding/json decodes them.
 func FuzzUnquote(f *testing.F) {
 	f.Add([]byte(`"a\ud834\udd1e\n"`))
 	f.Fuzz(func(t *testing.T, v []byte) {

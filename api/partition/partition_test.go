@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestGolden holds where keys lie: what is stored is found by it for ever. The hashes are those of the reference implementation of
-// XXH64 with the seed 0.
+// TestGolden pins the mapping of keys to partitions, on which stored data depends. The hashes come from the reference
+// implementation of XXH64 with seed 0.
 func TestGolden(t *testing.T) {
 	for _, c := range []struct {
 		key                 string
@@ -28,7 +28,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// Keys that differ little spread evenly.
+// Similar keys are distributed evenly.
 func TestSpread(t *testing.T) {
 	for _, n := range []int{2, 3, 8, 64} {
 		counts := make([]int, n)

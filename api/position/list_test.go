@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// goldenLists hold tokens that were handed out: they must be read for ever.
+// goldenLists holds tokens that have been issued and must remain readable.
 var goldenLists = map[string]List{
 	"AQEB782riWdFIwGsAu5lvpw":              {{Shard: 1, History: 0x0123456789abcdef, Offset: 300}},
 	"AQIB782riWdFIwGsAgIBAAAAAAAAAAAhzwgQ": {{Shard: 1, History: 0x0123456789abcdef, Offset: 300}, {Shard: 2, History: 1}},
@@ -91,7 +91,7 @@ func mustRefuseList(t *testing.T, token string) {
 	}
 }
 
-// A list has one token: its shards ascend, and each number is as short as can be.
+// A list has exactly one token, with ascending shards and minimal varints.
 func TestOneTokenForEachList(t *testing.T) {
 	one, two := Position{Shard: 1, History: 7, Offset: 3}, Position{Shard: 2, History: 8, Offset: 4}
 	place := func(p Position) []byte { return p.appendEntry(nil) }
@@ -130,7 +130,7 @@ func TestOneShardTakesLittleMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		dst = p.AppendAmong(dst[:0], nil)
-	}); n > 1 { // the checksum makes its bytes escape
+	}); n > 1 { // the checksum makes its input escape to the heap
 		t.Errorf("%v allocations", n)
 	}
 }

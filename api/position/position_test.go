@@ -26,7 +26,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// TestGolden holds tokens that were handed out: they must be read for ever.
+// TestGolden pins tokens that have been issued and must remain readable.
 func TestGolden(t *testing.T) {
 	for token, want := range golden {
 		if got := want.String(); got != token {
@@ -76,7 +76,7 @@ func TestNewerTokensAreToldApart(t *testing.T) {
 	}
 }
 
-// TestOneTokenEach: a shard or offset written with more bytes than it needs is another spelling, and refused.
+// A token with a non-minimal varint for its shard or offset is rejected.
 func TestOneTokenEach(t *testing.T) {
 	b := []byte{version, 1, 0x81, 0x00, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))

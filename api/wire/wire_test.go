@@ -74,8 +74,7 @@ func serverFrame() *gestav1.ServerFrame {
 	}
 }
 
-// TestFramesAreThoseOfTheProtocol reads what the generated code has written, and writes it again: all of it, in the
-// same bytes.
+// Frames written by the generated code are decoded and encoded again to identical bytes.
 func TestFramesAreThoseOfTheProtocol(t *testing.T) {
 	var h HandlerFrame
 	want := encode(t, handlerFrame())
@@ -84,7 +83,7 @@ func TestFramesAreThoseOfTheProtocol(t *testing.T) {
 	}
 	var s ServerFrame
 	want = encode(t, serverFrame())
-	for range 2 { // with memory of its own, and again with that
+	for range 2 { // the second pass reuses the memory
 		if err := s.Read(want); err != nil || !bytes.Equal(s.Append(nil), want) {
 			t.Fatalf("a server's frame (%v): %s", err, differs(&gestav1.ServerFrame{}, s.Append(nil), want))
 		}
@@ -103,7 +102,7 @@ func differs(m proto.Message, got, want []byte) string {
 	return cmp.Diff(other, m, protocmp.Transform())
 }
 
-// TestPartsOfTasks: those that follow a first part do not repeat for what they are.
+// Later parts of a multipart task omit the entity and its base.
 func TestPartsOfTasks(t *testing.T) {
 	part := &handling.Task{ID: 2, Kind: "k", Key: "b", Session: 5, Revision: 9, Base: handling.Cold, Follows: true, More: true}
 	s := ServerFrame{Frame: handling.Frame{Tasks: []*handling.Task{part}}}
@@ -112,13 +111,13 @@ func TestPartsOfTasks(t *testing.T) {
 	}
 }
 
-// TestFieldsInAnyOrder reads fields that do not ascend, come twice, or are unknown.
+// Decoding accepts fields that are out of order, duplicated or unknown.
 func TestFieldsInAnyOrder(t *testing.T) {
 	json := encode(t, &gestav1.Payload{ContentType: "application/json"})
 	named := encode(t, &gestav1.Payload{Type: "T"})
 	data := encode(t, &gestav1.Payload{Data: []byte("1")})
 	other := encode(t, &gestav1.Payload{Type: "U"})
-	const unknown = "\x0d1234\x7a\x01x\x08\x05" // another wire type, and numbers that there are not
+	const unknown = "\x0d1234\x7a\x01x\x08\x05" // a wrong wire type, and unknown field numbers
 	b := bytes.Join([][]byte{data, named, []byte(unknown), json, other}, nil)
 	var p handling.Payload
 	c := Read(b, Options{})
@@ -139,10 +138,10 @@ func TestFieldsInAnyOrder(t *testing.T) {
 	}
 }
 
-// TestMalformed cuts a frame off everywhere.
+// A frame is malformed if it is truncated anywhere except between fields.
 func TestMalformed(t *testing.T) {
 	whole := encode(t, serverFrame())
-	ends := map[int]bool{0: true} // between two fields of the frame
+	ends := map[int]bool{0: true} // field boundaries
 	for f, b := (Field{}), whole; len(b) > 0; {
 		b, _ = f.Next(b)
 		ends[len(whole)-len(b)] = true
@@ -155,7 +154,7 @@ func TestMalformed(t *testing.T) {
 	}
 }
 
-// TestLengths writes messages whose length takes more or fewer bytes than were kept for it.
+// A nested message is encoded correctly if its length prefix is larger or smaller than the reserved space.
 func TestLengths(t *testing.T) {
 	for _, size := range []int{0, 1, 127, 128, 16_383, 16_384, 1 << 21} {
 		for _, about := range []int{0, 127, 128, 20_000, 1 << 22} {
@@ -172,7 +171,8 @@ func TestLengths(t *testing.T) {
 	}
 }
 
-// FuzzHandlerFrame: what is refused here as malformed, the generated code refuses; what both read means the same.
+// FuzzHandlerFrame checks that input which the generated code accepts is not reported as malformed, and decodes to the
+// same values.
 func FuzzHandlerFrame(f *testing.F) {
 	f.Add(encode(f, handlerFrame()))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -180,7 +180,7 @@ func FuzzHandlerFrame(f *testing.F) {
 		err := frame.Read(b, Options{})
 		var want gestav1.HandlerFrame
 		if bad := proto.Unmarshal(b, &want); bad != nil {
-			return // perhaps for want of UTF-8
+			return // possibly invalid UTF-8, which this package does not check
 		}
 		if errors.Is(err, ErrMalformed) {
 			t.Fatalf("refused what the generated code reads: %x", b)
@@ -200,7 +200,7 @@ func FuzzHandlerFrame(f *testing.F) {
 	})
 }
 
-// TestAllocations: reading and writing take no memory but what is kept.
+// Encoding and decoding allocate only for retained results.
 func TestAllocations(t *testing.T) {
 	var s ServerFrame
 	command := &gestav1.Command{Id: "i", Name: "Do", Payload: &gestav1.Payload{Data: []byte("1")}}
@@ -224,7 +224,7 @@ func TestAllocations(t *testing.T) {
 	}{
 		"reading tasks": {0, func() { _ = s.Read(frame) }},
 		"writing tasks": {0, func() { out = s.Append(out[:0]) }},
-		"reading results": {2, func() { // the result, and its event
+		"reading results": {2, func() { // the result and its event
 			h.Results = h.Results[:0]
 			_ = h.Read(result, Options{})
 		}},

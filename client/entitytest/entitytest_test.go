@@ -38,7 +38,7 @@ func entity(decide func(*bag, put, *client.About) (client.Decision[was], error))
 	}
 }
 
-func sound(b *bag, c put, _ *client.About) (client.Decision[was], error) {
+func validDecide(b *bag, c put, _ *client.About) (client.Decision[was], error) {
 	switch {
 	case c.Name == "":
 		return client.Decision[was]{}, client.Reject("nameless", "a name is needed")
@@ -51,7 +51,7 @@ func sound(b *bag, c put, _ *client.About) (client.Decision[was], error) {
 }
 
 func TestSound(t *testing.T) {
-	c := For(t, entity(sound)).Given(was{Name: "a"})
+	c := For(t, entity(validDecide)).Given(was{Name: "a"})
 	c.When(put{Name: "a"}).Then(was{Name: "a"}).Replies(1).State(&bag{Items: map[string]int{"a": 2, "noted": 0}, hidden: 2}).
 		And().When(put{Name: "a"}).Replies(2)
 	c.When(put{}).Rejects("nameless")
@@ -60,27 +60,27 @@ func TestSound(t *testing.T) {
 	c.Asked(client.About{Key: "k"}).When(put{Name: "b"}).Then(was{Name: "b"})
 }
 
-// An entity that ended is refused, or begins anew: without a state, and its revisions go on.
+// A deleted entity is rejected or, with NewLife, recreated with an empty state and continuing revisions.
 func TestLives(t *testing.T) {
 	revision := uint64(0)
 	e := entity(func(b *bag, c put, about *client.About) (client.Decision[was], error) {
 		revision = about.Revision
-		return sound(b, c, about)
+		return validDecide(b, c, about)
 	})
 	over := For(t, e).Given(was{Name: "a"}, was{Name: "a"}).When(put{Name: "end"}).Deletes().And()
 	if over.When(put{Name: "a"}).Replies(0); revision != 3 {
 		t.Errorf("the new life begins at revision %d", revision)
 	}
-	mortal := entity(sound)
+	mortal := entity(validDecide)
 	mortal.NewLife = false
-	current := failOnPanic(func(t testing.TB) { For(t, mortal).When(put{Name: "end"}).And().When(put{Name: "a"}) })
-	if !strings.Contains(current, "gone") {
-		t.Errorf("told is %q", current)
+	message := captureFailure(func(t testing.TB) { For(t, mortal).When(put{Name: "end"}).And().When(put{Name: "a"}) })
+	if !strings.Contains(message, "gone") {
+		t.Errorf("told is %q", message)
 	}
 }
 
 func TestEnvelope(t *testing.T) {
-	e := entity(sound)
+	e := entity(validDecide)
 	e.Envelope = func(w was, about *client.About, e *client.Event) {
 		e.ID, e.Tags = about.ID+"-"+w.Name, []string{about.Command}
 	}
@@ -98,27 +98,27 @@ func TestEnvelope(t *testing.T) {
 			return client.Decision[was]{Events: []was{{Name: "a"}, {Name: "b"}}}, nil
 		})
 		e.Envelope = envelope
-		if current := failOnPanic(func(t testing.TB) { For(t, e).When(put{Name: "a"}) }); !strings.Contains(current, want) {
-			t.Errorf("told is %q, not %q", current, want)
+		if message := captureFailure(func(t testing.TB) { For(t, e).When(put{Name: "a"}) }); !strings.Contains(message, want) {
+			t.Errorf("told is %q, not %q", message, want)
 		}
 	}
 }
 
-// failing takes what a test would be told.
+// failing is a testing.TB that records a fatal failure.
 type failing struct {
 	testing.TB
-	said string
+	message string
 }
 
 func (f *failing) Helper() {}
 
 func (f *failing) Fatalf(format string, values ...any) {
-	f.said = fmt.Sprintf(format, values...)
+	f.message = fmt.Sprintf(format, values...)
 	panic(f)
 }
 
 func (f *failing) Fatal(values ...any) {
-	f.said = fmt.Sprint(values...)
+	f.message = fmt.Sprint(values...)
 	panic(f)
 }
 
@@ -142,9 +142,9 @@ func TestUnsound(t *testing.T) {
 		},
 		"Decide panicked: oh": func(*bag, put, *client.About) (client.Decision[was], error) { panic("oh") },
 	} {
-		current := failOnPanic(func(t testing.TB) { For(t, entity(decide)).Given(was{"a", "note"}).When(put{Name: "b"}) })
-		if !strings.Contains(current, want) {
-			t.Errorf("told is %q, not %q", current, want)
+		message := captureFailure(func(t testing.TB) { For(t, entity(decide)).Given(was{"a", "note"}).When(put{Name: "b"}) })
+		if !strings.Contains(message, want) {
+			t.Errorf("told is %q, not %q", message, want)
 		}
 	}
 }
@@ -159,20 +159,20 @@ func TestExpectations(t *testing.T) {
 		func(a *Answer[*bag, put, was]) { a.Deletes() },
 		func(a *Answer[*bag, put, was]) { a.State(&bag{}) },
 	} {
-		if current := failOnPanic(func(t testing.TB) { wrong(For(t, entity(sound)).When(put{Name: "b"})) }); current == "" {
+		if message := captureFailure(func(t testing.TB) { wrong(For(t, entity(validDecide)).When(put{Name: "b"})) }); message == "" {
 			t.Errorf("expectation %d holds", i)
 		}
 	}
 }
 
-// failOnPanic gives what a test is told that fails; "" when it does not.
-func failOnPanic(test func(testing.TB)) (said string) {
+// captureFailure returns the failure message of test, or "" if it passes.
+func captureFailure(test func(testing.TB)) (message string) {
 	f := &failing{}
 	defer func() {
 		if v := recover(); v != nil && v != any(f) {
 			panic(v)
 		}
-		said = f.said
+		message = f.message
 	}()
 	test(f)
 	return ""

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/gestatest"
 )
 
-// What one run counted, the next one goes on from.
+// Each run continues from the counts of the previous one.
 func TestRuns(t *testing.T) {
 	data := t.TempDir()
 	for _, want := range []string{"tea: 1\nmilk: 1\ntea: 2\n", "tea: 3\nmilk: 2\ntea: 4\n"} {
@@ -19,7 +19,7 @@ func TestRuns(t *testing.T) {
 	}
 }
 
-// The same with a node of the test's own.
+// The entity can also be tested with a gestatest node.
 func TestVote(t *testing.T) {
 	n := gestatest.Open(t)
 	if err := n.Handle(t.Context(), client.Service{Name: "poll", Kinds: []client.Kind{poll}}); err != nil {

@@ -11,17 +11,17 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// actor is a handler's process.
+// actor simulates a handler process.
 type actor struct {
 	w        *world
 	a        *Attachment
 	sessions map[string]*copyOf
 	tasks    []*Task
 	partial  map[uint64]*Task
-	inHand   map[string]holding
+	inFlight map[string]holding
 	answered []uint64
 	left     bool
-	forgets  bool // it keeps nothing
+	forgets  bool // keeps no sessions
 	build    uint32
 }
 
@@ -30,14 +30,14 @@ type copyOf struct {
 	tally
 }
 
-// holding is a task that a handler has, since when.
+// holding is a task in flight at a handler, with its start time.
 type holding struct {
 	id, session uint64
 	since       time.Time
 }
 
-// known holds that handlers have no more than the core knows of: sessions, and parts of what is being loaded.
-func (w *world) known() {
+// checkHandlers asserts that handlers have no sessions or partial loads that the core does not know about.
+func (w *world) checkHandlers() {
 	w.t.Helper()
 	for _, h := range w.handlers {
 		for key, s := range h.sessions {
@@ -45,7 +45,7 @@ func (w *world) known() {
 			if k := w.core.kinds[kindOf(key)]; k != nil {
 				e = k.entities[key]
 			}
-			if _, busy := h.inHand[key]; !busy && (e == nil || !e.broken && (e.home == nil || e.home.att != h.a || e.session != s.session)) {
+			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.home == nil || e.home.att != h.a || e.session != s.session)) {
 				w.t.Fatalf("a handler keeps session %d of %s, which nobody knows: %+v", s.session, key, e)
 			}
 		}
@@ -62,7 +62,7 @@ func (w *world) attach() *actor {
 	if w.builds && w.chance(50) {
 		build = 1
 	}
-	h := &actor{w: w, build: build, sessions: map[string]*copyOf{}, partial: map[uint64]*Task{}, inHand: map[string]holding{}, forgets: w.rand.IntN(4) == 0}
+	h := &actor{w: w, build: build, sessions: map[string]*copyOf{}, partial: map[uint64]*Task{}, inFlight: map[string]holding{}, forgets: w.rand.IntN(4) == 0}
 	hello := &Hello{Service: "things", Process: fmt.Sprint("p", w.rand.IntN(3)), Credit: 1 + w.rand.IntN(5), Kinds: []KindConfig{h.kind(testKind), h.kind("others")}}
 	a, err := w.core.Attach(hello)
 	if err != nil {
@@ -76,7 +76,8 @@ func (w *world) attach() *actor {
 	return h
 }
 
-// kind is how a build serves a kind: the second takes a command more, whose events are of a version more, and reads both builds' states.
+// kind returns a build's configuration. Build 2 has an additional command and event version, and reads the states of
+// both builds.
 func (h *actor) kind(name string) KindConfig {
 	commands := map[string]CommandType{"do": {}, "two": {}, "look": {}, "no": {}, "end": {}}
 	versions, states := []uint32{0}, []uint32{1}
@@ -96,7 +97,7 @@ func (h *actor) kind(name string) KindConfig {
 
 func (h *actor) leave() { h.end(h.w.core.Detach) }
 
-// crash leaves without a word.
+// crash disconnects the handler unexpectedly.
 func (h *actor) crash() {
 	h.w.counts["crashes"]++
 	h.end(h.w.core.Lost)
@@ -113,10 +114,10 @@ func (h *actor) end(how func(*Attachment, string)) {
 	}
 }
 
-// receive checks what is sent against the protocol.
+// receive accepts a frame and checks it against the protocol.
 func (h *actor) receive(f *Frame) {
 	for _, e := range f.Evicts {
-		if had, ok := h.inHand[e.Key]; ok && had.session == e.Session {
+		if had, ok := h.inFlight[e.Key]; ok && had.session == e.Session {
 			h.w.t.Fatalf("entity %s is evicted while it is in hand", e.Key)
 		}
 		if s := h.sessions[e.Key]; s != nil && s.session == e.Session {
@@ -157,15 +158,15 @@ func (h *actor) begin(t *Task) {
 		h.w.t.Fatalf("a handler that takes one command has %d", len(t.Commands))
 	}
 	if t.Session != 0 {
-		if had, ok := h.inHand[t.Key]; ok && (t.Base != Cold || h.w.now.Sub(had.since) < testTimeout) {
+		if had, ok := h.inFlight[t.Key]; ok && (t.Base != Cold || h.w.now.Sub(had.since) < testTimeout) {
 			h.w.t.Fatalf("entity %s has two tasks in hand", t.Key)
 		}
-		h.inHand[t.Key] = holding{t.ID, t.Session, h.w.now}
+		h.inFlight[t.Key] = holding{t.ID, t.Session, h.w.now}
 	}
 	h.tasks = append(h.tasks, t)
 }
 
-// work answers one task, or does not.
+// work answers a random task, if there is one.
 func (h *actor) work() {
 	if len(h.tasks) == 0 {
 		return
@@ -174,8 +175,8 @@ func (h *actor) work() {
 	t := h.tasks[i]
 	h.tasks = append(h.tasks[:i], h.tasks[i+1:]...)
 	defer h.w.core.Grant(h.a, max(1, len(t.Commands)))
-	if h.inHand[t.Key].id == t.ID {
-		delete(h.inHand, t.Key)
+	if h.inFlight[t.Key].id == t.ID {
+		delete(h.inFlight, t.Key)
 	}
 	h.w.core.Result(h.a, h.answer(t))
 	h.answered = append(h.answered, t.ID)
@@ -242,7 +243,7 @@ func (h *actor) copy(t *Task) *copyOf {
 		if err := proto.Unmarshal(b, &e); err != nil {
 			h.w.t.Fatal(err)
 		}
-		// What a tombstone ends is left out, also behind parts that came before it was written.
+		// A cold load skips the events before a tombstone, even if earlier parts were sent before it was written.
 		next := e.Revision == s.Revision+1 || e.Event.Type == event.Tombstone && t.Base == Cold
 		if !next && (s.Revision > 0 || t.Base != Cold) {
 			h.w.t.Fatalf("event of revision %d on %d", e.Revision, s.Revision)
@@ -280,7 +281,7 @@ func (h *actor) decide(t *Task, s *copyOf, c *Command) Decision {
 		if w.chance(1) {
 			typ = "undeclared"
 		}
-		data, _ := json.Marshal(fact{Command: c.ID, On: s.Sum, After: s.Revision})
+		data, _ := json.Marshal(eventData{Command: c.ID, On: s.Sum, After: s.Revision})
 		b, _ := proto.Marshal(&gestav1.Event{Type: typ, SchemaVersion: version, Data: data})
 		d.Events = append(d.Events, b)
 		s.fold(typ, fmt.Sprintf("%s/%d", c.ID, i))

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// BenchmarkCore takes commands of hot entities from their coming to their answer: the core's part alone, without log and handler.
+// BenchmarkCore measures the core's cost per command for hot entities, without a log or a handler.
 func BenchmarkCore(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
 	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "x"})

@@ -7,7 +7,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// TestStatesThatAllBuildsRead: while builds with other states are attached, only what each of them reads counts as read.
+// While several builds are attached, Serving.Reads lists only the state versions that all of them read.
 func TestStatesThatAllBuildsRead(t *testing.T) {
 	reads := func(name string, version uint32, older ...uint32) *gestav1.EntityKind {
 		return &gestav1.EntityKind{State: &gestav1.StateType{Name: name, Version: version, Reads: older}}

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// decided has the handler accept its oldest task with so many events, each with a state of that many bytes.
+// decided makes the handler accept its task with the given number of events, each with a state of size bytes.
 func (s *stage) decided(events, size int) *Result {
 	s.Helper()
 	if len(s.tasks) != 1 {
@@ -30,7 +30,7 @@ func (s *stage) decided(events, size int) *Result {
 	return r
 }
 
-// TestFoldsOnce stores an event of such a handler with its state, or not at all.
+// A decision of a FoldsOnce handler is stored with a state for each event, or not at all.
 func TestFoldsOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		events, size int
@@ -55,12 +55,12 @@ func TestFoldsOnce(t *testing.T) {
 	}
 }
 
-// TestFoldsOnceIsGivenNoHistory answers a question for an old state with the one that was stored.
+// A past-state query for a FoldsOnce handler is answered with the stored state.
 func TestFoldsOnceIsGivenNoHistory(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.att.bindings[0].foldsOnce = true
-	s.requires = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
-	s.carried = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
+	s.events = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
+	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
 	c := &Call{Kind: "k", Key: "a", Received: s.now}
 	s.core.Fold(c, 1)
 	s.settle()
@@ -69,7 +69,7 @@ func TestFoldsOnceIsGivenNoHistory(t *testing.T) {
 	}
 }
 
-// TestOneByOne gives a handler the next command of an entity when it has answered the one before.
+// A OneByOne handler gets an entity's next command only after it has answered the previous one.
 func TestOneByOne(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	s.att.bindings[0].oneByOne = true
@@ -84,7 +84,7 @@ func TestOneByOne(t *testing.T) {
 	}
 }
 
-// TestWhoHasLeft drops a command whose caller has gone, unless the handler has it already.
+// A canceled command is dropped, unless it has already been sent to the handler.
 func TestWhoHasLeft(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	first, second, third := s.send("a"), s.send("a"), s.send("a")
@@ -102,12 +102,12 @@ func TestWhoHasLeft(t *testing.T) {
 	s.failed(third, errs.Rejected, "rejection_code", "no")
 }
 
-// TestALoadedStateIsKept reads an entity once for a handler that keeps nothing, also when its commands write nothing.
+// An entity is loaded only once for a stateless handler, even if its commands write nothing.
 func TestALoadedStateIsKept(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.att.bindings[0].stateless = true
-	s.carried = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
-	s.requires = [][]byte{nil}
+	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
+	s.events = [][]byte{nil}
 	loads := 0
 	s.core.cfg.Listener.Loaded = func(string, int, time.Duration) { loads++ }
 	for range 3 {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestLoadable holds that a handler serves a kind only when it can load the entities from what the kind's topic keeps, and that the refusal names the topic.
+// A handler is rejected if it cannot load entities from a compacted topic, and the error names the topic.
 func TestLoadable(t *testing.T) {
 	k := &KindConfig{Name: "orders", States: event.States{Type: "order", Versions: []uint32{4, 3}}}
 	for _, c := range []struct {

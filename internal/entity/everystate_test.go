@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestEveryState has commits carry the state after each event, when their kind wants every state and the cluster
-// can read them: all of them, or the last alone where one is missing, is none of the kind's, or has no room.
+// A commit stores the state after each event if the kind requests it and the cluster supports it. If any state is
+// missing, has the wrong type or does not fit, only the last is stored.
 func TestEveryState(t *testing.T) {
 	state := func(data string) event.State {
 		return event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte(data)}}

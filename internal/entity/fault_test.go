@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// decides sends a command and has the handler answer it with an event and a state; it gives the commit, nil when there is none.
+// decides sends a command and makes the handler answer with an event and a state. It returns the call and its commit,
+// if any.
 func (s *stage) decides(state *event.State, ask func(*Call)) (*Call, *event.Call) {
 	s.Helper()
 	c := &Call{Kind: "k", Key: "a", Command: "C", Received: s.now}
@@ -48,7 +49,7 @@ func everySo(events uint32) *gestav1.SnapshotPolicy {
 	return &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: events}}
 }
 
-// A decision whose state is too large to be carried is written without it; one that was asked for by the caller is not.
+// A decision with an oversized state is written without it, unless the caller requested the state.
 func TestLargeState(t *testing.T) {
 	s := newStage(t, everyEvent())
 	large := func() *event.State {
@@ -67,7 +68,7 @@ func TestLargeState(t *testing.T) {
 	}
 }
 
-// A state beside large events waits for a commit that has room for it.
+// A snapshot that does not fit in a commit is postponed to a later one.
 func TestStateWithoutRoom(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.core.cfg.Limits.CommitBytes = 1000
@@ -79,7 +80,7 @@ func TestStateWithoutRoom(t *testing.T) {
 	}
 }
 
-// A handler that writes states as it has not declared is told so once, and each is counted.
+// A handler that returns undeclared state types is notified once, and every occurrence is counted.
 func TestMisnamedState(t *testing.T) {
 	s := newStage(t, everyEvent())
 	for range 3 {
@@ -92,7 +93,7 @@ func TestMisnamedState(t *testing.T) {
 	}
 }
 
-// A handler that fails at everything does not fill the log: a few lines are written, then how many there would have been.
+// Fault messages are rate-limited, and the number of suppressed messages is logged.
 func TestFaultsInTheLog(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	for i := range 100 {
@@ -101,7 +102,7 @@ func TestFaultsInTheLog(t *testing.T) {
 		s.tasks = nil
 		s.settle()
 	}
-	if n := strings.Count(s.log.String(), "handler failed"); n != maxLogLines {
+	if n := strings.Count(s.log.String(), `msg="handler failed"`); n != maxLogLines {
 		t.Errorf("%d lines", n)
 	}
 	s.wait(logWindow)

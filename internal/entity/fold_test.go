@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// older has a log whose states are of version 1, and a handler that reads them and writes version 2.
+// older returns a stage whose log has a version 1 snapshot, and whose handler reads it but writes version 2.
 func older(t *testing.T) *stage {
 	s := newStage(t, &gestav1.EntityKind{CheckReplay: true, State: &gestav1.StateType{Name: "S", Version: 2, Reads: []uint32{1}}})
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
-	s.requires = [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, []byte("k"), nil, 0)}
-	s.carried = stateOf(1)
+	s.events = [][]byte{eventwire.AppendRecorded(nil, e, 1, 1, []byte("k"), nil, 0)}
+	s.snapshot = stateOf(1)
 	return s
 }
 
@@ -23,7 +23,7 @@ func stateOf(version uint32) *event.State {
 	return &event.State{Version: version, Payload: event.Payload{Type: "S", Data: []byte{byte(version)}}}
 }
 
-// A state of an older version cannot be made again, so it is not held against what its events fold to now.
+// check_replay skips a snapshot of an older version, which cannot be recomputed.
 func TestReplayOfOlderStates(t *testing.T) {
 	s := older(t)
 	s.send("a")
@@ -31,14 +31,14 @@ func TestReplayOfOlderStates(t *testing.T) {
 		t.Fatalf("the entity is not served from its older state: %+v", s.tasks)
 	}
 	s = older(t)
-	s.carried = stateOf(2)
+	s.snapshot = stateOf(2)
 	s.send("a")
 	if len(s.tasks) != 1 || !s.tasks[0].WantState || len(s.tasks[0].Events) != 1 {
 		t.Fatalf("the newest state is not made again: %+v", s.tasks)
 	}
 }
 
-// A state at a revision is of the version that the handler writes, also where the log has an older one.
+// A past state is returned in the handler's current version, even if the snapshot is older.
 func TestStateInTheNewestVersion(t *testing.T) {
 	s := older(t)
 	ask := func() *Call {
@@ -53,7 +53,7 @@ func TestStateInTheNewestVersion(t *testing.T) {
 	}
 	for _, c := range []*Call{c, ask()} {
 		s.makes(stateOf(2))
-		s.carried = stateOf(2)
+		s.snapshot = stateOf(2)
 		if s.settle(); c.Err != nil || c.Outcome.State == nil || c.Outcome.State.Version != 2 {
 			t.Errorf("%+v %v", c.Outcome, c.Err)
 		}
@@ -72,13 +72,12 @@ func (s *stage) makes(state *event.State) {
 	s.settle()
 }
 
-// A state at a revision is no mix: when the carried one that it would begin with is not what the handler makes now, all events are folded,
-// or the question is refused.
+// If a snapshot does not match the current fold, a past-state query folds all events, or fails with check_replay.
 func TestStateIsOfOneFold(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		s := newStage(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
-		s.requires = older(t).requires
-		s.carried = stateOf(1)
+		s.events = older(t).events
+		s.snapshot = stateOf(1)
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()

@@ -15,8 +15,8 @@ func TestScanContinuesFromPreviousResult(t *testing.T) {
 	s := newStage(t, kind)
 	e := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E"})
 	ask := func(revision uint64) *Call {
-		for uint64(len(s.requires)) < revision {
-			s.requires = append(s.requires, eventwire.AppendRecorded(nil, e, 1, uint64(len(s.requires))+1, []byte("k"), nil, 0))
+		for uint64(len(s.events)) < revision {
+			s.events = append(s.events, eventwire.AppendRecorded(nil, e, 1, uint64(len(s.events))+1, []byte("k"), nil, 0))
 		}
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, revision)

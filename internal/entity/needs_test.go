@@ -23,7 +23,7 @@ func reading(versions ...uint32) *gestav1.EntityKind {
 	return &gestav1.EntityKind{Events: []*gestav1.EventType{{Name: "E", Versions: versions}}}
 }
 
-// served holds that a command goes to a handler, and is answered.
+// served asserts that a command is sent to the given handler and answered.
 func (s *stage) served(key, command string, by *Attachment) {
 	s.Helper()
 	c := s.command(key, command)
@@ -34,7 +34,8 @@ func (s *stage) served(key, command string, by *Attachment) {
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }
 
-// A command is for the builds that take it, also when one that does not attached later, and after that one has left.
+// A command goes to a build that supports it, both while a newer attachment without it is present and after that one
+// has left.
 func TestCommandsOfBuilds(t *testing.T) {
 	s := newStage(t, taking("Deposit", "Gift"))
 	fresh := s.att
@@ -44,7 +45,7 @@ func TestCommandsOfBuilds(t *testing.T) {
 			s.served(fmt.Sprint(i), "Gift", fresh)
 		}
 		refused := s.command("a", "Theft")
-		if s.failed(refused, errs.Invalid, "field", "command"); !strings.HasSuffix(refused.Err.Error(), "it takes Deposit, Gift") {
+		if s.failed(refused, errs.Invalid, "field", "command"); !strings.HasSuffix(refused.Err.Error(), ": Deposit, Gift") {
 			s.Fatal(refused.Err)
 		}
 		s.core.Detach(old, "left")
@@ -52,7 +53,7 @@ func TestCommandsOfBuilds(t *testing.T) {
 	}
 }
 
-// Whoever mistypes a command of a large kind learns that the list is not whole.
+// The error for an unknown command indicates when the list of supported commands is truncated.
 func TestManyCommands(t *testing.T) {
 	var all []string
 	for i := range 40 {
@@ -64,7 +65,7 @@ func TestManyCommands(t *testing.T) {
 	}
 }
 
-// An entity goes from build to build by what it is asked, in the order in which it was asked.
+// An entity moves between builds as its commands require, preserving their order.
 func TestCommandsTakeTurns(t *testing.T) {
 	s := newStage(t, taking("New"))
 	fresh, old := s.att, s.attach(taking("Old"))
@@ -83,7 +84,7 @@ func TestCommandsTakeTurns(t *testing.T) {
 	}
 }
 
-// What waited for a handler that then does not take it is refused when that is known.
+// A command that was waiting for a handler is rejected once the attached handler turns out not to support it.
 func TestCommandOfNobody(t *testing.T) {
 	s := newStage(t, taking("Old"))
 	s.core.Detach(s.att, "left")
@@ -95,12 +96,13 @@ func TestCommandOfNobody(t *testing.T) {
 	s.failed(c, errs.Invalid, "field", "command")
 }
 
-// An entity with an event of a version that only the new build reads is served by that alone. Without it callers wait, and are told.
+// An entity with a new event version is served only by the build that reads it. Without that build, callers wait and
+// then get an explanation.
 func TestVersionsOfBuilds(t *testing.T) {
 	s := newStage(t, reading(0))
 	old, fresh := s.att, s.attach(reading(0, 1))
 	event := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E", SchemaVersion: 1})
-	s.requires = [][]byte{eventwire.AppendRecorded(nil, event, 1, 1, []byte("k"), nil, 0)}
+	s.events = [][]byte{eventwire.AppendRecorded(nil, event, 1, 1, []byte("k"), nil, 0)}
 	for i := range 20 {
 		s.served(fmt.Sprint(i), "C", fresh)
 	}
@@ -118,7 +120,7 @@ func TestVersionsOfBuilds(t *testing.T) {
 		t.Fatal("the command did not wait for who can do it:", c.Err)
 	}
 	s.answers(true)
-	s.requires = nil
+	s.events = nil
 	s.core.Detach(fresh, "left")
 	s.served("a", "C", old)
 }

@@ -15,21 +15,22 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// stage is a core with one handler, stepped by hand: its log has no events and takes everything, its handler answers when told to.
+// stage is a manually stepped core with one handler. Its log is empty and accepts everything, and the test supplies the
+// handler's results.
 type stage struct {
 	*testing.T
 	core     *Core
 	log      strings.Builder
-	counts   map[string]int // of faults
+	counts   map[string]int // faults by type
 	now      time.Time
 	att      *Attachment
-	tasks    []*Task // that the handler has not answered
+	tasks    []*Task // unanswered tasks
 	evicts   []Evict
-	requires [][]byte               // the events of every entity
-	carried  *event.State           // the state after them
-	at       map[uint64]*Attachment // the tasks' handlers
+	events   [][]byte               // the events of every entity
+	snapshot *event.State           // the snapshot after them
+	at       map[uint64]*Attachment // handlers by task ID
 	faults   int
-	breaker  []bool // each opening and closing
+	breaker  []bool // each change of the circuit breaker
 }
 
 func newStage(t *testing.T, kind *gestav1.EntityKind) *stage {
@@ -60,7 +61,7 @@ func (s *stage) attach(kind *gestav1.EntityKind) *Attachment {
 	return a
 }
 
-// send asks an entity.
+// send executes a command on an entity.
 func (s *stage) send(key string) *Call { return s.command(key, "C") }
 
 func (s *stage) command(key, name string) *Call {
@@ -77,18 +78,18 @@ func (s *stage) settle() {
 			return
 		}
 		for _, l := range step.Loads {
-			n := uint64(len(s.requires))
-			l.Got = event.Loaded{Events: s.requires, Revision: n, Head: event.Head{Revision: n}}
-			if s.carried != nil && l.Spec.Below == 0 && l.Spec.Accept.Type != "" {
-				l.Got.Events, l.Got.Base, l.Got.Carried = nil, n, s.carried
+			n := uint64(len(s.events))
+			l.Got = event.Loaded{Events: s.events, Revision: n, Head: event.Head{Revision: n}}
+			if s.snapshot != nil && l.Spec.Below == 0 && l.Spec.Accept.Type != "" {
+				l.Got.Events, l.Got.Base, l.Got.Carried = nil, n, s.snapshot
 			}
 			if after := l.Spec.After; after > 0 {
-				l.Got.Base, l.Got.Events, l.Got.Carried = after, s.requires[min(after, n):], nil
+				l.Got.Base, l.Got.Events, l.Got.Carried = after, s.events[min(after, n):], nil
 			}
 			s.core.Loaded(l)
 		}
 		for _, q := range step.Confirms {
-			q.Look = event.Look{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.requires))}
+			q.Look = event.Look{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.events))}
 			s.core.Confirmed(q)
 		}
 		for _, a := range step.Send {
@@ -103,16 +104,16 @@ func (s *stage) settle() {
 	}
 }
 
-// answers has the handler answer its oldest task: with a "no", or by failing.
-func (s *stage) answers(well bool) {
+// answers makes the handler answer its oldest task with a rejection if ok is true, and with a failure otherwise.
+func (s *stage) answers(ok bool) {
 	s.Helper()
 	if len(s.tasks) == 0 {
 		s.Fatal("the handler has no task")
 	}
 	t := s.tasks[0]
 	s.tasks = s.tasks[1:]
-	r := &Result{TaskID: t.ID, Failed: !well, Failure: "it broke"}
-	if well {
+	r := &Result{TaskID: t.ID, Failed: !ok, Failure: "it broke"}
+	if ok {
 		r.Kept, r.Revision, r.Decisions = true, t.Revision, slices.Repeat([]Decision{{Verdict: Rejected, Code: "no"}}, len(t.Commands))
 	}
 	s.core.Result(s.at[t.ID], r)
@@ -134,7 +135,8 @@ func (s *stage) failed(c *Call, code errs.Code, detail, value string) {
 	}
 }
 
-// The breaker opens after 16 failures in a row. Then one task is tried at a time, at longer and longer intervals, until one is answered.
+// The breaker opens after 16 consecutive failures. It then admits one task at a time, at growing intervals, until one
+// succeeds.
 func TestBreaker(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{Timeout: durationpb.New(100 * time.Millisecond)})
 	for i := range breakerThreshold {
@@ -161,7 +163,7 @@ func TestBreaker(t *testing.T) {
 	}
 }
 
-// An entity that fails again and again is held back alone: others go on, at whatever rate it is asked.
+// A repeatedly failing entity opens only its own breaker, regardless of its command rate.
 func TestPoisonedEntity(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	poisoned := func() { s.send("poisoned"); s.answers(false) }
@@ -187,7 +189,7 @@ func TestPoisonedEntity(t *testing.T) {
 	}
 }
 
-// A success in between begins the count anew.
+// A success resets the failure count.
 func TestBreakerCountsInARow(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	for i := range 4 * breakerThreshold {
@@ -226,7 +228,7 @@ func TestQueues(t *testing.T) {
 	}
 }
 
-// A task that is not answered in time fails; what the handler says of it later is a fault that changes nothing.
+// A task fails after its timeout, and a late result is a fault without effect.
 func TestTimeout(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{Timeout: durationpb.New(time.Second)})
 	c := s.send("a")

@@ -86,14 +86,14 @@ func (m *pastModel) foldTo(at uint64, accept event.States) uint64 {
 	return state
 }
 
-func (m *pastModel) checkReadable() event.States {
+func (m *pastModel) readable() event.States {
 	return event.States{Type: "S", Versions: []uint32{m.version}}
 }
 
 // write appends events as commands do: it builds on the newest snapshot, whichever fold wrote it.
 func (m *pastModel) write(n int) {
-	state := m.foldTo(m.head, m.checkReadable())
-	last, _ := m.base(m.head, m.checkReadable())
+	state := m.foldTo(m.head, m.readable())
+	last, _ := m.base(m.head, m.readable())
 	for range n {
 		m.head++
 		if state = m.step(state, m.head); m.every > 0 && m.head >= last+m.every {
@@ -325,7 +325,7 @@ func TestPastStateAfterRetention(t *testing.T) {
 	m.trimmed = 49
 	m.changeFold(false)
 	for _, at := range []uint64{55, 75, 76, 50, 100} {
-		if c := m.read(at); c.Err != nil || decodePast(c.Outcome.State) != m.foldTo(at, m.checkReadable()) {
+		if c := m.read(at); c.Err != nil || decodePast(c.Outcome.State) != m.foldTo(at, m.readable()) {
 			t.Errorf("revision %d: %+v, %v", at, c.Outcome.State, c.Err)
 		}
 	}

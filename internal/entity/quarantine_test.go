@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// service is processes of one handler, which end over a command that is named poison.
+// service simulates handler processes that crash on any command whose name starts with "poison".
 type service struct {
 	*stage
 	alive []*Attachment
@@ -27,22 +27,22 @@ func newService(t *testing.T, processes int) *service {
 	return s
 }
 
-// work lets the processes do what they have, until nothing is left.
+// work lets the processes execute their tasks until none remain.
 func (s *service) work() {
 	for len(s.tasks) > 0 {
 		t := s.tasks[0]
 		if !slices.Contains(s.alive, s.at[t.ID]) {
 			s.tasks = s.tasks[1:]
 		} else if slices.ContainsFunc(t.Commands, func(c *Command) bool { return strings.HasPrefix(c.Name, "poison") }) {
-			s.end(s.at[t.ID])
+			s.crash(s.at[t.ID])
 		} else {
 			s.answers(true)
 		}
 	}
 }
 
-// end ends a process without a word.
-func (s *service) end(a *Attachment) {
+// crash disconnects a process unexpectedly.
+func (s *service) crash(a *Attachment) {
 	s.dead++
 	s.alive = slices.DeleteFunc(s.alive, func(o *Attachment) bool { return o == a })
 	s.tasks = slices.DeleteFunc(s.tasks, func(t *Task) bool { return s.at[t.ID] == a })
@@ -67,23 +67,23 @@ func (s *service) isServed(key string) {
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 }
 
-// A command that ends the processes that decide about it ends two. Those that were in hand beside it are decided.
+// A poison command crashes exactly two processes. The other commands in flight are still decided.
 func TestPoisonEndsTwoProcesses(t *testing.T) {
 	s := newService(t, 4)
-	var beside []*Call
+	var others []*Call
 	for i := range 50 {
-		beside = append(beside, s.ask(fmt.Sprint(i), "C", ""))
+		others = append(others, s.ask(fmt.Sprint(i), "C", ""))
 	}
-	beside = append(beside, s.ask("a", "C", ""))
+	others = append(others, s.ask("a", "C", ""))
 	c := s.ask("a", "poison", "id")
-	beside = append(beside, s.ask("a", "C", ""))
+	others = append(others, s.ask("a", "C", ""))
 	s.settle()
 	s.work()
 	s.failed(c, errs.Internal, "reason", "handler_failed")
-	for _, c := range beside {
+	for _, c := range others {
 		s.failed(c, errs.Rejected, "rejection_code", "no")
 	}
-	for i := range 100 { // an eager client, with the same id or others, while a supervisor starts processes
+	for i := range 100 { // the client retries, with the same or new IDs, while a supervisor restarts processes
 		s.restart()
 		c := s.ask("a", "poison", []string{"id", "", fmt.Sprint(i)}[i%3])
 		s.settle()
@@ -97,7 +97,7 @@ func TestPoisonEndsTwoProcesses(t *testing.T) {
 	}
 }
 
-// After a while it is tried again, at the price of one process; another build is tried at once.
+// A quarantined command is retried after a while, at the cost of one process. A new build gets it immediately.
 func TestPoisonIsTriedAgain(t *testing.T) {
 	s := newService(t, 4)
 	try := func() { s.ask("a", "poison", "id"); s.settle(); s.work() }
@@ -127,7 +127,7 @@ func TestPoisonIsTriedAgain(t *testing.T) {
 	}
 }
 
-// Several such commands at once do not end the last process while others have just ended.
+// Several concurrent poison commands do not crash the last process.
 func TestPoisonsSpareTheLastProcess(t *testing.T) {
 	for _, processes := range []int{4, 5, 8} {
 		s := newService(t, processes)
@@ -147,13 +147,13 @@ func TestPoisonsSpareTheLastProcess(t *testing.T) {
 				t.Errorf("it got %v", c.Err)
 			}
 		}
-		if len(s.alive) == 0 && processes > 6 { // as many may end at once as there are entities with such commands
+		if len(s.alive) == 0 && processes > 6 { // each poisoned entity can crash one process concurrently
 			t.Errorf("all %d processes have ended", processes)
 		}
 	}
 }
 
-// A process that is restarted hurts nobody, whatever it had in hand.
+// Restarting a process fails none of its commands in flight.
 func TestRollingRestartLosesNothing(t *testing.T) {
 	s := newService(t, 3)
 	for round := range 10 {
@@ -162,7 +162,7 @@ func TestRollingRestartLosesNothing(t *testing.T) {
 			calls = append(calls, s.ask(fmt.Sprint(i), "C", fmt.Sprint(round)))
 		}
 		s.settle()
-		s.end(s.alive[0])
+		s.crash(s.alive[0])
 		s.restart()
 		for range 10 {
 			s.work()
@@ -174,7 +174,7 @@ func TestRollingRestartLosesNothing(t *testing.T) {
 	}
 }
 
-// An entity whose history ends the process that folds it does not end all, whatever it is asked.
+// An entity whose history crashes the handler does not crash all processes, whichever commands it gets.
 func TestPoisonedHistory(t *testing.T) {
 	s := newService(t, 6)
 	for i := range 20 {
@@ -185,7 +185,7 @@ func TestPoisonedHistory(t *testing.T) {
 		s.core.Execute(c)
 		s.settle()
 		for len(s.tasks) > 0 {
-			s.end(s.at[s.tasks[0].ID])
+			s.crash(s.at[s.tasks[0].ID])
 		}
 		if c.Err == nil {
 			t.Fatal("it has no answer")
@@ -196,7 +196,7 @@ func TestPoisonedHistory(t *testing.T) {
 	}
 }
 
-// A process that hangs over a command gives what else it has to others, and a second one is the last to hang over it.
+// The other work of a hung process moves to its peers, and the hanging command hangs at most two processes.
 func TestHangingCommand(t *testing.T) {
 	s := newService(t, 3)
 	hangs := map[*Attachment]bool{}
@@ -239,8 +239,7 @@ func TestHangingCommand(t *testing.T) {
 	}
 }
 
-// Commands of one name that end their processes, of as many entities as there may be, are held back together; others go
-// on.
+// A command name that crashes processes is quarantined across all entities, while other commands continue.
 func TestPoisonedName(t *testing.T) {
 	s := newService(t, 6)
 	for i := range 20 {

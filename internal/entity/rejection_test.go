@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A rejection keeps its code, and as much of its texts as has room everywhere.
+// An oversized rejection keeps its code and is truncated to the size limits.
 func TestLongRejections(t *testing.T) {
 	details := map[string]string{}
 	for i := range 1000 {

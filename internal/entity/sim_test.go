@@ -15,8 +15,8 @@ var (
 	seed  = flag.Uint64("seed", 0, "one world to step; 0: all")
 )
 
-// TestWorlds steps a core between a log that loses appends, foreign writers, handlers that do everything wrong, and callers that
-// retry. The log's events tell on what they were decided; see world.check and world.truthful.
+// TestWorlds simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
+// callers. Each event records the state on which it was decided; see world.check and world.checkResponse.
 func TestWorlds(t *testing.T) {
 	sum := map[string]int{}
 	for s := uint64(1); s <= uint64(*seeds); s++ {
@@ -45,14 +45,14 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// run steps for a while, then heals everything and lets it come to rest.
+// run takes random steps, then stops injecting faults and runs until the system is idle.
 func (w *world) run(steps int) {
 	w.attach()
 	w.absorb()
 	for range steps {
 		w.step()
 		w.absorb()
-		w.known()
+		w.checkHandlers()
 	}
 	w.calm = true
 	w.handlers = append([]*actor(nil), w.handlers...)
@@ -74,14 +74,14 @@ func (w *world) run(steps int) {
 			break
 		}
 	}
-	w.rested()
+	w.checkIdle()
 }
 
-// rested holds that nothing is left behind: every call has its answer, and every idle entity is forgotten.
-func (w *world) rested() {
+// checkIdle asserts that every call has been answered and that all idle entities are evicted.
+func (w *world) checkIdle() {
 	w.t.Helper()
 	w.settle()
-	w.known()
+	w.checkHandlers()
 	if st := w.core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InHand != 0 {
 		w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
 	}
@@ -100,11 +100,11 @@ func (w *world) advance(by time.Duration) {
 	w.absorb()
 }
 
-// settle lets everything under way come to its end.
+// settle completes all work in flight.
 func (w *world) settle() {
 	for range 10_000 {
 		switch {
-		case len(w.flying) > 0:
+		case len(w.inFlight) > 0:
 			w.commit()
 		case len(w.outcomes) > 0:
 			w.outcome()
@@ -147,7 +147,7 @@ func (w *world) oneConfirm(i int) {
 	w.confirm(q)
 }
 
-// step does one thing.
+// step performs one random action.
 func (w *world) step() {
 	switch n := w.rand.IntN(100); {
 	case n < 20:
@@ -157,7 +157,7 @@ func (w *world) step() {
 			w.handlers[w.rand.IntN(len(w.handlers))].work()
 		}
 	case n < 60:
-		if len(w.flying) > 0 {
+		if len(w.inFlight) > 0 {
 			w.commit()
 		}
 	case n < 75:
@@ -189,11 +189,11 @@ func (w *world) step() {
 			w.advance(40 * time.Second)
 		}
 	default:
-		w.comeOrGo()
+		w.churnHandlers()
 	}
 }
 
-func (w *world) comeOrGo() {
+func (w *world) churnHandlers() {
 	switch {
 	case len(w.handlers) == 0 || len(w.handlers) < 3 && w.chance(20):
 		w.attach()

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// slowLog is an empty log that takes its time to look commits up.
+// slowLog is an empty log whose Submit is controlled by the test.
 type slowLog struct {
 	submit func(calls []*event.Call, done func(*event.Call))
 }
@@ -33,14 +33,14 @@ func (l *slowLog) Versions(context.Context, string, string, func([]byte, uint32,
 	return "", nil
 }
 
-// yes is a handler that accepts every command with one event, at once.
-type yes struct {
-	asked chan string // keys
+// acceptingHandler immediately accepts every command with one event.
+type acceptingHandler struct {
+	asked chan string // keys of the received tasks
 	in    chan *Attached
 }
 
-func (h *yes) End(error) {}
-func (h *yes) Send(f Frame) {
+func (h *acceptingHandler) End(error) {}
+func (h *acceptingHandler) Send(f Frame) {
 	a := <-h.in
 	h.in <- a
 	for _, t := range f.Tasks {
@@ -64,7 +64,7 @@ func within[T any](t *testing.T, what string, c <-chan T) (v T) {
 	return v
 }
 
-// While the log looks up what was decided, other entities are served.
+// Other entities are served while a Submit is blocked.
 func TestSlowLookUpsHoldUpNobody(t *testing.T) {
 	looking, found := make(chan struct{}, 2), make(chan struct{})
 	find := sync.OnceFunc(func() { close(found) })
@@ -79,7 +79,7 @@ func TestSlowLookUpsHoldUpNobody(t *testing.T) {
 	d := Open(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "t"}, log, clock.System())
 	defer d.Close()
 	defer find()
-	h := &yes{asked: make(chan string, 2), in: make(chan *Attached, 1)}
+	h := &acceptingHandler{asked: make(chan string, 2), in: make(chan *Attached, 1)}
 	kind := KindConfig{Name: "k", State: "s", Timeout: time.Hour, Idle: time.Hour, Concurrency: 9, Queue: 9, EntityQueue: 9}
 	a, err := d.Attach(t.Context(), &Hello{Service: "s", Credit: 9, Kinds: []KindConfig{kind}}, h)
 	if err != nil {
@@ -105,7 +105,7 @@ func TestSlowLookUpsHoldUpNobody(t *testing.T) {
 	}
 }
 
-// The commits of an entity reach the log in their order, however many goroutines submit.
+// An entity's commits reach the log in order, regardless of the number of submitters.
 func TestCommitsStayInOrder(t *testing.T) {
 	const entities, commits = 50, 100
 	var mu sync.Mutex

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// TestRoomIsPassedOn holds that the entities of one handler go on that wait because another one's fill the kind's concurrency, when that
-// one leaves and nobody waits any more for what it had.
+// When a handler detaches, its concurrency slots go to the entities that are waiting at other handlers, even if its own
+// commands have expired.
 func TestRoomIsPassedOn(t *testing.T) {
 	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "x"})
 	now := time.Unix(1_700_000_000, 0)
@@ -42,7 +42,7 @@ func TestRoomIsPassedOn(t *testing.T) {
 		t.Fatalf("%d sent, %d loads", len(s.Send), len(s.Loads))
 	}
 	c.At(now.Add(2 * time.Second))
-	c.Tick() // the first caller has gone
+	c.Tick() // the first call expires
 	c.Detach(s.Send[0], "left")
 	if s = c.Take(); len(s.Loads) != 1 {
 		t.Fatalf("%d loads where one was due", len(s.Loads))

@@ -19,15 +19,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// fact is the data of an event in these tests: which command caused it, and what its handler knew when it decided. So the log itself
-// tells whether every decision was made on what is true.
-type fact struct {
+// eventData is the payload of simulated events. It records the command and the state on which it was decided, so the
+// log reveals any decision that was made on a wrong state.
+type eventData struct {
 	Command string
-	On      uint64 // the fold of all events before it
-	After   uint64 // the revision that it was decided at
+	On      uint64 // the fold of all earlier events
+	After   uint64 // the revision at which it was decided
 }
 
-// tally is the state in these tests: a fold that no two histories share.
+// tally is the simulated state: a hash that differs for every history.
 type tally struct {
 	Sum      uint64
 	Revision uint64
@@ -43,7 +43,7 @@ func (s *tally) fold(typ, id string) {
 	s.Sum = h.Sum64()
 }
 
-// written is the state as a build writes it: two builds write two versions, of which the older one cannot read the newer.
+// written encodes the state in a build's version. The older build cannot read the newer version.
 func (s *tally) written(version uint32) *event.State {
 	b, _ := json.Marshal(s)
 	return &event.State{Version: version, Payload: event.Payload{Type: "tally", Data: append([]byte{byte(version)}, b...)}}
@@ -56,20 +56,20 @@ func readTally(s *event.State) (t tally, err error) {
 	return t, json.Unmarshal(s.Data[1:], &t)
 }
 
-// record is an event in the log of these tests.
+// record is an event in the simulated log.
 type record struct {
 	offset  uint64
 	typ     string
 	version uint32
 	id      string
 	data    []byte
-	state   *event.State // carried
+	state   *event.State // snapshot, if any
 }
 
-// stream is what is applied.
+// stream holds the committed events of one entity.
 type stream struct {
 	records []record
-	gone    uint64 // how many of the first ones are no longer kept
+	gone    uint64 // number of leading events removed by compaction
 }
 
 func (s *stream) at(revision uint64) tally {
@@ -80,48 +80,48 @@ func (s *stream) at(revision uint64) tally {
 	return t
 }
 
-// world is a log, handlers and callers around a core, all stepped from a seed.
+// world simulates the log, handlers and callers of a core, deterministically from a seed.
 type world struct {
 	t    *testing.T
 	rand *rand.Rand
 	core *Core
 	now  time.Time
-	// mortal entities may not begin anew after a deletion.
+	// mortal forbids recreating deleted entities.
 	mortal bool
 
 	streams  map[string]*stream
 	offset   uint64
-	heads    map[string]uint64 // what is proposed counts
+	heads    map[string]uint64 // including proposed commits
 	commands map[string]*event.Outcome
-	flying   []*event.Call // accepted, in order
-	waiting  []answer      // outcomes that write nothing, until all before them are applied
-	outcomes []*event.Call // on their way to the core
+	inFlight []*event.Call // accepted but not yet committed, in order
+	waiting  []answer      // non-writing outcomes, held until all earlier commits are applied
+	outcomes []*event.Call // not yet delivered to the core
 	loads    []*Loading
 	confirms []*Confirm
 
 	handlers []*actor
-	calls    map[*Call]*asked
-	retry    []*asked
+	calls    map[*Call]*request
+	retry    []*request
 	acked    int
 	made     int
 	counts   map[string]int
 	calm     bool
 	deletes  bool
 	checks   bool
-	builds   bool // two of them serve, beside each other and in turns
-	// compacts has streams lose what stands before a state.
+	builds   bool // run two builds, concurrently and alternately
+	// compacts enables compaction by snapshot.
 	compacts bool
-	// once has handlers that fold events once, and single ones that take one command at a time.
+	// once and single give handlers the FoldsOnce and OneByOne capabilities.
 	once, single bool
 }
 
 type answer struct {
 	call  *event.Call
-	after int // flying calls before it
+	after int // number of commits in flight ahead of it
 }
 
-// asked is a command, over all its tries.
-type asked struct {
+// request is a command across all of its attempts.
+type request struct {
 	key, id, command string
 	done             bool
 	tries            int
@@ -131,7 +131,7 @@ const testTimeout = 2 * time.Second
 
 const testKind = "things"
 
-// keys are those of the entities; kindOf tells their kinds.
+// keys lists the entities' keys. kindOf returns their kinds.
 var keys = []string{"k0", "k1", "k2", "other"}
 
 func kindOf(key string) string {
@@ -144,7 +144,7 @@ func kindOf(key string) string {
 func newWorld(t *testing.T, seed uint64) *world {
 	lim := limits.Default()
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), streams: map[string]*stream{}, heads: map[string]uint64{},
-		commands: map[string]*event.Outcome{}, calls: map[*Call]*asked{}, counts: map[string]int{}}
+		commands: map[string]*event.Outcome{}, calls: map[*Call]*request{}, counts: map[string]int{}}
 	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDs: "s", EveryState: func() bool { return seed%2 == 0 }, Listener: &Listener{
 		Reset: func(string) { w.counts["resets"]++ }, Faulted: func(_, what string) { w.counts[what]++ }, Breaker: func(string, bool) { w.counts["breakers"]++ },
 		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Forgotten: func(_, reason string) { w.counts[reason]++ },
@@ -162,11 +162,11 @@ func (w *world) stream(key string) *stream {
 	return s
 }
 
-// absorb takes what a step asks for.
+// absorb carries out the core's pending Step.
 func (w *world) absorb() {
 	s := w.core.Take()
 	for _, call := range s.Commits {
-		w.judge(call)
+		w.validate(call)
 	}
 	w.release(0)
 	for _, a := range s.Send {
@@ -183,12 +183,12 @@ func (w *world) absorb() {
 		w.done(call)
 	}
 	if len(w.core.out.Loads) > 0 {
-		w.absorb() // parts went out, and the next are wanted
+		w.absorb() // sending parts has triggered further loads
 	}
 }
 
-// judge accepts a commit, or answers it, as the shard does.
-func (w *world) judge(call *event.Call) {
+// validate accepts or rejects a commit, as the shard does.
+func (w *world) validate(call *event.Call) {
 	if w.chance(2) {
 		call.Err = errs.New(errs.Busy, "busy")
 		w.outcomes = append(w.outcomes, call)
@@ -202,31 +202,31 @@ func (w *world) judge(call *event.Call) {
 	if prior := w.commands[key+"\x00"+string(c.CommandID)]; len(c.CommandID) > 0 && prior != nil {
 		call.Outcome = *prior
 		call.Outcome.Repeated = true
-		w.waiting = append(w.waiting, answer{call, len(w.flying)})
+		w.waiting = append(w.waiting, answer{call, len(w.inFlight)})
 		return
 	}
-	for _, f := range w.flying {
+	for _, f := range w.inFlight {
 		if len(c.CommandID) > 0 && string(f.Commit.CommandID) == string(c.CommandID) && string(f.Commit.Streams[0].Key) == key {
 			call.Outcome = f.Outcome
 			call.Outcome.Repeated = true
-			w.waiting = append(w.waiting, answer{call, len(w.flying)})
+			w.waiting = append(w.waiting, answer{call, len(w.inFlight)})
 			return
 		}
 	}
 	if !c.Streams[0].Expect.Met(head) || c.RestsOn != nil && string(c.RestsOn) != w.newest(key) {
 		call.Err = errs.New(errs.Conflict, "conflict")
-		w.waiting = append(w.waiting, answer{call, len(w.flying)})
+		w.waiting = append(w.waiting, answer{call, len(w.inFlight)})
 		return
 	}
 	n := uint64(len(c.Streams[0].Events))
 	call.Outcome = event.Outcome{Reply: c.Reply, Streams: []event.StreamOutcome{{FirstRevision: head + 1, LastRevision: head + n}}}
 	w.heads[key] = head + n
-	w.flying = append(w.flying, call)
+	w.inFlight = append(w.inFlight, call)
 }
 
-// newest is the id of a stream's last event, proposed or applied.
+// newest returns the ID of a stream's last proposed or applied event.
 func (w *world) newest(key string) string {
-	for _, f := range slices.Backward(w.flying) {
+	for _, f := range slices.Backward(w.inFlight) {
 		if s := f.Commit.Streams[0]; string(s.Key) == key {
 			return string(s.Events[len(s.Events)-1].ID)
 		}
@@ -239,8 +239,8 @@ func (w *world) newest(key string) string {
 
 // commit applies the oldest commit.
 func (w *world) commit() {
-	call := w.flying[0]
-	w.flying = w.flying[1:]
+	call := w.inFlight[0]
+	w.inFlight = w.inFlight[1:]
 	w.apply(call)
 	w.outcomes = append(w.outcomes, call)
 	w.release(1)
@@ -264,7 +264,7 @@ func (w *world) apply(call *event.Call) {
 		r := record{
 			offset: w.offset, typ: m.Type, version: m.SchemaVersion, id: m.Id, data: m.Data, state: states[i],
 		}
-		if s.records = append(s.records, r); w.compacts && r.typ == "foreign" { // as if another node ran the entity
+		if s.records = append(s.records, r); w.compacts && r.typ == "foreign" { // as if another node had run the entity
 			n := len(s.records)
 			after := s.at(uint64(n))
 			s.records[n-1].state = after.written(1)
@@ -291,7 +291,7 @@ func (w *world) apply(call *event.Call) {
 	}
 }
 
-// carried are the states that a commit has, by its events.
+// carried returns a commit's snapshots, indexed by event.
 func (w *world) carried(c *event.Commit) []*event.State {
 	states := make([]*event.State, len(c.Streams[0].Events))
 	if c.State != nil {
@@ -308,7 +308,7 @@ func (w *world) carried(c *event.Commit) []*event.State {
 	return states
 }
 
-// check holds a decision against the history that it is appended to.
+// check asserts that an event was decided on the history to which it is appended.
 func (w *world) check(s *stream, m *gestav1.Event) {
 	if m.Type == event.Tombstone || m.Type == "foreign" {
 		return
@@ -316,7 +316,7 @@ func (w *world) check(s *stream, m *gestav1.Event) {
 	if n := len(s.records); w.mortal && n > 0 && s.records[n-1].typ == event.Tombstone {
 		w.t.Fatalf("an entity that may have no new life has an event after its end: %s", m.Id)
 	}
-	var f fact
+	var f eventData
 	if err := json.Unmarshal(m.Data, &f); err != nil {
 		w.t.Fatal(err)
 	}
@@ -325,10 +325,10 @@ func (w *world) check(s *stream, m *gestav1.Event) {
 	}
 }
 
-// lose drops everything that is not applied, as a leader does that loses its place.
+// lose drops all unapplied commits, like a leader that loses its leadership.
 func (w *world) lose() {
-	w.counts["lost"] += len(w.flying)
-	for _, call := range w.flying {
+	w.counts["lost"] += len(w.inFlight)
+	for _, call := range w.inFlight {
 		call.Outcome, call.Err = event.Outcome{}, errs.New(errs.NoLeader, "lost")
 		w.outcomes = append(w.outcomes, call)
 	}
@@ -336,7 +336,7 @@ func (w *world) lose() {
 		a.call.Outcome, a.call.Err = event.Outcome{}, errs.New(errs.NoLeader, "lost")
 		w.outcomes = append(w.outcomes, a.call)
 	}
-	w.flying, w.waiting, w.heads = nil, nil, map[string]uint64{}
+	w.inFlight, w.waiting, w.heads = nil, nil, map[string]uint64{}
 }
 
 func (w *world) release(applied int) {
@@ -351,7 +351,7 @@ func (w *world) release(applied int) {
 	w.waiting = kept
 }
 
-// load reads as the shard's Load does, or fails.
+// load imitates the shard's Load, with random failures.
 func (w *world) load(l *Loading) {
 	if w.chance(3) {
 		w.counts["failed loads"]++
@@ -387,7 +387,7 @@ func (w *world) load(l *Loading) {
 		}
 	}
 	if got.Revision = got.Base; got.Deleted {
-		got.Revision-- // the tombstone itself is given
+		got.Revision-- // include the tombstone itself
 	}
 	if got.Revision < min(s.gone, upTo) {
 		w.counts["trimmed"]++
@@ -441,7 +441,7 @@ func (w *world) confirm(q *Confirm) {
 	w.core.Confirmed(q)
 }
 
-// foreign appends an event that no handler decided.
+// foreign appends an event from an external writer.
 func (w *world) foreign(key string) {
 	w.counts["foreign"]++
 	head := max(uint64(len(w.stream(key).records)), w.heads[key])
@@ -449,10 +449,10 @@ func (w *world) foreign(key string) {
 	c := &event.Commit{Streams: []event.Append{{Topic: []byte(kindOf(key)), Key: []byte(key), Events: []event.Prepared{{Bytes: b}}}}}
 	call := &event.Call{Commit: c, User: (*write)(nil), Outcome: event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: head + 1, LastRevision: head + 1}}}}
 	w.heads[key] = head + 1
-	w.flying = append(w.flying, call)
+	w.inFlight = append(w.inFlight, call)
 }
 
-// compact removes what stands before a carried state that every build reads, and that has another one behind it.
+// compact removes the events before the second-newest snapshot that every build can read.
 func (w *world) compact(key string) {
 	s, behind := w.stream(key), false
 	for r := uint64(len(s.records)); r > s.gone+1; r-- {
@@ -471,16 +471,16 @@ func (w *world) compact(key string) {
 
 func (w *world) chance(percent int) bool { return !w.calm && w.rand.IntN(100) < percent }
 
-// ask sends a new command, or one again.
+// ask sends a new command or retries an earlier one.
 func (w *world) ask() {
-	var q *asked
+	var q *request
 	if len(w.retry) > 0 && w.rand.IntN(2) == 0 {
 		i := w.rand.IntN(len(w.retry))
 		q = w.retry[i]
 		w.retry = append(w.retry[:i], w.retry[i+1:]...)
 	} else {
 		w.made++
-		q = &asked{key: w.key(), id: fmt.Sprint("c", w.made), command: []string{"do", "do", "do", "two", "look", "no"}[w.rand.IntN(6)]}
+		q = &request{key: w.key(), id: fmt.Sprint("c", w.made), command: []string{"do", "do", "do", "two", "look", "no"}[w.rand.IntN(6)]}
 		if w.builds && w.rand.IntN(10) == 0 {
 			q.command = "gift"
 		}
@@ -490,13 +490,13 @@ func (w *world) ask() {
 	}
 	w.send(q)
 	if w.chance(5) {
-		w.send(q) // at once again
+		w.send(q) // an immediate duplicate
 	}
 }
 
 func (w *world) key() string { return keys[w.rand.IntN(len(keys))] }
 
-func (w *world) send(q *asked) {
+func (w *world) send(q *request) {
 	q.tries++
 	call := &Call{Kind: kindOf(q.key), Key: q.key, Command: q.command, ID: q.id, Received: w.now, Deadline: w.now.Add(time.Duration(1+w.rand.IntN(20)) * time.Second)}
 	if w.chance(5) {
@@ -521,7 +521,7 @@ func (w *world) done(call *Call) {
 	w.counts[string(errs.CodeOf(call.Err))]++
 	s := w.stream(call.Key)
 	if call.Err == nil {
-		w.truthful(call, s)
+		w.checkResponse(call, s)
 	}
 	if q == nil {
 		return
@@ -543,8 +543,8 @@ func (w *world) done(call *Call) {
 	}
 }
 
-// truthful holds an answer against the log as it is.
-func (w *world) truthful(call *Call, s *stream) {
+// checkResponse asserts that a response is consistent with the log.
+func (w *world) checkResponse(call *Call, s *stream) {
 	o := &call.Outcome
 	if o.Revision > uint64(len(s.records)) {
 		w.t.Fatalf("answered at revision %d, which is not stored", o.Revision)

@@ -32,7 +32,7 @@ func TestHolds(t *testing.T) {
 	held.When(Close{}).Rejects("not_empty")
 }
 
-// Accounts that were opened before there were limits have none.
+// Accounts that were opened before limits existed have no overdraft.
 func TestOldAccount(t *testing.T) {
 	entitytest.For(t, Entity).Given(OpenedV1{"Ann"}).When(Withdraw{1}).Rejects("insufficient_funds")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/client/conformance"
 )
 
-// The handler does what any handler of this kind must do, in whatever language it is written.
+// The handler passes the language-independent conformance scripts.
 func TestConformance(t *testing.T) {
 	server, err := conformance.New()
 	if err != nil {

@@ -37,7 +37,7 @@ func results() *gestav1.HandlerFrame {
 	}
 }
 
-// TestResultsAreRead holds what is read by hand against the generated code.
+// The hand-written decoder agrees with the generated code.
 func TestResultsAreRead(t *testing.T) {
 	b, err := proto.Marshal(results())
 	if err != nil {
@@ -74,7 +74,7 @@ func TestResultsAreRead(t *testing.T) {
 	}
 }
 
-// TestWhatFramesAreRefusedFor holds the errors that end an attachment.
+// Invalid frames return the expected errors, which end the attachment.
 func TestWhatFramesAreRefusedFor(t *testing.T) {
 	many := make([]byte, 0, 2*65_537)
 	for range 65_537 {
@@ -106,7 +106,7 @@ func TestWhatFramesAreRefusedFor(t *testing.T) {
 	}
 }
 
-// FuzzFrames: any bytes are taken or refused with a code.
+// FuzzFrames checks that any input is either accepted or rejected with a specific code.
 func FuzzFrames(f *testing.F) {
 	b, _ := proto.Marshal(results())
 	f.Add(b)

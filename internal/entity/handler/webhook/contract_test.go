@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
-// What is described is what is sent and read: the same names.
+// The JSON fields of the request and response types match docs/reference/webhook.yaml.
 func TestContract(t *testing.T) {
 	text, err := os.ReadFile("../../../../docs/reference/webhook.yaml")
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// hookAt asks a URL.
+// hookAt returns a hook that posts to url.
 func hookAt(t *testing.T, url string, log io.Writer) *hook {
 	c := Config{URL: url, InFlight: 16, Timeout: 10 * time.Second}
 	client := newClient(&c)
@@ -28,7 +28,7 @@ func hookAt(t *testing.T, url string, log io.Writer) *hook {
 	return &hook{config: c, client: client, log: slog.New(slog.NewTextHandler(log, nil)), ctx: t.Context()}
 }
 
-// What is asked again and again goes over the connections that there are.
+// Repeated requests reuse their connections.
 func TestConnectionsAreKept(t *testing.T) {
 	var made atomic.Int32
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"decisions":[]}`) }))
@@ -51,12 +51,12 @@ func TestConnectionsAreKept(t *testing.T) {
 		}
 		all.Wait()
 	}
-	if n := int(made.Load()); n > 2*h.config.InFlight { // one more for each that was dialled while another came free
+	if n := int(made.Load()); n > 2*h.config.InFlight { // allow for dials that race with a connection becoming idle
 		t.Errorf("%d connections for %d requests at once", n, h.config.InFlight)
 	}
 }
 
-// A redirect is not followed, and tells callers nothing of where it leads.
+// A redirect is not followed, and its target is not revealed to callers.
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/" {
@@ -70,7 +70,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	}
 }
 
-// Where a webhook is, is said in the log, and not to callers.
+// The webhook's address appears in the log, but not in errors for callers.
 func TestAWebhookThatIsDownIsAway(t *testing.T) {
 	var log strings.Builder
 	r := hookAt(t, "http://127.0.0.1:1/decide?key=s3cret", &log).post(&entity.Task{}, &request{})
@@ -82,7 +82,8 @@ func TestAWebhookThatIsDownIsAway(t *testing.T) {
 	}
 }
 
-// A webhook that crashes over a task has failed; one that closed an idle connection has not, nor has one that is slow.
+// A crash during a task is a failure. A closed idle connection is harmless, and a timeout means that the webhook is
+// unavailable.
 func TestBrokenConnections(t *testing.T) {
 	var crashes atomic.Bool
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -109,7 +110,7 @@ func TestBrokenConnections(t *testing.T) {
 	}
 }
 
-// What would be refused whenever the handler attaches is refused when the file is read, by its field.
+// An invalid configuration is rejected when it is parsed, and the error names the field.
 func TestSettingsAreCheckedAtOnce(t *testing.T) {
 	lim := limits.Default()
 	const good = `"url":"http://h","service":"s","kinds":[{"name":"k"}]`
@@ -135,7 +136,7 @@ func TestSettingsAreCheckedAtOnce(t *testing.T) {
 	}
 }
 
-// The events that do not go into one request are folded in parts: each request begins with the state that the one before it gave.
+// Events that exceed one request are folded in parts, each starting from the state that the previous one returned.
 func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 	states := true
 	var asked []string
@@ -185,10 +186,10 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 	}
 }
 
-// embedded is what a program with a node inside may have made of all its requests.
+// embedded stands in for a transport that an embedding program has installed.
 type embedded struct{ http.RoundTripper }
 
-// TestTransportOfTheProgram holds that a webhook works whatever such a program has made of http.DefaultTransport.
+// A webhook works even if the embedding program has replaced http.DefaultTransport.
 func TestTransportOfTheProgram(t *testing.T) {
 	usual := http.DefaultTransport
 	t.Cleanup(func() { http.DefaultTransport = usual })

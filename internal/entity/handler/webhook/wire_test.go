@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// A log may have data that is declared as JSON and is none: the request is JSON all the same.
+// The request is valid JSON even if a stored payload is mislabeled as JSON.
 func TestPayloadsKeepTheRequestJSON(t *testing.T) {
 	for _, c := range []struct{ contentType, data, want string }{
 		{"application/json", "{\"a\": 1}\n", `{"content_type":"application/json","data":{"a":1}}`},
