@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// ApplyResources declares what stands in the files.
+// ApplyResources validates and applies the resources in the request's files.
 func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRequest) (_ *gestav1.ApplyResourcesResponse, err error) {
 	defer errs.Recover(&err)
 	files := make([]resource.File, len(q.GetFiles()))
@@ -43,21 +43,21 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
 }
 
-// applying is how declarations are to hold.
+// applyOptions controls how resources are applied.
 type applying struct {
 	dry, force bool
-	again      bool // what is declared held before
-	now        bool // what topics do not keep goes at once
+	again      bool // the resources restore an earlier version
+	now        bool // new retention policies apply without a grace period
 	expect     *uint64
-	// written are the versions of schemas as they stood in the files.
+	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
 }
 
-// mostTries bounds how often an apply is judged anew since somebody else declares something at the same time.
+// maxAttempts limits how often an apply is validated again after concurrent changes.
 const mostTries = 5
 
-// apply has declarations hold, or says what that would do. What was judged is what happens: when somebody declares
-// something in between, it is judged anew.
+// apply applies resources, or reports the effects for a dry run. It stores exactly what it validated: after a
+// concurrent change, it validates again.
 func (s *Server) apply(
 	ctx context.Context, all []*resource.Declaration, how applying,
 ) (effects []*gestav1.ResourceEffect, change uint64, err error) {
@@ -69,7 +69,7 @@ func (s *Server) apply(
 	}
 }
 
-// somebodyWasQuicker reports whether something was declared since the judgement.
+// isConcurrentChange reports whether err means that resources changed after validation.
 func somebodyWasQuicker(err error) bool {
 	return errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual"] != ""
 }
@@ -94,7 +94,7 @@ func (s *Server) applyOnce(
 		}
 		a.Items = append(a.Items, item)
 	}
-	if err := a.CheckSize(); err != nil { // before anybody is asked
+	if err := a.CheckSize(); err != nil { // before contacting other nodes or systems
 		return nil, 0, err
 	}
 	effects, planned, err := s.store.Plan(a)
@@ -153,14 +153,14 @@ func (s *Server) applyOnce(
 	return answer, change, nil
 }
 
-// deliversOtherwise reports whether a change has subscriptions or sources that there are work in another way.
+// changesRunningWorkers reports whether an effect changes the behavior of existing subscriptions or sources.
 func deliversOtherwise(e resource.Effect) bool {
 	return (e.Now.Kind == resource.KindSubscription || e.Now.Kind == resource.KindSource) && e.Action == resource.Changed ||
 		e.Now.Kind == resource.KindSchema && e.Action != resource.Unchanged
 }
 
-// reveal gives the declarations with the passwords that are there and were hidden when they were shown, and the newest
-// change that this was decided on.
+// reveal replaces redaction markers with the stored passwords. It also returns the resource version that they were read
+// from.
 func (s *Server) reveal(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
 	_, change, _ := s.store.Declared("")
 	var problems resource.Problems
@@ -189,7 +189,7 @@ func actorOf(who admin.Caller) string {
 	return who.Addr
 }
 
-// effect says what is done to a resource, and where what it reads begins.
+// effect describes the effect on one resource, and sets the item's starting positions.
 func (s *Server) effect(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
 ) (*gestav1.ResourceEffect, error) {

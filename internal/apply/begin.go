@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// begin turns a starting point into a position in each shard, and counts what lies behind it. That is no more than the
-// events of the topics that are read, and no more than there is in the shards.
+// resolveStart resolves a starting point to a position in each shard, and estimates the number of events after it. The
+// estimate is the lower of the selected topics' total and the number of later events in the shards.
 func (s *Server) begin(
 	ctx context.Context, text string, reads func(topic string) bool,
 ) (from string, events uint64, err error) {
@@ -44,12 +44,12 @@ func (s *Server) begin(
 	return all.String(), min(total, behind), nil
 }
 
-// resolve finds the position before the first event that a point names in a shard.
+// resolve returns the position just before the first event that a starting point selects in a shard.
 func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (position.Position, error) {
 	if point.Kind == event.AtPosition {
 		at, ok := point.Place().In(shard)
 		if !ok {
-			return position.Position{Shard: shard}, nil // a shard that came later
+			return position.Position{Shard: shard}, nil // the shard was created later
 		}
 		point.Position, point.Others = at, nil
 	}
@@ -73,7 +73,7 @@ func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (
 	}
 }
 
-// before is the position just before a batch's first event.
+// positionBefore returns the position just before a batch's first event.
 func before(b event.Batch) (position.Position, error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(b.Events[0], &v); err != nil {

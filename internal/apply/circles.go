@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkTables refuses a change after which a subscription fills a table whose rows come back to it: each event would
-// make another one, for ever.
+// checkTableLoops rejects a change after which a subscription writes to a table that is captured back into its own
+// input. Each event would then produce another one forever.
 func (s *Server) checkTables(effects []resource.Effect) error {
 	changes := func(kind, name string) bool {
 		return slices.ContainsFunc(effects, func(e resource.Effect) bool {
@@ -27,7 +27,7 @@ func (s *Server) checkTables(effects []resource.Effect) error {
 	for _, r := range s.willBe(resource.KindSubscription, effects) {
 		out, err := r.Subscription()
 		if err != nil {
-			continue // of a newer version
+			continue // written by a newer version
 		}
 		for name, in := range into {
 			table, itself := out.Feeds(in)

@@ -1,9 +1,9 @@
-// Package apply serves the calls by which people declare resources: it judges declarations with all that the cluster knows, and has the
-// meta group keep them.
+// Package apply implements the Resources service. It validates resources against the state of the cluster and stores
+// them in the meta group. Start with Server.applyOnce in apply.go, which lists the checks in order.
 //
-// It promises that nothing is written when anything is wrong, that all problems are reported at once, with their files and lines, and that
-// a dry run says what an apply would do, by the same code.
+// Nothing is written if any check fails. All problems are reported together, with their files and lines. A dry run uses
+// the same code as an apply.
 //
-// A subscription that is new begins where its declaration says, and that is a position in each shard before the call is answered: what is
-// appended later goes out, whenever its workers begin.
+// The starting point of a new subscription is resolved to a position in each shard before the call returns. Events that
+// are appended afterwards are therefore delivered, no matter when its workers start.
 package apply

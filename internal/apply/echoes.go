@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// noteEchoes says where a subscription writes to a topic of Kafka that a source reads back into what the subscription
-// reads. Nothing goes round for ever, since records say where they began; but what others wrote there is written there
-// once more.
+// noteKafkaLoops warns if a subscription writes to a Kafka topic that a source reads back into the subscription's
+// input. The loop is not infinite, because records carry their origin, but other producers' records are written a
+// second time.
 func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	into := map[string]*resource.Source{}
 	for _, r := range s.willBe(resource.KindSource, effects) {
@@ -23,7 +23,7 @@ func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.Resourc
 	}
 	for _, r := range s.willBe(resource.KindSubscription, effects) {
 		out, err := r.Subscription()
-		if err != nil || out.Where != "" { // which may leave out what came from Kafka
+		if err != nil || out.Where != "" { // a filter may exclude the events that came from Kafka
 			continue
 		}
 		for name, in := range into {
@@ -43,7 +43,7 @@ func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.Resourc
 	}
 }
 
-// willBe lists the resources of a kind as they are after a change.
+// resourcesAfter returns the resources of a kind as they will be after the effects.
 func (s *Server) willBe(kind string, effects []resource.Effect) []resource.Resource {
 	all, _, _ := s.store.Declared(kind)
 	all = slices.Clone(all)

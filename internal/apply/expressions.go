@@ -10,13 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkExpressions compiles every expression of the declarations, as what delivers does, and reports all that cannot
-// mean anything.
+// checkExpressions compiles every expression in the same way as delivery does, and reports all invalid ones.
 func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 	var problems resource.Problems
 	c := expressions{}
 	for _, d := range all {
-		check := func(field, text string) error { return nil } // what opens a source knows its expressions
+		check := func(field, text string) error { return nil } // a source's expressions are checked when it is opened
 		switch of := d.Body.(type) {
 		case *resource.Subscription:
 			check = func(field, text string) error { return c.check(field, text, of.WithState) }
@@ -35,7 +34,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 	return cmp.Or(ctx.Err(), problems.Err())
 }
 
-// quotesOf says of an expression that fails whether it has the quotes of a word processor.
+// quoteHint returns a hint if an invalid expression contains typographic quotes.
 func quotesOf(x resource.Expression) string {
 	if strings.ContainsAny(string(x), "“”„‘’«»") {
 		return `; use straight quotes for strings: "…"`
@@ -43,10 +42,10 @@ func quotesOf(x resource.Expression) string {
 	return ""
 }
 
-// expressions has the languages, which take long to make.
+// expressions caches the expression languages, which are expensive to create.
 type expressions struct {
 	conditions *filter.Language
-	values     map[bool]*filter.Language // with a state, and without
+	values     map[bool]*filter.Language // keyed by whether state is available
 	tokens     *filter.Language
 }
 
@@ -63,7 +62,7 @@ func (c *expressions) check(field, text string, withState bool) error {
 	return err
 }
 
-// claims compiles an expression about a token.
+// claims compiles an expression over a token's claims.
 func (c *expressions) claims(field, text string) error {
 	if c.tokens == nil {
 		c.tokens = filter.NewClaims()
@@ -82,7 +81,7 @@ func (c *expressions) valuesOf(withState bool) *filter.Language {
 	return c.values[withState]
 }
 
-// where compiles a condition on events, which is that of every reader.
+// where compiles an event filter, in the language that all readers use.
 func (c *expressions) where(text string, withState bool) error {
 	if c.conditions == nil {
 		c.conditions = filter.New()

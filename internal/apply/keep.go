@@ -12,19 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Removal is what the rule of a topic removes of the events that there are now.
+// Removal estimates which existing events a topic's retention policy would delete.
 type Removal struct {
 	Events uint64
 	Bytes  int64
-	// Forever are topics that keep everything, with the shards where they keep the events of others as well.
+	// Forever maps each topic without a retention policy to the shards on which it blocks deletion.
 	Forever map[string][]uint32
-	// Silent are shards of which that is not known.
+	// Silent lists the shards for which no estimate is available.
 	Silent []uint32
-	// Least is how long every event stays because its id is remembered.
+	// Least is the minimum retention time that the deduplication window imposes.
 	Least time.Duration
 }
 
-// noteRemovals says what goes by the rules of topics, and when.
+// noteRemovals adds notes on which events changed retention policies will delete, and when.
 func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool) error {
 	for i, d := range all {
 		t, is := d.Body.(*resource.Topic)
@@ -78,7 +78,8 @@ func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (not
 	return notes
 }
 
-// otherState says that a topic is to keep a state which its handler does not write, or of which that is not known; empty: it does.
+// snapshotMismatch returns a warning if compaction requires a snapshot type that the topic's handler is not known to
+// write, and "" otherwise.
 func (s *Server) otherState(topic string, k *resource.Keep) string {
 	if k.State == "" || s.Writes == nil {
 		return ""
@@ -93,7 +94,7 @@ func (s *Server) otherState(topic string, k *resource.Keep) string {
 	return ""
 }
 
-// replacedText says what goes because of newer events or states; empty: nothing does.
+// compactionText describes what compaction will delete. It returns "" if the policy has no compaction.
 func replacedText(k *resource.Keep, when *resource.Keeping, verb string) string {
 	by := ""
 	switch {
@@ -130,7 +131,7 @@ func shardsText(all []uint32) string {
 	return "shards " + strings.Trim(strings.Join(strings.Fields(fmt.Sprint(all)), ", "), "[]")
 }
 
-// sizeText is a size as people say it.
+// sizeText formats a size for display.
 func sizeText(bytes int64) string {
 	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB"}
 	size, unit := float64(bytes), 0

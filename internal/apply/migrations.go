@@ -12,12 +12,13 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// readingAfter is how events are read once changes hold.
+// readingAfter returns the schema view that applies after the effects.
 func (s *Server) readingAfter(effects []resource.Effect) registry.Reading {
 	return registry.ReadingBy(s.willBe(resource.KindSchema, effects))
 }
 
-// noteReadings says what a person has to do when events that there are will be read in another way, or in several.
+// noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in
+// several versions.
 func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
 	answer []*gestav1.ResourceEffect) error {
 	for i, d := range all {
@@ -25,7 +26,7 @@ func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, 
 		if !is || effects[i].Action == resource.Unchanged {
 			continue
 		}
-		was := &resource.EventSchema{} // with no version
+		was := &resource.EventSchema{} // has no versions
 		if r := effects[i].Was; r != nil {
 			if before, err := r.Schema(); err == nil && sameEvents(before, spec) {
 				was = before
@@ -40,11 +41,11 @@ func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, 
 	return nil
 }
 
-// otherwise says which events are read in another way than before, or in several.
+// migrationNotes describes the changed and missing migrations that affect existing events.
 func (s *Server) otherwise(
 	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
 ) (notes []string, err error) {
-	c, _ := registry.Compile(name, now) // it was complete before
+	c, _ := registry.Compile(name, now) // already validated
 	numbers, made := now.Numbers(), false
 	for i, number := range numbers[1:] {
 		v, _ := now.Version(number)
@@ -68,12 +69,12 @@ func (s *Server) otherwise(
 	return notes, nil
 }
 
-// sameEvents reports whether a schema is about the events of another one.
+// sameEvents reports whether two schemas describe the same events.
 func sameEvents(was, now *resource.EventSchema) bool {
 	return was.Topic == now.Topic && (was.Type == now.Type || slices.Contains(now.Aliases, was.Type))
 }
 
-// meetBoth names who gets events of two versions, since nothing leads from one to the other.
+// mixedVersionNotes names the readers that receive two versions because there is no migration between them.
 func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*resource.Declaration) []string {
 	var readers []string
 	for _, d := range s.readers(of, all, false) {
@@ -86,7 +87,7 @@ func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*
 		newer, older, newer, strings.Join(readers, ", "))}
 }
 
-// madeBefore says how to have made anew what was made of events by an earlier migration.
+// staleDataNotes explains how to rebuild the data that was derived with an earlier migration.
 func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
 	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
 		"and existing derived data is not updated", version)}
@@ -103,7 +104,8 @@ func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*res
 	return append(notes, "  a handler for "+of.Topic+" rebuilds its snapshots when you increase their version")
 }
 
-// readers lists what reads events of a schema, as it will be: in their newest form, or also as they are stored.
+// readers returns the resources that will read a schema's events with migration. If stored is set, it includes those
+// that read them as stored.
 func (s *Server) readers(
 	of *resource.EventSchema, all []*resource.Declaration, stored bool,
 ) (readers []*resource.Declaration) {
@@ -127,10 +129,10 @@ func (s *Server) readers(
 	return readers
 }
 
-// noteGone names the expressions that will read fields which events do not have any more.
+// noteRemovedFields names the expressions that refer to fields that events will no longer have.
 func (s *Server) noteGone(name string, was, now *resource.EventSchema, all []*resource.Declaration) (notes []string) {
 	before, _ := registry.Compile(name, was)
-	after, _ := registry.Compile(name, now) // both were complete before
+	after, _ := registry.Compile(name, now) // both already validated
 	note := func(field string, readers []string) {
 		if len(readers) > 0 {
 			notes = append(notes, fmt.Sprintf("the latest schema version no longer has %s, which is used by: %s; "+

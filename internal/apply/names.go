@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// judgeNames refuses an edit of a schema after which none describes the events that have one of the names that it had.
+// checkTypeNames rejects a schema edit that leaves existing events with one of its former type names without a schema.
 func (s *Server) judgeNames(
 	ctx context.Context, name string, was, now *resource.EventSchema, effects []resource.Effect,
 ) error {
@@ -45,11 +45,11 @@ func withoutSchema(name, typ, example string, was, now *resource.EventSchema) er
 		With("schema", name).With("field", "type")
 }
 
-// judgeDeletion refuses to delete a schema by which events are read.
+// checkSchemaDeletion rejects deleting a schema that transforms existing events on read.
 func (s *Server) judgeDeletion(ctx context.Context, r *resource.Resource) error {
 	spec, err := r.Schema()
 	if err != nil {
-		return nil // of a newer version
+		return nil // written by a newer version
 	}
 	c, _ := registry.Compile(r.Name, spec)
 	if !c.Forms() {

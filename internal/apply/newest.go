@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkNewest refuses to keep just the newest event of each key where that is not all that a key amounts to.
+// checkKeyCompaction rejects compaction by key for topics in which the newest event does not supersede the earlier
+// ones.
 func (s *Server) checkNewest(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
 	var problems resource.Problems
 	for i, d := range all {
@@ -43,7 +44,7 @@ func (s *Server) checkNewest(ctx context.Context, all []*resource.Declaration, e
 	return problems.Err()
 }
 
-// newestOf reads the newest event of a part of the log; nil: there is none.
+// newestOf returns the newest event of a read, or nil if there is none.
 func (s *Server) newestOf(ctx context.Context, of event.ReadSpec) ([]byte, error) {
 	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
 	r, err := s.log.Read(ctx, of)

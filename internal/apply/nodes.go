@@ -12,28 +12,29 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Nodes are those that work for what is declared: each has its own secrets, and its own way to other systems.
+// Nodes provides access to the nodes that run resources. Each has its own secrets and network connectivity, so each
+// must be checked.
 type Nodes interface {
-	// For names the nodes that may have to work for a *resource.Subscription or *resource.Source. The error is invalid
-	// where the declaration names none of them.
+	// For returns the nodes that may run a *resource.Subscription or *resource.Source. It returns an Invalid error if
+	// the resource names no existing node.
 	For(body any) ([]string, error)
-	// Ask has another node's Server answer a question.
+	// Ask calls the Server on another node.
 	Ask(ctx context.Context, node, method string, body []byte) ([]byte, error)
 }
 
-// methodTry asks a node whether a resource would work there now.
+// methodTry is the peer method that checks whether a resource would currently work on a node.
 const methodTry = "resources.try"
 
-// outcome is what a node found: no code when it would work.
+// outcome is the result of one node's check. Code is empty on success.
 type outcome struct {
 	Code    errs.Code `json:"code,omitempty"`
 	Message string    `json:"message,omitempty"`
-	Notes   string    `json:"notes,omitempty"` // what a person should know, one a line
+	Notes   string    `json:"notes,omitempty"` // notes for the operator, one per line
 
-	silent bool // it did not answer
+	silent bool // the node did not respond
 }
 
-// AnswerPeer answers another node's question.
+// AnswerPeer handles another node's request. handled is false if the method does not belong to this package.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if method != methodTry {
 		return nil, false, nil
@@ -53,15 +54,16 @@ func (s *Server) tryHere(ctx context.Context, r *resource.Resource, by event.Rea
 		return err
 	})
 	if o.Notes = strings.Join(notes, "\n"); err != nil {
-		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ") // drivers write several lines
+		// driver errors can span several lines
+		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ")
 	}
 	return o
 }
 
-// finding is what some nodes found.
+// finding is an outcome that one or more nodes share.
 type finding struct {
 	outcome
-	nodes []string // nil: all that were asked
+	nodes []string // nil if all nodes reported it
 }
 
 func (f *finding) String() string {
@@ -74,7 +76,7 @@ func (f *finding) String() string {
 	return "on node " + strings.Join(f.nodes, ", ") + ": " + f.Message
 }
 
-// tryNodes asks every node that may have to work for a resource, all at once, whether it would.
+// tryNodes checks a resource concurrently on every node that may run it.
 func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by event.Reading) ([]*finding, error) {
 	nodes, err := s.Nodes.For(body)
 	if err != nil {
@@ -96,7 +98,7 @@ func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by
 	return gather(nodes, found), nil
 }
 
-// gather puts together the nodes that found the same, and leaves out those that found nothing.
+// groupOutcomes groups the nodes by outcome, and omits those with nothing to report.
 func gather(nodes []string, found []outcome) (all []*finding) {
 	for i, o := range found {
 		if o == (outcome{}) {
@@ -114,7 +116,7 @@ func gather(nodes []string, found []outcome) (all []*finding) {
 	return all
 }
 
-// tryThere asks another node. One of an older version does not know the question, and is passed by.
+// tryRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
 func (s *Server) tryThere(ctx context.Context, node string, r *resource.Resource) (o outcome) {
 	question, err := json.Marshal(r)
 	if err != nil {

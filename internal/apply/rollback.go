@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// RollbackResource declares a resource as it was.
+// RollbackResource restores an earlier version of a resource.
 func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResourceRequest) (*gestav1.RollbackResourceResponse, error) {
 	r, err := s.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
@@ -32,7 +32,7 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 	return &gestav1.RollbackResourceResponse{Effect: effects[0], Change: change}, nil
 }
 
-// versionOf finds the version of a change, or the one before that in force.
+// versionOf returns the version with the given number, or the previous version if change is 0.
 func versionOf(r *resource.Resource, change uint64) (*resource.Version, error) {
 	if change == 0 && len(r.Versions) > 1 {
 		return &r.Versions[len(r.Versions)-2], nil

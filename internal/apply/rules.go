@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// judge has the rules of access looked at as they will be. A version that held before is no reason to shut somebody out.
+// checkAccessRules validates the access rules that will result from the effects. A rollback never forces a change that
+// would lock out the caller.
 func (s *Server) judge(ctx context.Context, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying) error {
 	force := how.force && !how.again
 	all, _, _ := s.store.Declared(resource.KindAccess)
@@ -43,7 +44,7 @@ func (s *Server) judge(ctx context.Context, effects []resource.Effect, answer []
 	return err
 }
 
-// noteReaders says who may read a topic that is derived, and not what it is made of.
+// noteReaders names the subjects that can read a derived topic but not all of its input topics.
 func noteReaders(rules []authz.Rule, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	for i := range effects {
 		e := &effects[i]
@@ -60,7 +61,7 @@ func noteReaders(rules []authz.Rule, effects []resource.Effect, answer []*gestav
 	}
 }
 
-// withoutRule refuses to delete a rule, or an issuer, by which who asks is admin.
+// checkAdminLockout rejects deleting a rule or an issuer on which the caller's admin permission depends.
 func (s *Server) withoutRule(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
 	if q.GetKind() != resource.KindAccess && q.GetKind() != resource.KindIssuer || s.Judge == nil {
 		return nil
@@ -69,7 +70,7 @@ func (s *Server) withoutRule(ctx context.Context, q *gestav1.DeleteResourceReque
 	rules := resource.Rules(all)
 	if q.GetKind() == resource.KindAccess {
 		rules = slices.DeleteFunc(rules, func(r authz.Rule) bool { return r.Name == q.GetName() })
-	} else { // nobody can prove any more to be one of its subjects
+	} else { // the issuer's subjects can no longer authenticate
 		of := func(s string) bool {
 			return strings.HasPrefix(s, "user:"+q.GetName()+"/") || strings.HasPrefix(s, "group:"+q.GetName()+"/")
 		}

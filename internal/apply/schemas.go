@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// maxAttachmentBytes bounds the schema files of one apply.
+// maxAttachmentBytes limits the total size of the schema files in one apply.
 const maxAttachmentBytes = 16 << 20
 
-// checkSize refuses declarations that exceed the limits of one apply, before they are compiled.
+// checkSize rejects resources that exceed the limits of one apply, before they are compiled.
 func checkSize(all []*resource.Declaration) error {
 	var a resource.Application
 	for _, d := range all {
@@ -26,7 +26,7 @@ func checkSize(all []*resource.Declaration) error {
 	return a.CheckSize()
 }
 
-// complete puts the files that came with schemas into them, and reports all that cannot be used.
+// inlineAttachments embeds the attached files in the schemas that refer to them, and reports all that are unusable.
 func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.ResourceFile) ([]*resource.Declaration,
 	error) {
 	files, size := map[string][]byte{}, 0
@@ -50,7 +50,8 @@ func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.
 	return whole, problems.Err()
 }
 
-// settle waits until what refuses events holds in the log, and says from where on.
+// awaitEnforcement waits until the shards enforce the changed schemas, and adds notes with the position from which they
+// do.
 func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
 	answer []*gestav1.ResourceEffect, change uint64) {
 	var refusing []*gestav1.ResourceEffect
@@ -74,7 +75,7 @@ func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effect
 	}
 }
 
-// refuses reports whether events can come to be refused by what is declared.
+// enforcesSchema reports whether a resource can cause events to be rejected.
 func refuses(body any) bool {
 	switch b := body.(type) {
 	case *resource.EventSchema:
@@ -85,7 +86,7 @@ func refuses(body any) bool {
 	return false
 }
 
-// tryEvents holds the events that there are against schemas that would change.
+// validateStoredEvents validates existing events against the changed schemas and adds the results as notes.
 func (s *Server) tryEvents(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
 ) error {
@@ -94,7 +95,7 @@ func (s *Server) tryEvents(
 		if !is || effects[i].Action == resource.Unchanged {
 			continue
 		}
-		c, _ := registry.Compile(d.Name, spec) // it was complete before
+		c, _ := registry.Compile(d.Name, spec) // already validated
 		found, err := registry.Try(ctx, s.log, c)
 		if err != nil {
 			return err
@@ -104,7 +105,7 @@ func (s *Server) tryEvents(
 	return nil
 }
 
-// versionsOf keeps the versions of schemas as they were written, with the names of files.
+// versionsOf returns the schema versions as they were written, before file references are resolved.
 func versionsOf(all []*resource.Declaration) map[string]map[string]resource.SchemaVersion {
 	written := map[string]map[string]resource.SchemaVersion{}
 	for _, d := range all {
@@ -115,7 +116,7 @@ func versionsOf(all []*resource.Declaration) map[string]map[string]resource.Sche
 	return written
 }
 
-// judgeEdits refuses to have events no longer fit that did, or have no schema any more.
+// checkSchemaEdits rejects edits that would make valid events invalid or leave them without a schema.
 func (s *Server) judgeEdits(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying,
 ) error {
@@ -126,7 +127,7 @@ func (s *Server) judgeEdits(
 		}
 		before, err := effects[i].Was.Schema()
 		if err != nil {
-			continue // of a newer version
+			continue // written by a newer version
 		}
 		err = s.judgeNames(ctx, d.Name, before, spec, effects)
 		if err == nil && sameEvents(before, spec) {
@@ -146,7 +147,7 @@ func (s *Server) judgeEdits(
 	return nil
 }
 
-// besides adds to declarations all else that is declared.
+// withExisting returns the given resources followed by all stored ones that they do not replace.
 func (s *Server) besides(all []*resource.Declaration) []*resource.Declaration {
 	declared, _, _ := s.store.Declared("")
 	for i := range declared {
@@ -162,12 +163,12 @@ func (s *Server) besides(all []*resource.Declaration) []*resource.Declaration {
 	return all
 }
 
-// readersOf names the expressions that read a field of events, as they will be.
+// readersOf names the expressions that will read a field of a schema's events.
 func (s *Server) readersOf(of *resource.EventSchema, field string, all []*resource.Declaration) []string {
 	return reading(s.readers(of, all, true), field)
 }
 
-// reading names the expressions of some declarations that read a field.
+// fieldUsers names the expressions in the given resources that read a field.
 func reading(of []*resource.Declaration, field string) (readers []string) {
 	reads := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(field) + `($|\W)`)
 	for _, d := range of {

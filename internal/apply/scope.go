@@ -11,23 +11,23 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// reader is what reads topics from a starting point.
+// reader is a resource that reads topics from a starting point.
 type reader interface {
 	Begin() string
 	Patterns() []string
 	Reads(topic string) bool
 }
 
-// derivation is a source that reads topics.
+// derivation adapts the source of a derived topic to reader.
 type derivation struct {
 	*resource.EventsSource
 	from string
 }
 
-// Begin is its starting point.
+// Begin returns the starting point.
 func (d derivation) Begin() string { return d.from }
 
-// readerOf gives what a declaration reads; nil: it is not the log.
+// readerOf returns a resource's reader, or nil if it does not read the log.
 func readerOf(body any) reader {
 	switch b := body.(type) {
 	case *resource.Subscription:
@@ -40,8 +40,8 @@ func readerOf(body any) reader {
 	return nil
 }
 
-// start gives what reads the log the positions that its declaration asks for: where it begins when it is new, and where
-// the topics begin that it reads from now on.
+// start sets the starting positions of a resource that reads the log: for all topics if it is new, and for the added
+// topics if it has changed.
 func (s *Server) start(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
 	answer *gestav1.ResourceEffect,
@@ -64,7 +64,7 @@ func (s *Server) start(
 	return nil
 }
 
-// restartSource is start for a source that was declared otherwise before.
+// restartSource implements start for a changed source.
 func (s *Server) restartSource(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Source,
 	answer *gestav1.ResourceEffect,
@@ -90,7 +90,7 @@ func (s *Server) restartSource(
 	return nil
 }
 
-// restart is start for a subscription that was declared otherwise before.
+// restart implements start for a changed subscription.
 func (s *Server) restart(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Subscription,
 	answer *gestav1.ResourceEffect,
@@ -121,19 +121,20 @@ func (s *Server) restart(
 	return s.widen(ctx, e.Was, was, item, d, answer)
 }
 
-// filtersDiffer reports whether other events of the same topics are wanted.
+// filtersDiffer reports whether the change selects different events from the same topics.
 func filtersDiffer(all []*gestav1.ResourceDifference) bool {
 	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool {
 		return slices.Contains([]string{"types", "tags", "key_prefix", "where"}, d.GetField())
 	})
 }
 
-// columnsDiffer reports whether a table's rows are made otherwise.
+// columnsDiffer reports whether the change affects a table's column mapping.
 func columnsDiffer(all []*gestav1.ResourceDifference) bool {
 	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool { return strings.Contains(d.GetField(), ".columns") })
 }
 
-// widen has the topics that are new to a reader begin as its declaration says, whatever place the others have.
+// widen adds a scope for the topics that are new to a reader, so that they start at the configured point rather than at
+// the position of its other topics.
 func (s *Server) widen(
 	ctx context.Context, r *resource.Resource, was reader, item *resource.Item, d *resource.Declaration,
 	answer *gestav1.ResourceEffect,
@@ -168,7 +169,7 @@ func (s *Server) widen(
 	return nil
 }
 
-// from finds the positions at which topics begin, and counts what is to go out.
+// from resolves the starting positions of the selected topics, and estimates the number of events to deliver.
 func (s *Server) from(
 	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
 	answer *gestav1.ResourceEffect,

@@ -13,63 +13,65 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Store keeps what is declared; the meta group does.
+// Store holds resources. The meta group implements it.
 type Store interface {
-	// Refresh waits until what was changed anywhere before the call is seen here.
+	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
-	// Declared lists a kind, or all, in the order of their names, and gives the number of the newest change.
+	// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
+	// all.
 	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Resource(kind, name string) (resource.Resource, bool)
-	// Plan says what Declare would do now.
+	// Plan returns the effects that Declare would have now.
 	Plan(a resource.Application) (effects []resource.Effect, change uint64, err error)
 	Declare(ctx context.Context, a resource.Application) (effects []resource.Effect, change uint64, err error)
 	Withdraw(ctx context.Context, kind, name string, expect *uint64) error
 }
 
-// Log is the events that there are.
+// Log provides access to the stored events.
 type Log interface {
-	// Shards lists the shards by their numbers.
+	// Shards returns the shard numbers.
 	Shards() []uint32
-	// Read reads them, wherever they are led.
+	// Read reads events, from whichever nodes lead the shards.
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
-	// Topics yields the topics, with how many events they have.
+	// Topics yields each topic and its number of events.
 	Topics(yield func(name string, events uint64) bool)
-	// DeleteTopic deletes a topic that has no events.
+	// DeleteTopic deletes an empty topic.
 	DeleteTopic(ctx context.Context, who admin.Caller, name string) error
 }
 
-// Options is what a Server is made of.
+// Options holds the dependencies of a Server.
 type Options struct {
 	Store Store
 	Log   Log
-	// MayReach refuses a caller who may not declare what reaches another system.
+	// MayReach returns an error if the caller may not apply resources that connect to external systems.
 	MayReach func(who admin.Caller) error
-	// Judge looks at the rules of access as they will be, and gives what a person should know of those that are declared. It refuses what would
-	// shut out who declares them, without force. Nil: nobody looks.
+	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
+	// rejects rules that would lock out the caller. It may be nil.
 	Judge func(who admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
-	// Try opens a subscription's receiver, or what a source reads, here, and looks whether it would do. It gives what a
-	// person should know although it works. The error is invalid for what the declaration says.
-	// Events are read as by says; nil: as is declared now.
+	// Try opens a subscription's sink or a source's upstream on this node and checks that it would work. The notes are
+	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
+	// use, or nil for the current one.
 	Try func(ctx context.Context, r *resource.Resource, by event.Reading) (notes []string, err error)
-	// RemoveSource has a source stand still, and drops what it has made in the other system.
+	// RemoveSource pauses a source and drops the objects that it created upstream.
 	RemoveSource func(ctx context.Context, name string) error
-	// Enter waits until a change of schemas is in the logs of the shards, and gives the positions from which on it holds, and the shards of which
-	// that is not known. Nil: nobody waits.
+	// Enter waits until a schema change has been written to the shards' logs. It returns the position from which the
+	// change is enforced, and the shards that have not confirmed it. It may be nil.
 	Enter func(ctx context.Context, change uint64) (from string, left []uint32)
-	// Serves names the service that has a handler for a kind; empty: none has. Nil: nobody knows.
+	// Serves returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	Serves func(kind string) string
-	// Writes names the state that the newest handler of a kind writes; empty: none is known. Nil: nobody knows.
+	// Writes returns the snapshot type and version that a kind's newest handler writes, or "" if they are unknown. It
+	// may be nil.
 	Writes func(kind string) (state string, version uint32)
-	// Removes says what the rule of a topic would remove now. Nil: nobody knows.
+	// Removes estimates what a retention policy would delete now. It may be nil.
 	Removes func(ctx context.Context, topic string, k *resource.Keep) (Removal, error)
-	// Taken waits a little until subscriptions and sources run as they are declared; nil: nobody waits.
+	// Taken waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	Taken func(ctx context.Context)
-	// Self is this node's name among Nodes.
+	// Self is this node's name in Nodes.
 	Self  string
 	Nodes Nodes
 }
 
-// Server is the service Resources.
+// Server implements the Resources service.
 type Server struct {
 	gestav1.UnimplementedResourcesServer
 	Options
@@ -77,10 +79,10 @@ type Server struct {
 	log   Log
 }
 
-// New makes one.
+// New returns a Server.
 func New(o Options) *Server { return &Server{Options: o, store: o.Store, log: o.Log} }
 
-// ListResources lists what is declared.
+// ListResources returns the resources of one kind, or of all kinds.
 func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {
 	if q.GetKind() != "" {
 		if err := resource.CheckKind(q.GetKind()); err != nil {
@@ -93,7 +95,7 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	all, change, _ := s.store.Declared(q.GetKind())
 	list := &gestav1.ListResourcesResponse{Change: change}
 	for i := range all {
-		if resource.CheckName(all[i].Kind, all[i].Name) == nil { // others are the server's own, and cannot be declared again
+		if resource.CheckName(all[i].Kind, all[i].Name) == nil { // omit internal resources, which cannot be applied
 			list.Resources = append(list.Resources, message(&all[i]))
 		}
 	}
@@ -108,7 +110,7 @@ func message(r *resource.Resource) *gestav1.Resource {
 	}
 }
 
-// find gives a resource as the last change that was answered left it.
+// find returns a resource, including the effects of all acknowledged changes.
 func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource, error) {
 	if err := resource.CheckKind(kind); err != nil {
 		return resource.Resource{}, err
@@ -132,7 +134,7 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 	return r, nil
 }
 
-// GetResource gives one.
+// GetResource returns one resource.
 func (s *Server) GetResource(ctx context.Context, q *gestav1.GetResourceRequest) (*gestav1.GetResourceResponse, error) {
 	r, err := s.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
@@ -141,7 +143,7 @@ func (s *Server) GetResource(ctx context.Context, q *gestav1.GetResourceRequest)
 	return &gestav1.GetResourceResponse{Resource: message(&r)}, nil
 }
 
-// ListResourceVersions lists the versions of one, the newest first.
+// ListResourceVersions returns the versions of a resource, newest first.
 func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResourceVersionsRequest) (*gestav1.ListResourceVersionsResponse, error) {
 	r, err := s.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
@@ -166,7 +168,7 @@ func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifferenc
 	return all
 }
 
-// DeleteResource forgets one.
+// DeleteResource deletes a resource.
 func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (*gestav1.DeleteResourceResponse, error) {
 	r, err := s.find(ctx, q.GetKind(), q.GetName())
 	if err == nil && r.Kind == resource.KindSchema && !q.GetForce() {
@@ -175,7 +177,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if err != nil {
 		return nil, err
 	}
-	if q.GetKind() == resource.KindTopic { // its declaration goes with it
+	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
 		return &gestav1.DeleteResourceResponse{}, s.log.DeleteTopic(ctx, admin.CallerOf(ctx), q.GetName())
 	}
 	if err := s.withoutRule(ctx, q); err != nil {
@@ -187,7 +189,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	return &gestav1.DeleteResourceResponse{}, s.store.Withdraw(ctx, q.GetKind(), q.GetName(), q.Expect)
 }
 
-// clear drops what a resource that is to be deleted has made in another system.
+// cleanUpUpstream drops the upstream objects of a source that is being deleted.
 func (s *Server) clear(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
 	_, change, _ := s.store.Declared(q.GetKind())
 	if q.GetKind() != resource.KindSource || q.GetForce() || q.Expect != nil && q.GetExpect() != change {
@@ -200,7 +202,7 @@ func (s *Server) clear(ctx context.Context, q *gestav1.DeleteResourceRequest) er
 	return nil
 }
 
-// GetResourceSchema describes what can be declared.
+// GetResourceSchema returns the JSON Schema of a resource kind.
 func (s *Server) GetResourceSchema(_ context.Context, q *gestav1.GetResourceSchemaRequest) (*gestav1.GetResourceSchemaResponse, error) {
 	schema, err := resource.Schema(q.GetKind())
 	return &gestav1.GetResourceSchemaResponse{SchemaJson: schema}, err

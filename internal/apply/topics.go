@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// noteTopics notes where a subscription or derived topic names a topic that there is not: its name may be a slip, and
-// then nothing would ever come of it.
+// noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in
+// which case no event would ever arrive.
 func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	var known map[string]bool
 	for i, d := range all {
@@ -30,7 +30,7 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 	}
 }
 
-// topicsWith gives the topics that there are once declarations hold.
+// topicsWith returns the set of topics that will exist after the resources are applied.
 func (s *Server) topicsWith(all []*resource.Declaration) map[string]bool {
 	known := map[string]bool{}
 	for name := range s.log.Topics {

@@ -18,37 +18,37 @@ import (
 )
 
 const (
-	// mostTried is on how many of the newest events the expressions of a subscription are tried.
+	// trialEvents is the number of recent events on which a subscription's expressions are tested.
 	mostTried = 1000
-	// trialFor bounds how long that takes: what a filter wants may be rare.
+	// trialTimeout limits the test, because matching events may be rare.
 	trialFor = 3 * time.Second
-	// warnFor bounds what an apply that is no dry run takes longer for it.
+	// applyTrialTimeout limits how long the tests may delay an apply that is not a dry run.
 	warnFor = time.Second
 )
 
-// trial tries the expressions of a subscription on events.
+// trial tests a subscription's expressions on stored events.
 type trial struct {
 	spec       *resource.Subscription
 	by         event.Reading
 	unread     tried              // events that cannot be migrated
-	where      *filter.Expression // nil: all
-	unanswered tried              // events on which it fails
+	where      *filter.Expression // nil if all events match
+	unanswered tried              // events on which the filter fails
 	values     []*tried
 	read, want int
 	scope      filter.Scope
 }
 
-// tried is an expression, and how it failed.
+// exprResult holds an expression and its results in a trial.
 type tried struct {
 	*filter.Value
-	kind   string // the type of event that it is for; empty: all
+	kind   string // the event type that it applies to; empty means all
 	asked  int
-	absent int // events that lack the field which it reads
+	absent int // number of events that lack a field that it reads
 	failed int
 	why    string
 }
 
-// fare says what a subscription's expressions make of the newest events that it reads.
+// runTrial tests a subscription's expressions on its most recent events, and returns notes on the results.
 func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.Reading, dry bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, trialFor)
 	defer cancel()
@@ -62,8 +62,8 @@ func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resour
 	}
 	d.Expressions(func(field string, x resource.Expression) {
 		switch v, err := language.Value(string(x), field); {
-		case err != nil, field == "where": // it was refused before
-		case !spec.WithState: // there is no state to try it with
+		case err != nil, field == "where": // invalid expressions were rejected earlier
+		case !spec.WithState: // expressions that may use the state cannot be tested
 			t.values = append(t.values, &tried{Value: v, kind: statementOf(field)})
 		}
 	})
@@ -76,8 +76,8 @@ func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resour
 	return append(misspelt, t.notes(dry)...), nil
 }
 
-// trials adds to what would change how its expressions fare. An apply that is no dry run says only what is amiss, and neither waits long nor
-// fails for it.
+// trials adds the trial results of each changed subscription to its effect. Outside of a dry run, it reports only
+// problems, uses a short timeout and never fails.
 func (s *Server) trials(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, dry bool,
 ) error {
@@ -101,7 +101,7 @@ func (s *Server) trials(
 	return nil
 }
 
-// misspeltTypes notes types that none of the newest events has, when another type of theirs has nearly that name.
+// misspelledTypes returns a note for each selected type that no recent event has, if a similar type exists.
 func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
 	if len(spec.Types) == 0 {
 		return nil
@@ -120,7 +120,7 @@ func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription,
 	return notes
 }
 
-// newestTypes adds the types of a topic's newest events. A pattern, and a topic that there is not yet, have none.
+// newestTypes adds the types of a topic's recent events to seen. A pattern or a missing topic adds none.
 func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]bool) {
 	r, err := s.log.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: mostTried,
@@ -139,7 +139,8 @@ func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]
 	}
 }
 
-// statementOf is the type of event whose statement a field is in: OrderPaid for to.postgres.statements.OrderPaid[0].args[1].
+// statementOf returns the event type of the custom statement that contains a field, for example OrderPaid for
+// to.postgres.statements.OrderPaid[0].args[1].
 func statementOf(field string) string {
 	_, rest, _ := strings.Cut(field, ".statements.")
 	if i := strings.LastIndex(rest, ".args["); i >= 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// attempt is a subscription or source that would change, and what the nodes say of it.
+// attempt is the check of one changed resource, with the nodes' results.
 type attempt struct {
 	of     *resource.Declaration
 	as     resource.Resource
@@ -22,11 +22,11 @@ type attempt struct {
 	err    error
 }
 
-// alone are the kinds that work with nothing else.
+// selfContainedKinds lists the kinds that depend on no other system and need no check.
 var alone = []string{resource.KindAccess, resource.KindSchema}
 
-// tryAll holds what would change against who declares it, and against the systems that it names. What does not work
-// now is refused, unless that is known: then it is a note.
+// tryAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
+// check is an error, unless this is a dry run or forced, in which case it is a note.
 func (s *Server) tryAll(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
 	how applying,
@@ -51,13 +51,13 @@ func (s *Server) tryAll(
 	return problems.Err()
 }
 
-// reachesOut reports whether what is declared uses another system, by way of the nodes' network and secrets.
+// isExternal reports whether a resource uses an external system through the nodes' network and secrets.
 func reachesOut(body any) bool {
 	b, is := body.(interface{ Outside() bool })
 	return is && b.Outside()
 }
 
-// triedAtOnce bounds how many resources wait for other systems together.
+// checkConcurrency limits how many resources are checked against external systems at once.
 const triedAtOnce = 16
 
 func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
@@ -73,7 +73,7 @@ func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading)
 	under.Wait()
 }
 
-// field names the one that says with whom a resource works.
+// connectionField returns the field that specifies the system that a resource connects to.
 func field(body any) string {
 	switch b := body.(type) {
 	case *resource.Subscription:
@@ -86,7 +86,7 @@ func field(body any) string {
 	return body.(*resource.Source).Kind()
 }
 
-// judge makes problems of what stands in the way, or notes where that is accepted.
+// report converts the findings to problems, or to notes if failures are accepted.
 func (a *attempt) judge(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
 		problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", a.err))
@@ -100,7 +100,7 @@ func (a *attempt) judge(problems *resource.Problems, accepted bool) {
 		case f.Code == errs.Invalid:
 			problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", f))
 		case f.Code == "" && !f.silent:
-		case accepted, f.silent && reachesOut(a.of.Body): // other nodes can do it
+		case accepted, f.silent && reachesOut(a.of.Body): // other nodes can run the resource
 			a.answer.Notes = append(a.answer.Notes, f.String())
 		default:
 			problems.Add(a.of.Problem(field(a.of.Body),

@@ -1,7 +1,9 @@
-// Package errs holds the one table of error codes, and the error that carries a code from where it arises to the door.
+// Package errs defines the error codes, and the error type that carries a code from its origin to the API. It also
+// confines panics to a single resource (Supervisor).
 //
-// It promises that every code has a row (gRPC status, HTTP status, exit code, retry advice, meaning and remedy) and that a
-// code put on an error survives wrapping with %w. It knows no protocol: the doors map from the table, they add nothing.
+// Every code has a row in Table with its gRPC status, HTTP status, exit code, retry advice, meaning and remedy. A code
+// survives wrapping with %w. The package is independent of any protocol: the servers map codes by the table and add
+// nothing of their own.
 package errs
 
 import (
@@ -11,10 +13,10 @@ import (
 	"maps"
 )
 
-// Code says what went wrong, in the words every door and client uses.
+// Code classifies an error. All APIs and clients use the same codes.
 type Code string
 
-// The codes; Table explains each.
+// The error codes. Table describes each one.
 const (
 	Invalid         Code = "invalid"
 	Unauthenticated Code = "unauthenticated"
@@ -36,22 +38,22 @@ const (
 	Internal        Code = "internal"
 )
 
-// Error is a failure with its code, a sentence for people, and details for programs (such as "field", "limit", "actual",
-// "file" or "offset").
+// Error is an error with a code, a human-readable message, and machine-readable details such as "field", "limit",
+// "actual", "file" or "offset".
 type Error struct {
 	Code    Code
 	Message string
 	Details map[string]string
-	Err     error // what it was made from with %w, if anything
+	Err     error // the error wrapped with %w, if any
 }
 
-// New makes an error of code c. The format knows %w: what it wraps is kept and found by errors.Is and errors.As.
+// New returns an error with code c. The format supports %w, so errors.Is and errors.As find the wrapped error.
 func New(c Code, format string, args ...any) *Error {
 	formatted := fmt.Errorf(format, args...)
 	return &Error{Code: c, Message: formatted.Error(), Err: wrapped(formatted)}
 }
 
-// wrapped keeps what was given to %w, and drops the shell that held the text.
+// wrapped returns the operands of %w, without fmt's wrapper if there is only one.
 func wrapped(err error) error {
 	if one := errors.Unwrap(err); one != nil {
 		return one
@@ -62,13 +64,13 @@ func wrapped(err error) error {
 	return nil
 }
 
-// Error is the message alone; the code travels beside it.
+// Error returns the message without the code.
 func (e *Error) Error() string { return e.Message }
 
-// Unwrap gives the cause given to New with %w, or nil.
+// Unwrap returns the error that New wrapped with %w, or nil.
 func (e *Error) Unwrap() error { return e.Err }
 
-// With returns a copy of e that has the detail added; e itself stays as it was.
+// With returns a copy of e with an additional detail. It does not modify e.
 func (e *Error) With(key, value string) *Error {
 	with := *e
 	with.Details = make(map[string]string, len(e.Details)+1)
@@ -77,8 +79,8 @@ func (e *Error) With(key, value string) *Error {
 	return &with
 }
 
-// CodeOf gives the code of the first *Error in err's chain. A context that ended is Unavailable, since only the one who
-// waited knows whether something may have been written; every other error is Internal. A nil error has the code "".
+// CodeOf returns the code of the first *Error in err's chain. A context error is Unavailable, because only the caller
+// knows whether something may have been written. Any other error is Internal, and nil has the code "".
 func CodeOf(err error) Code {
 	if err == nil {
 		return ""
@@ -86,8 +88,8 @@ func CodeOf(err error) Code {
 	return As(err).Code
 }
 
-// As gives the first *Error in err's chain, with err's whole text as its message so that what wrapped it is not lost; or one
-// made from err, as CodeOf says. A nil error gives nil.
+// As returns the first *Error in err's chain, with err's full text as its message so that the wrapping context is
+// preserved. If there is none, it converts err as described for CodeOf. It returns nil for nil.
 func As(err error) *Error {
 	if err == nil {
 		return nil
@@ -102,7 +104,7 @@ func As(err error) *Error {
 	return &Error{Code: Internal, Message: err.Error(), Err: err}
 }
 
-// retold is e with the text of the error that wraps it.
+// withMessageOf returns e with the text of the error that wraps it.
 func (e *Error) retold(outer error) *Error {
 	if outer == error(e) {
 		return e

@@ -1,29 +1,29 @@
 package errs
 
-// Retry says whether, and how, the same request may be sent again.
+// Retry describes whether and how a request may be retried.
 type Retry string
 
-// The advice a row can give.
+// The kinds of retry advice.
 const (
-	RetryNo        Retry = "no"                  // the same request fails again
-	RetryYes       Retry = "yes"                 // at once, at another node
-	RetryLater     Retry = "later"               // after a pause that grows
-	RetrySameID    Retry = "with the same id"    // it may have been written; the id makes the repeat harmless
-	RetryAfterRead Retry = "after reading again" // with a new decision
+	RetryNo        Retry = "no"                  // the same request will fail again
+	RetryYes       Retry = "yes"                 // immediately, on another node
+	RetryLater     Retry = "later"               // with backoff
+	RetrySameID    Retry = "with the same id"    // the write may have succeeded; the ID makes a retry idempotent
+	RetryAfterRead Retry = "after reading again" // with a new decision based on the current state
 )
 
-// Row is what every door needs to know of a code.
+// Row describes a code and its mapping to each protocol.
 type Row struct {
 	Code    Code
 	GRPC    uint32 // google.rpc.Code
 	HTTP    int
-	Exit    int // of the command line
+	Exit    int // CLI exit code
 	Retry   Retry
 	Meaning string
 	Remedy  string
 }
 
-// google.rpc.Code values, so that this floor needs no gRPC.
+// The google.rpc.Code values, repeated here to avoid a dependency on gRPC.
 const (
 	grpcInvalidArgument    = 3
 	grpcDeadlineExceeded   = 4
@@ -41,7 +41,7 @@ const (
 	grpcUnauthenticated    = 16
 )
 
-// Exit codes of the command line.
+// The CLI's exit codes.
 const (
 	exitFailure  = 1
 	exitUsage    = 2
@@ -91,10 +91,11 @@ var table = []Row{
 		"an internal error (a bug in Gesta)", "report it with the server's log"},
 }
 
-// Table gives every code's row, in the order of the documentation.
+// Table returns the rows of all codes, in documentation order.
 func Table() []Row { return append([]Row(nil), table...) }
 
-// RowOf gives the row of c; a code that is not in the table (from a newer peer) has the row of Internal, under its own name.
+// RowOf returns the row for c. An unknown code, such as one from a newer peer, gets the row of Internal under its own
+// name.
 func RowOf(c Code) Row {
 	for _, row := range table {
 		if row.Code == c {

@@ -7,19 +7,19 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// Room is where the headers of many records are written, so that each does not take memory of its own. What was written
-// stays as it is.
+// HeaderArena allocates the headers of many records from shared buffers, to avoid one allocation per header. Headers
+// that have been written are never modified.
 type Room struct {
 	headers []kgo.RecordHeader
 	bytes   []byte
 }
 
-// NewRoom gives room for a number of records. More is taken when it is needed.
+// NewHeaderArena returns an arena sized for the given number of records. It grows as needed.
 func NewRoom(records int) *Room {
 	return &Room{make([]kgo.RecordHeader, 0, 16*records), make([]byte, 0, 384*records)}
 }
 
-// Headers appends those that say what an event is.
+// Headers appends the event's CloudEvents attributes as headers.
 func (room *Room) Headers(r *eventwire.Recorded) error {
 	var err error
 	room.bytes, err = cloudevents.EachAttribute(room.bytes, r, func(name string, value []byte) {
@@ -28,24 +28,24 @@ func (room *Room) Headers(r *eventwire.Recorded) error {
 	return err
 }
 
-// Attribute appends one beside those.
+// Attribute appends one additional attribute.
 func (room *Room) Attribute(name, value string) {
 	begin := len(room.bytes)
 	room.bytes = append(room.bytes, value...)
 	room.Append(kgo.RecordHeader{Key: headerOf(name), Value: room.bytes[begin:len(room.bytes):len(room.bytes)]})
 }
 
-// Append appends headers as they are.
+// Append appends headers unchanged.
 func (room *Room) Append(all ...kgo.RecordHeader) { room.headers = append(room.headers, all...) }
 
-// Take gives what was appended since the last Take.
+// Take returns the headers that were appended since the last call.
 func (room *Room) Take() []kgo.RecordHeader {
 	all := room.headers[:len(room.headers):len(room.headers)]
 	room.headers = room.headers[len(room.headers):]
 	return all
 }
 
-// headerOf names the header of an attribute. Those that most records have take no memory.
+// headerOf returns the header name for an attribute. Common names are constants, which avoids an allocation.
 func headerOf(name string) string {
 	switch name {
 	case contentTypeName:

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Open is a transaction that is not ended: who reads only what is committed gets no further than its first record.
+// Open is an open transaction. read_committed consumers cannot read past its first record.
 type Open struct {
 	Partition
-	Offset   int64 // of its first record
+	Offset   int64 // of the transaction's first record
 	Producer int64
 }
 
@@ -19,7 +19,7 @@ func (o Open) String() string {
 		o.Number, o.Offset, o.Producer, o.Topic)
 }
 
-// Blocked lists the transactions by which the partitions of a topic stand still for those who read only what is committed.
+// Blocked returns the open transactions that block read_committed consumers of a topic.
 func (c *Cluster) Blocked(ctx context.Context, topic string) (all []Open, err error) {
 	client, err := c.Client()
 	if err != nil {

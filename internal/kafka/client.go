@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client is what a Producer and a Reader use of the library's client, which has all of it.
+// Client is the subset of *kgo.Client that Producer and Reader use.
 type Client interface {
 	kmsg.Requestor
 	ProducerID(ctx context.Context) (id int64, epoch int16, err error)
@@ -19,21 +19,22 @@ type Client interface {
 	Close()
 }
 
-// Role is what a client is for.
+// Role tells a simulated cluster what a client will be used for.
 type Role struct {
-	// ID is a producer's transactional id.
+	// ID is a producer's transactional ID.
 	ID string
-	// Lost is called when a request for a transaction had no answer.
+	// Lost is called when a transactional request gets no response.
 	Lost func()
-	// Topic is what a reader reads, its partitions From their places.
+	// Topic is the topic that a reader consumes, and From holds the starting position of each partition.
 	Topic string
 	From  map[int32]Place
 }
 
-// Simulated gives a cluster without brokers, for tests: connect plays the clients of its Producers and Readers. The package kafkatest has one.
+// Simulated returns a Cluster without brokers, for tests. connect supplies the clients of its Producers and Readers.
+// Package kafkatest provides an implementation.
 func Simulated(connect func(Role) (Client, error)) *Cluster { return &Cluster{simulated: connect} }
 
-// errSimulated is for those who need the library itself.
+// errSimulated is returned by operations that need a real client.
 var errSimulated = errors.New("a simulated cluster has no Kafka client")
 
 func (c *Cluster) connect(role Role, options ...kgo.Opt) (Client, error) {
@@ -42,7 +43,7 @@ func (c *Cluster) connect(role Role, options ...kgo.Opt) (Client, error) {
 	}
 	client, err := c.Client(options...)
 	if err != nil {
-		return nil, err // not an interface that holds nil
+		return nil, err // avoids a non-nil interface that holds a nil pointer
 	}
 	return client, nil
 }

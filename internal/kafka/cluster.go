@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Cluster is a cluster of Kafka as it is declared. Secrets are read when a connection is made, at every login.
+// Cluster holds the connection settings of a Kafka cluster. Secrets are read again on every login.
 type Cluster struct {
 	of   *resource.KafkaCluster
 	text func(resource.Text) (string, error)
@@ -27,7 +27,7 @@ type Cluster struct {
 	simulated func(Role) (Client, error)
 }
 
-// New reads the files that the declaration names; an error names the field.
+// New returns a Cluster after loading the configured TLS files. An error starts with the name of the field.
 func New(of *resource.KafkaCluster, text func(resource.Text) (string, error)) (*Cluster, error) {
 	c := &Cluster{of: of, text: text}
 	if of.TLS == nil {
@@ -48,21 +48,21 @@ func New(of *resource.KafkaCluster, text func(resource.Text) (string, error)) (*
 			return nil, fmt.Errorf("tls.cert: %w", err)
 		}
 		c.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(of.TLS.Cert, of.TLS.Key) // it may have been renewed
+			pair, err := tls.LoadX509KeyPair(of.TLS.Cert, of.TLS.Key) // reloaded, because it may have been renewed
 			return &pair, err
 		}
 	}
 	return c, nil
 }
 
-// Client makes a client. It connects when it is first used.
+// Client returns a new client, which connects on first use.
 func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 	if c.simulated != nil {
 		return nil, errSimulated
 	}
 	all := []kgo.Opt{
 		kgo.SeedBrokers(c.of.Brokers...), kgo.ClientID("gesta"),
-		// What takes longer is said, and tried again by whoever asked.
+		// Slower requests fail, and the caller reports and retries them.
 		kgo.RetryTimeout(10 * time.Second), kgo.RequestTimeoutOverhead(10 * time.Second),
 		kgo.MetadataMinAge(250 * time.Millisecond),
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// committed reports whether the newest transaction of an id was committed. One that is still open is not: who takes the id aborts it. Brokers
-// before Kafka 3.0, and some others that speak the protocol, do not say.
+// committed reports whether the latest transaction of an ID was committed. An open transaction counts as aborted,
+// because taking over the ID aborts it. The result is false for brokers that cannot report the state, such as those
+// before Kafka 3.0 and some compatible systems.
 func committed(ctx context.Context, client Client, id string) (bool, error) {
 	known, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
 	if err != nil {
@@ -31,7 +32,7 @@ func committed(ctx context.Context, client Client, id string) (bool, error) {
 			if err := kerr.ErrorForCode(t.ErrorCode); kerr.IsRetriable(err) {
 				return err
 			}
-			commit = strings.HasSuffix(t.State, "Commit") // PrepareCommit and CompleteCommit
+			commit = strings.HasSuffix(t.State, "Commit") // PrepareCommit or CompleteCommit
 		}
 		return nil
 	})

@@ -1,18 +1,19 @@
-// Package kafka is what everything that speaks to Kafka stands on: how a cluster is reached, how a record's key becomes a stream's, how an event
-// is a record, and transactions whose outcome is never guessed.
+// Package kafka is the shared foundation of the Kafka sink, the Kafka source and Kafka-backed topics. It connects to
+// clusters (Cluster), converts between records and events, reads committed records (Reader) and writes transactions
+// without ever guessing their outcome (Producer).
 //
 // # Keys
 //
-// Keys of records are bytes, or null; those of streams are text. Key and Bytes turn one into the other and back without loss:
+// Record keys are bytes or null, whereas stream keys are UTF-8 strings. Key and Bytes convert between them losslessly:
 //
-//	valid UTF-8            the same text
-//	a backslash            \\
-//	a byte that is no text \x and two digits
-//	null                   \N and the partition's number: records without a key are one stream for each partition
+//	valid UTF-8    unchanged
+//	backslash      \\
+//	invalid byte   \x and two hex digits
+//	null           \N and the partition number, so keyless records form one stream per partition
 //
 // # Transactions
 //
-// A Producer has a transactional id, and whoever takes that id later fences it. A request without an answer ends the Producer: what became
-// of the transaction is known only to who takes the id again and reads up to the marker that this leaves. So nothing is ever repeated here,
-// and the client library does not repeat either.
+// A Producer owns a transactional ID, and the next producer to acquire that ID fences it. A request without a response
+// makes the Producer unusable. The only way to learn the transaction's outcome is to acquire the ID again and read up
+// to the marker that this writes. Neither this package nor the client library therefore retries such a request.
 package kafka

@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Partitioners are the ways in which producers choose the partition of a key, by the names in a declaration. They all
-// place records without a key anywhere.
+// Partitioners maps the partitioner names used in resources to their hash functions. All of them place keyless records
+// arbitrarily.
 var Partitioners = map[string]kgo.PartitionerHasher{
-	"java":       nil, // murmur2, as Java's producer, franz-go and most others
+	"java":       nil, // murmur2, as in the Java producer, franz-go and most others
 	"librdkafka": kgo.SaramaHasher(crc32.ChecksumIEEE),
 	"sarama":     kgo.SaramaCompatHasher(fnv1a),
 }
@@ -21,11 +21,11 @@ func fnv1a(key []byte) uint32 {
 	return h.Sum32()
 }
 
-// In is what Record.Partition has for a partition that is chosen already, whatever the key. 0 leaves the choice to the
-// partitioner.
+// In returns the Record.Partition value that forces a record into the given partition, regardless of its key. A
+// Record.Partition of 0 leaves the choice to the partitioner.
 func In(partition int32) int32 { return -1 - partition }
 
-// Partitioner is one of them for a client. A record whose partition is chosen already, by In, goes there.
+// Partitioner returns the named partitioner. It honors partitions that were set with In.
 func Partitioner(name string) kgo.Partitioner {
 	return partitioner{kgo.StickyKeyPartitioner(Partitioners[name])}
 }
@@ -38,13 +38,13 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 
 type ofTopic struct {
 	kgo.TopicPartitioner
-	// last is the newest record that was for a partition: the library asks again when that needs a new batch, and has
-	// written its own answer into the record by then.
+	// last is the most recent record with a forced partition. The library asks again if the record needs a new batch,
+	// and has overwritten Record.Partition by then.
 	last *kgo.Record
 	at   int32
 }
 
-// OnNewBatch lets records without a key go elsewhere from time to time.
+// OnNewBatch lets keyless records move to another partition with each batch.
 func (o *ofTopic) OnNewBatch() {
 	if of, is := o.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch); is {
 		of.OnNewBatch()
@@ -60,7 +60,7 @@ func (o *ofTopic) Partition(r *kgo.Record, n int) int {
 		o.last, o.at = r, -1-r.Partition
 	}
 	if r == o.last {
-		return int(o.at) % n // a topic elsewhere may have had more
+		return int(o.at) % n // the original topic may have had more partitions
 	}
 	return o.TopicPartitioner.Partition(r, n)
 }

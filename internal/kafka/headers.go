@@ -8,15 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// HeadersName is the metadata entry that keeps the headers of a record which are no attributes: a JSON list of [name, value] in their order. A
-// value is a text, null, or {"base64": "…"} for bytes that are none.
+// HeadersName is the metadata entry that preserves a record's non-attribute headers, as an ordered JSON array of [name,
+// value] pairs. A value is a string, null, or {"base64": "…"} if it is not valid UTF-8.
 const HeadersName = "kafka_headers"
 
 type binary struct {
 	Base64 []byte `json:"base64"`
 }
 
-// AppendHeader adds one to such a list, which begins empty and lacks its closing bracket.
+// AppendHeader appends a header to a list in the HeadersName format. The list starts empty, and the caller must add the
+// closing bracket.
 func AppendHeader(list []byte, h *kgo.RecordHeader) []byte {
 	if len(list) == 0 {
 		list = append(list, '[')
@@ -36,11 +37,11 @@ func AppendHeader(list []byte, h *kgo.RecordHeader) []byte {
 }
 
 func appendJSON(to []byte, v any) []byte {
-	text, _ := json.Marshal(v) // of texts and bytes, which it can always write
+	text, _ := json.Marshal(v) // encoding strings and bytes cannot fail
 	return append(to, text...)
 }
 
-// ParseHeaders appends the headers of such a list to dst, exactly as they were.
+// ParseHeaders decodes a list in the HeadersName format and appends the original headers to dst.
 func ParseHeaders(dst []kgo.RecordHeader, list string) ([]kgo.RecordHeader, error) {
 	var all [][2]json.RawMessage
 	if err := json.Unmarshal([]byte(list), &all); err != nil {

@@ -13,7 +13,7 @@ const (
 	hexDigit = "0123456789abcdef"
 )
 
-// Key gives the key of the stream that a record belongs to.
+// Key returns the stream key for a record key.
 func Key(key []byte, partition int32) string {
 	if key == nil {
 		return nullKey + strconv.Itoa(int(partition))
@@ -39,8 +39,8 @@ func Key(key []byte, partition int32) string {
 	return text.String()
 }
 
-// Bytes gives a record's key of a stream's. For a stream of records without a key it is nil, and partition is theirs; otherwise partition is
-// −1. A key that Key never makes, such as one with a single backslash, stands for itself.
+// Bytes is the inverse of Key. For a stream of keyless records, it returns nil and their partition. Otherwise,
+// partition is -1. A key that Key cannot produce, such as one with a single backslash, is returned unchanged.
 func Bytes(key string) (record []byte, partition int32) {
 	if strings.IndexByte(key, escape) < 0 {
 		return []byte(key), -1

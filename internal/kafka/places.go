@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// NoPartitioner says that no partitioner that is known has placed a topic's records.
+// NoPartitioner is the error for a topic whose records match no known partitioner.
 type NoPartitioner struct{ Topic string }
 
 func (n *NoPartitioner) Error() string {
@@ -18,14 +18,16 @@ func (n *NoPartitioner) Error() string {
 }
 
 const (
-	// mostSeen is how many of the newest records of each partition are looked at, and lookFor for how long.
+	// sampleSize is the number of recent records that are sampled per partition, and sampleTimeout limits the sampling.
 	mostSeen = 200
 	lookFor  = 5 * time.Second
-	// enough of the records must lie where a partitioner places them: somebody may have chosen a partition by hand.
+	// minMatchRatio is the share of records that must match a partitioner. It is below 1, because producers can choose
+	// partitions explicitly.
 	enough = 0.95
 )
 
-// Places finds out how the producers of a topic choose the partition of a key, from its newest records. Without any with a key it is java.
+// DetectPartitioner infers from a topic's recent records which partitioner its producers use. If no record has a key,
+// it returns "java".
 func (c *Cluster) Places(ctx context.Context, topic string, partitions int) (string, error) {
 	records, err := c.newest(ctx, topic)
 	if err != nil || partitions < 2 {
@@ -48,7 +50,7 @@ func (c *Cluster) Places(ctx context.Context, topic string, partitions int) (str
 	return best, nil
 }
 
-// Empty reports whether a topic has never had a record, or is not there.
+// Empty reports whether a topic has never had a record or does not exist.
 func (c *Cluster) Empty(ctx context.Context, topic string) (bool, error) {
 	found, err := c.Topic(ctx, topic)
 	if err != nil || found == nil {
@@ -68,8 +70,8 @@ func (c *Cluster) Empty(ctx context.Context, topic string) (bool, error) {
 	return empty, err
 }
 
-// explained counts the records that lie where a partitioner places them now, or placed them when there was one certain smaller number of
-// partitions.
+// countMatches counts the records that the partitioner places in their actual partition, either with the current
+// partition count or with the single earlier count that fits best.
 func explained(records []*kgo.Record, name, topic string, partitions int) (most int) {
 	by := Partitioner(name).ForTopic(topic)
 	for before := partitions; before > 0; before-- {
@@ -87,7 +89,7 @@ func explained(records []*kgo.Record, name, topic string, partitions int) (most 
 	return most
 }
 
-// newest reads the last records of each partition, as far as they come soon.
+// newest reads the most recent records of each partition, for up to sampleTimeout.
 func (c *Cluster) newest(ctx context.Context, topic string) (all []*kgo.Record, err error) {
 	client, err := c.Client()
 	if err != nil {
@@ -124,7 +126,7 @@ func (c *Cluster) newest(ctx context.Context, topic string) (all []*kgo.Record, 
 	for len(left) > 0 {
 		records, err := reader.Next(ctx)
 		if ctx.Err() != nil {
-			return all, nil // what there is must do
+			return all, nil // a partial sample is sufficient
 		} else if err != nil {
 			return nil, err
 		}

@@ -17,54 +17,58 @@ import (
 )
 
 const (
-	// takeWithin bounds how long taking an id may last: without the topic for transactions it would never end.
+	// initTimeout limits acquiring a transactional ID, which would otherwise block forever if the transaction state
+	// topic is missing.
 	takeWithin = 10 * time.Second
-	// markWithin bounds how long the marks may last after that.
+	// markTimeout limits writing the markers afterwards.
 	markWithin = 5 * time.Second
-	// transactionTimeout is when the brokers abort a transaction by themselves.
+	// transactionTimeout is the time after which the brokers abort a transaction.
 	transactionTimeout = 40 * time.Second
-	// gather lets the records of a transaction go out together: the library sends them when it has the last one.
+	// linger batches the records of a transaction. The library sends them as soon as it has the last one.
 	gather = 50 * time.Millisecond
 )
 
-// ErrUnknown says that a transaction may have been committed. Its Producer is of no use any more.
+// ErrUnknown means that a transaction may have been committed. Its Producer is no longer usable.
 var ErrUnknown = errors.New("the outcome of the Kafka transaction is unknown")
 
-// Partition is one of a topic.
+// Partition identifies a partition of a topic.
 type Partition struct {
 	Topic  string
 	Number int32
 }
 
-// Mark is what a Producer left in a partition when it took its id: the end of an empty transaction. Whoever has read up to it has read
-// everything that earlier holders of the id have written, and knows that they write nothing more.
+// Mark identifies the marker that a Producer wrote when it acquired its ID: the end of an empty transaction. A reader
+// that has reached it has seen everything that earlier owners of the ID wrote, and knows that they are fenced.
 type Mark struct {
 	ProducerID int64
 	Epoch      int16
 }
 
-// Is reports whether a control record, of a client that keeps them, is the mark, or one that came after it.
+// Is reports whether r is the marker or a later control record of the same producer. The client must be configured to
+// keep control records.
 func (m Mark) Is(r *kgo.Record) bool {
 	return r.Attrs.IsControl() && r.ProducerID == m.ProducerID && r.ProducerEpoch >= m.Epoch
 }
 
-// Producer writes transactions under an id. It is used by one goroutine at a time.
+// Producer writes transactions under one transactional ID. It is not safe for concurrent use.
 type Producer struct {
-	// AtOnce bounds the bytes of records that go out together; 0: those of a transaction do.
+	// MaxSendBytes limits the size of the records that are sent together. If it is 0, a whole transaction is sent at
+	// once.
 	AtOnce int
 
 	client Client
 	id     string
-	lost   atomic.Bool // a request had no answer
+	lost   atomic.Bool // a request got no response
 	over   bool
-	now    Mark // who the producer is to the brokers, as the last transaction left it
+	now    Mark // the producer ID and epoch after the last transaction
 }
 
-// errForgotten: the library would go on by itself, with what was judged by a cursor that may be old.
+// errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
+// stale checkpoint.
 var errForgotten = fmt.Errorf("the transactional ID expired on the brokers (by default after a week without transactions), "+
 	"and another producer may have used it since: %w", kerr.InvalidProducerIDMapping)
 
-// who asks the library who the producer is to the brokers.
+// identity returns the library's current producer ID and epoch.
 func (p *Producer) who() (Mark, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), takeWithin)
 	defer cancel()
@@ -72,7 +76,7 @@ func (p *Producer) who() (Mark, error) {
 	return Mark{id, epoch}, err
 }
 
-// begin begins a transaction, if the producer is still who it was.
+// begin starts a transaction, provided that the producer ID and epoch are unchanged.
 func (p *Producer) begin() error {
 	err := p.client.BeginTransaction()
 	if err != nil {
@@ -85,25 +89,27 @@ func (p *Producer) begin() error {
 	return err
 }
 
-// end ends a transaction.
+// end commits or aborts the transaction.
 func (p *Producer) end(how kgo.TransactionEndTry) error {
 	err := p.client.EndTransaction(context.Background(), how)
 	if err == nil {
 		if now, unknown := p.who(); unknown == nil {
 			p.now = now
-		} // else the next transaction does not begin
+		} // otherwise, the next begin fails
 	}
 	return err
 }
 
-// Take takes a transactional id from whoever has it, and aborts what he had begun. It leaves a mark in each of the partitions. Whoever closes
-// the Producer leaves the id to the next one.
+// Take acquires a transactional ID, which fences its previous owner and aborts any open transaction. It writes a marker
+// to each of the given partitions. Closing the Producer leaves the ID to the next owner.
 func (c *Cluster) Take(ctx context.Context, id string, marked []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
 	return c.take(ctx, id, marked, false, options)
 }
 
-// TakeOver is Take for transactions whose parts must agree, in all partitions that the last one may have written to. Kafka 4.4 gives it no end
-// in those that have no leader just then, as after a crash. There it ends now as its coordinator has decided, and not as the next one does.
+// TakeOver is like Take for transactions that must be atomic across partitions. written must include every partition
+// that the last transaction may have written to. Kafka 4.4 does not write its end marker to partitions that have no
+// leader at the time, for example after a crash. TakeOver ends it there as its coordinator decided, so that it does not
+// inherit the outcome of the next transaction.
 func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
 	return c.take(ctx, id, written, true, options)
 }
@@ -133,7 +139,7 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 	if err == nil {
 		p.now.ProducerID, p.now.Epoch, err = client.ProducerID(ctx)
 	}
-	if err == nil { // from here on nobody else knows how the last transaction has ended
+	if err == nil { // the coordinator has now forgotten the last transaction's outcome
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markWithin)
 		defer cancel()
 		err = m.mark(ctx, p.now, commit, marked)
@@ -145,7 +151,7 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 	return p, p.now, nil
 }
 
-// maxBatch leaves it to the brokers to judge sizes: what they allow is counted after compression.
+// maxBatch is large enough to leave size checks to the brokers, whose limits apply after compression.
 const maxBatch = 64 << 20
 
 func errTaking(id string, err error) error {
@@ -156,8 +162,8 @@ func errTaking(id string, err error) error {
 	return err
 }
 
-// marker ends empty transactions. It speaks as clients did before Kafka 4, for which the end of a transaction did not change the epoch: the client
-// that goes on does not know of it.
+// marker writes the end markers of empty transactions. It uses the protocol from before Kafka 4.0, in which ending a
+// transaction does not bump the epoch, because the Producer's own client would not learn of the new epoch.
 type marker struct {
 	Client
 	id   string
@@ -214,7 +220,8 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 		for _, t := range said.Topics {
 			for _, p := range t.Partitions {
 				err := kerr.ErrorForCode(p.ErrorCode)
-				if err != nil && (first == nil || errors.Is(first, kerr.OperationNotAttempted)) { // that is said of all beside the one to blame
+				// reported for every partition but the one that failed
+				if err != nil && (first == nil || errors.Is(first, kerr.OperationNotAttempted)) {
 					first = fmt.Errorf("%s, partition %d: %w", t.Topic, p.Partition, err)
 				}
 			}
@@ -223,13 +230,14 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 	})
 }
 
-// errLate: the library has asked again, and the first request could still end half of the transaction that comes next.
+// errLate means that the library retried a request. The original could still arrive and end part of the next
+// transaction.
 var errLate = errors.New("a broker did not respond while initializing the transactional ID; it must be initialized again")
 
-// passing are errors after which the same request may succeed.
+// retriable lists the errors after which the same request may succeed.
 var passing = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
 
-// again repeats what finds the transaction before still being ended, or the coordinator not there yet.
+// retry repeats a request while the previous transaction is still completing or the coordinator is unavailable.
 func again(ctx context.Context, ask func() error) error {
 	for {
 		err := ask()
@@ -244,10 +252,11 @@ func again(ctx context.Context, ask func() error) error {
 	}
 }
 
-// Commit writes records in one transaction; it fills in their partitions and offsets. ErrUnknown: nobody knows whether it was committed. After
-// any other error nothing was. The Producer is of use as long as Over does not report otherwise.
+// Commit writes records in one transaction and sets their partitions and offsets. ErrUnknown means that the outcome is
+// unknown. After any other error, nothing was committed. The Producer remains usable until Over reports true.
 //
-// It ends when a request has no answer. Such a one could still take effect, until the id is taken anew.
+// A request without a response makes it unusable, because that request could still take effect until the ID is acquired
+// again.
 func (p *Producer) Commit(records []*kgo.Record) error {
 	if p.over {
 		return errors.New("the producer is no longer usable")
@@ -259,7 +268,7 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 	err := p.produce(records)
 	if err != nil || p.lost.Load() {
 		if p.lost.Load() || !ofRecords(err) || p.end(kgo.TryAbort) != nil {
-			p.over = true // whoever takes the id aborts it
+			p.over = true // the next owner of the ID aborts the transaction
 		}
 		if err == nil {
 			err = errors.New("a broker did not respond; the transaction was not committed")
@@ -273,14 +282,14 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 		}
 		return err
 	}
-	if p.lost.Load() { // an answer came after the library had asked a second time
+	if p.lost.Load() { // the response arrived only after the library had retried
 		p.over = true
 		return ErrUnknown
 	}
 	return nil
 }
 
-// produce sends records, and waits until the brokers have them.
+// produce sends records and waits for their acknowledgment.
 func (p *Producer) produce(records []*kgo.Record) error {
 	for len(records) > 0 {
 		n, size := 1, sizeOf(records[0])
@@ -297,7 +306,7 @@ func (p *Producer) produce(records []*kgo.Record) error {
 	return nil
 }
 
-// recordFields is what a record has at most beside its key, value and headers; headerFields is that of a header.
+// recordFields is the maximum encoding overhead of a record, and headerFields that of a header.
 const recordFields, headerFields = 40, 10
 
 func sizeOf(r *kgo.Record) int {
@@ -308,7 +317,7 @@ func sizeOf(r *kgo.Record) int {
 	return size
 }
 
-// ofRecords reports whether the brokers refused records, and would take others.
+// isRecordError reports whether the brokers rejected these records but would accept others.
 func ofRecords(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.CorruptMessage, kerr.PolicyViolation,
@@ -316,21 +325,21 @@ func ofRecords(err error) bool {
 	}, func(one *kerr.Error) bool { return errors.Is(err, one) })
 }
 
-// refused reports whether the coordinator has said that it did not commit.
+// commitRejected reports whether the coordinator definitely did not commit.
 func refused(err error) bool {
 	var said *kerr.Error
 	return errors.As(err, &said) && !said.Retriable && !errors.Is(err, kerr.UnknownServerError) &&
 		!errors.Is(err, kerr.InvalidTxnState) && !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced)
 }
 
-// Over reports whether the id must be taken anew, by another Producer.
+// Over reports whether the Producer is unusable, so that a new one must acquire the ID.
 func (p *Producer) Over() bool { return p.over }
 
-// Close lets go of the connections.
+// Close closes the Producer's connections.
 func (p *Producer) Close() { p.client.Close() }
 
-// unanswered ends the use of the client when a request for a transaction had no answer. The library would ask again for as long as the records
-// may take, and could so end the transaction after it.
+// onNoResponse closes the client after a transactional request got no response. The library would otherwise retry until
+// the delivery timeout, and a retry could end the following transaction.
 func (p *Producer) unanswered() {
 	if !p.lost.Swap(true) {
 		go func() {
@@ -340,12 +349,12 @@ func (p *Producer) unanswered() {
 	}
 }
 
-// unanswered is called when a request for a transaction was sent and had no answer.
+// noResponseHook is called when a transactional request was sent and got no response.
 type unanswered func()
 
 var ofTransactions = []int16{int16(kmsg.Produce), int16(kmsg.EndTxn), int16(kmsg.AddPartitionsToTxn)}
 
-// OnBrokerE2E is called by the library after every request.
+// OnBrokerE2E implements kgo.HookBrokerE2E.
 func (u unanswered) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
 	if e.Err() != nil && slices.Contains(ofTransactions, key) {
 		u()

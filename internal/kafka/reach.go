@@ -15,8 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Reach reports whether every broker answers where the cluster says that it is: the first connection may go elsewhere
-// than all others.
+// Reach checks that every broker responds at its advertised address, which can differ from the bootstrap address.
 func (c *Cluster) Reach(ctx context.Context) error {
 	client, err := c.Client()
 	if err != nil {

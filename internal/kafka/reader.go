@@ -12,23 +12,24 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Place is where a partition is read on. Epoch is that of the leader who wrote the record before; −1: unknown.
+// Position is the point at which to resume reading a partition. Epoch is the leader epoch of the preceding record, or
+// -1 if it is unknown.
 type Place struct {
 	Offset int64
 	Epoch  int32
 }
 
-// Start is the place of the first record that there is.
+// Start is the position of a partition's earliest record.
 var Start = Place{Offset: -2, Epoch: -1}
 
-// Missing says that records are gone which were not read: retention took them, or a leader who lacked them was elected.
+// Missing is the error for unread records that no longer exist, because of retention or an unclean leader election.
 type Missing struct {
 	Partition
-	// Next is the first offset that was not read yet; −1: it is not known.
+	// Next is the first unread offset, or -1 if it is unknown.
 	Next int64
-	// First is the first offset that is there now; −1: it is not known.
+	// First is the partition's earliest offset, or -1 if it is unknown.
 	First int64
-	// Lost: it was there, and other records may have its place now.
+	// Lost is set if the log was truncated, so that other records may now have these offsets.
 	Lost bool
 }
 
@@ -40,25 +41,27 @@ func (m *Missing) Error() string {
 }
 
 const (
-	// mostFetched bounds what is fetched before it was taken, and is not unpacked: so much from each of so many brokers. A broker without news
-	// answers after fetchWait, and others must not wait for that.
+	// maxFetchBytes limits the compressed data that has been fetched but not consumed. It is divided among up to
+	// maxFetches concurrent fetches, so that an idle broker, which responds only after fetchWait, does not delay the
+	// others.
 	mostFetched, mostFetches = 8 << 20, 8
-	// leastFetch is for what is compressed well.
+	// minFetchBytes is the smallest fetch size, used for highly compressible data.
 	leastFetch = 128 << 10
 	fetchWait  = 500 * time.Millisecond
 )
 
-// Reader gives what is committed in a topic, the records of each partition in their order, with the control records between them: compare
-// places, not records, since the last thing in a partition may be none. It is used by one goroutine.
+// Reader returns a topic's committed records, in order within each partition. It includes control records, so callers
+// must track positions rather than data records: a partition may end with a control record. It is not safe for
+// concurrent use.
 type Reader struct {
 	client Client
 	unpack *unpacker
-	fetch  int32           // how much is fetched at once
-	next   map[int32]int64 // the offset behind the newest record of each partition, where it is known
-	err    error           // came together with records
+	fetch  int32           // current fetch size in bytes
+	next   map[int32]int64 // next expected offset of each partition, if known
+	err    error           // arrived together with records; returned by the next call
 }
 
-// Read reads partitions of a topic from their places.
+// Read returns a Reader that consumes the given partitions from their positions.
 func (c *Cluster) Read(topic string, from map[int32]Place, options ...kgo.Opt) (*Reader, error) {
 	at, next := map[int32]kgo.Offset{}, map[int32]int64{}
 	for partition, p := range from {
@@ -70,7 +73,7 @@ func (c *Cluster) Read(topic string, from map[int32]Place, options ...kgo.Opt) (
 			next[partition] = p.Offset
 		}
 	}
-	fetch := int32(mostFetched / min(max(len(from), 2), mostFetches)) // no more brokers than partitions
+	fetch := int32(mostFetched / min(max(len(from), 2), mostFetches)) // at most one broker per partition
 	unpack, err := newUnpacker()
 	if err != nil {
 		return nil, err
@@ -86,8 +89,8 @@ func (c *Cluster) Read(topic string, from map[int32]Place, options ...kgo.Opt) (
 	return &Reader{client: client, unpack: unpack, fetch: fetch, next: next}, nil
 }
 
-// Next waits for records. After *Missing the Reader is of no use: by then the library may have moved on by itself. After *TooLarge the partition
-// gives nothing more. Any other error passes.
+// Next waits for records. After a *Missing error, the Reader is unusable, because the library may already have skipped
+// ahead. After *TooLarge, that partition yields no more records. All other errors are transient.
 func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	if err := r.err; err != nil {
 		r.err = nil
@@ -110,7 +113,7 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 		return nil, missing
 	}
 	records := fetches.Records()
-	if len(records) > 0 { // also when ctx has ended meanwhile
+	if len(records) > 0 { // even if ctx is done by now
 		return records, nil
 	}
 	err := r.err
@@ -120,7 +123,7 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 	return nil, err
 }
 
-// fetchLess halves what is fetched at once, since a part of it was not unpacked.
+// fetchLess halves the fetch size after a fetch could not be decompressed completely.
 func (r *Reader) fetchLess() {
 	if client, is := r.client.(interface{ UpdateFetchMaxBytes(all, partition int32) }); is && r.fetch > leastFetch {
 		r.fetch /= 2
@@ -136,8 +139,8 @@ func worded(err error) error {
 	return err
 }
 
-// follow takes note of what came of a partition, and says what is missing in front of it. Offsets may have holes; records are missing only
-// where the first that there is lies behind the next.
+// follow advances a partition's expected offset and reports any gap before the fetched records. Offsets can have holes,
+// so records count as missing only if the log starts after the expected offset.
 func (r *Reader) follow(f *kgo.FetchTopicPartition) *Missing {
 	at := Partition{f.Topic, f.Partition}
 	next, known := r.next[at.Number]
@@ -162,5 +165,5 @@ func (r *Reader) follow(f *kgo.FetchTopicPartition) *Missing {
 	return nil
 }
 
-// Close lets go of the connections.
+// Close closes the Reader's connections.
 func (r *Reader) Close() { r.client.Close() }

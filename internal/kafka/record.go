@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
-// An event is a record as CloudEvents has it for Kafka (binary mode): the value is the data as it is, and each attribute a header.
+// Events map to records as in the binary mode of the CloudEvents Kafka binding: the value is the unmodified data, and
+// each attribute is a header.
 const (
 	attributePrefix   = "ce_"
 	contentTypeHeader = "content-type"
@@ -18,39 +19,38 @@ const (
 	specVersionHeader = attributePrefix + "specversion"
 )
 
-// The names that attributes of ours have as metadata of the event.
+// The metadata names of Gesta's extension attributes.
 const (
-	// OriginName says where an event has been, with blanks between the places: each is a cluster's id and a topic, with a slash between them.
-	// Whoever passes an event on adds the topic that it comes from; a source that writes to one of them leaves the record out, so that no event
-	// goes round for ever.
+	// OriginName lists the topics that an event has passed through, as space-separated CLUSTER/TOPIC entries. A sink
+	// appends the topic that the event comes from. A source drops a record whose origin includes its destination, which
+	// prevents loops.
 	OriginName = "gestaorigin"
-	// ExpectsName is the revision that an append to a Kafka-backed topic was judged by.
+	// ExpectsName is the revision against which an append to a Kafka-backed topic was validated.
 	ExpectsName = "gestaexpects"
 )
 
-// HasBeen reports whether an origin, as OriginName has it, names a place.
+// HasBeen reports whether an origin list, in the format of OriginName, contains the given entry.
 func HasBeen(origin, place string) bool { return slices.Contains(strings.Fields(origin), place) }
 
-// Headers appends those that say what an event is to dst.
+// Headers appends the event's CloudEvents attributes to dst.
 func Headers(dst []kgo.RecordHeader, r *eventwire.Recorded) ([]kgo.RecordHeader, error) {
 	room := Room{headers: dst}
 	err := room.Headers(r)
 	return room.headers, err
 }
 
-// IsAttribute reports whether a header is an attribute of an event, not one that somebody has put beside it.
+// IsAttribute reports whether a header is a CloudEvents attribute rather than an application header.
 func IsAttribute(h *kgo.RecordHeader) bool {
 	return h.Value != nil && (strings.HasPrefix(h.Key, attributePrefix) || IsContentType(h))
 }
 
-// IsContentType reports whether a header is the value's media type.
+// IsContentType reports whether a header holds the value's media type.
 func IsContentType(h *kgo.RecordHeader) bool { return strings.EqualFold(h.Key, contentTypeHeader) }
 
-// TombstoneType is the type of an event that was a record without a value.
+// TombstoneType is the event type for a record with a null value.
 const TombstoneType = "KafkaTombstone"
 
-// IsEvent reports whether a record says what event it is, and Event reads it; its key and revision are those of the log that it came from. An
-// error means that the headers are no CloudEvent's.
+// IsEvent reports whether a record is a CloudEvent in binary mode.
 func IsEvent(r *kgo.Record) bool {
 	for i := range r.Headers {
 		if r.Headers[i].Key == specVersionHeader {
@@ -60,7 +60,8 @@ func IsEvent(r *kgo.Record) bool {
 	return false
 }
 
-// Event is what IsEvent says. It aliases the record's value.
+// Event decodes a record for which IsEvent is true. The key and revision are those of the log that the event came from,
+// and the data aliases the record's value. An error means that the headers are not a valid CloudEvent.
 func Event(r *kgo.Record) (eventwire.Recorded, error) {
 	return cloudevents.ParseAttributes(func(yield func(string, string) bool) {
 		for i := range r.Headers {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Configure changes settings of a topic; others stay as they are.
+// Configure changes the given settings of a topic and leaves the others unchanged.
 func (c *Cluster) Configure(ctx context.Context, name string, settings map[string]string) error {
 	client, err := c.Client()
 	if err != nil {

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// settlesWithin bounds how long a transaction is waited for that is being ended: then the next one is tried all the same.
+	// settleTimeout limits the wait for a transaction to complete. The next transaction is then attempted anyway.
 	settlesWithin = 200 * time.Millisecond
 	settlesRest   = time.Millisecond
 )
 
-// Settled waits until the brokers have ended the transaction before: a commit is answered when it is decided, and until its markers are written
-// the next transaction would be refused, and tried again by the library only after a rest that is many times as long.
+// Settled waits until the brokers have completed the previous transaction. A commit is acknowledged as soon as it is
+// decided, but the next transaction is rejected until the markers are written. The library would retry it only after a
+// backoff that is many times longer.
 func (p *Producer) Settled() {
 	ctx, cancel := context.WithTimeout(context.Background(), settlesWithin)
 	defer cancel()

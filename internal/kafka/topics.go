@@ -11,19 +11,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Topic is one as the brokers have it.
+// Topic is a topic's metadata.
 type Topic struct {
-	// ID is never used again: a topic that is made anew under the same name has another one.
+	// ID is unique. A topic that is recreated under the same name has a new one.
 	ID [16]byte
-	// Partitions is how many it has.
+	// Partitions is the number of partitions.
 	Partitions int
-	// Settings are those in force, the brokers' own included; nil: the right to see them is missing.
+	// Settings holds the effective configuration, including broker defaults. It is nil if the user may not describe it.
 	Settings map[string]string
-	// Rights are what may be done with it, as Kafka names that: WRITE, READ, …; nil where the brokers do not say.
+	// Rights lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if the brokers do
+	// not report them.
 	Rights []string
 }
 
-// Lacks gives those of some rights that are missing.
+// Lacks returns those of the given operations that are not authorized.
 func (t *Topic) Lacks(rights ...string) []string {
 	if t.Rights == nil {
 		return nil
@@ -31,7 +32,7 @@ func (t *Topic) Lacks(rights ...string) []string {
 	return slices.DeleteFunc(rights, func(right string) bool { return slices.Contains(t.Rights, right) })
 }
 
-// Topic describes a topic; nil: there is none by that name.
+// Topic returns a topic's metadata, or nil if the topic does not exist.
 func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	client, err := c.Client()
 	if err != nil {
@@ -71,8 +72,8 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	return t, nil
 }
 
-// Create makes a topic with as many replicas as the brokers give by themselves; partitions 0: as many too. One that is
-// there already stays as it is.
+// Create creates a topic with the brokers' default replication factor. If partitions is 0, it also uses their default
+// partition count. An existing topic is left unchanged.
 func (c *Cluster) Create(ctx context.Context, name string, partitions int, settings map[string]string) error {
 	err := c.create(ctx, (*kadm.Client).CreateTopics, name, partitions, settings)
 	if err == nil {
@@ -81,7 +82,7 @@ func (c *Cluster) Create(ctx context.Context, name string, partitions int, setti
 	return err
 }
 
-// MayCreate reports whether Create would work, and makes nothing.
+// MayCreate checks whether Create would succeed, without creating anything.
 func (c *Cluster) MayCreate(ctx context.Context, name string, partitions int, settings map[string]string) error {
 	return c.create(ctx, (*kadm.Client).ValidateCreateTopics, name, partitions, settings)
 }
@@ -116,7 +117,7 @@ func (c *Cluster) create(ctx context.Context, ask creating, name string, partiti
 	return nil
 }
 
-// shown waits until every partition of a topic that was just made has a leader for those who ask.
+// waitForLeaders waits until the metadata shows a leader for every partition of a new topic.
 func (c *Cluster) shown(ctx context.Context, name string) error {
 	client, err := c.Client()
 	if err != nil {
@@ -124,7 +125,7 @@ func (c *Cluster) shown(ctx context.Context, name string) error {
 	}
 	defer client.Close()
 	for {
-		all, err := kadm.NewClient(client).ListTopics(kadm.WithAuthorizedOps(ctx), name) // which asks the brokers, whatever is remembered
+		all, err := kadm.NewClient(client).ListTopics(kadm.WithAuthorizedOps(ctx), name) // bypasses the metadata cache
 		if err != nil {
 			return err
 		}

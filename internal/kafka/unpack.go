@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	// mostUnpacked is how much of what a Reader has fetched is unpacked before it was taken; what is left is fetched again.
+	// maxDecompressedBytes limits the decompressed data that a Reader has not consumed yet. Any remainder is fetched
+	// again.
 	mostUnpacked = 16 << 20
-	// largestBatch bounds what producers have put into one batch, which can only be unpacked whole.
+	// maxBatchBytes limits the decompressed size of one batch, which can only be decompressed as a whole.
 	largestBatch = 64 << 20
 )
 
-// TooLarge says that records cannot be read, since they are in a batch that unpacks to more than a Reader holds.
+// TooLarge is the error for a batch whose decompressed size exceeds a Reader's limit.
 type TooLarge struct {
 	Partition
-	// From is the batch's first offset, To the first one behind it.
+	// From is the batch's first offset, and To is the offset after it.
 	From, To int64
 }
 
@@ -28,16 +29,18 @@ func (l *TooLarge) Error() string {
 	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that decompresses to more than %d MiB", l.Topic, l.Number, l.From, largestBatch>>20)
 }
 
-// unpacker unpacks batches as long as there is room: one that is compressed well is many times as large as what was fetched.
+// boundedDecompressor decompresses batches up to a memory limit, because a batch can be many times larger than its
+// compressed form.
 type unpacker struct {
 	kgo.Decompressor
 
-	mu   sync.Mutex // held for each batch, or the largest of several brokers would come together
+	mu   sync.Mutex // held per batch, so that large batches do not expand concurrently
 	held int
-	full bool // something was left packed
+	full bool // a batch was left compressed
 }
 
-// errNoRoom ends the unpacking of what a partition has sent. The library then gives what it has, and fetches the rest again.
+// errBufferFull stops decompressing a partition's response. The library returns the records so far and fetches the rest
+// again.
 var errNoRoom = errors.New("the decompression buffer is full")
 
 func newUnpacker() (*unpacker, error) {
@@ -67,7 +70,7 @@ func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) (_ 
 	return out, err
 }
 
-// taken makes room. It reports whether too much was fetched before.
+// reset releases the memory budget and reports whether it had been exhausted.
 func (u *unpacker) taken() (full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

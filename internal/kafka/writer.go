@@ -8,13 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// writeWithin is how long the brokers have for the records of one Write.
+// writeTimeout is the delivery timeout for the records of one Write.
 const writeWithin = 30 * time.Second
 
-// Writer writes records without transactions, for brokers that have none. It is used by one goroutine at a time.
+// Writer writes records without transactions, for brokers that lack them. It is not safe for concurrent use.
 type Writer struct{ client *kgo.Client }
 
-// Write makes a Writer. It connects when it is first used.
+// Write returns a Writer, which connects on first use.
 func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 	client, err := c.Client(append([]kgo.Opt{
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeWithin),
@@ -26,8 +26,8 @@ func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 	return &Writer{client}, nil
 }
 
-// Write writes records; those of a partition go as one batch, which holds whole or not at all, so that none passes one
-// before it that failed. After an error some of them may be written.
+// Write writes records. Those for one partition form a single atomic batch, so that no record overtakes a failed one.
+// After an error, some partitions may have been written.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	var mu sync.Mutex
 	var all []error
@@ -54,5 +54,5 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	return flushed
 }
 
-// Close lets go of the connections.
+// Close closes the Writer's connections.
 func (w *Writer) Close() { w.client.Close() }

@@ -1,7 +1,8 @@
-// Package limits holds every limit of the product with its default, its range and its reason. Configuration, documentation
-// and the checks at the doors are made from Table, so a limit is written down once.
+// Package limits defines the configurable limits, each with its default, range and rationale. The configuration, the
+// documentation and request validation all derive from Table, so each limit is defined once.
 //
-// All sizes are bytes. What is over a limit is refused with too_large (or busy, for the queues) and the limit's name.
+// All sizes are in bytes. A request that exceeds a limit fails with too_large (or busy, for queues) and the limit's
+// name.
 package limits
 
 import (
@@ -18,7 +19,7 @@ const (
 	GiB = 1 << 30
 )
 
-// Limits is one set of limits; Table gives each field's meaning. Start from Default.
+// Limits holds a value for every limit. Table describes the fields. Start from Default.
 type Limits struct {
 	EventBytes       int
 	CommitBytes      int
@@ -47,16 +48,17 @@ type Limits struct {
 	IDWindow         time.Duration
 }
 
-// What an entry holds beside a commit's own bytes: headers and numbers of each event's record, and the entry's own.
+// The framing overhead of each event record and of the Raft entry, in addition to a commit's own bytes.
 const (
 	eventOverheadBytes = 64
 	entryOverheadBytes = 64 * KiB
 )
 
-// GroupBytes is what one message of the meta group may have, whatever the limits are: its whole state travels in one.
+// GroupBytes is the maximum size of a meta group message, regardless of the limits. The group's entire state is sent in
+// one message.
 const GroupBytes = 32 * MiB
 
-// Default gives every limit's default.
+// Default returns the default limits.
 func Default() Limits {
 	var l Limits
 	for _, row := range Table() {
@@ -65,13 +67,14 @@ func Default() Limits {
 	return l
 }
 
-// LargestEntry is the most bytes one Raft entry can have: the largest commit, with topic and key written with every event.
+// LargestEntry returns the maximum size of a Raft entry: the largest commit, with the topic and key repeated for every
+// event.
 func (l *Limits) LargestEntry() int64 {
 	names := int64(l.CommitEvents) * int64(l.TopicBytes+l.KeyBytes+eventOverheadBytes)
 	return max(int64(l.CommitBytes)+names, int64(l.EntryBytes)) + entryOverheadBytes
 }
 
-// Validate checks each limit's range and how they stand to each other; the error is invalid and names the limit.
+// Validate checks each limit's range and the consistency of the limits. The error is Invalid and names the limit.
 func (l *Limits) Validate() error {
 	for _, row := range Table() {
 		if v := row.Get(l); v < row.Min || v > row.Max {
@@ -103,7 +106,7 @@ func refuse(name, format string, args ...any) error {
 
 // Row describes one limit. Values are bytes, counts or, for a Duration, nanoseconds.
 type Row struct {
-	Name              string // as in the configuration
+	Name              string // the name in the configuration
 	What              string
 	Unit              Unit
 	Default, Min, Max int64
@@ -112,7 +115,7 @@ type Row struct {
 	Set               func(*Limits, int64)
 }
 
-// Unit says what a limit counts.
+// Unit is the unit of a limit's value.
 type Unit string
 
 // The units.
@@ -122,7 +125,7 @@ const (
 	Duration Unit = "duration"
 )
 
-// Text writes a value of the row as its unit is read best: 64MiB, 4096, 24h0m0s.
+// Text formats a value in the row's unit, for example 64MiB, 4096 or 24h0m0s.
 func (r Row) Text(v int64) string {
 	switch r.Unit {
 	case Bytes:

@@ -2,19 +2,19 @@ package limits
 
 import "time"
 
-// field makes a row's Get and Set from the way to the field.
+// field returns r with Get and Set derived from a field accessor.
 func field[T ~int | ~int64](r Row, at func(*Limits) *T) Row {
 	r.Get = func(l *Limits) int64 { return int64(*at(l)) }
 	r.Set = func(l *Limits, v int64) { *at(l) = T(v) }
 	return r
 }
 
-// Table gives every limit, in the order of the documentation.
+// Table returns all limits, in documentation order.
 func Table() []Row {
 	return append(append(messageRows(), storeRows()...), windowRows()...)
 }
 
-// messageRows bound what one request may hold.
+// messageRows returns the limits on a single request.
 func messageRows() []Row {
 	return []Row{
 		field(Row{Name: "event_bytes", What: "size of an event, including payload and metadata", Unit: Bytes, Default: 1 * MiB, Min: 1 * KiB, Max: 16 * MiB,
@@ -65,7 +65,7 @@ func messageRows() []Row {
 	}
 }
 
-// storeRows bound what a node keeps.
+// storeRows returns the limits on a node's storage and memory.
 func storeRows() []Row {
 	return []Row{
 		field(Row{Name: "segment_bytes", What: "size of a segment file; recorded in each shard's first segment", Unit: Bytes, Default: 64 * MiB, Min: 4 * MiB, Max: 1 * GiB,
@@ -95,7 +95,7 @@ func storeRows() []Row {
 	}
 }
 
-// windowRows bound how long ids are remembered.
+// windowRows returns the limits of the deduplication window.
 func windowRows() []Row {
 	return []Row{
 		field(Row{Name: "id_window_events", What: "length of the deduplication window, in events", Unit: Count, Default: 10_000_000, Min: 1000, Max: 1_000_000_000,

@@ -1,7 +1,7 @@
-// Package redact cuts secrets out of texts that are shown, logged or stored: errors of drivers and parsers quote the addresses that they
-// were given, whole or in parts.
+// Package redact removes secrets from text that is displayed, logged or stored. Errors from drivers and parsers often
+// quote all or part of a connection URL. The package also reads a node's secrets (Store).
 //
-// It knows the secrets it is given, and no others.
+// It redacts only the secrets that it is given, and does not try to detect others.
 package redact
 
 import (
@@ -12,19 +12,19 @@ import (
 	"strings"
 )
 
-// hidden stands for what was cut out.
+// mask replaces redacted text.
 const hidden = "***"
 
-// Words are what must not be shown.
+// Redactor removes a fixed set of secrets from text.
 type Words struct {
-	// texts go wherever they stand, the longest first.
+	// texts are redacted wherever they occur, longest first.
 	texts []string
-	// names go only where they stand alone: the user shop is no part of shopping.
+	// names are redacted only as whole words, so that the user "shop" does not match "shopping".
 	names []*regexp.Regexp
 }
 
-// Of gives the words of secrets: each of them whole, and the parts of those that are addresses; as they are written, and with what is
-// special percent-encoded and decoded.
+// Of returns a Redactor for the given secrets. It redacts each secret as a whole and, for URLs, its components, in
+// literal, percent-encoded and decoded form.
 func Of(secrets ...string) (w Words) {
 	for _, s := range secrets {
 		w.add(s)
@@ -56,10 +56,10 @@ func decoded(text string) string {
 	return plain
 }
 
-// address takes apart what looks like one, also when it has a mistake that no parser forgives.
+// address splits a URL into its components, even if it is too malformed for a parser.
 var address = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+.-]*://(?:([^/?#]*)@)?([^/?#@]*)(/[^?#]*)?(?:\?([^#]*))?`)
 
-// Passwords are the parts of an address that are secret also where the address itself is none.
+// Passwords returns the parts of a URL that are secret even if the URL as a whole is not.
 func Passwords(s string) (parts []string) {
 	at := address.FindStringSubmatch(s)
 	if at == nil {
@@ -77,7 +77,7 @@ func Passwords(s string) (parts []string) {
 	return slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 }
 
-// names are the other parts: who and where.
+// names returns the other components of a URL: the hosts, the user and the path.
 func names(s string) (parts []string) {
 	at := address.FindStringSubmatch(s)
 	if at == nil {
@@ -92,13 +92,13 @@ func names(s string) (parts []string) {
 	return slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 }
 
-// Cut takes the words out of a text.
+// Redact returns text with all secrets masked.
 func (w Words) Cut(text string) string {
 	for _, word := range w.texts {
 		text = strings.ReplaceAll(text, word, hidden)
 	}
 	for _, name := range w.names {
-		for range 2 { // two in a row share what parts them
+		for range 2 { // twice, because adjacent matches share a separator
 			text = name.ReplaceAllString(text, "${1}"+hidden+"${2}")
 		}
 	}

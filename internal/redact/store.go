@@ -11,22 +11,23 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostBytes bounds a secret: keys and addresses are a few hundred bytes, and what is larger was named by mistake.
+// maxSecretBytes limits the size of a secret. Keys and URLs have a few hundred bytes, so a larger file was named by
+// mistake.
 const mostBytes = 64 << 10
 
-// Store has a node's secrets: each is a file in a folder, or a variable.
+// Store reads a node's secrets from files in a directory or from environment variables.
 type Store struct {
-	Folder string                           // empty: there is none
-	Env    func(name string) (string, bool) // as os.LookupEnv
+	Folder string                           // empty if no directory is configured
+	Env    func(name string) (string, bool) // like os.LookupEnv
 }
 
-// Variable is the name of the variable that holds a secret: GESTA_SECRET_ORDERS_DB for orders-db.
+// Variable returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
 func Variable(name string) string {
 	return "GESTA_SECRET_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// Get reads a secret as it is now, without the line end that editors leave behind it. The name has a-z, 0-9 and dashes. The error is not_found,
-// and says where the secret can be.
+// Get returns the current value of a secret, without a trailing newline. The name must consist of a-z, 0-9 and dashes.
+// If the secret does not exist, the NotFound error explains where to put it.
 func (s Store) Get(name string) (string, error) {
 	if s.Folder != "" {
 		text, err := os.ReadFile(filepath.Join(s.Folder, name))

@@ -61,7 +61,7 @@ func (a *Access) check(refuse refuseFunc) {
 	}
 }
 
-// CheckSubject says what is wrong with how somebody is named; empty: nothing.
+// CheckSubject describes what is wrong with a subject name. It returns "" if the name is valid.
 func CheckSubject(s string) string {
 	kind, name, _ := strings.Cut(s, ":")
 	issuer, person, named := strings.Cut(name, "/")
@@ -80,7 +80,7 @@ func CheckSubject(s string) string {
 	return ""
 }
 
-// Rule is the same as who decides knows it.
+// Rule converts the resource to the form that the authorizer uses.
 func (a *Access) Rule(name string) authz.Rule {
 	r := authz.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions}
 	for _, action := range a.Actions {
@@ -89,7 +89,7 @@ func (a *Access) Rule(name string) authz.Rule {
 	return r
 }
 
-// Rules are those among resources. One that this version cannot read allows nothing.
+// Rules returns the access rules among the resources. A rule that this version cannot parse grants nothing.
 func Rules(all []Resource) (rules []authz.Rule) {
 	for i := range all {
 		if all[i].Kind != KindAccess {

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// checker holds a document against the shape of its kind.
+// checker validates a YAML document against the shape of its kind.
 type checker struct {
 	file     string
 	problems *Problems
@@ -19,7 +19,7 @@ func (c *checker) refuse(line int, path, format string, args ...any) {
 	c.problems.Add(Problem{File: c.file, Line: line, Field: path, What: fmt.Sprintf(format, args...)})
 }
 
-// value gives what a node says in the types of JSON, and notes what is wrong with it.
+// value converts a node to JSON types and records any problems.
 func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -102,7 +102,7 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	return value
 }
 
-// cutOff reports whether a comment has taken a part of a value: a quote is open where it begins.
+// truncatedByComment reports whether a YAML comment starts inside an open quote and has swallowed part of the value.
 func cutOff(n *yaml.Node) bool {
 	plain := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0
 	return plain && n.LineComment != "" && strings.Count(n.Value, `"`)%2+strings.Count(n.Value, "'")%2 == 1
@@ -143,7 +143,7 @@ func (c *checker) list(path string, n *yaml.Node, s *shape) any {
 	return all
 }
 
-// object gives the fields of a mapping that are known, without those that have their defaults.
+// object returns the known fields of a mapping, omitting those that have their default value.
 func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	found := map[string]any{}
 	given := c.members(path, n)
@@ -172,7 +172,7 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	return found
 }
 
-// suggest says what a field was probably meant to be, or which there are.
+// suggest returns a hint for an unknown field: the likely intended one, or the list of valid fields.
 func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if name == "deny" {
 		return "; rules can only allow access, and anything that no rule allows is denied"
@@ -194,7 +194,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 	return "; valid fields are " + strings.Join(slices.Sorted(slices.Values(names(fields))), ", ")
 }
 
-// openAbove finds a field that was left empty, and has one by that name in it.
+// emptyParent returns an empty field that has a subfield with the given name, which suggests missing indentation.
 func openAbove(name string, fields []field, empty []member) string {
 	for _, m := range empty {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
@@ -220,14 +220,14 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
-// member is one of a mapping.
+// member is an entry of a mapping.
 type member struct {
 	name  string
 	line  int
 	value *yaml.Node
 }
 
-// members lists those of a mapping, with what it takes over from others by <<.
+// members returns the entries of a mapping, including those merged with <<.
 func (c *checker) members(path string, n *yaml.Node) (all []member) {
 	seen, merged := map[string]int{}, []*yaml.Node(nil)
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -263,7 +263,7 @@ func (c *checker) members(path string, n *yaml.Node) (all []member) {
 	return all
 }
 
-// merge lists what << takes over: the members of a mapping, or of several, the first of which counts.
+// merge returns the entries that << merges from one or more mappings. Earlier mappings take precedence.
 func (c *checker) merge(path string, from *yaml.Node) (all []member) {
 	if from.Kind == yaml.AliasNode {
 		from = from.Alias

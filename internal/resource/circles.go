@@ -7,14 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Circles finds derived topics that would be made of themselves.
+// CycleDetector finds cycles among derived topics.
 type Circles struct {
-	names   []string // of the sources that derive topics, in their order
+	names   []string // the sources of derived topics, in insertion order
 	sources map[string]*Source
-	readers map[string][]string // the sources that read a topic, once somebody asked
+	readers map[string][]string // cache of the sources that read each topic
 }
 
-// Add adds a source; those of other systems begin no circle.
+// Add adds a source. It ignores external sources, which cannot be part of a cycle.
 func (c *Circles) Add(name string, s *Source) {
 	if s.Events == nil {
 		return
@@ -25,7 +25,8 @@ func (c *Circles) Add(name string, s *Source) {
 	c.names, c.sources[name], c.readers = append(c.names, name), s, map[string][]string{}
 }
 
-// readersOf lists the sources that read a topic. The answer is kept: with many sources, each way would ask them all.
+// readersOf returns the sources that read a topic. The result is cached, because every path would otherwise scan all
+// sources.
 func (c *Circles) readersOf(topic string) []string {
 	all, known := c.readers[topic]
 	if !known {
@@ -39,7 +40,7 @@ func (c *Circles) readersOf(topic string) []string {
 	return all
 }
 
-// Check refuses a source whose topic leads back to it, also by way of others and of patterns.
+// Check returns an error if a source's output leads back to its input, directly or through other sources and patterns.
 func (c *Circles) Check(name string) error {
 	first := c.sources[name]
 	if first == nil {
@@ -59,7 +60,7 @@ func (c *Circles) Check(name string) error {
 		name, strings.Join(topics, " to "), strings.Join(way, ", ")).With("source", name).With("field", "events")
 }
 
-// back continues a way from source to source until it leads to the first one. What was seen leads nowhere.
+// findCycle extends a path of sources depth-first until it leads back to first. Sources in seen are dead ends.
 func (c *Circles) back(first *Source, way []string, seen map[string]bool) []string {
 	topic := c.sources[way[len(way)-1]].Topic
 	if first.Events.Reads(topic) {

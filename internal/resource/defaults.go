@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// fillDefaults gives what was left out its default, as the tags of the types say.
+// fillDefaults sets each zero field to the value of its default tag.
 func fillDefaults(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -67,7 +67,8 @@ func (s *Subscription) fill() {
 	}
 }
 
-// Begin is the starting point: tables, topics elsewhere and read sides need everything, and nobody wants ten years of mails.
+// Begin returns the starting point. By default, SQL sinks, Kafka sinks and subscriptions with state need the full
+// history. Others start at the end, so that a new webhook does not receive years of old events.
 func (s *Subscription) Begin() string {
 	switch {
 	case s.From != "":
@@ -78,10 +79,11 @@ func (s *Subscription) Begin() string {
 	return "end"
 }
 
-// usualConcurrency is enough to hide the way to a receiver, and too little to be a burden to it.
+// defaultConcurrency is high enough to hide a sink's latency and low enough not to overload it.
 const usualConcurrency = 8
 
-// consumersConcurrency leaves the pace to consumers, who take what they have room for. mostConcurrency is for one receiver alone.
+// consumersConcurrency is high, because consumers limit their own in-flight events. maxConcurrency is the limit for a
+// single sink.
 const consumersConcurrency, mostConcurrency = 1000, 256
 
 // The values of Order, OnError and Writers.

@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// Difference is a field that is another one. Its values are JSON; nil: it is not there.
+// Difference is a field whose value has changed. The values are JSON, and nil if the field is absent.
 type Difference struct {
 	Field    string
 	Was, Now json.RawMessage
 }
 
-// Differences compares two specs of a kind, field by field in the order of their names, and shows what Hide shows. Where
-// only a password differs, both values are the same.
+// Differences compares two specs of a kind and returns the changed fields, sorted by name. Values are redacted as by
+// Hide, so both are equal if only a password has changed.
 func Differences(kind string, was, now json.RawMessage) []Difference {
 	found := differences(fields(was), fields(now))
 	before, after := fields(Hide(kind, was)), fields(Hide(kind, now))
@@ -25,7 +25,7 @@ func Differences(kind string, was, now json.RawMessage) []Difference {
 	return found
 }
 
-// fields gives the values of a spec by their places.
+// fields returns a spec's values by field path.
 func fields(spec json.RawMessage) map[string]json.RawMessage {
 	all := map[string]json.RawMessage{}
 	flatten("", spec, all)
@@ -44,7 +44,7 @@ func differences(a, b map[string]json.RawMessage) []Difference {
 	return found
 }
 
-// flatten gives what is in objects the place where it stands. An object without members stands for itself.
+// flatten stores the leaves of nested objects under their paths. An empty object is a leaf.
 func flatten(path string, value json.RawMessage, into map[string]json.RawMessage) {
 	var members map[string]json.RawMessage
 	if first(value) != '{' || json.Unmarshal(value, &members) != nil || len(members) == 0 && path != "" {

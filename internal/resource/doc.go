@@ -1,14 +1,15 @@
-// Package resource is what can be declared: topics, subscriptions and what they deliver to, sources, and who may do what.
+// Package resource defines the declarative resources (topics, subscriptions, sources, schemas, access rules and
+// issuers) and parses them. Start with Read in read.go for parsing, and state.go for the stored form.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Read takes declarations as people save them: YAML or JSON, many documents in a file, with a byte-order mark, in UTF-16, with CRLF or tabs.
-//   - All problems of all files are reported at once, each with its file, line and field, and with what was probably meant.
-//   - Two declarations that mean the same have the same Spec: what has its default is left out of it.
-//   - Schema is made of the types here and their comments, as reading is, so the two cannot differ.
+//   - Read accepts YAML or JSON, several documents per file, a byte order mark, UTF-16, CRLF and tab indentation.
+//   - All problems in all files are reported together, each with its file, line, field and a likely correction.
+//   - Equivalent resources have the same Spec, because default values are omitted.
+//   - The parser and the JSON Schema both derive from the Go types, so they cannot diverge.
 //
-// # What it does not know
+// # Out of scope
 //
-// What is declared already, whether a secret or another system is there, what an expression means, and how anything is delivered. Who knows
-// more finds the file and line of a field with Declaration.Problem.
+// The package does not know which resources, secrets or external systems exist, and it neither compiles expressions nor
+// delivers events. Callers that validate these use Declaration.Problem to report a field's file and line.
 package resource

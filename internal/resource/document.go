@@ -10,19 +10,19 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Document is any JSON value, as written. Members of objects are in the order of their names.
+// Document is an arbitrary JSON value. Object members are sorted by name.
 type Document json.RawMessage
 
-// UnmarshalJSON takes any value.
+// UnmarshalJSON accepts any value.
 func (d *Document) UnmarshalJSON(b []byte) error {
 	*d = bytes.Clone(b)
 	return nil
 }
 
-// MarshalJSON writes what UnmarshalJSON took.
+// MarshalJSON returns the value unchanged.
 func (d Document) MarshalJSON() ([]byte, error) { return json.RawMessage(d).MarshalJSON() }
 
-// File gives the name of the file that stands for the document: "@order.json".
+// File returns the file name if the document is a reference such as "@order.json".
 func (d Document) File() (name string, is bool) {
 	var text string
 	if first(d) != '"' || json.Unmarshal(d, &text) != nil {
@@ -31,7 +31,7 @@ func (d Document) File() (name string, is bool) {
 	return strings.CutPrefix(text, "@")
 }
 
-// document gives a node as a value of JSON. Numbers keep their digits.
+// document converts a node to a JSON value, preserving the digits of numbers.
 func (c *checker) document(path string, n *yaml.Node) any {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -56,7 +56,7 @@ func (c *checker) document(path string, n *yaml.Node) any {
 
 var jsonNumber = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$`)
 
-// plainValue gives a text, a number, true, false or null.
+// plainValue converts a scalar node to a string, number, boolean or nil.
 func (c *checker) plainValue(path string, n *yaml.Node) any {
 	switch n.Tag {
 	case "!!null":

@@ -6,8 +6,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Limits on YAML after aliases and merge keys have been expanded. They are far above what fits into MostBytes, and
-// bound the work of finding out whether a declaration does.
+// Limits on YAML after aliases and merge keys have been expanded. They are far above what fits into MaxBytes, and bound
+// the work of finding out whether a resource does.
 const (
 	maxValues = 50_000
 	maxDepth  = 256

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Feeds gives the table by which a subscription would feed itself: it fills the table, and the source brings the rows
-// into a topic that the subscription reads. A condition may leave them out, so one with a condition feeds nothing.
+// Feeds reports whether the subscription feeds itself through a table: it writes the table, and the source captures it
+// into a topic that the subscription reads. A subscription with a filter is assumed to exclude those events.
 func (s *Subscription) Feeds(in *Source) (table string, itself bool) {
 	from, to := in.rows(), s.To.Rows()
 	if from == nil || to == nil || to.Table == "" || s.Where != "" || s.To.Kind() != from.system {
@@ -22,7 +22,7 @@ func (s *Subscription) Feeds(in *Source) (table string, itself bool) {
 	return to.Table, captured(from.outbox) || slices.ContainsFunc(from.tables, captured)
 }
 
-// address is that of the database whose tables are filled.
+// address returns the URL of the sink's database.
 func (t *To) address() Text {
 	switch {
 	case t.Postgres != nil:
@@ -33,14 +33,14 @@ func (t *To) address() Text {
 	return Text{}
 }
 
-// whole is a table's name with everything that it lies in, as far as the address says it.
+// qualifiedName returns a table's fully qualified name, using the database in the URL.
 func (r *rowSource) whole(at Text, name string) string {
 	schema, table := r.split(name)
 	database := ""
 	if u, err := url.Parse(at.Value); err == nil {
 		database = strings.Trim(u.Path, "/")
 	}
-	if r.system == "mysql" { // where a schema is a database
+	if r.system == "mysql" { // in MySQL, a schema is a database
 		if schema == "" {
 			schema = database
 		}
@@ -49,7 +49,7 @@ func (r *rowSource) whole(at Text, name string) string {
 	return database + "." + schema + "." + table
 }
 
-// sameServer reports whether two addresses surely lead to one. Secrets are compared by their names.
+// sameServer reports whether two URLs definitely refer to the same server. Secrets are compared by name.
 func sameServer(a, b Text) bool {
 	if a.Secret != "" || b.Secret != "" {
 		return a == b

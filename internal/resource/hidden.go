@@ -8,22 +8,22 @@ import (
 	"strings"
 )
 
-// Passwords belong in secrets. One that is written down all the same is not shown to those who may read declarations:
-// Hidden stands in its place. Who applies what was shown keeps what is there.
+// Passwords belong in secrets. A password that is written inline anyway is replaced with Hidden when the resource is
+// displayed. Applying the displayed form preserves the stored password.
 
-// Hidden stands for a password.
+// Hidden is the redaction marker for a password.
 const Hidden = "***"
 
 var (
-	// passwordIn is the part of an address before its host: user:password@.
+	// passwordIn matches the user:password@ part of a URL.
 	passwordIn = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]*://[^:/?#@]*:)([^/?#]*)@`)
-	// parameterIn is a parameter of an address that lets in who knows it.
+	// parameterIn matches a URL parameter that holds a credential.
 	parameterIn = regexp.MustCompile(`(?i)([?&][^=&#]*(?:password|passwd|secret|token|key|signature|sig)[^=&#]*=)[^&#]+`)
-	// lettingIn are headers that do.
+	// credentialHeader matches the names of headers that hold credentials.
 	lettingIn = regexp.MustCompile(`(?i)auth|cookie|password|secret|token|key|signature`)
 )
 
-// hide gives a text as it is shown.
+// hide returns a value with its credentials redacted.
 func hide(field string, t Text) Text {
 	switch {
 	case t.Value == "":
@@ -37,17 +37,17 @@ func hide(field string, t Text) Text {
 	return t
 }
 
-// Hide gives a spec as it is shown: without the passwords that are written in it.
+// Hide returns a spec with its inline passwords redacted.
 func Hide(kind string, spec json.RawMessage) json.RawMessage {
 	shown, err := eachText(kind, spec, hide)
 	if err != nil {
-		return json.RawMessage(`{}`) // of a newer version; nothing is shown rather than too much
+		return json.RawMessage(`{}`) // written by a newer version; show nothing rather than risk a leak
 	}
 	return shown
 }
 
-// Reveal gives the declaration with the passwords that stand in the version in force, was, where it has Hidden in their
-// place. The problems name those that are not there, or that belong to another address: a password is sent nowhere else.
+// Reveal replaces each redaction marker with the password from was, the current spec. It reports a problem if no
+// password is stored or the address has changed, so that a password is never sent to a different server.
 func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 	if !strings.Contains(string(d.Spec), Hidden) {
 		return d, nil
@@ -86,12 +86,12 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 	return &full, problems
 }
 
-// ofKafka reports whether a field lets in to a cluster of Kafka.
+// isKafkaCredential reports whether a field holds a Kafka password or token.
 func ofKafka(field string) bool {
 	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token")
 }
 
-// brokersOf names the brokers of Kafka that a spec has.
+// brokersOf returns a spec's Kafka brokers as one string.
 func brokersOf(kind string, spec json.RawMessage) string {
 	body, err := Parse(kind, spec)
 	if err != nil {
@@ -121,7 +121,7 @@ func clusterIn(v reflect.Value) *KafkaCluster {
 	return nil
 }
 
-// eachText changes every Text of a spec.
+// eachText returns a spec with change applied to every Text.
 func eachText(kind string, spec json.RawMessage, change func(field string, t Text) Text) (json.RawMessage, error) {
 	i := indexOf(kind)
 	if i < 0 {
@@ -135,8 +135,8 @@ func eachText(kind string, spec json.RawMessage, change func(field string, t Tex
 	return json.Marshal(body.Interface())
 }
 
-// changeTexts is eachText for a value that can be set. An item of a list is known by its place and the list's length: in
-// a shorter list nobody knows which is left.
+// changeTexts implements eachText for a settable value. The path of a list item includes its index and the list's
+// length, because it is unknown which items remain in a shortened list.
 func changeTexts(v reflect.Value, path string, change func(string, Text) Text) {
 	if _, is := v.Interface().(Document); is {
 		return

@@ -42,10 +42,10 @@ func (i *Issuer) fill() {
 	}
 }
 
-// Outside reports that the nodes reach another system for it.
+// Outside returns true, because nodes contact the issuer to fetch its keys.
 func (i *Issuer) Outside() bool { return true }
 
-// everybody are Microsoft's names for all its tenants at once, by which tokens of no tenant are called.
+// multiTenant matches Microsoft's multi-tenant endpoints, which never appear as the issuer of a token.
 var everybody = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.windows\.net)/(common|organizations|consumers|\{tenantid\})(/|$)`)
 
 func (i *Issuer) check(refuse refuseFunc) {
@@ -78,7 +78,7 @@ func web(at *url.URL) bool {
 	return (at.Scheme == "https" || at.Scheme == "http") && at.Host != "" && at.User == nil && at.Fragment == ""
 }
 
-// IssuerIDs names the declarations of issuers that are in force: another one of the same name has another.
+// IssuerIDs returns the IssuerID of every issuer among the resources.
 func IssuerIDs(all []Resource) (ids []string) {
 	for i := range all {
 		if all[i].Kind == KindIssuer {
@@ -88,5 +88,5 @@ func IssuerIDs(all []Resource) (ids []string) {
 	return ids
 }
 
-// IssuerID names the version in force.
+// IssuerID identifies the current version of an issuer. It changes whenever the issuer is modified or recreated.
 func (r *Resource) IssuerID() string { return fmt.Sprintf("issuer:%s@%d", r.Name, r.Version().Change) }

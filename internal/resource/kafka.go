@@ -88,7 +88,7 @@ func (k *Kafka) check(s *Subscription, refuse refuseFunc) {
 	}
 }
 
-// Name is that of the topic in Kafka, if it has no expression in it.
+// Name returns the Kafka topic name. plain is false if the name contains an expression.
 func (k *Kafka) Name() (name string, plain bool) {
 	for text, expression := range Template(k.Topic).All() {
 		if expression != "" {
@@ -124,7 +124,7 @@ type KafkaTopic struct {
 	TransactionalID string `json:"transactional_id,omitempty"`
 }
 
-// topicOfKafka is what Kafka allows.
+// kafkaTopicName matches valid Kafka topic names.
 var topicOfKafka = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 func checkKafkaTopic(refuse refuseFunc, field, name string) {
@@ -133,7 +133,7 @@ func checkKafkaTopic(refuse refuseFunc, field, name string) {
 	}
 }
 
-// CheckKafkaTopic refuses what cannot be the name of a topic in Kafka.
+// CheckKafkaTopic returns an error if name is not a valid Kafka topic name.
 func CheckKafkaTopic(name string) error {
 	if topicOfKafka.MatchString(name) && name != "." && name != ".." {
 		return nil
@@ -172,7 +172,7 @@ func (s *KafkaSASL) check(at string, refuse refuseFunc) {
 	}
 }
 
-// WritesTo reports whether a subscription writes to a topic of Kafka.
+// WritesTo reports whether the subscription writes to the given Kafka topic.
 func (s *Subscription) WritesTo(c *KafkaCluster, name string) bool {
 	if s.To.Kafka == nil {
 		return false
@@ -181,7 +181,7 @@ func (s *Subscription) WritesTo(c *KafkaCluster, name string) bool {
 	return plain && own == name && s.To.Kafka.same(c)
 }
 
-// same reports whether two declarations may mean one cluster: they share a broker.
+// same reports whether two configurations share a broker and therefore probably refer to the same cluster.
 func (c *KafkaCluster) same(other *KafkaCluster) bool {
 	return slices.ContainsFunc(c.Brokers, func(b string) bool { return slices.Contains(other.Brokers, b) })
 }

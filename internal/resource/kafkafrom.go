@@ -10,21 +10,21 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// KafkaFrom is where a source begins to read a topic of Kafka. The zero value is its start.
+// KafkaFrom is the starting point of a Kafka source. The zero value is the start of the topic.
 type KafkaFrom struct {
-	// End leaves out what is there already.
+	// End skips the existing records.
 	End bool
-	// Time is that of the first record that is wanted; Ago is the same, counted back from when the source begins.
+	// Time is the timestamp of the first record to read. Ago specifies it relative to when the source starts.
 	Time time.Time
 	Ago  time.Duration
-	// Offsets are the places of partitions; the others are read from their start.
+	// Offsets holds the starting offsets by partition. Other partitions are read from the start.
 	Offsets map[int32]int64
 }
 
 var errKafkaFrom = errors.New("expected start, end, time:2006-01-02T15:04:05Z, time:2006-01-02, -2h, or a starting offset for each partition, " +
 	"such as 0:1200,1:990")
 
-// ParseKafkaFrom reads what a source of Kafka has as `from`.
+// ParseKafkaFrom parses the `from` field of a Kafka source.
 func ParseKafkaFrom(text string) (f KafkaFrom, err error) {
 	if text != "" && text[0] >= '0' && text[0] <= '9' {
 		f.Offsets, err = parseOffsets(text)

@@ -31,18 +31,18 @@ type Keep struct {
 }
 
 const (
-	// KeepNewest is what is written for a Keep with Newest alone.
+	// KeepNewest is the short form of a Keep that sets only Newest.
 	KeepNewest = "newest"
-	// keepAfter is Keep.After where nothing is said.
+	// defaultKeepAfter is the default of Keep.After.
 	keepAfter = 7 * 24 * time.Hour
-	// leastAge and leastBytes are the lowest limits: below them, events would go before somebody could read them.
+	// minAge and minBytes are the lowest limits. Below them, events could be deleted before they can be read.
 	leastAge   = Duration(time.Minute)
 	leastBytes = Size(1 << 20)
-	// KeepGrace is how long after its declaration a rule is followed first: time to notice a wrong one.
+	// KeepGrace is the delay before a new or stricter policy takes effect, which leaves time to notice a mistake.
 	KeepGrace = time.Hour
 )
 
-// UnmarshalJSON takes the limits, or the word newest.
+// UnmarshalJSON accepts an object or the string "newest".
 func (k *Keep) UnmarshalJSON(b []byte) error {
 	if *k = (Keep{}); first(b) == '"' {
 		k.Newest = true
@@ -52,7 +52,7 @@ func (k *Keep) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*plain)(k))
 }
 
-// MarshalJSON writes a Keep with Newest alone as it is mostly written: as the word.
+// MarshalJSON uses the short form for a Keep that sets only Newest.
 func (k Keep) MarshalJSON() ([]byte, error) {
 	if k == (Keep{Newest: true}) {
 		return json.Marshal(KeepNewest)
@@ -61,10 +61,10 @@ func (k Keep) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plain(k))
 }
 
-// Limited reports whether the oldest events go at some time.
+// Limited reports whether the policy has an age, size or count limit.
 func (k *Keep) Limited() bool { return k.Age > 0 || k.Bytes > 0 || k.Events > 0 }
 
-// Behind is After with its default.
+// Behind returns After, or its default.
 func (k *Keep) Behind() time.Duration {
 	if k.After == nil {
 		return keepAfter
@@ -72,10 +72,10 @@ func (k *Keep) Behind() time.Duration {
 	return time.Duration(*k.After)
 }
 
-// StateType gives type and version of State; empty without one.
+// StateType returns the snapshot type and version in State, or zero values if it is empty.
 func (k *Keep) StateType() (name string, version uint32) {
 	name, number, _ := cutLast(k.State, "/")
-	n, _ := strconv.ParseUint(number, 10, 32) // it was checked
+	n, _ := strconv.ParseUint(number, 10, 32) // already validated
 	return name, uint32(n)
 }
 
@@ -109,7 +109,7 @@ func (k *Keep) check(refuse refuseFunc) {
 	}
 }
 
-// narrower reports whether something would go by a rule that stays by another one. Nil keeps everything.
+// stricter reports whether k deletes any event that than retains. A nil policy retains everything.
 func (k *Keep) narrower(than *Keep) bool {
 	if k == nil {
 		return false
@@ -122,16 +122,16 @@ func (k *Keep) narrower(than *Keep) bool {
 		k.Newest && !than.Newest || k.State != "" && (k.State != than.State || max(k.States, 1) < max(than.States, 1)) || (k.Newest || k.State != "") && k.Behind() < than.Behind()
 }
 
-// Keeping is how a topic's rule comes to hold.
+// Keeping records when a topic's retention policy takes effect.
 type Keeping struct {
-	// From is when the rule in force is followed first, and Before the one that was followed until then; nil: everything was kept.
+	// From is when the current policy takes effect. Before is the policy until then, or nil if all events are retained.
 	From   time.Time `json:"from"`
 	Before *Keep     `json:"before,omitempty"`
-	// Said is when somebody last let events go at once.
+	// Said is when an operator last skipped the grace period.
 	Said time.Time `json:"said,omitzero"`
 }
 
-// next is how a rule comes to hold that takes the place of another one.
+// next returns the state after the policy changes from was to is.
 func (g *Keeping) next(was, is *Keep, at time.Time, now bool) *Keeping {
 	if is == nil {
 		return nil
@@ -151,16 +151,17 @@ func (g *Keeping) next(was, is *Keep, at time.Time, now bool) *Keeping {
 	return next
 }
 
-// keepOf is the rule of a topic's spec; nil: it keeps everything.
+// keepOf returns the retention policy in a topic's spec, or nil if there is none.
 func keepOf(spec []byte) *Keep {
 	var t struct {
 		Keep *Keep `json:"keep"`
 	}
-	_ = json.Unmarshal(spec, &t) // it was accepted
+	_ = json.Unmarshal(spec, &t) // already validated
 	return t.Keep
 }
 
-// Keeps notes how the rule of a topic comes to hold that was declared at a time: was is the resource before, if it was known. With now, events may go at once.
+// Keeps updates r.Keeping for a topic that was applied at the given time. was is the previous resource, if any. If now
+// is set, there is no grace period.
 func (r *Resource) Keeps(was *Resource, at time.Time, now bool) {
 	if r.Kind != KindTopic {
 		return

@@ -8,9 +8,10 @@ import (
 	"strings"
 )
 
-// People write 30 days and 10 GB. Such a value is refused with the one that they mean, for who guesses a limit guesses what is deleted.
+// Values such as "30 days" and "10 GB" are rejected with a suggestion instead of being interpreted, because guessing a
+// limit means guessing what is deleted.
 
-// spans are units of time as people write them, with what they are in ours.
+// durationUnits maps informal time units to supported ones.
 var spans = []struct {
 	names  []string
 	unit   string
@@ -25,7 +26,7 @@ var spans = []struct {
 	{[]string{"y", "yr", "yrs", "year", "years"}, "d", 365},
 }
 
-// quantity parts a text into its number and its unit, in small letters.
+// quantity splits a string into its number and its lowercase unit.
 func quantity(text string) (n uint64, unit string, ok bool) {
 	text = strings.TrimSpace(text)
 	end := strings.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' })
@@ -36,7 +37,7 @@ func quantity(text string) (n uint64, unit string, ok bool) {
 	return n, strings.ToLower(strings.TrimSpace(text[end:])), err == nil
 }
 
-// meantDuration gives examples of durations, or the one that somebody means.
+// suggestDuration returns the duration that text probably means, or else examples.
 func meantDuration(text string) string {
 	n, unit, ok := quantity(text)
 	if ok && unit != "" {
@@ -50,7 +51,7 @@ func meantDuration(text string) string {
 	return "30s, 5m, 12h or 7d"
 }
 
-// meantSize gives examples of sizes, or the one that somebody means.
+// suggestSize returns the size that text probably means, or else examples.
 func meantSize(text string) string {
 	n, unit, ok := quantity(text)
 	if ok && unit != "" {
@@ -64,7 +65,7 @@ func meantSize(text string) string {
 	return "512MiB or 10GiB"
 }
 
-// meantNumber adds the whole number that somebody means by 1e6 or 1,000,000; empty: that is not known.
+// suggestNumber returns a hint with the integer that text such as 1e6 or 1,000,000 means, or "" if it is unclear.
 func meantNumber(text string) string {
 	f, err := strconv.ParseFloat(strings.NewReplacer(",", "", " ", "", "'", "").Replace(text), 64)
 	if err != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 {

@@ -1,10 +1,10 @@
 package resource
 
-// Types of events by which sources of tables say what is about no single row.
+// The types of CDC events that do not refer to a single row.
 const (
-	TypeTruncated = "TableTruncated" // all rows are gone; the deletion of each came before it
-	TypeRefused   = "gesta.refused"  // something happened that cannot be an event
+	TypeTruncated = "TableTruncated" // the table was truncated; a deletion for each row precedes this event
+	TypeRefused   = "gesta.refused"  // an upstream change could not be represented as an event
 )
 
-// NamesNoRow reports whether events of a type are about no row: whoever keeps a row for each key passes them by.
+// NamesNoRow reports whether events of a type refer to no row. Sinks with one row per key skip them.
 func NamesNoRow(typ string) bool { return typ == TypeTruncated || typ == TypeRefused }

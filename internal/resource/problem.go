@@ -8,18 +8,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostProblems bounds how many are reported at once: more are seldom read.
+// maxProblems limits how many problems are listed in one error.
 const mostProblems = 50
 
-// Problem is what is wrong with a field of a declaration, and what to do.
+// Problem describes an invalid field of a resource and how to fix it.
 type Problem struct {
 	File  string
-	Line  int // 0: it is of no line
+	Line  int // 0 if the problem has no line
 	Field string
 	What  string
 }
 
-// String is the problem in one line.
+// String formats the problem on one line.
 func (p Problem) String() string {
 	where := p.File
 	switch {
@@ -34,16 +34,16 @@ func (p Problem) String() string {
 	if p.Field == "" {
 		return where + p.What
 	}
-	return where + strings.Join(strings.Fields(p.Field), " ") + " " + p.What // one line, whatever a field is called
+	return where + strings.Join(strings.Fields(p.Field), " ") + " " + p.What // a field name may contain line breaks
 }
 
-// Problems are collected, so that all are reported at once.
+// Problems collects problems, so that they can be reported together.
 type Problems []Problem
 
-// Add adds one.
+// Add appends a problem.
 func (all *Problems) Add(p Problem) { *all = append(*all, p) }
 
-// Err is invalid and lists the problems, one a line; nil without any.
+// Err returns an Invalid error that lists one problem per line, or nil if there are none.
 func (all Problems) Err() error {
 	if len(all) == 0 {
 		return nil
@@ -71,7 +71,8 @@ func (all Problems) Err() error {
 // maxSuggestedLength is the longest word for which Nearest looks for a match, which takes quadratic time.
 const maxSuggestedLength = 256
 
-// Nearest asks whether the known word nearest to word was meant, if it is near enough to be a slip; otherwise it is empty.
+// Nearest returns a "did you mean" hint for the known word that is closest to word, or "" if none is close enough to be
+// a typo.
 func Nearest(word string, known []string) string {
 	best, least := "", max(2, len(word)/3)+1
 	if len(word) > maxSuggestedLength {
@@ -96,7 +97,7 @@ func Nearest(word string, known []string) string {
 	return "; did you mean " + best + "?"
 }
 
-// distance counts the insertions, deletions and replacements of bytes between a and b.
+// distance returns the Levenshtein distance between a and b, in bytes.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
@@ -117,10 +118,10 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// lines finds the line of a field.
+// lines maps field paths to line numbers.
 type lines map[string]int
 
-// of gives the line of the field, or of the nearest one that it is in.
+// of returns the line of a field, or of its nearest enclosing field.
 func (l lines) of(field string) int {
 	for {
 		if line, ok := l[field]; ok || field == "" {
@@ -130,7 +131,7 @@ func (l lines) of(field string) int {
 	}
 }
 
-// sorted gives the problems of each file in the order of their lines; files stay in theirs.
+// sorted sorts the problems by line within each file, and preserves the order of the files.
 func (all Problems) sorted() Problems {
 	order := map[string]int{}
 	for _, p := range all {

@@ -20,35 +20,35 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// MostBytes bounds a declaration: what is declared is in every node's memory.
+// MaxBytes limits the size of a resource, because every node holds all resources in memory.
 const MostBytes = 64 << 10
 
-// File is a text with declarations, and its name for people; it may have none.
+// File is a text that contains resources. Name is optional and is used in error messages.
 type File struct {
 	Name string
 	Text []byte
 }
 
-// Declaration is a resource as its text says, held against the rules of its kind.
+// Declaration is a parsed resource that satisfies the rules of its kind.
 type Declaration struct {
 	Kind, Name string
-	// Was is the name that it had before.
+	// Was is the previous name, for a rename.
 	Was string
-	// Spec is all else as JSON, without what has its default.
+	// Spec holds all other fields as JSON, without default values.
 	Spec json.RawMessage
-	// Body is the same as a *Topic, a *Subscription or a *Source, with the defaults.
+	// Body is Spec decoded into the kind's type, such as *Topic or *Subscription, with defaults applied.
 	Body any
 
 	file  string
 	lines lines
 }
 
-// Problem is one of the declaration's, with the file and line of the field.
+// Problem returns a Problem for a field of d, with its file and line.
 func (d *Declaration) Problem(field, format string, args ...any) Problem {
 	return Problem{File: d.file, Line: d.lines.of(field), Field: field, What: fmt.Sprintf(format, args...)}
 }
 
-// Read reads the declarations of all files. The error is invalid and lists all that is wrong with them, or too_large.
+// Read parses the resources in all files. The error is either Invalid, listing all problems, or TooLarge.
 func Read(files ...File) ([]*Declaration, error) {
 	if err := checkText(files); err != nil {
 		return nil, err
@@ -105,12 +105,13 @@ func (r *reader) file(f File) {
 	}
 }
 
-// marks are byte-order marks within a text: files that begin with one were put together.
+// byteOrderMarks matches byte order marks at the start of a line, which result from concatenating files.
 var marks = regexp.MustCompile(`(?m)^\x{feff}`)
 
 var pairs = regexp.MustCompile(`(\\+)u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
 
-// plain gives a text as YAML can read it: JSON's escapes in two halves are one character there, and lines are not indented by tabs.
+// normalize prepares text for the YAML parser. It replaces JSON surrogate pair escapes with their characters, and tab
+// indentation with spaces.
 func plain(text []byte) []byte {
 	if json.Valid(text) {
 		return pairs.ReplaceAllFunc(text, func(b []byte) []byte {
@@ -126,8 +127,8 @@ func plain(text []byte) []byte {
 	return untab(text)
 }
 
-// untab indents by two spaces what is indented by a tab, in a text that is indented by tabs alone. Where both are mixed nobody knows how
-// wide a tab was meant to be.
+// untab replaces each indentation tab with two spaces. It leaves text that also indents with spaces unchanged, because
+// the intended tab width is unknown.
 func untab(text []byte) []byte {
 	lines := bytes.Split(text, []byte("\n"))
 	for _, line := range lines {
@@ -142,7 +143,7 @@ func untab(text []byte) []byte {
 	return bytes.Join(lines, []byte("\n"))
 }
 
-// head is what every declaration has beside what its kind says.
+// commonFields lists the fields that every resource has in addition to those of its kind.
 var head = []field{
 	{name: "kind", shape: &shape{scalar: text}, required: true},
 	{name: "name", shape: &shape{scalar: text}, required: true},
@@ -182,7 +183,7 @@ func (r *reader) document(file string, n *yaml.Node) {
 	r.take(d)
 }
 
-// kind finds what a document declares, before its fields can be judged.
+// kind returns a document's kind, which determines how its other fields are validated.
 func (c *checker) kind(n *yaml.Node) (*kind, bool) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value != "kind" {
@@ -206,7 +207,7 @@ func (c *checker) kind(n *yaml.Node) (*kind, bool) {
 	return nil, false
 }
 
-// take keeps a declaration when its kind's rules hold, and nobody else has its name.
+// take accepts a resource if it satisfies its kind's rules and its name is unique.
 func (r *reader) take(d *Declaration) {
 	before := len(r.problems)
 	refuse := func(field, format string, args ...any) { r.problems.Add(d.Problem(field, format, args...)) }
@@ -229,8 +230,8 @@ func (r *reader) take(d *Declaration) {
 	}
 }
 
-// CheckName refuses what cannot be the name of a resource: those of topics can be. A subscription's may have capitals too, since it takes the
-// names of read sides that come from elsewhere as they are.
+// CheckName returns an error if name is not a valid resource name. The rules are those for topic names. Subscription
+// names may also contain capital letters, so that migrated read sides keep their names.
 func CheckName(kind, name string) error {
 	if kind == KindSubscription {
 		name = strings.Map(func(r rune) rune {
@@ -243,19 +244,19 @@ func CheckName(kind, name string) error {
 	return event.CheckTopic(name)
 }
 
-// kind is one that can be declared.
+// kind is a resource kind and its Go type.
 type kind struct {
 	name string
 	body reflect.Type
 }
 
-// kinds are those there are, in the order in which they are made.
+// kinds lists all kinds, in the order in which they are created.
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
 }
 
-// The kinds.
+// The resource kinds.
 const (
 	KindTopic        = "topic"
 	KindSubscription = "subscription"
@@ -269,7 +270,7 @@ func indexOf(name string) int {
 	return slices.IndexFunc(kinds, func(k kind) bool { return k.name == name })
 }
 
-// CheckKind refuses what is no kind.
+// CheckKind returns an error if name is not a resource kind.
 func CheckKind(name string) error {
 	if indexOf(name) < 0 {
 		return errs.New(errs.Invalid, "kind is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds())).With("field", "kind")
@@ -277,7 +278,7 @@ func CheckKind(name string) error {
 	return nil
 }
 
-// Kinds lists the names of what can be declared.
+// Kinds returns the names of all resource kinds.
 func Kinds() (all []string) {
 	for _, k := range kinds {
 		all = append(all, k.name)
@@ -285,9 +286,9 @@ func Kinds() (all []string) {
 	return all
 }
 
-// body is what a kind says beside its name.
+// body is implemented by the Go type of each kind.
 type body interface {
-	// check refuses what the fields alone do not show.
+	// check reports the problems that validating individual fields does not find.
 	check(refuse func(field, format string, args ...any))
 	// fill sets defaults that depend on other fields.
 	fill()
@@ -295,7 +296,7 @@ type body interface {
 
 func (k *kind) shape() *shape { return shapeOf(k.body) }
 
-// declare makes a declaration of what was read. The spec is written anew from the types, so that it has one form.
+// declare builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it canonical.
 func (k *kind) declare(members map[string]any) (*Declaration, error) {
 	d := &Declaration{Kind: k.name}
 	d.Name, _ = members["name"].(string)
@@ -318,13 +319,14 @@ func (k *kind) declare(members map[string]any) (*Declaration, error) {
 	return d, err
 }
 
-// Again makes a declaration of a spec that was accepted before.
+// FromSpec builds a Declaration from a spec that was validated earlier.
 func Again(kind, name string, spec []byte) (*Declaration, error) {
 	b, err := Parse(kind, spec)
 	return &Declaration{Kind: kind, Name: name, Spec: spec, Body: b}, err
 }
 
-// Parse reads the spec of a declaration that was accepted before: a *Topic, a *Subscription or a *Source, with the defaults.
+// Parse decodes a spec that was validated earlier into the type of the named kind, such as *Topic, and applies
+// defaults.
 func Parse(name string, spec []byte) (any, error) {
 	i := indexOf(name)
 	if i < 0 {

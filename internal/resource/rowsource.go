@@ -8,10 +8,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// rowSource is what the declarations of databases have in common.
+// rowSource holds the settings that PostgreSQL and MySQL sources share.
 type rowSource struct {
-	system  string // their member of a source
-	table   string // how a table is written there
+	system  string // the source's field: postgres or mysql
+	table   string // the format of table names, for error messages
 	schemes []string
 	split   func(name string) (schema, table string)
 
@@ -20,7 +20,7 @@ type rowSource struct {
 	outbox, orderBy, onGap string
 }
 
-// rows gives what a source says of a database; nil: it reads none.
+// rows returns a source's database settings, or nil if it does not read a database.
 func (s *Source) rows() *rowSource {
 	switch {
 	case s.Postgres != nil:
@@ -33,19 +33,19 @@ func (s *Source) rows() *rowSource {
 	return nil
 }
 
-// Outbox reports whether the source's events are the rows of a table.
+// Outbox reports whether the source reads a transactional outbox.
 func (s *Source) Outbox() bool {
 	rows := s.rows()
 	return rows != nil && rows.outbox != ""
 }
 
-// Rereads reports whether the source reads everything anew by itself when something is missing.
+// Rereads reports whether the source resyncs automatically after a gap.
 func (s *Source) Rereads() bool {
 	rows := s.rows()
 	return rows != nil && rows.onGap == Resync
 }
 
-// SplitDatabase parts a table's name into its database and its own. Without a database it is of the address's.
+// SplitDatabase splits a MySQL table name into database and table. An empty database means the one in the URL.
 func SplitDatabase(name string) (database, table string) {
 	if database, table, ok := strings.Cut(name, "."); ok {
 		return database, table
@@ -79,7 +79,7 @@ func (r *rowSource) check(s *Source, refuse refuseFunc) {
 	r.checkTables(s, refuse)
 }
 
-// checkTables refuses tables that would meet in one topic although each was to have its own.
+// checkTables validates the table names, and rejects tables that a per-table topic template maps to the same topic.
 func (r *rowSource) checkTables(s *Source, refuse refuseFunc) {
 	topics := map[string]string{}
 	for i, name := range r.tables {

@@ -44,7 +44,7 @@ func (s *Subscription) check(refuse refuseFunc) {
 	checkTexts(s, refuse)
 }
 
-// checkTexts refuses names of secrets, and names with expressions in them, that cannot be read.
+// checkTexts rejects invalid secret names and templates.
 func checkTexts(body any, refuse refuseFunc) {
 	walk(body, func(field string, v any) {
 		switch v := v.(type) {
@@ -60,21 +60,21 @@ func checkTexts(body any, refuse refuseFunc) {
 	})
 }
 
-// checked is a receiver, which may be nil.
+// sinkConfig is the configuration of one sink type. check must accept a nil receiver.
 type checked interface {
 	check(s *Subscription, refuse refuseFunc)
 }
 
 var secretName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$`)
 
-// checkTopic refuses what cannot be a topic's name.
+// checkTopic rejects an invalid topic name.
 func checkTopic(refuse refuseFunc, field, name string) {
 	if err := event.CheckTopic(name); err != nil {
 		refuse(field, "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
 }
 
-// Patterns are the topics that are read: names, in which * stands for any text.
+// Patterns returns the topic names and patterns to read. In a pattern, * matches any string.
 func (s *Subscription) Patterns() []string {
 	if s.Topic != "" {
 		return []string{s.Topic}
@@ -129,15 +129,15 @@ func (s *Subscription) checkOrder(refuse refuseFunc) {
 	}
 }
 
-// Outside reports whether events go to another system, by way of this node's network and secrets.
+// Outside reports whether events are delivered to an external system, using the nodes' network and secrets.
 func (s *Subscription) Outside() bool { return s.To.Outside() }
 
-// Outside is Subscription.Outside.
+// Outside reports whether the destination is an external system.
 func (t *To) Outside() bool {
 	return t.Postgres != nil || t.MySQL != nil || t.Kafka != nil || t.HTTP != nil || t.ChiefOfState != nil
 }
 
-// receivers counts what is named.
+// countSinks returns the number of destinations that are set.
 func (t *To) receivers() (n int) {
 	for _, is := range []bool{t.Postgres != nil, t.MySQL != nil, t.SQLite != nil, t.Kafka != nil, t.HTTP != nil, t.Entity != nil, t.Consumers != nil, t.ChiefOfState != nil} {
 		if is {
@@ -147,7 +147,7 @@ func (t *To) receivers() (n int) {
 	return n
 }
 
-// Kind names the receiver; empty: consumers, who come by themselves.
+// Kind returns the sink type, or "" for a consumer group.
 func (t *To) Kind() string {
 	switch {
 	case t.Postgres != nil:
@@ -168,7 +168,7 @@ func (t *To) Kind() string {
 	return ""
 }
 
-// Rows says how events become rows, for a receiver with tables; else nil.
+// Rows returns the table mapping of a SQL sink, or nil for other sinks.
 func (t *To) Rows() *Table {
 	switch {
 	case t.Postgres != nil:
@@ -204,7 +204,7 @@ func (l *SQLite) check(s *Subscription, refuse refuseFunc) {
 	l.Table.check("to.sqlite.", refuse)
 }
 
-// checkURL refuses an address that is written down and cannot be one. Its text is not repeated: it may hold a password.
+// checkURL rejects an invalid inline URL. The message does not quote it, because it may contain a password.
 func checkURL(refuse refuseFunc, field string, t Text, schemes ...string) {
 	if t.Secret != "" {
 		return
@@ -246,8 +246,8 @@ func (t *Table) check(at string, refuse refuseFunc) {
 	}
 }
 
-// Grows reports whether a name is that of something which only grows from event to event: a version by that name needs no
-// column of its own in the declaration.
+// Grows reports whether name is an event attribute that increases monotonically. Such an attribute can be the version
+// column without being listed in columns.
 func Grows(name string) bool {
 	return slices.Contains([]string{"revision", "offset", "recorded", "time"}, name)
 }

@@ -25,7 +25,7 @@ const (
 
 const draft = "https://json-schema.org/draft/2020-12/schema"
 
-// Schema gives the JSON Schema of a kind, by which editors complete and check what is written; of all kinds without a name.
+// Schema returns the JSON Schema of a kind, for completion and validation in editors. An empty name selects all kinds.
 func Schema(name string) ([]byte, error) {
 	if name != "" {
 		if err := CheckKind(name); err != nil {
@@ -108,7 +108,7 @@ func (s *shape) schema() map[string]any {
 func (s *shape) scalarSchema() map[string]any {
 	one := map[string]any{"type": "string"}
 	switch s.scalar {
-	case expression: // a number or true is one too, and YAML has no quotes around them
+	case expression: // unquoted numbers and booleans are valid expressions too
 		one["type"] = []string{"string", "number", "boolean"}
 	case integer:
 		one["type"] = "integer"

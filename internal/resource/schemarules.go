@@ -59,7 +59,7 @@ func (s *EventSchema) checkAliases(refuse refuseFunc) {
 	}
 }
 
-// ownTypes begin the types of the server's own events.
+// systemTypePrefix is the prefix of the event types that the server reserves.
 const ownTypes = "gesta."
 
 func (v *SchemaVersion) check(field string, refuse refuseFunc) {
@@ -87,10 +87,10 @@ func (v *SchemaVersion) check(field string, refuse refuseFunc) {
 	}
 }
 
-// Names reports whether the type is, or was, named so.
+// Names reports whether typ is the schema's type or one of its aliases.
 func (s *EventSchema) Names(typ string) bool { return typ == s.Type || slices.Contains(s.Aliases, typ) }
 
-// Numbers lists the versions in their order.
+// Numbers returns the version numbers in ascending order.
 func (s *EventSchema) Numbers() (all []uint32) {
 	for name := range s.Versions {
 		if n, err := strconv.ParseUint(name, 10, 32); err == nil {
@@ -101,13 +101,13 @@ func (s *EventSchema) Numbers() (all []uint32) {
 	return all
 }
 
-// Version gives the form of a version.
+// Version returns the definition of a version.
 func (s *EventSchema) Version(number uint32) (SchemaVersion, bool) {
 	v, ok := s.Versions[strconv.FormatUint(uint64(number), 10)]
 	return v, ok
 }
 
-// Schema reads the version in force of a schema, with the defaults.
+// Schema parses the current version of a schema resource, with defaults applied.
 func (r *Resource) Schema() (*EventSchema, error) {
 	body, err := Parse(KindSchema, r.Version().Spec)
 	if err != nil {
@@ -116,7 +116,7 @@ func (r *Resource) Schema() (*EventSchema, error) {
 	return body.(*EventSchema), nil
 }
 
-// With gives the declaration with another body of its kind.
+// With returns a copy of d with a different body of the same kind.
 func (d *Declaration) With(body any) (*Declaration, error) {
 	spec, err := json.Marshal(body)
 	if err != nil {
@@ -134,5 +134,5 @@ func (d *Declaration) With(body any) (*Declaration, error) {
 	return &full, nil
 }
 
-// File is the name of the file that the declaration stands in.
+// File returns the name of the file that contains the resource.
 func (d *Declaration) File() string { return d.file }

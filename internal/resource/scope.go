@@ -7,25 +7,25 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// Scope is a part of what a subscription reads, with a start of its own: topics that it came to read later must not be
-// taken for delivered where it already was. Each scope has its own lanes, and so its own cursors.
+// Scope is a subset of a subscription's topics with its own starting position. Topics that are added later must not
+// count as delivered up to the existing position. Each scope therefore has its own lanes and checkpoints.
 type Scope struct {
-	// Topics are names and patterns. A topic belongs to the first scope that has it.
+	// Topics lists names and patterns. A topic belongs to the first scope that matches it.
 	Topics []string `json:"topics"`
-	// From is Resource.From for these topics.
+	// From is like Resource.From for these topics.
 	From string `json:"from,omitempty"`
 }
 
-// MostScopes bounds how often a subscription can be widened: each scope reads the log by itself.
+// MaxScopes limits how often topics can be added to a subscription, because each scope reads the log separately.
 const MostScopes = 32
 
-// ScopeOf gives the number of the scope that a topic belongs to; -1: none.
+// ScopeOf returns the index of the scope that a topic belongs to, or -1.
 func ScopeOf(all []Scope, topic string) int {
 	return slices.IndexFunc(all, func(s Scope) bool { return matchesAny(s.Topics, topic) })
 }
 
-// Rescope adapts the scopes of a subscription to what it is to read from now on, and gives the topics that are new to
-// it. Scopes keep their numbers, also without any topic.
+// Rescope restricts a subscription's scopes to its new topic patterns, and returns the patterns that they do not cover.
+// Scopes keep their indexes, even if they become empty.
 func Rescope(was []Scope, now []string) (kept []Scope, added []string) {
 	added = slices.Clone(now)
 	for _, s := range was {
@@ -36,7 +36,8 @@ func Rescope(was []Scope, now []string) (kept []Scope, added []string) {
 	return kept, added
 }
 
-// common gives the patterns for what both lists have. Where two patterns overlap in part, the first one stays whole.
+// intersect returns patterns for the topics that both lists match. If two patterns overlap partially, the one from a is
+// kept whole.
 func common(a, b []string) (both []string) {
 	for _, p := range a {
 		if coveredBy(b, p) {
@@ -60,10 +61,11 @@ func coveredBy(all []string, pattern string) bool {
 	return slices.ContainsFunc(all, func(p string) bool { return covers(p, pattern) })
 }
 
-// covers reports whether a pattern matches all that another one does: the other's * is a letter that only * matches.
+// covers reports whether pattern matches everything that other does. A * in other is treated as a character that only *
+// matches.
 func covers(pattern, other string) bool { return authz.Matches(pattern, other) }
 
-// apart reports whether no name can match both patterns, as far as their beginnings and ends show.
+// disjoint reports whether the prefixes or suffixes of two patterns prove that no name matches both.
 func apart(a, b string) bool {
 	beginA, _, anyA := strings.Cut(a, "*")
 	beginB, _, anyB := strings.Cut(b, "*")

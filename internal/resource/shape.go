@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// shape is what may stand in a field: a single value, an object, a list, or more than one of these. It is made of the Go types, so that
-// reading and the JSON Schema follow them.
+// shape describes the values that a field accepts: a scalar, an object, a list, or several of these. Shapes derive from
+// the Go types, so that the parser and the JSON Schema always match them.
 type shape struct {
 	scalar   scalar
 	enum     []string
 	min, max int
-	// object: its fields are these; each: its members may have any name, and have this shape.
+	// object lists the fields of a fixed object. each is the shape of the values of a map with arbitrary keys.
 	object []field
 	each   *shape
-	items  *shape // of a list
+	items  *shape // the shape of list items
 }
 
 type scalar uint8
@@ -29,23 +29,23 @@ const (
 	boolean
 	duration
 	size
-	document // any value of JSON
+	document // any JSON value
 )
 
 // field is a member of an object.
 type field struct {
 	name     string
-	of       string // the Go type that has it, and its name there: where its comment stands
+	of       string // the Go type that declares the field; with goName, it locates the comment
 	goName   string
 	shape    *shape
 	required bool
-	fallback string // what it is when it is left out, as text
+	fallback string // the default value, as text
 }
 
-// noFields is the default of an object whose fields all have one.
+// noFields is the default value of an object whose fields all have defaults.
 const noFields = "{}"
 
-// isDefault reports whether a value says what holds without it.
+// isDefault reports whether v equals the field's default.
 func (f *field) isDefault(v any) bool {
 	if members, is := v.(map[string]any); is {
 		return len(members) == 0 && f.fallback == noFields
@@ -53,7 +53,7 @@ func (f *field) isDefault(v any) bool {
 	return f.fallback != "" && fmt.Sprint(v) == f.fallback
 }
 
-// shapeOf gives the shape of a type. The types do not contain themselves.
+// shapeOf returns the shape of a type. The type must not be recursive.
 func shapeOf(t reflect.Type) *shape {
 	switch t {
 	case reflect.TypeFor[Expression]():
@@ -118,7 +118,7 @@ func fieldsOf(t reflect.Type) (all []field) {
 	return all
 }
 
-// String says what may stand there.
+// String describes the accepted values, for error messages.
 func (s *shape) String() string {
 	var forms []string
 	switch s.scalar {

@@ -2,15 +2,16 @@ package resource
 
 import "github.com/gesta-db/gesta/internal/errs"
 
-// The limits of an application: it is one entry of the meta group's log, and holds up the group while it is judged.
+// The limits on an Application. It is a single entry in the meta group's log, and blocks the group while it is
+// validated.
 const (
 	MostAtOnceBytes = 1 << 20
 	MostAtOnce      = 1000
-	// mostText bounds the files of an apply, comments and all.
+	// maxTextBytes limits the total size of the files in one apply, including comments.
 	mostText = 4 << 20
 )
 
-// CheckSize refuses an application that is too large.
+// CheckSize returns an error if the application exceeds a limit.
 func (a *Application) CheckSize() error {
 	if n := len(a.Items); n > MostAtOnce {
 		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MostAtOnce).
@@ -36,7 +37,7 @@ func (a *Application) CheckSize() error {
 	return nil
 }
 
-// checkText refuses files that nobody wrote by hand, before they are read.
+// checkText rejects oversized files before they are parsed.
 func checkText(files []File) error {
 	total, indicators := 0, 0
 	for _, f := range files {

@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// YAML's own errors name what the parser expected. What people did is mostly one of a few slips, which the lines around
-// the place show.
+// The YAML parser's errors state what it expected. The cause is usually one of a few common mistakes, which this file
+// detects in the lines around the error.
 
 var atLine = regexp.MustCompile(`^line (\d+): `)
 
-// syntax gives the line and the reason of YAML's own errors, and what is mostly behind them.
+// explainSyntaxError returns the line and message of a YAML error, with a hint about its likely cause.
 func syntax(text []byte, err error) (line int, what string) {
 	what = strings.TrimPrefix(err.Error(), "yaml: ")
 	if m := atLine.FindStringSubmatch(what); m != nil {
@@ -22,7 +22,7 @@ func syntax(text []byte, err error) (line int, what string) {
 		what = what[len(m[0]):]
 	}
 	lines := strings.Split(string(text), "\n")
-	near := []int{line, line + 1, line - 1} // the parser counts from where it began to wonder
+	near := []int{line, line + 1, line - 1} // the parser's line number can be off by one
 	if line == 0 {
 		near = numbered(lines)
 	}
@@ -45,7 +45,7 @@ func numbered(lines []string) (all []int) {
 	return all
 }
 
-// slipIn gives the advice for a line; empty: nothing is seen in it.
+// hintForLine returns the advice for a line, or "" if it shows no known mistake.
 func slipIn(line, what string) string {
 	for _, s := range slips {
 		if found := s.pattern.FindStringSubmatch(line); found != nil && strings.Contains(what, s.only) {
@@ -55,10 +55,11 @@ func slipIn(line, what string) string {
 	return ""
 }
 
-// slips are lines that people write, and what they should. The advice may name the last part that was found.
+// commonMistakes lists patterns of invalid lines with their advice. The advice is a format string for the last
+// submatch.
 var slips = []struct {
 	pattern *regexp.Regexp
-	only    string // a part of the parser's words
+	only    string // required substring of the parser's message
 	advice  string
 }{
 	{regexp.MustCompile("^\\s*(```|~~~)"), "", "remove the Markdown code fence %s"},
@@ -71,7 +72,7 @@ var slips = []struct {
 	{regexp.MustCompile(`: *(\*.*)`), "anchor", "quote a value that starts with *: '%s'"},
 }
 
-// steps finds a line that is indented further than the one before it, which has a value already.
+// indentHint returns advice if a field is indented differently from the preceding line, which already has a value.
 func steps(lines []string, at int) string {
 	if at < 2 || !hasValue.MatchString(lines[at-2]) || !isField.MatchString(lines[at-1]) {
 		return ""
@@ -89,10 +90,10 @@ var (
 
 func indent(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
-// unseen are characters that look like a space, or like nothing, where a line or a value begins.
+// invisibleChars matches non-ASCII spaces and invisible characters at the start of a line or a value.
 var unseen = regexp.MustCompile(`(?m)^\s*[\x{a0}\x{200b}\x{2060}]|^[\s-]*[A-Za-z_]+:[\x{a0}\x{200b}]`)
 
-// findUnseen gives the line of the first of them; 0: there is none.
+// findInvisible returns the line of the first match of invisibleChars, or 0.
 func findUnseen(text []byte) int {
 	at := unseen.FindIndex(text)
 	if at == nil {

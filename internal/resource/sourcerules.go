@@ -8,16 +8,16 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// The starting points that every source takes.
+// The starting points that every source accepts.
 const (
 	FromStart = "start"
 	FromEnd   = "end"
 )
 
-// Resync is the value of OnGap that reads everything anew.
+// Resync is the value of OnGap that reads all tables again.
 const Resync = "resync"
 
-// Names of what stands in braces in a source's topic.
+// The placeholders in a source's topic name.
 const (
 	NameSchema        = "schema"
 	NameTable         = "table"
@@ -33,7 +33,7 @@ func (s *Source) fill() {
 	}
 }
 
-// Kind names the other system.
+// Kind returns the source's connector type.
 func (s *Source) Kind() string {
 	switch {
 	case s.Postgres != nil:
@@ -48,12 +48,12 @@ func (s *Source) Kind() string {
 	return ""
 }
 
-// Outside reports whether the facts come from another system, by way of this node's network and secrets.
+// Outside reports whether the source reads an external system, using the nodes' network and secrets.
 func (s *Source) Outside() bool { return s.Events == nil }
 
 var placeholder = regexp.MustCompile(`\{([^{}]*)\}`)
 
-// Single gives the topic that all events go to; empty: it depends on the event.
+// Single returns the topic that receives all events, or "" if the topic depends on the event.
 func (s *Source) Single() string {
 	if placeholder.MatchString(s.Topic) {
 		return ""
@@ -61,7 +61,7 @@ func (s *Source) Single() string {
 	return s.Topic
 }
 
-// TopicOf gives the topic of an event by what stands in braces. Names are lowercased, and what no topic may have becomes a dash.
+// TopicOf expands the placeholders in the topic name. Values are lowercased, and invalid characters become dashes.
 func (s *Source) TopicOf(names map[string]string) string {
 	return placeholder.ReplaceAllStringFunc(s.Topic, func(in string) string {
 		name := strings.ToLower(names[in[1:len(in)-1]])
@@ -71,7 +71,7 @@ func (s *Source) TopicOf(names map[string]string) string {
 
 var notInTopics = regexp.MustCompile(`[^a-z0-9._-]`)
 
-// Topics lists the topics that are known before any event has come.
+// Topics returns the destination topics that are known before any event arrives.
 func (s *Source) Topics() (all []string) {
 	if topic := s.Single(); topic != "" {
 		return []string{topic}
@@ -87,7 +87,7 @@ func (s *Source) Topics() (all []string) {
 	return all
 }
 
-// SplitTable parts a table's name into its schema, which is public when it is left out, and its own.
+// SplitTable splits a PostgreSQL table name into schema and table. The default schema is public.
 func SplitTable(name string) (schema, table string) {
 	if schema, table, ok := strings.Cut(name, "."); ok {
 		return schema, table
@@ -141,7 +141,7 @@ func (s *Source) checkTopicName(refuse refuseFunc) {
 	checkTopic(refuse, "topic", s.TopicOf(map[string]string{NameSchema: "x", NameTable: "x", NameAggregateType: "x"}))
 }
 
-// Patterns are the topics that are read: names, in which * stands for any text.
+// Patterns returns the input topic names and patterns. In a pattern, * matches any string.
 func (e *EventsSource) Patterns() []string {
 	if e.Topic != "" {
 		return []string{e.Topic}
@@ -149,7 +149,7 @@ func (e *EventsSource) Patterns() []string {
 	return e.Topics
 }
 
-// Reads reports whether events of a topic are read.
+// Reads reports whether topic is an input topic.
 func (e *EventsSource) Reads(topic string) bool {
 	return slices.ContainsFunc(e.Patterns(), func(pattern string) bool { return authz.Matches(pattern, topic) })
 }

@@ -6,47 +6,48 @@ import (
 	"time"
 )
 
-// Resource is one that was declared, and what was decided about it since.
+// Resource is the stored form of a resource: its versions and its runtime state.
 type Resource struct {
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// ID is the name under which others keep something of it, such as cursors: a-z, 0-9 and _, at most 63 bytes. It is made when the
-	// resource is declared, stays when it is renamed, and is never used again.
+	// ID is the name under which related state, such as checkpoints, is stored. It has at most 63 bytes from a-z, 0-9
+	// and _. It is generated when the resource is created, survives a rename and is never reused.
 	ID string `json:"id"`
-	// Versions are those that are kept, the newest last. There is at least one.
+	// Versions holds the retained versions, newest last. There is at least one.
 	Versions []Version `json:"versions"`
-	// From is where a subscription began: a token with a position in each shard that there was. Shards that it does not name are read from
-	// their start. Empty: all are.
+	// From is a subscription's starting position, as a token with a position in each shard that existed then. Shards
+	// that it omits are read from the start, so an empty token starts all of them there.
 	From string `json:"from,omitempty"`
-	// Shard is where a source writes, if that is a single one; otherwise it writes in each shard of its topic.
+	// Shard is the shard that a source writes to, if it uses only one. Otherwise, it writes to every shard of its
+	// topic.
 	Shard uint32 `json:"shard,omitempty"`
-	// Scopes are the parts of what a subscription reads, once it was widened; before that it has one, which begins at
-	// From.
+	// Scopes partitions a subscription's topics once topics have been added. Until then, there is one implicit scope
+	// that starts at From.
 	Scopes []Scope `json:"scopes,omitempty"`
-	// Paused: nothing goes out, or comes in. A new version leaves that as it is.
+	// Paused stops delivery or ingestion. Applying a new version does not change it.
 	Paused bool `json:"paused,omitempty"`
-	// PausedLanes are those of a subscription that are paused while the others go on.
+	// PausedLanes lists a subscription's individually paused lanes.
 	PausedLanes []int `json:"paused_lanes,omitempty"`
-	// Patient: what a subscription's OnError says is held back. What fails is tried again, for as long as it takes.
+	// Patient suspends a subscription's OnError policy, so that failures are retried indefinitely.
 	Patient bool `json:"patient,omitempty"`
-	// Keeping is how the rule of a topic that does not keep everything comes to hold.
+	// Keeping records when a topic's retention policy takes effect.
 	Keeping *Keeping `json:"keeping,omitempty"`
 }
 
-// Version is what a resource was from a change on.
+// Version is one version of a resource's definition.
 type Version struct {
-	// Change counts the changes of all resources.
+	// Change is the resource version, a counter of changes to all resources.
 	Change uint64    `json:"change"`
 	Time   time.Time `json:"time"`
 	Actor  string    `json:"actor,omitempty"`
-	// Spec is that of a Declaration; Parse reads it.
+	// Spec is the Declaration's Spec. Parse decodes it.
 	Spec json.RawMessage `json:"spec"`
 }
 
-// Version is the one in force.
+// Version returns the current version.
 func (r *Resource) Version() *Version { return &r.Versions[len(r.Versions)-1] }
 
-// Subscription reads the version in force of a subscription, with the defaults.
+// Subscription parses the current version of a subscription, with defaults applied.
 func (r *Resource) Subscription() (*Subscription, error) {
 	body, err := Parse(KindSubscription, r.Version().Spec)
 	if err != nil {
@@ -55,7 +56,7 @@ func (r *Resource) Subscription() (*Subscription, error) {
 	return body.(*Subscription), nil
 }
 
-// Topic reads the version in force of a topic.
+// Topic parses the current version of a topic.
 func (r *Resource) Topic() (*Topic, error) {
 	body, err := Parse(KindTopic, r.Version().Spec)
 	if err != nil {
@@ -64,7 +65,7 @@ func (r *Resource) Topic() (*Topic, error) {
 	return body.(*Topic), nil
 }
 
-// Source reads the version in force of a source, with the defaults.
+// Source parses the current version of a source, with defaults applied.
 func (r *Resource) Source() (*Source, error) {
 	body, err := Parse(KindSource, r.Version().Spec)
 	if err != nil {
@@ -73,26 +74,26 @@ func (r *Resource) Source() (*Source, error) {
 	return body.(*Source), nil
 }
 
-// Application is a change of several resources, which holds whole or not at all.
+// Application is an atomic change to several resources.
 type Application struct {
 	Items []Item `json:"items,omitempty"`
-	// Expect is the number of the newest change that it was decided on; nil: any.
+	// Expect, if not nil, is the resource version that must be current.
 	Expect *uint64   `json:"expect,omitempty"`
 	Actor  string    `json:"actor,omitempty"`
 	Time   time.Time `json:"time"`
-	// Salt makes IDs that no other cluster has: a-z and 0-9, at most 10 bytes.
+	// Salt makes the generated IDs unique across clusters. It has at most 10 bytes from a-z and 0-9.
 	Salt string `json:"salt,omitempty"`
-	// Topics bounds how many there may be; 0: it does not.
+	// Topics is the maximum number of topics in the cluster, or 0 for no limit.
 	Topics int `json:"topics,omitempty"`
 }
 
-// Truths reports whether a topic is declared that has its truth in another system.
+// HasKafkaBacked reports whether the application contains a Kafka-backed topic.
 func (a *Application) Truths() bool { return a.topic(func(t *Topic) bool { return t.Kafka != nil }) }
 
-// Removes reports whether a topic is declared that does not keep everything.
+// Removes reports whether the application contains a topic with a retention policy.
 func (a *Application) Removes() bool { return a.topic(func(t *Topic) bool { return t.Keep != nil }) }
 
-// topic reports whether a topic is declared of which something holds.
+// anyTopic reports whether the application contains a topic that satisfies the predicate.
 func (a *Application) topic(holds func(*Topic) bool) bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindTopic {
@@ -103,32 +104,32 @@ func (a *Application) topic(holds func(*Topic) bool) bool {
 	})
 }
 
-// Item is a resource as somebody wants it to be.
+// Item is the desired state of one resource.
 type Item struct {
 	Kind string          `json:"kind"`
 	Name string          `json:"name"`
 	Was  string          `json:"was,omitempty"`
 	Spec json.RawMessage `json:"spec"`
-	// From is Resource.From, for one that is new, or begins anew.
+	// From sets Resource.From for a new or restarted resource.
 	From string `json:"from,omitempty"`
-	// Topics are those that a source writes to, as far as they are known. They are made when they do not exist.
+	// Topics lists the known destination topics of a source. Missing ones are created.
 	Topics []string `json:"topics,omitempty"`
-	// Together: the topics must lie on one shard, with all others that the source writes to.
+	// Together requires all topics that the source writes to be on one shard.
 	Together bool `json:"together,omitempty"`
-	// Scopes are Resource.Scopes; nil: they stay as they are.
+	// Scopes sets Resource.Scopes. Nil leaves them unchanged.
 	Scopes []Scope `json:"scopes,omitempty"`
-	// Paused: one that is new begins so.
+	// Paused creates a new resource in the paused state.
 	Paused bool `json:"paused,omitempty"`
-	// Anew has a subscription begin anew, with another ID: what went out to another receiver says nothing of this one.
+	// Anew restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
 	Anew bool `json:"anew,omitempty"`
-	// Now lets the events of a topic go at once that its rule does not keep.
+	// Now skips the grace period of a topic's retention policy.
 	Now bool `json:"now,omitempty"`
 }
 
-// Effect is what an application does to a resource.
+// Effect is the effect of an Application on one resource.
 type Effect struct {
 	Action string
-	// Was is the resource before; nil when it is new.
+	// Was is the previous state, or nil for a new resource.
 	Was *Resource
 	Now Resource
 }
@@ -141,7 +142,7 @@ const (
 	Unchanged = "unchanged"
 )
 
-// Changes reports whether any effect changes something.
+// Changes reports whether any of the effects modifies a resource.
 func Changes(effects []Effect) bool {
 	for i := range effects {
 		if effects[i].Action != Unchanged {

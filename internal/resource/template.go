@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Template is a name in which expressions may stand, in braces: shop.{data.region}.
+// Template is a name that can contain expressions in braces, such as shop.{data.region}.
 type Template string
 
-// Part is a piece of a template: a text, or else an expression.
+// Part is one part of a template: literal text or an expression.
 type Part struct {
 	Text       string
 	Expression Expression
 }
 
-// Parts takes a template apart. A brace that stands for itself is written twice.
+// Parts parses a template. A literal brace is written twice.
 func (t Template) Parts() (parts []Part, err error) {
 	rest, plain := string(t), ""
 	for rest != "" {
@@ -44,7 +44,7 @@ func (t Template) Parts() (parts []Part, err error) {
 	return parts, nil
 }
 
-// All yields the parts of a template that was checked: a text, or else an expression.
+// All yields the parts of a validated template. Each has either text or an expression.
 func (t Template) All() iter.Seq2[string, string] {
 	return func(yield func(text, expression string) bool) {
 		parts, _ := t.Parts()
@@ -56,7 +56,7 @@ func (t Template) All() iter.Seq2[string, string] {
 	}
 }
 
-// closing finds the brace that closes the first one. Those in texts do not count.
+// closingBrace returns the index of the brace that matches the first one, ignoring string literals, or -1.
 func closing(s string) int {
 	depth, quote := 0, byte(0)
 	for i := 0; i < len(s); i++ {

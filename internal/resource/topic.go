@@ -23,5 +23,5 @@ type Topic struct {
 	Keep *Keep `json:"keep,omitempty"`
 }
 
-// Outside reports whether another system is used, by way of the nodes' network and secrets.
+// Outside reports whether the topic uses an external system, through the nodes' network and secrets.
 func (t *Topic) Outside() bool { return t.Kafka != nil }

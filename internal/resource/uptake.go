@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Uptake says how far those who work by what is declared have taken that up. The zero value is ready, and it is safe for
-// concurrent use.
+// AppliedVersions tracks the latest resource version that each worker has applied. The zero value is ready to use, and
+// it is safe for concurrent use.
 type Uptake struct {
 	mu sync.Mutex
-	by map[*uint64]bool // the newest change that each has taken up
+	by map[*uint64]bool // each worker's latest applied version
 }
 
-// Begin adds one who works, and has taken up nothing yet. took notes that all runs as it is declared since a change, and
-// nothing as it was before; end forgets them.
+// Begin registers a worker that has not applied any version yet. The worker calls took once it runs a version and no
+// earlier one, and calls end to unregister.
 func (u *Uptake) Begin() (took func(change uint64), end func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -35,10 +35,10 @@ func (u *Uptake) Begin() (took func(change uint64), end func()) {
 	}
 }
 
-// lookAgain is how often Wait looks.
+// pollInterval is how often Wait checks the workers.
 const lookAgain = 5 * time.Millisecond
 
-// Wait waits until all have taken up a change, or ctx ends.
+// Wait blocks until all workers have applied the given version or ctx is done.
 func (u *Uptake) Wait(ctx context.Context, change uint64) {
 	look := time.NewTicker(lookAgain)
 	defer look.Stop()

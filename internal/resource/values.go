@@ -36,7 +36,7 @@ type secret struct {
 	Secret string `json:"secret"`
 }
 
-// ParseDuration reads Go's durations, and days before them: 30s, 1h30m, 7d, 1d12h.
+// ParseDuration parses a Go duration with an optional leading number of days, such as 30s, 1h30m, 7d or 1d12h.
 func ParseDuration(text string) (Duration, error) {
 	var days time.Duration
 	rest := text
@@ -63,7 +63,7 @@ func errDuration(text string) error {
 	return fmt.Errorf("is %.40q, which is not a valid duration; use %s", text, meantDuration(text))
 }
 
-// String is what ParseDuration reads, as short as it can be.
+// String returns the shortest form that ParseDuration accepts.
 func (d Duration) String() string {
 	const day = Duration(24 * time.Hour)
 	days, rest := "", d
@@ -83,7 +83,7 @@ func (d Duration) String() string {
 	return days + text
 }
 
-// UnmarshalJSON takes what ParseDuration reads.
+// UnmarshalJSON accepts a string in the format of ParseDuration.
 func (d *Duration) UnmarshalJSON(b []byte) error {
 	var text string
 	err := json.Unmarshal(b, &text)
@@ -93,10 +93,10 @@ func (d *Duration) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// MarshalJSON writes what UnmarshalJSON takes.
+// MarshalJSON is the inverse of UnmarshalJSON.
 func (d Duration) MarshalJSON() ([]byte, error) { return json.Marshal(d.String()) }
 
-// ParseSize reads a number of bytes with its unit: 512MiB, 10GiB.
+// ParseSize parses a size with a binary unit, such as 512MiB or 10GiB.
 func ParseSize(text string) (Size, error) {
 	for i, unit := range sizeUnits {
 		number, is := strings.CutSuffix(text, unit)
@@ -109,7 +109,7 @@ func ParseSize(text string) (Size, error) {
 
 var sizeUnits = []string{"TiB", "GiB", "MiB", "KiB"}
 
-// String is what ParseSize reads, in the largest unit that says it whole.
+// String formats the size in the largest unit that divides it evenly.
 func (s Size) String() string {
 	for i, unit := range sizeUnits {
 		if one := Size(1) << (10 * (len(sizeUnits) - i)); s >= one && s%one == 0 {
@@ -119,7 +119,7 @@ func (s Size) String() string {
 	return fmt.Sprint(int64(s))
 }
 
-// UnmarshalJSON takes what ParseSize reads.
+// UnmarshalJSON accepts a string in the format of ParseSize.
 func (s *Size) UnmarshalJSON(b []byte) error {
 	var text string
 	err := json.Unmarshal(b, &text)
@@ -129,10 +129,10 @@ func (s *Size) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// MarshalJSON writes what UnmarshalJSON takes.
+// MarshalJSON is the inverse of UnmarshalJSON.
 func (s Size) MarshalJSON() ([]byte, error) { return json.Marshal(s.String()) }
 
-// UnmarshalJSON takes a text or {"secret": NAME}.
+// UnmarshalJSON accepts a string or {"secret": NAME}.
 func (t *Text) UnmarshalJSON(b []byte) error {
 	*t = Text{}
 	if first(b) == '"' {
@@ -144,7 +144,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// MarshalJSON writes what UnmarshalJSON takes.
+// MarshalJSON is the inverse of UnmarshalJSON.
 func (t Text) MarshalJSON() ([]byte, error) {
 	if t.Secret != "" {
 		return json.Marshal(secret{t.Secret})
@@ -152,19 +152,19 @@ func (t Text) MarshalJSON() ([]byte, error) {
 	return json.Marshal(t.Value)
 }
 
-// UnmarshalJSON takes one or a list.
+// UnmarshalJSON accepts a single value or a list.
 func (t *Texts) UnmarshalJSON(b []byte) error { return oneOrMany(b, (*[]Text)(t)) }
 
-// MarshalJSON writes a single one alone.
+// MarshalJSON writes a single value without a list.
 func (t Texts) MarshalJSON() ([]byte, error) { return alone([]Text(t)) }
 
-// UnmarshalJSON takes one or a list.
+// UnmarshalJSON accepts a single value or a list.
 func (s *Statements) UnmarshalJSON(b []byte) error { return oneOrMany(b, (*[]Statement)(s)) }
 
-// MarshalJSON writes a single one alone.
+// MarshalJSON writes a single value without a list.
 func (s Statements) MarshalJSON() ([]byte, error) { return alone([]Statement(s)) }
 
-// UnmarshalJSON takes the value alone, or value and type.
+// UnmarshalJSON accepts an expression, or an object with value and type.
 func (c *Column) UnmarshalJSON(b []byte) error {
 	if *c = (Column{}); first(b) == '"' {
 		return json.Unmarshal(b, &c.Value)
@@ -173,7 +173,7 @@ func (c *Column) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*plain)(c))
 }
 
-// MarshalJSON writes a value without a type as it is mostly written: alone.
+// MarshalJSON writes a column without a type as a plain expression.
 func (c Column) MarshalJSON() ([]byte, error) {
 	if c.Type == "" {
 		return json.Marshal(c.Value)
@@ -182,7 +182,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plain(c))
 }
 
-// UnmarshalJSON takes columns by their names, or an expression.
+// UnmarshalJSON accepts a map of columns or a single expression.
 func (c *Columns) UnmarshalJSON(b []byte) error {
 	if *c = (Columns{}); first(b) == '"' {
 		return json.Unmarshal(b, &c.Members)
@@ -190,7 +190,7 @@ func (c *Columns) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, &c.Each)
 }
 
-// MarshalJSON writes what UnmarshalJSON takes.
+// MarshalJSON is the inverse of UnmarshalJSON.
 func (c Columns) MarshalJSON() ([]byte, error) {
 	if c.Members != "" {
 		return json.Marshal(c.Members)

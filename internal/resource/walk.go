@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// walk visits every Text, Expression and Template in a body, with the field's path.
+// walk calls visit for every Text, Expression and Template in a body, with the field's path.
 func walk(body any, visit func(field string, v any)) { walkValue(reflect.ValueOf(body), "", visit) }
 
 func walkValue(v reflect.Value, path string, visit func(string, any)) {
@@ -14,7 +14,7 @@ func walkValue(v reflect.Value, path string, visit func(string, any)) {
 	case Text:
 		visit(path, value)
 		return
-	case Document: // what is in it is not ours
+	case Document: // opaque user content
 		return
 	case Expression:
 		if value != "" {
@@ -22,7 +22,7 @@ func walkValue(v reflect.Value, path string, visit func(string, any)) {
 		}
 		return
 	case Column:
-		if value.Type == "" { // it was written as the expression alone
+		if value.Type == "" { // written in the short form
 			walkValue(reflect.ValueOf(value.Value), path, visit)
 			return
 		}
@@ -64,14 +64,14 @@ func walkFields(v reflect.Value, path string, visit func(string, any)) {
 	}
 }
 
-// Expressions visits every expression of the declaration, with the field that it stands in.
+// Expressions calls visit for every expression in the resource, with the path of its field.
 func (d *Declaration) Expressions(visit func(field string, x Expression)) {
 	walk(d.Body, func(field string, v any) {
 		switch v := v.(type) {
 		case Expression:
 			visit(field, v)
 		case Template:
-			parts, _ := v.Parts() // it was checked
+			parts, _ := v.Parts() // already validated
 			for _, p := range parts {
 				if p.Text == "" {
 					visit(field, p.Expression)
@@ -81,7 +81,7 @@ func (d *Declaration) Expressions(visit func(field string, x Expression)) {
 	})
 }
 
-// Secrets lists the names of the secrets that the declaration uses.
+// Secrets returns the names of the secrets that the resource uses.
 func (d *Declaration) Secrets() (all []string) {
 	walk(d.Body, func(_ string, v any) {
 		if t, is := v.(Text); is && t.Secret != "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// Brokers are a cluster: what its brokers would answer if they were one, and always there.
+// Brokers models a Kafka cluster as a single broker that is always available.
 type Brokers struct {
 	partitions map[kafka.Partition]*partition
 	ids        map[string]*transaction
@@ -18,7 +18,7 @@ type Brokers struct {
 	now        func() time.Time
 }
 
-// NewBrokers has topics with so many partitions each.
+// NewBrokers returns a cluster with the given topics and partition counts.
 func NewBrokers(topics map[string]int32) *Brokers {
 	b := &Brokers{partitions: map[kafka.Partition]*partition{}, ids: map[string]*transaction{}, now: time.Now}
 	for topic, n := range topics {
@@ -29,8 +29,8 @@ func NewBrokers(topics map[string]int32) *Brokers {
 	return b
 }
 
-// Holder is who has a transactional id, and the protocol that it speaks: Old is that before Kafka 4.0, in which an epoch outlives its
-// transactions.
+// Holder is the owner of a transactional ID. Old selects the protocol from before Kafka 4.0, in which an epoch spans
+// several transactions.
 type Holder struct {
 	ID       string
 	Producer int64
@@ -38,7 +38,7 @@ type Holder struct {
 	Old      bool
 }
 
-// Add makes partitions part of the holder's transaction, and begins one if there is none.
+// Add adds partitions to the holder's transaction, starting one if necessary.
 func (b *Brokers) Add(h Holder, parts ...kafka.Partition) error {
 	t, err := b.held(h)
 	if err != nil {
@@ -64,14 +64,15 @@ func (b *Brokers) Add(h Holder, parts ...kafka.Partition) error {
 	return nil
 }
 
-// Produce writes a batch, whose first record has the sequence number first. Before Kafka 4.0 the partition must be part of the transaction
-// already.
+// Produce writes a batch whose first record has sequence number first. With the old protocol, the partition must
+// already be part of the transaction.
 func (b *Brokers) Produce(h Holder, to kafka.Partition, first int32, records []Record) (offset int64, err error) {
 	p := b.partitions[to]
 	if p == nil {
 		return -1, kerr.UnknownTopicOrPartition
 	}
-	if one := p.producer(h.Producer); one.open < 0 || one.epoch != h.Epoch { // else it is known to be part of it
+	// otherwise, the partition is known to be in the transaction
+	if one := p.producer(h.Producer); one.open < 0 || one.epoch != h.Epoch {
 		if err := b.verify(h, to); errors.Is(err, kerr.ProducerFenced) {
 			return -1, kerr.InvalidProducerEpoch
 		} else if err != nil {
@@ -81,7 +82,7 @@ func (b *Brokers) Produce(h Holder, to kafka.Partition, first int32, records []R
 	return p.append(h.Producer, h.Epoch, first, records)
 }
 
-// verify asks the coordinator about a partition, which since Kafka 4.0 becomes part of the transaction thereby.
+// verify checks with the coordinator that a partition is in the transaction. Since Kafka 4.0, this adds it implicitly.
 func (b *Brokers) verify(h Holder, p kafka.Partition) error {
 	if !h.Old {
 		return b.Add(h, p)
@@ -93,14 +94,14 @@ func (b *Brokers) verify(h Holder, p kafka.Partition) error {
 	return err
 }
 
-// Write is what somebody without transactions produces.
+// Write appends a record from a non-transactional producer.
 func (b *Brokers) Write(to kafka.Partition, r Record) {
 	p := b.partitions[to]
 	r.Producer = -1
 	p.log = append(p.log, r)
 }
 
-// Partitions is how many a topic has.
+// Partitions returns a topic's number of partitions.
 func (b *Brokers) Partitions(topic string) (n int32) {
 	for b.partitions[kafka.Partition{Topic: topic, Number: n}] != nil {
 		n++
@@ -108,14 +109,14 @@ func (b *Brokers) Partitions(topic string) (n int32) {
 	return n
 }
 
-// Stable is the last stable offset of a partition: readers of committed records get no further. End is that of the next record.
+// Stable returns a partition's last stable offset, past which read_committed consumers cannot read.
 func (b *Brokers) Stable(p kafka.Partition) int64 { return b.partitions[p].stable() }
 
-// End is the offset that the next record of a partition gets.
+// End returns the offset of a partition's next record.
 func (b *Brokers) End(p kafka.Partition) int64 { return int64(len(b.partitions[p].log)) }
 
-// Committed calls yield with what readers of committed records get from an offset on, markers too, up to the last stable offset or an earlier
-// one.
+// Committed calls yield for each record and marker that a read_committed consumer sees, from an offset up to upTo or
+// the last stable offset, whichever is lower.
 func (b *Brokers) Committed(of kafka.Partition, from, upTo int64, yield func(offset int64, r *Record)) {
 	p := b.partitions[of]
 	for i := from; i < min(upTo, p.stable()); i++ {

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// client does what the library's does. Above all it repeats by itself what had no answer.
+// client mimics the franz-go client. In particular, it automatically retries requests that get no response.
 type client struct {
 	w      *World
 	name   string
@@ -26,19 +26,20 @@ type client struct {
 
 	holder Holder
 	taken  bool
-	broken error // why there can be no transaction any more
-	inside bool  // a transaction
-	tried  bool  // to write in it
+	broken error // if not nil, no further transaction can begin
+	inside bool  // a transaction is open
+	tried  bool  // a write was attempted in the open transaction
 	mu     sync.Mutex
 	added  map[kafka.Partition]bool
 	next   map[kafka.Partition]int32
 
 	at    map[int32]int64
-	stale bool // it asks a broker that was deposed
-	cut   bool // its connections are gone, which it notices when it uses them
+	stale bool // the client is reading from a deposed broker
+	cut   bool // the connections are closed, which the client notices on their next use
 }
 
-// What had no answer is repeated after a while, so many times. No deadline is a multiple of it: what happens at once has no order.
+// A request without a response is attempted up to tries times, with a delay of backoff. The odd value ensures that no
+// deadline is a multiple of it, because simultaneous timers fire in no defined order.
 const (
 	backoff = 250*time.Millisecond + 7*time.Microsecond
 	tries   = 4
@@ -66,7 +67,8 @@ func (p *Process) connect(role kafka.Role) (kafka.Client, error) {
 
 func (c *client) Close() { c.close() }
 
-// A request is repeated while the transaction before is being ended, unless it is a plain one, which its sender repeats.
+// request is the kind of a request. All but plain ones are retried while the previous transaction is completing. The
+// caller retries plain ones.
 type request uint8
 
 const (
@@ -88,7 +90,8 @@ func (r result) String() string {
 	return "done"
 }
 
-// persist repeats a request after no answer, as the library does. All but those that take an id are noted as unanswered.
+// sendWithRetry retries a request that gets no response, as the library does. It calls Role.Lost for each such request,
+// unless the request acquires an ID.
 func (c *client) persist(ctx context.Context, kind request, what string, do func() result) (result, error) {
 	for try := 0; ; {
 		got, err := c.send(ctx, what, do)
@@ -115,7 +118,8 @@ func (c *client) persist(ctx context.Context, kind request, what string, do func
 	}
 }
 
-// send sends a request. On connections that are gone none has an answer; who has no id yet makes new ones.
+// send sends a request once. On closed connections, it gets no response. A client that has not acquired its ID yet
+// reconnects.
 func (c *client) send(ctx context.Context, what string, do func() result) (got result, err error) {
 	c.w.mu.Lock()
 	cut := c.cut
@@ -127,7 +131,7 @@ func (c *client) send(ctx context.Context, what string, do func() result) (got r
 	return ask(ctx, c, what, nil, do)
 }
 
-// ProducerID takes the transactional id.
+// ProducerID acquires the transactional ID on the first call, and returns the producer ID and epoch.
 func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 	if !c.taken {
 		got, err := c.persist(ctx, taking, "takes the id", func() (r result) {
@@ -143,7 +147,8 @@ func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 	return c.holder.Producer, c.holder.Epoch, nil
 }
 
-// Request ends empty transactions, in the old protocol, and tells how the newest one of an id has ended.
+// Request handles the requests that end empty transactions with the old protocol, and that describe an ID's latest
+// transaction.
 func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	switch r := r.(type) {
 	case *kmsg.AddPartitionsToTxnRequest:
@@ -215,7 +220,7 @@ func (c *client) end(ctx context.Context, kind request, h Holder, commit bool) (
 	})
 }
 
-// BeginTransaction sends nothing.
+// BeginTransaction starts a transaction locally, without sending a request.
 func (c *client) BeginTransaction() error {
 	if c.broken != nil || c.inside {
 		return fmt.Errorf("no transaction can begin: %w", c.broken)
@@ -224,7 +229,7 @@ func (c *client) BeginTransaction() error {
 	return nil
 }
 
-// EndTransaction ends what has begun on the brokers.
+// EndTransaction commits or aborts the transaction, if it has started on the brokers.
 func (c *client) EndTransaction(ctx context.Context, how kgo.TransactionEndTry) error {
 	if !c.inside {
 		return nil
@@ -249,7 +254,7 @@ func (c *client) EndTransaction(ctx context.Context, how kgo.TransactionEndTry) 
 	return nil
 }
 
-// ProduceSync writes a batch to each partition, all at once.
+// ProduceSync writes one batch to each partition, concurrently.
 func (c *client) ProduceSync(ctx context.Context, records ...*kgo.Record) (all kgo.ProduceResults) {
 	batches := map[kafka.Partition][]*kgo.Record{}
 	for _, r := range records {
@@ -280,7 +285,7 @@ func (c *client) ProduceSync(ctx context.Context, records ...*kgo.Record) (all k
 	return all
 }
 
-// partition is that of the record's key, or the one that kafka.In has chosen.
+// partition returns the partition that was set with kafka.In, or else that of the record's key.
 func (c *client) partition(r *kgo.Record) int32 {
 	n := c.w.Partitions(r.Topic)
 	switch {
@@ -292,7 +297,7 @@ func (c *client) partition(r *kgo.Record) int32 {
 	return int32(kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, int(n)))
 }
 
-// add makes partitions part of the transaction, which they must be before Kafka 4.0.
+// add adds partitions to the transaction explicitly, as the protocol requires before Kafka 4.0.
 func (c *client) add(ctx context.Context, parts []kafka.Partition) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p kafka.Partition) bool { return c.added[p] })
 	if !c.holder.Old || len(parts) == 0 {
@@ -332,7 +337,7 @@ func (c *client) produce(ctx context.Context, p kafka.Partition, records []*kgo.
 	return nil
 }
 
-// PollFetches gives some of the records that the client has not had, when there are any.
+// PollFetches waits for unread records and returns some of them.
 func (c *client) PollFetches(ctx context.Context) kgo.Fetches {
 	ready := func() bool {
 		if c.stale {
@@ -367,7 +372,7 @@ func (f fetched) String() string {
 	return fmt.Sprint("offsets ", offsets)
 }
 
-// fetch is carried out by the World. The client waits for it, so what it has read is not in use.
+// fetch runs on the World's goroutine. The client is blocked meanwhile, so its read positions can be accessed safely.
 func (c *client) fetch() (all fetched) {
 	for _, number := range slices.Sorted(maps.Keys(c.at)) {
 		from := kafka.Partition{Topic: c.role.Topic, Number: number}

@@ -1,11 +1,15 @@
-// Package kafkatest is a Kafka in memory, for tests of what writes transactions and reads them. It has no sockets and no threads of its own.
+// Package kafkatest is an in-memory Kafka for testing code that writes and reads transactions. It uses no sockets and
+// no background goroutines.
 //
-// Brokers are what the cluster knows: partitions with records, markers and a last stable offset, and transactional ids with their epochs, as
-// they are before and after Kafka 4.0. Each method is a request, and is answered as a real broker answers it; a test compares the two.
+// Brokers holds the cluster's state: partitions with records, markers and a last stable offset, and transactional IDs
+// with their epochs, under the protocols before and since Kafka 4.0. Each method is a request and behaves as on a real
+// broker, which a test verifies.
 //
-// World lets a seed decide what becomes of the requests of several processes: which one comes next, which one gets no answer and takes effect
-// later, or never. Other producers have transactions open meanwhile, coordinators end what takes too long, and brokers that were deposed go on
-// answering readers. What a process gets is a *kafka.Cluster, so Producers and Readers are those that run in production.
+// World is a seeded simulation of the requests of several processes. It decides which request runs next, and which gets
+// no response and takes effect later or never. Meanwhile, other producers hold transactions open, coordinators abort
+// slow transactions, and deposed brokers keep serving readers. Each process gets a *kafka.Cluster, so the production
+// Producer and Reader are under test.
 //
-// The processes run in a bubble of testing/synctest: one step is over when all of them wait. So a seed gives the same run each time.
+// The processes run in a testing/synctest bubble, and a step ends when all of them are blocked. A seed therefore always
+// produces the same run.
 package kafkatest

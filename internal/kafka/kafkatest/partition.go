@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Record is what somebody has written, or the marker at the end of a transaction.
+// Record is a data record or a transaction's end marker.
 type Record struct {
-	Producer   int64 // −1: none
+	Producer   int64 // -1 for a non-transactional record
 	Epoch      int16
 	Key, Value []byte
 	Headers    []kgo.RecordHeader
 	Time       time.Time
-	// Marker is a record that ends a transaction, and Commit how.
+	// Marker is set for an end marker, and Commit if the transaction was committed.
 	Marker, Commit bool
 
 	state recordState
@@ -29,19 +29,19 @@ const (
 	aborted
 )
 
-// partition is a log. The place of a record in it is its offset.
+// partition is a log. A record's index is its offset.
 type partition struct {
 	log       []Record
 	producers map[int64]*producer
 }
 
-// producer is what a partition remembers of one.
+// producer is a partition's state for one producer ID.
 type producer struct {
 	epoch int16
-	next  int32 // the sequence number that it must give next
-	// last are the newest batches, which may come again.
+	next  int32 // next expected sequence number
+	// last holds the most recent batches, for detecting duplicates.
 	last []batch
-	open int64 // where its open transaction begins; −1: none
+	open int64 // first offset of the open transaction, or -1
 }
 
 type batch struct {
@@ -49,7 +49,7 @@ type batch struct {
 	offset       int64
 }
 
-// repeats is how many batches of a producer a partition knows again.
+// dedupBatches is how many batches per producer a partition remembers.
 const repeats = 5
 
 func (p *partition) producer(id int64) *producer {
@@ -61,7 +61,7 @@ func (p *partition) producer(id int64) *producer {
 	return one
 }
 
-// append adds a batch of a transaction.
+// append appends a transactional batch.
 func (p *partition) append(id int64, epoch int16, first int32, records []Record) (offset int64, err error) {
 	one := p.producer(id)
 	switch {
@@ -91,7 +91,7 @@ func (p *partition) append(id int64, epoch int16, first int32, records []Record)
 	return offset, nil
 }
 
-// end writes the marker of a transaction. A new epoch begins to count anew.
+// end writes a transaction's end marker. A new epoch resets the sequence numbers.
 func (p *partition) end(id int64, epoch int16, commit bool, now time.Time) {
 	one := p.producer(id)
 	if epoch > one.epoch {
@@ -110,7 +110,7 @@ func (p *partition) end(id int64, epoch int16, commit bool, now time.Time) {
 	p.log = append(p.log, Record{Producer: id, Epoch: epoch, Time: now, Marker: true, Commit: commit})
 }
 
-// stable is the last stable offset: where the first open transaction begins.
+// stable returns the last stable offset, which is the start of the earliest open transaction.
 func (p *partition) stable() int64 {
 	at := int64(len(p.log))
 	for _, one := range p.producers {

@@ -10,16 +10,16 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// transaction is what the coordinator knows of a transactional id.
+// transaction is the coordinator's state for a transactional ID.
 type transaction struct {
 	producer int64
 	epoch    int16
 	state    transactionState
-	commit   bool // how it ends, or has ended
-	old      bool // by whom it was begun
+	commit   bool // the decided outcome
+	old      bool // started with the old protocol
 	began    time.Time
-	parts    []kafka.Partition // without those that have their marker
-	forgot   bool              // a partition never gets its marker
+	parts    []kafka.Partition // partitions that have no end marker yet
+	forgot   bool              // a partition will never get its end marker
 }
 
 type transactionState uint8
@@ -27,7 +27,7 @@ type transactionState uint8
 const (
 	empty transactionState = iota
 	ongoing
-	ending // markers are missing
+	ending // markers are still being written
 	ended
 )
 
@@ -42,7 +42,7 @@ func (b *Brokers) held(h Holder) (*transaction, error) {
 	}
 }
 
-// Take gives an id to somebody new. While a transaction is open or being ended that is refused, and the transaction is aborted.
+// Take assigns an ID to a new owner. It fails while a transaction is open or completing, and aborts an open one.
 func (b *Brokers) Take(id string) (Holder, error) {
 	t := b.ids[id]
 	if t == nil {
@@ -62,14 +62,14 @@ func (b *Brokers) Take(id string) (Holder, error) {
 	return Holder{ID: id, Producer: t.producer, Epoch: t.epoch}, nil
 }
 
-// Expire aborts an open transaction, whose holder is thereby fenced.
+// Expire aborts an open transaction, which fences its owner.
 func (b *Brokers) Expire(id string) {
 	t := b.ids[id]
 	t.epoch++
 	t.state, t.commit = ending, false
 }
 
-// State is how a coordinator calls the state of an id's newest transaction.
+// State returns the coordinator's name for the state of an ID's latest transaction.
 func (b *Brokers) State(id string) string {
 	t := b.ids[id]
 	switch {
@@ -87,14 +87,15 @@ func (b *Brokers) State(id string) string {
 	return state + "Abort"
 }
 
-// Forget has the coordinator write no marker there: one that begins takes partitions without a leader for deleted ones.
+// Forget makes the coordinator omit a marker. A coordinator that is starting up mistakes leaderless partitions for
+// deleted ones.
 func (b *Brokers) Forget(m Mark) {
 	b.ids[m.ID].forgot = true
 	b.done(m)
 }
 
-// Forgot reports whether there is a transaction of which only its coordinator knows how it has ended: until somebody has taken its id, and ended
-// another one in the same way.
+// Forgot reports whether a transaction's outcome is known only to its coordinator. That remains so until a producer
+// acquires the ID and ends another transaction with the same outcome.
 func (b *Brokers) Forgot() bool {
 	for _, t := range b.ids {
 		if t.forgot {
@@ -112,11 +113,11 @@ func (b *Brokers) done(m Mark) {
 	}
 }
 
-// Commit ends a transaction, and so does Abort; the markers follow. What comes again is answered as before. Since Kafka 4.0 the holder goes on
-// with the epoch that it is given.
+// Commit commits a transaction. The markers are written later. A repeated request gets the same response. Since Kafka
+// 4.0, the holder continues with the returned epoch.
 func (b *Brokers) Commit(h Holder) (Holder, error) { return b.end(h, true) }
 
-// Abort ends a transaction without its records.
+// Abort is like Commit, but discards the transaction's records.
 func (b *Brokers) Abort(h Holder) (Holder, error) { return b.end(h, false) }
 
 func (b *Brokers) end(h Holder, commit bool) (Holder, error) {
@@ -146,7 +147,7 @@ func (b *Brokers) end(h Holder, commit bool) (Holder, error) {
 	return h, nil
 }
 
-// Marks are the markers that coordinators have not written yet.
+// Marks returns the markers that coordinators have yet to write.
 func (b *Brokers) Marks() (missing []Mark) {
 	for _, id := range slices.Sorted(maps.Keys(b.ids)) {
 		t := b.ids[id]
@@ -163,7 +164,7 @@ func (b *Brokers) Marks() (missing []Mark) {
 	return missing
 }
 
-// Mark is the marker that ends the transaction of an id in a partition.
+// Mark identifies the end marker of an ID's transaction in one partition.
 type Mark struct {
 	ID string
 	In kafka.Partition
@@ -176,7 +177,7 @@ func (b *Brokers) Mark(m Mark) {
 	b.done(m)
 }
 
-// Settle writes all markers that are missing.
+// Settle writes all pending markers.
 func (b *Brokers) Settle() {
 	for _, m := range b.Marks() {
 		b.Mark(m)

@@ -15,24 +15,25 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// World is a cluster whose every step a seed decides. It belongs to one goroutine, in a bubble of testing/synctest; the processes run in others.
+// World is a simulated cluster in which a seed decides every step. One goroutine in a testing/synctest bubble drives
+// it, and the processes run in others.
 type World struct {
 	*Brokers
-	// Random decides. Who uses it too must do so in the goroutine of the World.
+	// Random makes all decisions. It may be used only on the World's goroutine.
 	Random *rand.Rand
-	// Old brokers are those before Kafka 4.0.
+	// Old selects the protocol from before Kafka 4.0.
 	Old bool
-	// Calm: nothing fails any more, and nobody else begins anything.
+	// Calm disables fault injection and new activity by other producers.
 	Calm bool
-	// Foreign, if not nil, gives what another producer writes next, and where.
+	// Foreign, if not nil, returns the next record of another producer and its partition.
 	Foreign func() (kafka.Partition, Record)
-	// Say, if not nil, is called with every step.
+	// Say, if not nil, logs each step.
 	Say func(format string, args ...any)
 
 	mu      sync.Mutex
 	waiting []*call
-	late    []*call // requests on their way whose sender has given up
-	foreign *Holder // somebody else's open transaction
+	late    []*call // in-flight requests whose sender has given up
+	foreign *Holder // another producer's open transaction
 	readers []*client
 	clients []*client
 
@@ -40,7 +41,7 @@ type World struct {
 	running   sync.WaitGroup
 }
 
-// NewWorld has topics with so many partitions each.
+// NewWorld returns a World with the given topics and partition counts.
 func NewWorld(seed uint64, topics map[string]int32) *World {
 	return &World{Brokers: NewBrokers(topics), Random: rand.New(rand.NewPCG(seed, 1))}
 }
@@ -51,7 +52,7 @@ func (w *World) say(format string, args ...any) {
 	}
 }
 
-// Process is one that uses the cluster, until it is killed.
+// Process is a simulated process that uses the cluster until it is killed.
 type Process struct {
 	w       *World
 	name    string
@@ -60,7 +61,7 @@ type Process struct {
 	clients int
 }
 
-// Process begins one.
+// Process starts a new process.
 func (w *World) Process(name string) *Process {
 	p := &Process{w: w, name: name}
 	p.dead, p.kill = context.WithCancel(context.Background())
@@ -68,10 +69,10 @@ func (w *World) Process(name string) *Process {
 	return p
 }
 
-// Go runs something in the process, until that is killed or it returns.
+// Go runs a function in the process. Its context is canceled when the process is killed.
 func (p *Process) Go(run func(dead context.Context)) { p.w.running.Go(func() { run(p.dead) }) }
 
-// Stop kills all processes, and waits for what runs in them.
+// Stop kills all processes and waits for their goroutines.
 func (w *World) Stop() {
 	for _, p := range w.processes {
 		p.kill()
@@ -79,10 +80,10 @@ func (w *World) Stop() {
 	w.running.Wait()
 }
 
-// Cluster is how the process reaches Kafka. It can do all that Producers and Readers do, and nothing else.
+// Cluster returns the process's connection to Kafka. It supports only Producers and Readers.
 func (p *Process) Cluster() *kafka.Cluster { return kafka.Simulated(p.connect) }
 
-// Kill ends the process. What it has sent is still on its way.
+// Kill terminates the process. Requests that it has sent remain in flight.
 func (p *Process) Kill() { p.kill() }
 
 var (
@@ -90,16 +91,16 @@ var (
 	errClosed   = errors.New("the client is closed")
 )
 
-// call is a request.
+// call is a pending request.
 type call struct {
 	who, what string
-	ready     func() bool // nil: it can be answered at once
+	ready     func() bool // nil if the request can be served immediately
 	do        func() any
-	answer    chan any // nil: nobody waits for it
+	answer    chan any // nil if no caller is waiting
 	gone      context.Context
 }
 
-// ask sends a request, which takes effect when the World lets it.
+// submit queues a request and waits until the World serves it.
 func ask[T any](ctx context.Context, c *client, what string, ready func() bool, do func() T) (answer T, err error) {
 	gone, leave := context.WithCancel(ctx)
 	defer leave()
@@ -120,18 +121,18 @@ func ask[T any](ctx context.Context, c *client, what string, ready func() bool, 
 	}
 }
 
-// Then has something else happen, in the order that the seed decides: what another system does, which is part of the same world.
+// Then schedules an action of another simulated system, to run in an order that the seed decides.
 func (w *World) Then(who, what string, do func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.waiting = append(w.waiting, &call{who: who, what: what, do: func() any { do(); return "done" }, gone: context.Background()})
 }
 
-// Step lets one thing happen to the cluster. When nothing can, time passes.
+// Step performs one event of the simulation. If none is possible, it advances the time.
 func (w *World) Step() {
 	synctest.Wait()
 	ready := w.ready()
-	if w.Forgot() && len(ready) > 0 { // should this fail too, then nobody knows any more how the transaction has ended
+	if w.Forgot() && len(ready) > 0 { // another fault now would lose the transaction's outcome for good
 		w.serve(ready[w.Random.IntN(len(ready))])
 		return
 	}
@@ -160,14 +161,14 @@ func (w *World) Step() {
 	}
 }
 
-// transactionTimeout is what Producers ask for.
+// transactionTimeout matches the timeout that Producers request.
 const transactionTimeout = 40 * time.Second
 
 func (w *World) pass(most time.Duration) {
 	time.Sleep(time.Duration(1 + w.Random.Int64N(int64(most))))
 }
 
-// ready gives the requests that can be answered, in an order that does not depend on how goroutines were scheduled.
+// ready returns the requests that can be served, in an order that is independent of goroutine scheduling.
 func (w *World) ready() (all []*call) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,7 +177,7 @@ func (w *World) ready() (all []*call) {
 		if one.gone.Err() == nil {
 			return false
 		}
-		if one.ready == nil { // else it only reads
+		if one.ready == nil { // abandoned reads have no effect
 			w.late = append(w.late, one)
 		}
 		return true
@@ -189,7 +190,7 @@ func (w *World) ready() (all []*call) {
 	return all
 }
 
-// serve answers a request, or does not.
+// serve responds to a request, or drops or delays it.
 func (w *World) serve(one *call) {
 	w.mu.Lock()
 	w.waiting = slices.DeleteFunc(w.waiting, func(other *call) bool { return other == one })
@@ -218,7 +219,8 @@ func (w *World) serve(one *call) {
 	one.answer <- nil
 }
 
-// Finish ends what others have open, and writes all markers: readers then get to the ends of partitions, unless a process has a transaction open.
+// Finish ends other producers' transactions and writes all pending markers. Readers can then reach the end of each
+// partition, unless a process has a transaction open.
 func (w *World) Finish() {
 	for w.foreign != nil {
 		w.others()
@@ -226,7 +228,7 @@ func (w *World) Finish() {
 	w.Settle()
 }
 
-// mark has a coordinator write a marker.
+// mark writes a random pending marker, and reports whether there was one.
 func (w *World) mark() bool {
 	missing := w.Marks()
 	if len(missing) == 0 {
@@ -238,7 +240,7 @@ func (w *World) mark() bool {
 	return true
 }
 
-// restart ends all brokers, and begins them again: requests have no answer, and Kafka 4.4 can forget markers that were not written.
+// restart restarts all brokers. Pending requests get no response, and Kafka 4.4 may lose unwritten markers.
 func (w *World) restart() {
 	w.say("the brokers end, and begin again")
 	alive := 0
@@ -253,7 +255,7 @@ func (w *World) restart() {
 			w.Forget(m)
 		}
 	}
-	w.ready() // in their order
+	w.ready() // sorts the pending requests
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.late = nil
@@ -269,7 +271,7 @@ func (w *World) restart() {
 	}
 }
 
-// expire aborts a transaction that has been open for so long.
+// expire aborts a transaction that has been open for at least the given time, and reports whether there was one.
 func (w *World) expire(after time.Duration) bool {
 	var open []string
 	for _, id := range slices.Sorted(maps.Keys(w.ids)) {
@@ -286,10 +288,10 @@ func (w *World) expire(after time.Duration) bool {
 	return true
 }
 
-// foreignID is the transactional id of somebody else.
+// foreignID is the transactional ID of the other producer.
 const foreignID = "foreign"
 
-// others lets somebody else write, in a transaction or without one, or end it.
+// foreignStep lets another producer write a record, with or without a transaction, or end its transaction.
 func (w *World) others() bool {
 	switch {
 	case w.foreign != nil:
@@ -317,7 +319,7 @@ func (w *World) others() bool {
 	return true
 }
 
-// depose lets a broker that no longer leads go on answering a reader, who gets nothing new; or the reader notices.
+// depose toggles whether a random reader is served by a deposed broker, which returns no new records.
 func (w *World) depose() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
