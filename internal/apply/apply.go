@@ -33,20 +33,20 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 		return nil, err
 	}
 	written := versionsOf(all)
-	if all, err = complete(ctx, all, q.GetAttachments()); err != nil {
+	if all, err = inlineAttachments(ctx, all, q.GetAttachments()); err != nil {
 		return nil, err
 	}
 	if err := checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}
-	effects, change, err := s.apply(ctx, all, applying{dry: q.GetDryRun(), force: q.GetForce(), now: q.GetNow(), expect: q.Expect, written: written})
+	effects, change, err := s.apply(ctx, all, applyOptions{dry: q.GetDryRun(), force: q.GetForce(), now: q.GetNow(), expect: q.Expect, written: written})
 	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
 }
 
 // applyOptions controls how resources are applied.
-type applying struct {
+type applyOptions struct {
 	dry, force bool
-	again      bool // the resources restore an earlier version
+	rollback   bool // the resources restore an earlier version
 	now        bool // new retention policies apply without a grace period
 	expect     *uint64
 	// written holds the schema versions as they appeared in the files.
@@ -54,28 +54,28 @@ type applying struct {
 }
 
 // maxAttempts limits how often an apply is validated again after concurrent changes.
-const mostTries = 5
+const maxAttempts = 5
 
 // apply applies resources, or reports the effects for a dry run. It stores exactly what it validated: after a
 // concurrent change, it validates again.
 func (s *Server) apply(
-	ctx context.Context, all []*resource.Declaration, how applying,
+	ctx context.Context, all []*resource.Declaration, opts applyOptions,
 ) (effects []*gestav1.ResourceEffect, change uint64, err error) {
 	for try := 1; ; try++ {
-		effects, change, err = s.applyOnce(ctx, all, how)
-		if !somebodyWasQuicker(err) || how.expect != nil || try == mostTries {
+		effects, change, err = s.applyOnce(ctx, all, opts)
+		if !isConcurrentChange(err) || opts.expect != nil || try == maxAttempts {
 			return effects, change, err
 		}
 	}
 }
 
 // isConcurrentChange reports whether err means that resources changed after validation.
-func somebodyWasQuicker(err error) bool {
+func isConcurrentChange(err error) bool {
 	return errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual"] != ""
 }
 
 func (s *Server) applyOnce(
-	ctx context.Context, all []*resource.Declaration, how applying,
+	ctx context.Context, all []*resource.Declaration, opts applyOptions,
 ) ([]*gestav1.ResourceEffect, uint64, error) {
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, 0, err
@@ -85,10 +85,10 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	a := resource.Application{
-		Expect: cmp.Or(how.expect, expect), Actor: actorOf(admin.CallerOf(ctx)), Salt: strings.ToLower(rand.Text()[:8]), Time: time.Now().UTC(),
+		Expect: cmp.Or(opts.expect, expect), Actor: actorOf(admin.CallerOf(ctx)), Salt: strings.ToLower(rand.Text()[:8]), Time: time.Now().UTC(),
 	}
 	for _, d := range all {
-		item := resource.Item{Kind: d.Kind, Name: d.Name, Was: d.Was, Spec: d.Spec, Now: how.now}
+		item := resource.Item{Kind: d.Kind, Name: d.Name, Was: d.Was, Spec: d.Spec, Now: opts.now}
 		if s, is := d.Body.(*resource.Source); is {
 			item.Topics, item.Together = s.Topics(), s.Outside()
 		}
@@ -107,36 +107,36 @@ func (s *Server) applyOnce(
 			return nil, 0, err
 		}
 	}
-	if err := s.checkTables(effects); err != nil {
+	if err := s.checkTableLoops(effects); err != nil {
 		return nil, 0, err
 	}
 	s.noteTopics(all, effects, answer)
-	s.noteEchoes(effects, answer)
-	if err := s.judge(ctx, effects, answer, how); err != nil {
+	s.noteKafkaLoops(effects, answer)
+	if err := s.checkAccessRules(ctx, effects, answer, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.tryAll(ctx, all, effects, answer, how); err != nil {
+	if err := s.tryAll(ctx, all, effects, answer, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.judgeEdits(ctx, all, effects, answer, how); err != nil {
+	if err := s.checkSchemaEdits(ctx, all, effects, answer, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.tryEvents(ctx, all, effects, answer); err != nil {
+	if err := s.validateStoredEvents(ctx, all, effects, answer); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteReadings(ctx, all, effects, answer); err != nil {
+	if err := s.noteMigrations(ctx, all, effects, answer); err != nil {
 		return nil, 0, err
 	}
-	if err := s.checkNewest(ctx, all, effects); err != nil {
+	if err := s.checkKeyCompaction(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteRemovals(ctx, all, effects, answer, how.dry); err != nil {
+	if err := s.noteRemovals(ctx, all, effects, answer, opts.dry); err != nil {
 		return nil, 0, err
 	}
-	if err := s.trials(ctx, all, effects, answer, how.dry); err != nil {
+	if err := s.trials(ctx, all, effects, answer, opts.dry); err != nil {
 		return nil, 0, err
 	}
-	if how.dry || !resource.Changes(effects) {
+	if opts.dry || !resource.Changes(effects) {
 		_, change, _ := s.store.Declared("")
 		return answer, change, nil
 	}
@@ -146,15 +146,15 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
-	s.settle(ctx, all, effects, answer, change)
-	if s.Taken != nil && slices.ContainsFunc(effects, deliversOtherwise) {
+	s.awaitEnforcement(ctx, all, effects, answer, change)
+	if s.Taken != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
 		s.Taken(ctx)
 	}
 	return answer, change, nil
 }
 
 // changesRunningWorkers reports whether an effect changes the behavior of existing subscriptions or sources.
-func deliversOtherwise(e resource.Effect) bool {
+func changesRunningWorkers(e resource.Effect) bool {
 	return (e.Now.Kind == resource.KindSubscription || e.Now.Kind == resource.KindSource) && e.Action == resource.Changed ||
 		e.Now.Kind == resource.KindSchema && e.Action != resource.Unchanged
 }
@@ -179,14 +179,14 @@ func (s *Server) reveal(all []*resource.Declaration) (full []*resource.Declarati
 	return full, &change, problems.Err()
 }
 
-func actorOf(who admin.Caller) string {
-	if who.Name != "" {
-		return who.Name
+func actorOf(caller admin.Caller) string {
+	if caller.Name != "" {
+		return caller.Name
 	}
-	if host, _, err := net.SplitHostPort(who.Addr); err == nil {
+	if host, _, err := net.SplitHostPort(caller.Addr); err == nil {
 		return host
 	}
-	return who.Addr
+	return caller.Addr
 }
 
 // effect describes the effect on one resource, and sets the item's starting positions.

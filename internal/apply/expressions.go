@@ -27,7 +27,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 				return
 			}
 			if err := check(field, string(x)); err != nil {
-				problems.Add(d.Problem(field, "is not a valid expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quotesOf(x)))
+				problems.Add(d.Problem(field, "is not a valid expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quoteHint(x)))
 			}
 		})
 	}
@@ -35,7 +35,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 }
 
 // quoteHint returns a hint if an invalid expression contains typographic quotes.
-func quotesOf(x resource.Expression) string {
+func quoteHint(x resource.Expression) string {
 	if strings.ContainsAny(string(x), "“”„‘’«»") {
 		return `; use straight quotes for strings: "…"`
 	}

@@ -14,12 +14,12 @@ import (
 
 // readingAfter returns the schema view that applies after the effects.
 func (s *Server) readingAfter(effects []resource.Effect) registry.Reading {
-	return registry.ReadingBy(s.willBe(resource.KindSchema, effects))
+	return registry.ReadingBy(s.resourcesAfter(resource.KindSchema, effects))
 }
 
 // noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in
 // several versions.
-func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
+func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
 	answer []*gestav1.ResourceEffect) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
@@ -32,17 +32,17 @@ func (s *Server) noteReadings(ctx context.Context, all []*resource.Declaration, 
 				was = before
 			}
 		}
-		notes, err := s.otherwise(ctx, d.Name, was, spec, all)
+		notes, err := s.migrationNotes(ctx, d.Name, was, spec, all)
 		if err != nil {
 			return err
 		}
-		answer[i].Notes = append(append(answer[i].Notes, notes...), s.noteGone(d.Name, was, spec, all)...)
+		answer[i].Notes = append(append(answer[i].Notes, notes...), s.noteRemovedFields(d.Name, was, spec, all)...)
 	}
 	return nil
 }
 
 // migrationNotes describes the changed and missing migrations that affect existing events.
-func (s *Server) otherwise(
+func (s *Server) migrationNotes(
 	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
 ) (notes []string, err error) {
 	c, _ := registry.Compile(name, now) // already validated
@@ -61,9 +61,9 @@ func (s *Server) otherwise(
 			return nil, err
 		case !old:
 		case apart:
-			notes = append(notes, s.meetBoth(now, numbers[i], number, all)...)
+			notes = append(notes, s.mixedVersionNotes(now, numbers[i], number, all)...)
 		default:
-			notes, made = append(notes, s.madeBefore(now, number, all)...), true
+			notes, made = append(notes, s.staleDataNotes(now, number, all)...), true
 		}
 	}
 	return notes, nil
@@ -75,7 +75,7 @@ func sameEvents(was, now *resource.EventSchema) bool {
 }
 
 // mixedVersionNotes names the readers that receive two versions because there is no migration between them.
-func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*resource.Declaration) []string {
+func (s *Server) mixedVersionNotes(of *resource.EventSchema, older, newer uint32, all []*resource.Declaration) []string {
 	var readers []string
 	for _, d := range s.readers(of, all, false) {
 		readers = append(readers, d.Kind+" "+d.Name)
@@ -88,7 +88,7 @@ func (s *Server) meetBoth(of *resource.EventSchema, older, newer uint32, all []*
 }
 
 // staleDataNotes explains how to rebuild the data that was derived with an earlier migration.
-func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
+func (s *Server) staleDataNotes(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
 	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
 		"and existing derived data is not updated", version)}
 	for _, d := range s.readers(of, all, false) {
@@ -109,7 +109,7 @@ func (s *Server) madeBefore(of *resource.EventSchema, version uint32, all []*res
 func (s *Server) readers(
 	of *resource.EventSchema, all []*resource.Declaration, stored bool,
 ) (readers []*resource.Declaration) {
-	for _, d := range s.besides(all) {
+	for _, d := range s.withExisting(all) {
 		from, form, types := readerOf(d.Body), "", []string(nil)
 		switch b := d.Body.(type) {
 		case *resource.Subscription:
@@ -130,7 +130,7 @@ func (s *Server) readers(
 }
 
 // noteRemovedFields names the expressions that refer to fields that events will no longer have.
-func (s *Server) noteGone(name string, was, now *resource.EventSchema, all []*resource.Declaration) (notes []string) {
+func (s *Server) noteRemovedFields(name string, was, now *resource.EventSchema, all []*resource.Declaration) (notes []string) {
 	before, _ := registry.Compile(name, was)
 	after, _ := registry.Compile(name, now) // both already validated
 	note := func(field string, readers []string) {
@@ -140,7 +140,7 @@ func (s *Server) noteGone(name string, was, now *resource.EventSchema, all []*re
 		}
 	}
 	for _, field := range after.Gone(before) {
-		note(field, reading(s.readers(now, all, false), field))
+		note(field, fieldUsers(s.readers(now, all, false), field))
 	}
 	for _, field := range before.Renamed(after) {
 		note(field, s.readersOf(now, field, all))

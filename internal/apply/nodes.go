@@ -31,7 +31,7 @@ type outcome struct {
 	Message string    `json:"message,omitempty"`
 	Notes   string    `json:"notes,omitempty"` // notes for the operator, one per line
 
-	silent bool // the node did not respond
+	unreachable bool // the node did not respond
 }
 
 // AnswerPeer handles another node's request. handled is false if the method does not belong to this package.
@@ -43,11 +43,11 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 {
 		return nil, true, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 	}
-	answer, err = json.Marshal(s.tryHere(ctx, &r, nil))
+	answer, err = json.Marshal(s.tryLocal(ctx, &r, nil))
 	return answer, true, err
 }
 
-func (s *Server) tryHere(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
+func (s *Server) tryLocal(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
 	var notes []string
 	err := errs.Guard(func() (err error) {
 		notes, err = s.Try(ctx, r, by)
@@ -68,7 +68,7 @@ type finding struct {
 
 func (f *finding) String() string {
 	switch {
-	case f.silent:
+	case f.unreachable:
 		return "node " + strings.Join(f.nodes, ", ") + " is unreachable, so the resource was not checked there"
 	case len(f.nodes) == 0:
 		return f.Message
@@ -88,18 +88,18 @@ func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by
 	for i, node := range nodes {
 		asked.Go(func() {
 			if node == s.Self {
-				found[i] = s.tryHere(ctx, &r, by)
+				found[i] = s.tryLocal(ctx, &r, by)
 				return
 			}
-			found[i] = s.tryThere(ctx, node, &r)
+			found[i] = s.tryRemote(ctx, node, &r)
 		})
 	}
 	asked.Wait()
-	return gather(nodes, found), nil
+	return groupOutcomes(nodes, found), nil
 }
 
 // groupOutcomes groups the nodes by outcome, and omits those with nothing to report.
-func gather(nodes []string, found []outcome) (all []*finding) {
+func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 	for i, o := range found {
 		if o == (outcome{}) {
 			continue
@@ -110,24 +110,24 @@ func gather(nodes []string, found []outcome) (all []*finding) {
 		}
 		all[same].nodes = append(all[same].nodes, nodes[i])
 	}
-	if len(all) == 1 && len(all[0].nodes) == len(nodes) && !all[0].silent {
+	if len(all) == 1 && len(all[0].nodes) == len(nodes) && !all[0].unreachable {
 		all[0].nodes = nil
 	}
 	return all
 }
 
 // tryRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
-func (s *Server) tryThere(ctx context.Context, node string, r *resource.Resource) (o outcome) {
-	question, err := json.Marshal(r)
+func (s *Server) tryRemote(ctx context.Context, node string, r *resource.Resource) (o outcome) {
+	request, err := json.Marshal(r)
 	if err != nil {
 		return outcome{Code: errs.Internal, Message: err.Error()}
 	}
-	answer, err := s.Nodes.Ask(ctx, node, methodTry, question)
+	answer, err := s.Nodes.Ask(ctx, node, methodTry, request)
 	if err == nil {
 		err = json.Unmarshal(answer, &o)
 	}
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
-		return outcome{silent: true}
+		return outcome{unreachable: true}
 	}
 	return o
 }

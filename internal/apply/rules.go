@@ -13,8 +13,8 @@ import (
 
 // checkAccessRules validates the access rules that will result from the effects. A rollback never forces a change that
 // would lock out the caller.
-func (s *Server) judge(ctx context.Context, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying) error {
-	force := how.force && !how.again
+func (s *Server) checkAccessRules(ctx context.Context, effects []resource.Effect, answer []*gestav1.ResourceEffect, opts applyOptions) error {
+	force := opts.force && !opts.rollback
 	all, _, _ := s.store.Declared(resource.KindAccess)
 	var changed []resource.Resource
 	for i := range effects {
@@ -62,7 +62,7 @@ func noteReaders(rules []authz.Rule, effects []resource.Effect, answer []*gestav
 }
 
 // checkAdminLockout rejects deleting a rule or an issuer on which the caller's admin permission depends.
-func (s *Server) withoutRule(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+func (s *Server) checkAdminLockout(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
 	if q.GetKind() != resource.KindAccess && q.GetKind() != resource.KindIssuer || s.Judge == nil {
 		return nil
 	}

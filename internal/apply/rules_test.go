@@ -33,7 +33,7 @@ func TestWhoIsLeftWithoutAnIssuer(t *testing.T) {
 		kind, name string
 		want       int // subjects
 	}{{resource.KindIssuer, "corp", 2}, {resource.KindIssuer, "other", 4}, {resource.KindAccess, "admins", 0}} {
-		if err := s.withoutRule(t.Context(), &gestav1.DeleteResourceRequest{Kind: c.kind, Name: c.name}); err != nil {
+		if err := s.checkAdminLockout(t.Context(), &gestav1.DeleteResourceRequest{Kind: c.kind, Name: c.name}); err != nil {
 			t.Fatal(err)
 		}
 		n := 0

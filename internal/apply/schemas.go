@@ -27,7 +27,7 @@ func checkSize(all []*resource.Declaration) error {
 }
 
 // inlineAttachments embeds the attached files in the schemas that refer to them, and reports all that are unusable.
-func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.ResourceFile) ([]*resource.Declaration,
+func inlineAttachments(ctx context.Context, all []*resource.Declaration, sent []*gestav1.ResourceFile) ([]*resource.Declaration,
 	error) {
 	files, size := map[string][]byte{}, 0
 	for _, f := range sent {
@@ -52,11 +52,11 @@ func complete(ctx context.Context, all []*resource.Declaration, sent []*gestav1.
 
 // awaitEnforcement waits until the shards enforce the changed schemas, and adds notes with the position from which they
 // do.
-func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
+func (s *Server) awaitEnforcement(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
 	answer []*gestav1.ResourceEffect, change uint64) {
 	var refusing []*gestav1.ResourceEffect
 	for i, d := range all {
-		if effects[i].Action != resource.Unchanged && refuses(d.Body) {
+		if effects[i].Action != resource.Unchanged && enforcesSchema(d.Body) {
 			refusing = append(refusing, answer[i])
 		}
 	}
@@ -76,7 +76,7 @@ func (s *Server) settle(ctx context.Context, all []*resource.Declaration, effect
 }
 
 // enforcesSchema reports whether a resource can cause events to be rejected.
-func refuses(body any) bool {
+func enforcesSchema(body any) bool {
 	switch b := body.(type) {
 	case *resource.EventSchema:
 		return b.Mode == resource.Enforce
@@ -87,7 +87,7 @@ func refuses(body any) bool {
 }
 
 // validateStoredEvents validates existing events against the changed schemas and adds the results as notes.
-func (s *Server) tryEvents(
+func (s *Server) validateStoredEvents(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
 ) error {
 	for i, d := range all {
@@ -117,8 +117,8 @@ func versionsOf(all []*resource.Declaration) map[string]map[string]resource.Sche
 }
 
 // checkSchemaEdits rejects edits that would make valid events invalid or leave them without a schema.
-func (s *Server) judgeEdits(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, how applying,
+func (s *Server) checkSchemaEdits(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect, opts applyOptions,
 ) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
@@ -129,15 +129,15 @@ func (s *Server) judgeEdits(
 		if err != nil {
 			continue // written by a newer version
 		}
-		err = s.judgeNames(ctx, d.Name, before, spec, effects)
+		err = s.checkTypeNames(ctx, d.Name, before, spec, effects)
 		if err == nil && sameEvents(before, spec) {
-			edit := registry.Edit{Written: how.written[d.Name],
+			edit := registry.Edit{Written: opts.written[d.Name],
 				Readers: func(field string) []string { return s.readersOf(spec, field, all) }}
 			edit.Was, _ = registry.Compile(d.Name, before)
 			edit.Now, _ = registry.Compile(d.Name, spec)
 			err = edit.Judge(ctx, s.log)
 		}
-		if errs.CodeOf(err) == errs.Invalid && how.force && !how.again {
+		if errs.CodeOf(err) == errs.Invalid && opts.force && !opts.rollback {
 			first, _, _ := strings.Cut(errs.As(err).Message, "\n")
 			answer[i].Notes = append(answer[i].Notes, "forced: "+first)
 		} else if err != nil {
@@ -148,7 +148,7 @@ func (s *Server) judgeEdits(
 }
 
 // withExisting returns the given resources followed by all stored ones that they do not replace.
-func (s *Server) besides(all []*resource.Declaration) []*resource.Declaration {
+func (s *Server) withExisting(all []*resource.Declaration) []*resource.Declaration {
 	declared, _, _ := s.store.Declared("")
 	for i := range declared {
 		r := &declared[i]
@@ -165,11 +165,11 @@ func (s *Server) besides(all []*resource.Declaration) []*resource.Declaration {
 
 // readersOf names the expressions that will read a field of a schema's events.
 func (s *Server) readersOf(of *resource.EventSchema, field string, all []*resource.Declaration) []string {
-	return reading(s.readers(of, all, true), field)
+	return fieldUsers(s.readers(of, all, true), field)
 }
 
 // fieldUsers names the expressions in the given resources that read a field.
-func reading(of []*resource.Declaration, field string) (readers []string) {
+func fieldUsers(of []*resource.Declaration, field string) (readers []string) {
 	reads := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(field) + `($|\W)`)
 	for _, d := range of {
 		var places []string

@@ -174,7 +174,7 @@ func (s *Server) from(
 	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
 	answer *gestav1.ResourceEffect,
 ) (err error) {
-	*at, answer.Events, err = s.begin(ctx, readerOf(d.Body).Begin(), reads)
+	*at, answer.Events, err = s.resolveStart(ctx, readerOf(d.Body).Begin(), reads)
 	if err != nil {
 		e := *errs.As(err)
 		e.Message = fmt.Sprintf("cannot determine the starting position of %s %s: %s", d.Kind, d.Name, e.Message)

@@ -36,7 +36,7 @@ type Log interface {
 	// Topics yields each topic and its number of events.
 	Topics(yield func(name string, events uint64) bool)
 	// DeleteTopic deletes an empty topic.
-	DeleteTopic(ctx context.Context, who admin.Caller, name string) error
+	DeleteTopic(ctx context.Context, caller admin.Caller, name string) error
 }
 
 // Options holds the dependencies of a Server.
@@ -44,10 +44,10 @@ type Options struct {
 	Store Store
 	Log   Log
 	// MayReach returns an error if the caller may not apply resources that connect to external systems.
-	MayReach func(who admin.Caller) error
+	MayReach func(caller admin.Caller) error
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
 	// rejects rules that would lock out the caller. It may be nil.
-	Judge func(who admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
+	Judge func(caller admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
 	// Try opens a subscription's sink or a source's upstream on this node and checks that it would work. The notes are
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
 	// use, or nil for the current one.
@@ -172,7 +172,7 @@ func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifferenc
 func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (*gestav1.DeleteResourceResponse, error) {
 	r, err := s.find(ctx, q.GetKind(), q.GetName())
 	if err == nil && r.Kind == resource.KindSchema && !q.GetForce() {
-		err = s.judgeDeletion(ctx, &r)
+		err = s.checkSchemaDeletion(ctx, &r)
 	}
 	if err != nil {
 		return nil, err
@@ -180,17 +180,17 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
 		return &gestav1.DeleteResourceResponse{}, s.log.DeleteTopic(ctx, admin.CallerOf(ctx), q.GetName())
 	}
-	if err := s.withoutRule(ctx, q); err != nil {
+	if err := s.checkAdminLockout(ctx, q); err != nil {
 		return nil, err
 	}
-	if err := s.clear(ctx, q); err != nil {
+	if err := s.cleanUpUpstream(ctx, q); err != nil {
 		return nil, err
 	}
 	return &gestav1.DeleteResourceResponse{}, s.store.Withdraw(ctx, q.GetKind(), q.GetName(), q.Expect)
 }
 
 // cleanUpUpstream drops the upstream objects of a source that is being deleted.
-func (s *Server) clear(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+func (s *Server) cleanUpUpstream(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
 	_, change, _ := s.store.Declared(q.GetKind())
 	if q.GetKind() != resource.KindSource || q.GetForce() || q.Expect != nil && q.GetExpect() != change {
 		return nil

@@ -19,27 +19,27 @@ import (
 
 const (
 	// trialEvents is the number of recent events on which a subscription's expressions are tested.
-	mostTried = 1000
+	trialEvents = 1000
 	// trialTimeout limits the test, because matching events may be rare.
-	trialFor = 3 * time.Second
+	trialTimeout = 3 * time.Second
 	// applyTrialTimeout limits how long the tests may delay an apply that is not a dry run.
-	warnFor = time.Second
+	applyTrialTimeout = time.Second
 )
 
 // trial tests a subscription's expressions on stored events.
 type trial struct {
-	spec       *resource.Subscription
-	by         event.Reading
-	unread     tried              // events that cannot be migrated
-	where      *filter.Expression // nil if all events match
-	unanswered tried              // events on which the filter fails
-	values     []*tried
-	read, want int
-	scope      filter.Scope
+	spec            *resource.Subscription
+	by              event.Reading
+	migrationErrors exprResult         // events that cannot be migrated
+	where           *filter.Expression // nil if all events match
+	filterErrors    exprResult         // events on which the filter fails
+	values          []*exprResult
+	read, want      int
+	scope           filter.Scope
 }
 
 // exprResult holds an expression and its results in a trial.
-type tried struct {
+type exprResult struct {
 	*filter.Value
 	kind   string // the event type that it applies to; empty means all
 	asked  int
@@ -49,8 +49,8 @@ type tried struct {
 }
 
 // runTrial tests a subscription's expressions on its most recent events, and returns notes on the results.
-func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.Reading, dry bool) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, trialFor)
+func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.Reading, dry bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	t := &trial{spec: spec, by: by}
 	language := filter.NewValues(spec.WithState)
@@ -64,16 +64,16 @@ func (s *Server) fare(ctx context.Context, d *resource.Declaration, spec *resour
 		switch v, err := language.Value(string(x), field); {
 		case err != nil, field == "where": // invalid expressions were rejected earlier
 		case !spec.WithState: // expressions that may use the state cannot be tested
-			t.values = append(t.values, &tried{Value: v, kind: statementOf(field)})
+			t.values = append(t.values, &exprResult{Value: v, kind: statementOf(field)})
 		}
 	})
-	misspelt := s.misspeltTypes(ctx, spec, by)
+	misspelled := s.misspelledTypes(ctx, spec, by)
 	for _, shard := range s.log.Shards() {
 		if err := t.shard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
 			return nil, err
 		}
 	}
-	return append(misspelt, t.notes(dry)...), nil
+	return append(misspelled, t.notes(dry)...), nil
 }
 
 // trials adds the trial results of each changed subscription to its effect. Outside of a dry run, it reports only
@@ -83,7 +83,7 @@ func (s *Server) trials(
 ) error {
 	if !dry {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, warnFor)
+		ctx, cancel = context.WithTimeout(ctx, applyTrialTimeout)
 		defer cancel()
 	}
 	by := s.readingAfter(effects)
@@ -92,7 +92,7 @@ func (s *Server) trials(
 		if !is || effects[i].Action == resource.Unchanged {
 			continue
 		}
-		notes, err := s.fare(ctx, d, spec, by, dry)
+		notes, err := s.runTrial(ctx, d, spec, by, dry)
 		if err != nil && dry {
 			return err
 		}
@@ -102,7 +102,7 @@ func (s *Server) trials(
 }
 
 // misspelledTypes returns a note for each selected type that no recent event has, if a similar type exists.
-func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
+func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscription, by event.Reading) (notes []string) {
 	if len(spec.Types) == 0 {
 		return nil
 	}
@@ -112,7 +112,7 @@ func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription,
 	}
 	known := slices.Sorted(maps.Keys(seen))
 	for _, name := range spec.Types {
-		has := slices.ContainsFunc(by.Names(nil, texts([]string{name})), func(n []byte) bool { return seen[string(n)] })
+		has := slices.ContainsFunc(by.Names(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
 		if nearest := resource.Nearest(name, known); !has && nearest != "" {
 			notes = append(notes, "none of the latest events has type "+name+nearest)
 		}
@@ -123,7 +123,7 @@ func (s *Server) misspeltTypes(ctx context.Context, spec *resource.Subscription,
 // newestTypes adds the types of a topic's recent events to seen. A pattern or a missing topic adds none.
 func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]bool) {
 	r, err := s.log.Read(ctx, event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: mostTried,
+		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
 	})
 	if err != nil {
 		return
@@ -153,16 +153,16 @@ func statementOf(field string) string {
 }
 
 func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
-	types := texts(t.spec.Types)
+	types := toBytes(t.spec.Types)
 	r, err := log.Read(ctx, event.ReadSpec{
-		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: mostTried,
-		Types: t.by.Names(nil, types), Tags: texts(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
+		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
+		Types: t.by.Names(nil, types), Tags: toBytes(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
 	})
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	for t.read < mostTried {
+	for t.read < trialEvents {
 		batch, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -179,7 +179,7 @@ func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
 	return nil
 }
 
-func texts(all []string) (out [][]byte) {
+func toBytes(all []string) (out [][]byte) {
 	for _, t := range all {
 		out = append(out, []byte(t))
 	}
@@ -188,7 +188,7 @@ func texts(all []string) (out [][]byte) {
 
 func (t *trial) event(recorded []byte, types [][]byte) error {
 	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == mostTried || !t.spec.Reads(string(v.Topic)) ||
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == trialEvents || !t.spec.Reads(string(v.Topic)) ||
 		len(types) > 0 && !t.by.Is(&v, types) {
 		return err
 	}
@@ -197,7 +197,7 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 	if t.spec.Schema != resource.Stored {
 		var err error
 		if recorded, err = t.by.Latest(recorded, &v); err != nil {
-			t.unread.fail(&v, err)
+			t.migrationErrors.fail(&v, err)
 			return nil
 		}
 	}
@@ -206,7 +206,7 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 	if t.where != nil {
 		wanted, err := t.where.Answer(recorded, &v)
 		if err != nil {
-			t.unanswered.fail(&v, err)
+			t.filterErrors.fail(&v, err)
 		}
 		if err != nil || !wanted {
 			return nil
@@ -228,7 +228,7 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 	return nil
 }
 
-func (x *tried) fail(v *eventwire.View, err error) {
+func (x *exprResult) fail(v *eventwire.View, err error) {
 	if x.failed++; x.why == "" {
 		x.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, err)
 	}
@@ -241,10 +241,10 @@ func (t *trial) notes(dry bool) (notes []string) {
 	if dry || t.want == 0 {
 		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.want))
 	}
-	if u := &t.unread; u.failed > 0 {
+	if u := &t.migrationErrors; u.failed > 0 {
 		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
 	}
-	if u := &t.unanswered; u.failed > 0 {
+	if u := &t.filterErrors; u.failed > 0 {
 		notes = append(notes, fmt.Sprintf("where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
 	}
 	for _, x := range t.values {

@@ -23,20 +23,20 @@ type attempt struct {
 }
 
 // selfContainedKinds lists the kinds that depend on no other system and need no check.
-var alone = []string{resource.KindAccess, resource.KindSchema}
+var selfContainedKinds = []string{resource.KindAccess, resource.KindSchema}
 
 // tryAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
 // check is an error, unless this is a dry run or forced, in which case it is a note.
 func (s *Server) tryAll(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect,
-	how applying,
+	opts applyOptions,
 ) error {
 	var attempts []*attempt
 	for i, d := range all {
-		if d.Kind == resource.KindTopic && !reachesOut(d.Body) || slices.Contains(alone, d.Kind) || effects[i].Action == resource.Unchanged {
+		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(selfContainedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
 			continue
 		}
-		if reachesOut(d.Body) {
+		if isExternal(d.Body) {
 			if err := s.MayReach(admin.CallerOf(ctx)); err != nil {
 				return err
 			}
@@ -46,22 +46,22 @@ func (s *Server) tryAll(
 	s.try(ctx, attempts, s.readingAfter(effects))
 	var problems resource.Problems
 	for _, a := range attempts {
-		a.judge(&problems, how.dry || how.force)
+		a.report(&problems, opts.dry || opts.force)
 	}
 	return problems.Err()
 }
 
 // isExternal reports whether a resource uses an external system through the nodes' network and secrets.
-func reachesOut(body any) bool {
+func isExternal(body any) bool {
 	b, is := body.(interface{ Outside() bool })
 	return is && b.Outside()
 }
 
 // checkConcurrency limits how many resources are checked against external systems at once.
-const triedAtOnce = 16
+const checkConcurrency = 16
 
 func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
-	room := make(chan struct{}, triedAtOnce)
+	room := make(chan struct{}, checkConcurrency)
 	var under sync.WaitGroup
 	for _, a := range attempts {
 		room <- struct{}{}
@@ -74,7 +74,7 @@ func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading)
 }
 
 // connectionField returns the field that specifies the system that a resource connects to.
-func field(body any) string {
+func connectionField(body any) string {
 	switch b := body.(type) {
 	case *resource.Subscription:
 		return "to." + b.To.Kind()
@@ -87,9 +87,9 @@ func field(body any) string {
 }
 
 // report converts the findings to problems, or to notes if failures are accepted.
-func (a *attempt) judge(problems *resource.Problems, accepted bool) {
+func (a *attempt) report(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
-		problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", a.err))
+		problems.Add(a.of.Problem(connectionField(a.of.Body), "is invalid: %s", a.err))
 		return
 	}
 	for _, f := range a.found {
@@ -98,12 +98,12 @@ func (a *attempt) judge(problems *resource.Problems, accepted bool) {
 		}
 		switch {
 		case f.Code == errs.Invalid:
-			problems.Add(a.of.Problem(field(a.of.Body), "is invalid: %s", f))
-		case f.Code == "" && !f.silent:
-		case accepted, f.silent && reachesOut(a.of.Body): // other nodes can run the resource
+			problems.Add(a.of.Problem(connectionField(a.of.Body), "is invalid: %s", f))
+		case f.Code == "" && !f.unreachable:
+		case accepted, f.unreachable && isExternal(a.of.Body): // other nodes can run the resource
 			a.answer.Notes = append(a.answer.Notes, f.String())
 		default:
-			problems.Add(a.of.Problem(field(a.of.Body),
+			problems.Add(a.of.Problem(connectionField(a.of.Body),
 				"failed its check: %s; pass --force to apply it anyway", f))
 		}
 	}

@@ -97,7 +97,7 @@ func As(err error) *Error {
 	var e *Error
 	switch {
 	case errors.As(err, &e):
-		return e.retold(err)
+		return e.withMessageOf(err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return &Error{Code: Unavailable, Message: err.Error(), Err: err}
 	}
@@ -105,11 +105,11 @@ func As(err error) *Error {
 }
 
 // withMessageOf returns e with the text of the error that wraps it.
-func (e *Error) retold(outer error) *Error {
+func (e *Error) withMessageOf(outer error) *Error {
 	if outer == error(e) {
 		return e
 	}
-	told := *e
-	told.Message, told.Err = outer.Error(), outer
-	return &told
+	copied := *e
+	copied.Message, copied.Err = outer.Error(), outer
+	return &copied
 }

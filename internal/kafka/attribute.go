@@ -20,28 +20,28 @@ func NewRoom(records int) *Room {
 }
 
 // Headers appends the event's CloudEvents attributes as headers.
-func (room *Room) Headers(r *eventwire.Recorded) error {
+func (arena *Room) Headers(r *eventwire.Recorded) error {
 	var err error
-	room.bytes, err = cloudevents.EachAttribute(room.bytes, r, func(name string, value []byte) {
-		room.headers = append(room.headers, kgo.RecordHeader{Key: headerOf(name), Value: value})
+	arena.bytes, err = cloudevents.EachAttribute(arena.bytes, r, func(name string, value []byte) {
+		arena.headers = append(arena.headers, kgo.RecordHeader{Key: headerOf(name), Value: value})
 	})
 	return err
 }
 
 // Attribute appends one additional attribute.
-func (room *Room) Attribute(name, value string) {
-	begin := len(room.bytes)
-	room.bytes = append(room.bytes, value...)
-	room.Append(kgo.RecordHeader{Key: headerOf(name), Value: room.bytes[begin:len(room.bytes):len(room.bytes)]})
+func (arena *Room) Attribute(name, value string) {
+	begin := len(arena.bytes)
+	arena.bytes = append(arena.bytes, value...)
+	arena.Append(kgo.RecordHeader{Key: headerOf(name), Value: arena.bytes[begin:len(arena.bytes):len(arena.bytes)]})
 }
 
 // Append appends headers unchanged.
-func (room *Room) Append(all ...kgo.RecordHeader) { room.headers = append(room.headers, all...) }
+func (arena *Room) Append(all ...kgo.RecordHeader) { arena.headers = append(arena.headers, all...) }
 
 // Take returns the headers that were appended since the last call.
-func (room *Room) Take() []kgo.RecordHeader {
-	all := room.headers[:len(room.headers):len(room.headers)]
-	room.headers = room.headers[len(room.headers):]
+func (arena *Room) Take() []kgo.RecordHeader {
+	all := arena.headers[:len(arena.headers):len(arena.headers)]
+	arena.headers = arena.headers[len(arena.headers):]
 	return all
 }
 

@@ -20,35 +20,35 @@ import (
 
 // Cluster holds the connection settings of a Kafka cluster. Secrets are read again on every login.
 type Cluster struct {
-	of   *resource.KafkaCluster
-	text func(resource.Text) (string, error)
-	tls  *tls.Config
+	config *resource.KafkaCluster
+	text   func(resource.Text) (string, error)
+	tls    *tls.Config
 
 	simulated func(Role) (Client, error)
 }
 
 // New returns a Cluster after loading the configured TLS files. An error starts with the name of the field.
-func New(of *resource.KafkaCluster, text func(resource.Text) (string, error)) (*Cluster, error) {
-	c := &Cluster{of: of, text: text}
-	if of.TLS == nil {
+func New(config *resource.KafkaCluster, text func(resource.Text) (string, error)) (*Cluster, error) {
+	c := &Cluster{config: config, text: text}
+	if config.TLS == nil {
 		return c, nil
 	}
 	c.tls = &tls.Config{MinVersion: tls.VersionTLS12}
-	if of.TLS.CA != "" {
-		pem, err := os.ReadFile(of.TLS.CA)
+	if config.TLS.CA != "" {
+		pem, err := os.ReadFile(config.TLS.CA)
 		if err != nil {
 			return nil, fmt.Errorf("tls.ca: %w", err)
 		}
 		if c.tls.RootCAs = x509.NewCertPool(); !c.tls.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("tls.ca: no PEM certificate found in %s", of.TLS.CA)
+			return nil, fmt.Errorf("tls.ca: no PEM certificate found in %s", config.TLS.CA)
 		}
 	}
-	if of.TLS.Cert != "" {
-		if _, err := tls.LoadX509KeyPair(of.TLS.Cert, of.TLS.Key); err != nil {
+	if config.TLS.Cert != "" {
+		if _, err := tls.LoadX509KeyPair(config.TLS.Cert, config.TLS.Key); err != nil {
 			return nil, fmt.Errorf("tls.cert: %w", err)
 		}
 		c.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(of.TLS.Cert, of.TLS.Key) // reloaded, because it may have been renewed
+			pair, err := tls.LoadX509KeyPair(config.TLS.Cert, config.TLS.Key) // reloaded, because it may have been renewed
 			return &pair, err
 		}
 	}
@@ -61,7 +61,7 @@ func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 		return nil, errSimulated
 	}
 	all := []kgo.Opt{
-		kgo.SeedBrokers(c.of.Brokers...), kgo.ClientID("gesta"),
+		kgo.SeedBrokers(c.config.Brokers...), kgo.ClientID("gesta"),
 		// Slower requests fail, and the caller reports and retries them.
 		kgo.RetryTimeout(10 * time.Second), kgo.RequestTimeoutOverhead(10 * time.Second),
 		kgo.MetadataMinAge(250 * time.Millisecond),
@@ -69,8 +69,8 @@ func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 	if c.tls != nil {
 		all = append(all, kgo.DialTLSConfig(c.tls))
 	}
-	if c.of.SASL != nil {
-		all = append(all, kgo.SASL(c.mechanism(c.of.SASL)))
+	if c.config.SASL != nil {
+		all = append(all, kgo.SASL(c.mechanism(c.config.SASL)))
 	}
 	return kgo.NewClient(append(all, options...)...)
 }

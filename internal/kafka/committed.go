@@ -17,18 +17,18 @@ func committed(ctx context.Context, client Client, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	ask := kmsg.NewPtrDescribeTransactionsRequest()
-	if !slices.ContainsFunc(known.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == ask.Key() }) {
+	req := kmsg.NewPtrDescribeTransactionsRequest()
+	if !slices.ContainsFunc(known.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() }) {
 		return false, nil
 	}
-	ask.TransactionalIDs = []string{id}
+	req.TransactionalIDs = []string{id}
 	commit := false
-	err = again(ctx, func() error {
-		said, err := ask.RequestWith(ctx, client)
+	err = retry(ctx, func() error {
+		resp, err := req.RequestWith(ctx, client)
 		if err != nil {
 			return err
 		}
-		for _, t := range said.TransactionStates {
+		for _, t := range resp.TransactionStates {
 			if err := kerr.ErrorForCode(t.ErrorCode); kerr.IsRetriable(err) {
 				return err
 			}

@@ -19,13 +19,13 @@ import (
 const (
 	// initTimeout limits acquiring a transactional ID, which would otherwise block forever if the transaction state
 	// topic is missing.
-	takeWithin = 10 * time.Second
+	initTimeout = 10 * time.Second
 	// markTimeout limits writing the markers afterwards.
-	markWithin = 5 * time.Second
+	markTimeout = 5 * time.Second
 	// transactionTimeout is the time after which the brokers abort a transaction.
 	transactionTimeout = 40 * time.Second
 	// linger batches the records of a transaction. The library sends them as soon as it has the last one.
-	gather = 50 * time.Millisecond
+	linger = 50 * time.Millisecond
 )
 
 // ErrUnknown means that a transaction may have been committed. Its Producer is no longer usable.
@@ -56,21 +56,21 @@ type Producer struct {
 	// once.
 	AtOnce int
 
-	client Client
-	id     string
-	lost   atomic.Bool // a request got no response
-	over   bool
-	now    Mark // the producer ID and epoch after the last transaction
+	client  Client
+	id      string
+	lost    atomic.Bool // a request got no response
+	over    bool
+	current Mark // the producer ID and epoch after the last transaction
 }
 
 // errIDExpired prevents the library from silently reinitializing the ID, because the next records may be based on a
 // stale checkpoint.
-var errForgotten = fmt.Errorf("the transactional ID expired on the brokers (by default after a week without transactions), "+
+var errIDExpired = fmt.Errorf("the transactional ID expired on the brokers (by default after a week without transactions), "+
 	"and another producer may have used it since: %w", kerr.InvalidProducerIDMapping)
 
 // identity returns the library's current producer ID and epoch.
-func (p *Producer) who() (Mark, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), takeWithin)
+func (p *Producer) identity() (Mark, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), initTimeout)
 	defer cancel()
 	id, epoch, err := p.client.ProducerID(ctx)
 	return Mark{id, epoch}, err
@@ -82,9 +82,9 @@ func (p *Producer) begin() error {
 	if err != nil {
 		return err
 	}
-	now, err := p.who()
-	if err == nil && now != p.now {
-		err = errForgotten
+	now, err := p.identity()
+	if err == nil && now != p.current {
+		err = errIDExpired
 	}
 	return err
 }
@@ -93,8 +93,8 @@ func (p *Producer) begin() error {
 func (p *Producer) end(how kgo.TransactionEndTry) error {
 	err := p.client.EndTransaction(context.Background(), how)
 	if err == nil {
-		if now, unknown := p.who(); unknown == nil {
-			p.now = now
+		if now, unknown := p.identity(); unknown == nil {
+			p.current = now
 		} // otherwise, the next begin fails
 	}
 	return err
@@ -115,11 +115,11 @@ func (c *Cluster) TakeOver(ctx context.Context, id string, written []Partition, 
 }
 
 func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree bool, options []kgo.Opt) (*Producer, Mark, error) {
-	ctx, cancel := context.WithTimeout(ctx, takeWithin)
+	ctx, cancel := context.WithTimeout(ctx, initTimeout)
 	defer cancel()
 	p := &Producer{id: id}
-	client, err := c.connect(Role{ID: id, Lost: p.unanswered}, append([]kgo.Opt{
-		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(gather), kgo.WithHooks(unanswered(p.unanswered)),
+	client, err := c.connect(Role{ID: id, Lost: p.onNoResponse}, append([]kgo.Opt{
+		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(linger), kgo.WithHooks(noResponseHook(p.onNoResponse)),
 		kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(transactionTimeout), kgo.UnknownTopicRetries(2),
 	}, options...)...)
 	if err != nil {
@@ -137,18 +137,18 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 		commit, err = committed(ctx, m, id)
 	}
 	if err == nil {
-		p.now.ProducerID, p.now.Epoch, err = client.ProducerID(ctx)
+		p.current.ProducerID, p.current.Epoch, err = client.ProducerID(ctx)
 	}
 	if err == nil { // the coordinator has now forgotten the last transaction's outcome
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markWithin)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
 		defer cancel()
-		err = m.mark(ctx, p.now, commit, marked)
+		err = m.mark(ctx, p.current, commit, marked)
 	}
 	if err != nil {
 		client.Close()
 		return nil, Mark{}, errTaking(id, err)
 	}
-	return p, p.now, nil
+	return p, p.current, nil
 }
 
 // maxBatch is large enough to leave size checks to the brokers, whose limits apply after compression.
@@ -174,7 +174,7 @@ func (c *Cluster) marker(id string) (*marker, error) {
 	m := &marker{id: id}
 	note := func() { m.lost.Store(true) }
 	var err error
-	m.Client, err = c.connect(Role{ID: id, Lost: note}, kgo.MaxVersions(kversion.V3_7_0()), kgo.WithHooks(unanswered(note)))
+	m.Client, err = c.connect(Role{ID: id, Lost: note}, kgo.MaxVersions(kversion.V3_7_0()), kgo.WithHooks(noResponseHook(note)))
 	return m, err
 }
 
@@ -187,12 +187,12 @@ func (m *marker) mark(ctx context.Context, now Mark, commit bool, all []Partitio
 	}
 	end := kmsg.NewPtrEndTxnRequest()
 	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = m.id, now.ProducerID, now.Epoch, commit
-	err := again(ctx, func() error {
-		said, err := end.RequestWith(ctx, m)
+	err := retry(ctx, func() error {
+		resp, err := end.RequestWith(ctx, m)
 		if err != nil {
 			return err
 		}
-		return kerr.ErrorForCode(said.ErrorCode)
+		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 	if err == nil && m.lost.Load() {
 		err = errLate
@@ -212,12 +212,12 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 		}
 		begin.Topics[i].Partitions = append(begin.Topics[i].Partitions, p.Number)
 	}
-	return again(ctx, func() (first error) {
-		said, err := begin.RequestWith(ctx, m)
+	return retry(ctx, func() (first error) {
+		resp, err := begin.RequestWith(ctx, m)
 		if err != nil {
 			return err
 		}
-		for _, t := range said.Topics {
+		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				err := kerr.ErrorForCode(p.ErrorCode)
 				// reported for every partition but the one that failed
@@ -235,13 +235,13 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 var errLate = errors.New("a broker did not respond while initializing the transactional ID; it must be initialized again")
 
 // retriable lists the errors after which the same request may succeed.
-var passing = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
+var retriable = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
 
 // retry repeats a request while the previous transaction is still completing or the coordinator is unavailable.
-func again(ctx context.Context, ask func() error) error {
+func retry(ctx context.Context, send func() error) error {
 	for {
-		err := ask()
-		if !slices.ContainsFunc(passing, func(one error) bool { return errors.Is(err, one) }) {
+		err := send()
+		if !slices.ContainsFunc(retriable, func(one error) bool { return errors.Is(err, one) }) {
 			return err
 		}
 		select {
@@ -267,7 +267,7 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 	}
 	err := p.produce(records)
 	if err != nil || p.lost.Load() {
-		if p.lost.Load() || !ofRecords(err) || p.end(kgo.TryAbort) != nil {
+		if p.lost.Load() || !isRecordError(err) || p.end(kgo.TryAbort) != nil {
 			p.over = true // the next owner of the ID aborts the transaction
 		}
 		if err == nil {
@@ -277,7 +277,7 @@ func (p *Producer) Commit(records []*kgo.Record) error {
 	}
 	if err := p.end(kgo.TryCommit); err != nil {
 		p.over = true
-		if p.lost.Load() || !refused(err) {
+		if p.lost.Load() || !commitRejected(err) {
 			return fmt.Errorf("%w: %w", ErrUnknown, err)
 		}
 		return err
@@ -318,7 +318,7 @@ func sizeOf(r *kgo.Record) int {
 }
 
 // isRecordError reports whether the brokers rejected these records but would accept others.
-func ofRecords(err error) bool {
+func isRecordError(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.CorruptMessage, kerr.PolicyViolation,
 		kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType, kerr.TopicAuthorizationFailed, kerr.UnknownTopicOrPartition,
@@ -326,9 +326,9 @@ func ofRecords(err error) bool {
 }
 
 // commitRejected reports whether the coordinator definitely did not commit.
-func refused(err error) bool {
-	var said *kerr.Error
-	return errors.As(err, &said) && !said.Retriable && !errors.Is(err, kerr.UnknownServerError) &&
+func commitRejected(err error) bool {
+	var resp *kerr.Error
+	return errors.As(err, &resp) && !resp.Retriable && !errors.Is(err, kerr.UnknownServerError) &&
 		!errors.Is(err, kerr.InvalidTxnState) && !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced)
 }
 
@@ -340,7 +340,7 @@ func (p *Producer) Close() { p.client.Close() }
 
 // onNoResponse closes the client after a transactional request got no response. The library would otherwise retry until
 // the delivery timeout, and a retry could end the following transaction.
-func (p *Producer) unanswered() {
+func (p *Producer) onNoResponse() {
 	if !p.lost.Swap(true) {
 		go func() {
 			defer errs.Contain(context.Background()) // the caller learns of the failure through p.lost
@@ -350,13 +350,13 @@ func (p *Producer) unanswered() {
 }
 
 // noResponseHook is called when a transactional request was sent and got no response.
-type unanswered func()
+type noResponseHook func()
 
-var ofTransactions = []int16{int16(kmsg.Produce), int16(kmsg.EndTxn), int16(kmsg.AddPartitionsToTxn)}
+var transactionalKeys = []int16{int16(kmsg.Produce), int16(kmsg.EndTxn), int16(kmsg.AddPartitionsToTxn)}
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
-func (u unanswered) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
-	if e.Err() != nil && slices.Contains(ofTransactions, key) {
+func (u noResponseHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.BrokerE2E) {
+	if e.Err() != nil && slices.Contains(transactionalKeys, key) {
 		u()
 	}
 }

@@ -24,9 +24,9 @@ func (c *Cluster) Reach(ctx context.Context) error {
 	defer client.Close()
 	all, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	if errors.Is(err, kerr.IllegalSaslState) {
-		return fmt.Errorf("the listener at %s does not support SASL; remove sasl, or use a SASL listener: %w", strings.Join(c.of.Brokers, ", "), err)
+		return fmt.Errorf("the listener at %s does not support SASL; remove sasl, or use a SASL listener: %w", strings.Join(c.config.Brokers, ", "), err)
 	} else if err != nil {
-		return fmt.Errorf("cannot reach any broker at %s: %w", strings.Join(c.of.Brokers, ", "), err)
+		return fmt.Errorf("cannot reach any broker at %s: %w", strings.Join(c.config.Brokers, ", "), err)
 	}
 	found := make([]error, len(all.Brokers))
 	var group sync.WaitGroup

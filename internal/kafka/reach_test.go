@@ -50,23 +50,23 @@ func (a *announced) serve(conn net.Conn) {
 func (a *announced) answer(key, version int16) kmsg.Response {
 	switch key {
 	case int16(kmsg.ApiVersions):
-		said := kmsg.NewPtrApiVersionsResponse()
+		resp := kmsg.NewPtrApiVersionsResponse()
 		if version > 0 {
-			said.ErrorCode = kerr.UnsupportedVersion.Code // the client asks again with version 0
+			resp.ErrorCode = kerr.UnsupportedVersion.Code // the client asks again with version 0
 		}
-		for key, most := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
-			said.ApiKeys = append(said.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: most})
+		for key, bestCount := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: bestCount})
 		}
-		return said
+		return resp
 	case int16(kmsg.Metadata):
-		said := kmsg.NewPtrMetadataResponse()
-		said.SetVersion(version)
+		resp := kmsg.NewPtrMetadataResponse()
+		resp.SetVersion(version)
 		for i, address := range a.addresses {
 			host, port, _ := net.SplitHostPort(address)
 			number, _ := strconv.Atoi(port)
-			said.Brokers = append(said.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(i), Host: host, Port: int32(number)})
+			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(i), Host: host, Port: int32(number)})
 		}
-		return said
+		return resp
 	}
 	return nil
 }

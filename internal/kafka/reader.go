@@ -44,21 +44,21 @@ const (
 	// maxFetchBytes limits the compressed data that has been fetched but not consumed. It is divided among up to
 	// maxFetches concurrent fetches, so that an idle broker, which responds only after fetchWait, does not delay the
 	// others.
-	mostFetched, mostFetches = 8 << 20, 8
+	maxFetchBytes, maxFetches = 8 << 20, 8
 	// minFetchBytes is the smallest fetch size, used for highly compressible data.
-	leastFetch = 128 << 10
-	fetchWait  = 500 * time.Millisecond
+	minFetchBytes = 128 << 10
+	fetchWait     = 500 * time.Millisecond
 )
 
 // Reader returns a topic's committed records, in order within each partition. It includes control records, so callers
 // must track positions rather than data records: a partition may end with a control record. It is not safe for
 // concurrent use.
 type Reader struct {
-	client Client
-	unpack *unpacker
-	fetch  int32           // current fetch size in bytes
-	next   map[int32]int64 // next expected offset of each partition, if known
-	err    error           // arrived together with records; returned by the next call
+	client       Client
+	decompressor *boundedDecompressor
+	fetch        int32           // current fetch size in bytes
+	next         map[int32]int64 // next expected offset of each partition, if known
+	err          error           // arrived together with records; returned by the next call
 }
 
 // Read returns a Reader that consumes the given partitions from their positions.
@@ -73,20 +73,20 @@ func (c *Cluster) Read(topic string, from map[int32]Place, options ...kgo.Opt) (
 			next[partition] = p.Offset
 		}
 	}
-	fetch := int32(mostFetched / min(max(len(from), 2), mostFetches)) // at most one broker per partition
-	unpack, err := newUnpacker()
+	fetch := int32(maxFetchBytes / min(max(len(from), 2), maxFetches)) // at most one broker per partition
+	decompressor, err := newBoundedDecompressor()
 	if err != nil {
 		return nil, err
 	}
 	client, err := c.connect(Role{Topic: topic, From: from}, append([]kgo.Opt{
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: at}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(unpack),
-		kgo.FetchMaxBytes(fetch), kgo.FetchMaxPartitionBytes(fetch), kgo.MaxConcurrentFetches(mostFetches), kgo.FetchMaxWait(fetchWait),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.WithDecompressor(decompressor),
+		kgo.FetchMaxBytes(fetch), kgo.FetchMaxPartitionBytes(fetch), kgo.MaxConcurrentFetches(maxFetches), kgo.FetchMaxWait(fetchWait),
 	}, options...)...)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{client: client, unpack: unpack, fetch: fetch, next: next}, nil
+	return &Reader{client: client, decompressor: decompressor, fetch: fetch, next: next}, nil
 }
 
 // Next waits for records. After a *Missing error, the Reader is unusable, because the library may already have skipped
@@ -97,7 +97,7 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 		return nil, err
 	}
 	fetches := r.client.PollFetches(ctx)
-	if r.unpack.taken() {
+	if r.decompressor.reset() {
 		r.fetchLess()
 	}
 	var missing *Missing
@@ -105,8 +105,8 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 		errs.Escalate(ctx, f.Err)
 		if gone := r.follow(&f); gone != nil {
 			missing = gone
-		} else if f.Err != nil && !errors.Is(f.Err, ctx.Err()) && !errors.Is(f.Err, errNoRoom) {
-			r.err = worded(f.Err)
+		} else if f.Err != nil && !errors.Is(f.Err, ctx.Err()) && !errors.Is(f.Err, errBufferFull) {
+			r.err = convertError(f.Err)
 		}
 	})
 	if missing != nil {
@@ -125,13 +125,13 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 
 // fetchLess halves the fetch size after a fetch could not be decompressed completely.
 func (r *Reader) fetchLess() {
-	if client, is := r.client.(interface{ UpdateFetchMaxBytes(all, partition int32) }); is && r.fetch > leastFetch {
+	if client, is := r.client.(interface{ UpdateFetchMaxBytes(all, partition int32) }); is && r.fetch > minFetchBytes {
 		r.fetch /= 2
 		client.UpdateFetchMaxBytes(r.fetch, r.fetch)
 	}
 }
 
-func worded(err error) error {
+func convertError(err error) error {
 	var large *kgo.ErrDecompressTooLarge
 	if errors.As(err, &large) {
 		return &TooLarge{Partition{large.Topic, large.Partition}, large.Offset, large.NextOffset}

@@ -34,9 +34,9 @@ func HasBeen(origin, place string) bool { return slices.Contains(strings.Fields(
 
 // Headers appends the event's CloudEvents attributes to dst.
 func Headers(dst []kgo.RecordHeader, r *eventwire.Recorded) ([]kgo.RecordHeader, error) {
-	room := Room{headers: dst}
-	err := room.Headers(r)
-	return room.headers, err
+	arena := Room{headers: dst}
+	err := arena.Headers(r)
+	return arena.headers, err
 }
 
 // IsAttribute reports whether a header is a CloudEvents attribute rather than an application header.

@@ -21,8 +21,8 @@ func (c *Cluster) Configure(ctx context.Context, name string, settings map[strin
 		value := settings[key]
 		all = append(all, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
 	}
-	said, err := kadm.NewClient(client).AlterTopicConfigs(ctx, all, name)
-	for _, of := range said {
+	resp, err := kadm.NewClient(client).AlterTopicConfigs(ctx, all, name)
+	for _, of := range resp {
 		if err == nil && of.Err != nil {
 			err = fmt.Errorf("cannot alter the configuration of topic %s: %w", name, of.Err)
 		}

@@ -77,7 +77,7 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 func (c *Cluster) Create(ctx context.Context, name string, partitions int, settings map[string]string) error {
 	err := c.create(ctx, (*kadm.Client).CreateTopics, name, partitions, settings)
 	if err == nil {
-		err = c.shown(ctx, name)
+		err = c.waitForLeaders(ctx, name)
 	}
 	return err
 }
@@ -87,9 +87,9 @@ func (c *Cluster) MayCreate(ctx context.Context, name string, partitions int, se
 	return c.create(ctx, (*kadm.Client).ValidateCreateTopics, name, partitions, settings)
 }
 
-type creating func(*kadm.Client, context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
+type createFunc func(*kadm.Client, context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
 
-func (c *Cluster) create(ctx context.Context, ask creating, name string, partitions int, settings map[string]string) error {
+func (c *Cluster) create(ctx context.Context, req createFunc, name string, partitions int, settings map[string]string) error {
 	client, err := c.Client()
 	if err != nil {
 		return err
@@ -102,15 +102,15 @@ func (c *Cluster) create(ctx context.Context, ask creating, name string, partiti
 	for key, value := range settings {
 		given[key] = &value
 	}
-	all, err := ask(kadm.NewClient(client), ctx, int32(partitions), -1, given, name)
-	said := all[name]
+	all, err := req(kadm.NewClient(client), ctx, int32(partitions), -1, given, name)
+	resp := all[name]
 	if err == nil {
-		err = said.Err
+		err = resp.Err
 	}
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
-	} else if err != nil && said.ErrMessage != "" {
-		return fmt.Errorf("cannot create topic %s: %w: %s", name, err, said.ErrMessage)
+	} else if err != nil && resp.ErrMessage != "" {
+		return fmt.Errorf("cannot create topic %s: %w: %s", name, err, resp.ErrMessage)
 	} else if err != nil {
 		return fmt.Errorf("cannot create topic %s: %w", name, err)
 	}
@@ -118,7 +118,7 @@ func (c *Cluster) create(ctx context.Context, ask creating, name string, partiti
 }
 
 // waitForLeaders waits until the metadata shows a leader for every partition of a new topic.
-func (c *Cluster) shown(ctx context.Context, name string) error {
+func (c *Cluster) waitForLeaders(ctx context.Context, name string) error {
 	client, err := c.Client()
 	if err != nil {
 		return err

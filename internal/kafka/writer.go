@@ -9,7 +9,7 @@ import (
 )
 
 // writeTimeout is the delivery timeout for the records of one Write.
-const writeWithin = 30 * time.Second
+const writeTimeout = 30 * time.Second
 
 // Writer writes records without transactions, for brokers that lack them. It is not safe for concurrent use.
 type Writer struct{ client *kgo.Client }
@@ -17,7 +17,7 @@ type Writer struct{ client *kgo.Client }
 // Write returns a Writer, which connects on first use.
 func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 	client, err := c.Client(append([]kgo.Opt{
-		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeWithin),
+		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeTimeout),
 		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2),
 	}, options...)...)
 	if err != nil {

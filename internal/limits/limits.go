@@ -78,7 +78,7 @@ func (l *Limits) LargestEntry() int64 {
 func (l *Limits) Validate() error {
 	for _, row := range Table() {
 		if v := row.Get(l); v < row.Min || v > row.Max {
-			return refuse(row.Name, "is %s; it must be between %s and %s", row.Text(v), row.Text(row.Min), row.Text(row.Max))
+			return invalidLimit(row.Name, "is %s; it must be between %s and %s", row.Text(v), row.Text(row.Min), row.Text(row.Max))
 		}
 	}
 	return l.validateTogether()
@@ -87,20 +87,20 @@ func (l *Limits) Validate() error {
 func (l *Limits) validateTogether() error {
 	switch {
 	case l.EventBytes > l.CommitBytes:
-		return refuse("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed", l.EventBytes, l.CommitBytes)
+		return invalidLimit("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed", l.EventBytes, l.CommitBytes)
 	case l.StateBytes > l.CommitBytes:
-		return refuse("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed", l.StateBytes, l.CommitBytes)
+		return invalidLimit("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed", l.StateBytes, l.CommitBytes)
 	case l.SegmentBytes < 4*l.LargestEntry():
-		return refuse("segment_bytes", "is %d, less than 4 × the largest entry (%d): raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
+		return invalidLimit("segment_bytes", "is %d, less than 4 × the largest entry (%d): raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
 	case l.UncommittedBytes < l.LargestEntry():
-		return refuse("uncommitted_bytes", "is %d, less than the largest entry (%d): it could never be proposed", l.UncommittedBytes, l.LargestEntry())
+		return invalidLimit("uncommitted_bytes", "is %d, less than the largest entry (%d): it could never be proposed", l.UncommittedBytes, l.LargestEntry())
 	case l.InFlightBytes < int64(l.CommitBytes):
-		return refuse("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent", l.InFlightBytes, l.CommitBytes)
+		return invalidLimit("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent", l.InFlightBytes, l.CommitBytes)
 	}
 	return nil
 }
 
-func refuse(name, format string, args ...any) error {
+func invalidLimit(name, format string, args ...any) error {
 	return errs.New(errs.Invalid, "limit "+name+" "+format, args...).With("field", name)
 }
 

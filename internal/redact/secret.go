@@ -13,7 +13,7 @@ import (
 )
 
 // mask replaces redacted text.
-const hidden = "***"
+const mask = "***"
 
 // Redactor removes a fixed set of secrets from text.
 type Words struct {
@@ -95,11 +95,11 @@ func names(s string) (parts []string) {
 // Redact returns text with all secrets masked.
 func (w Words) Cut(text string) string {
 	for _, word := range w.texts {
-		text = strings.ReplaceAll(text, word, hidden)
+		text = strings.ReplaceAll(text, word, mask)
 	}
 	for _, name := range w.names {
 		for range 2 { // twice, because adjacent matches share a separator
-			text = name.ReplaceAllString(text, "${1}"+hidden+"${2}")
+			text = name.ReplaceAllString(text, "${1}"+mask+"${2}")
 		}
 	}
 	return text

@@ -13,7 +13,7 @@ import (
 
 // maxSecretBytes limits the size of a secret. Keys and URLs have a few hundred bytes, so a larger file was named by
 // mistake.
-const mostBytes = 64 << 10
+const maxSecretBytes = 64 << 10
 
 // Store reads a node's secrets from files in a directory or from environment variables.
 type Store struct {
@@ -50,8 +50,8 @@ func (s Store) Get(name string) (string, error) {
 
 func (s Store) clean(name string, text []byte) (string, error) {
 	text = bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), "\r\n")
-	if len(text) == 0 || len(text) > mostBytes {
-		return "", errs.New(errs.Invalid, "the secret %s has %d bytes; it must have 1 to %d", name, len(text), mostBytes).With("secret", name)
+	if len(text) == 0 || len(text) > maxSecretBytes {
+		return "", errs.New(errs.Invalid, "the secret %s has %d bytes; it must have 1 to %d", name, len(text), maxSecretBytes).With("secret", name)
 	}
 	return string(text), nil
 }

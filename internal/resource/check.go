@@ -54,7 +54,7 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	case empty && n.Value != "" && s.scalar != none:
 		c.refuse(n.Line, path, "is %s, which YAML treats as null; quote it if you mean a string", n.Value)
 		return nil
-	case cutOff(n):
+	case truncatedByComment(n):
 		c.refuse(n.Line, path, "is cut off by a #, which starts a YAML comment; quote the whole value")
 		return nil
 	case empty && s.scalar == none && s.object != nil:
@@ -103,7 +103,7 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 }
 
 // truncatedByComment reports whether a YAML comment starts inside an open quote and has swallowed part of the value.
-func cutOff(n *yaml.Node) bool {
+func truncatedByComment(n *yaml.Node) bool {
 	plain := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0
 	return plain && n.LineComment != "" && strings.Count(n.Value, `"`)%2+strings.Count(n.Value, "'")%2 == 1
 }
@@ -115,7 +115,7 @@ func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 	}
 	var i int
 	if n.Tag != "!!int" || n.Decode(&i) != nil {
-		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, meantNumber(n.Value))
+		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggestNumber(n.Value))
 		return nil
 	}
 	if i < s.min || s.max > 0 && i > s.max {
@@ -180,7 +180,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if before, _, glued := strings.Cut(name, ":"); glued {
 		return "; add a space after the colon of " + before
 	}
-	if above := openAbove(name, fields, empty); above != "" {
+	if above := emptyParent(name, fields, empty); above != "" {
 		return "; indent it under " + above
 	}
 	if near := Nearest(name, names(fields)); near != "" {
@@ -195,7 +195,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 }
 
 // emptyParent returns an empty field that has a subfield with the given name, which suggests missing indentation.
-func openAbove(name string, fields []field, empty []member) string {
+func emptyParent(name string, fields []field, empty []member) string {
 	for _, m := range empty {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
 		if slices.Contains(names(fields[i].shape.object), name) {

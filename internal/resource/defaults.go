@@ -46,7 +46,7 @@ func (s *Subscription) fill() {
 	if s.To == nil {
 		s.To = &To{}
 	}
-	if s.To.receivers() == 0 {
+	if s.To.countSinks() == 0 {
 		s.To.Consumers = &Consumers{}
 	}
 	strict := s.Order == Strict
@@ -57,7 +57,7 @@ func (s *Subscription) fill() {
 		case s.To.Consumers != nil:
 			s.Concurrency = consumersConcurrency
 		default:
-			s.Concurrency = usualConcurrency
+			s.Concurrency = defaultConcurrency
 		}
 	}
 	if s.OnError == "" {
@@ -80,11 +80,11 @@ func (s *Subscription) Begin() string {
 }
 
 // defaultConcurrency is high enough to hide a sink's latency and low enough not to overload it.
-const usualConcurrency = 8
+const defaultConcurrency = 8
 
 // consumersConcurrency is high, because consumers limit their own in-flight events. maxConcurrency is the limit for a
 // single sink.
-const consumersConcurrency, mostConcurrency = 1000, 256
+const consumersConcurrency, maxConcurrency = 1000, 256
 
 // The values of Order, OnError and Writers.
 const (

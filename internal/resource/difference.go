@@ -47,7 +47,7 @@ func differences(a, b map[string]json.RawMessage) []Difference {
 // flatten stores the leaves of nested objects under their paths. An empty object is a leaf.
 func flatten(path string, value json.RawMessage, into map[string]json.RawMessage) {
 	var members map[string]json.RawMessage
-	if first(value) != '{' || json.Unmarshal(value, &members) != nil || len(members) == 0 && path != "" {
+	if firstByte(value) != '{' || json.Unmarshal(value, &members) != nil || len(members) == 0 && path != "" {
 		if len(value) > 0 {
 			into[path] = value
 		}

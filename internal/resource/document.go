@@ -25,7 +25,7 @@ func (d Document) MarshalJSON() ([]byte, error) { return json.RawMessage(d).Mars
 // File returns the file name if the document is a reference such as "@order.json".
 func (d Document) File() (name string, is bool) {
 	var text string
-	if first(d) != '"' || json.Unmarshal(d, &text) != nil {
+	if firstByte(d) != '"' || json.Unmarshal(d, &text) != nil {
 		return "", false
 	}
 	return strings.CutPrefix(text, "@")

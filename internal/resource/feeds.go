@@ -17,8 +17,8 @@ func (s *Subscription) Feeds(in *Source) (table string, itself bool) {
 	if !sameServer(at, from.url) || !slices.ContainsFunc(in.Topics(), s.Reads) {
 		return "", false
 	}
-	filled := from.whole(at, to.Table)
-	captured := func(name string) bool { return name != "" && from.whole(from.url, name) == filled }
+	filled := from.qualifiedName(at, to.Table)
+	captured := func(name string) bool { return name != "" && from.qualifiedName(from.url, name) == filled }
 	return to.Table, captured(from.outbox) || slices.ContainsFunc(from.tables, captured)
 }
 
@@ -34,7 +34,7 @@ func (t *To) address() Text {
 }
 
 // qualifiedName returns a table's fully qualified name, using the database in the URL.
-func (r *rowSource) whole(at Text, name string) string {
+func (r *rowSource) qualifiedName(at Text, name string) string {
 	schema, table := r.split(name)
 	database := ""
 	if u, err := url.Parse(at.Value); err == nil {

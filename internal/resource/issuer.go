@@ -46,22 +46,22 @@ func (i *Issuer) fill() {
 func (i *Issuer) Outside() bool { return true }
 
 // multiTenant matches Microsoft's multi-tenant endpoints, which never appear as the issuer of a token.
-var everybody = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.windows\.net)/(common|organizations|consumers|\{tenantid\})(/|$)`)
+var multiTenant = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.windows\.net)/(common|organizations|consumers|\{tenantid\})(/|$)`)
 
 func (i *Issuer) check(refuse refuseFunc) {
 	switch at, err := url.Parse(i.Issuer); {
 	case strings.TrimSpace(i.Issuer) != i.Issuer || i.Issuer == "":
 		refuse("issuer", "is %.80q; it must equal the iss claim of the provider's tokens, without surrounding whitespace", i.Issuer)
-	case everybody.MatchString(i.Issuer):
+	case multiTenant.MatchString(i.Issuer):
 		refuse("issuer", "is a multi-tenant endpoint, but tokens name a specific tenant; use the tenant ID")
-	case i.Keys.URL == "" && (err != nil || !web(at)):
+	case i.Keys.URL == "" && (err != nil || !isWebURL(at)):
 		refuse("issuer", "is %.80q, which is not a URL; use the exact iss claim of the tokens, and set keys.url if that is not a URL", i.Issuer)
 	}
 	if len(i.Audiences) == 0 || slices.Contains(i.Audiences, "") {
 		refuse("audiences", "must list the accepted aud values, such as this cluster's client ID; otherwise tokens for other applications would be accepted")
 	}
 	if i.Keys.URL != "" {
-		if at, err := url.Parse(i.Keys.URL); err != nil || !web(at) {
+		if at, err := url.Parse(i.Keys.URL); err != nil || !isWebURL(at) {
 			refuse("keys.url", "must be an HTTP or HTTPS URL without credentials: https://HOST/PATH")
 		}
 	}
@@ -74,7 +74,7 @@ func (i *Issuer) check(refuse refuseFunc) {
 
 var windowsPath = regexp.MustCompile(`^[A-Za-z]:[\\/]`)
 
-func web(at *url.URL) bool {
+func isWebURL(at *url.URL) bool {
 	return (at.Scheme == "https" || at.Scheme == "http") && at.Host != "" && at.User == nil && at.Fragment == ""
 }
 

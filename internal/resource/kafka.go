@@ -125,7 +125,7 @@ type KafkaTopic struct {
 }
 
 // kafkaTopicName matches valid Kafka topic names.
-var topicOfKafka = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+var kafkaTopicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 func checkKafkaTopic(refuse refuseFunc, field, name string) {
 	if err := CheckKafkaTopic(name); err != nil {
@@ -135,7 +135,7 @@ func checkKafkaTopic(refuse refuseFunc, field, name string) {
 
 // CheckKafkaTopic returns an error if name is not a valid Kafka topic name.
 func CheckKafkaTopic(name string) error {
-	if topicOfKafka.MatchString(name) && name != "." && name != ".." {
+	if kafkaTopicName.MatchString(name) && name != "." && name != ".." {
 		return nil
 	}
 	return fmt.Errorf("is %.80q, which is not a valid Kafka topic name; use a-z, A-Z, 0-9, dot, dash and underscore", name)

@@ -9,7 +9,7 @@ import (
 )
 
 // maxProblems limits how many problems are listed in one error.
-const mostProblems = 50
+const maxProblems = 50
 
 // Problem describes an invalid field of a resource and how to fix it.
 type Problem struct {
@@ -50,7 +50,7 @@ func (all Problems) Err() error {
 	}
 	var lines []string
 	for i, p := range all {
-		if i == mostProblems {
+		if i == maxProblems {
 			lines = append(lines, fmt.Sprintf("and %d more", len(all)-i))
 			break
 		}

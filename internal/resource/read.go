@@ -81,12 +81,12 @@ func (r *reader) file(f File) {
 		refuse(1+bytes.Count(text[:i], []byte("\n")), "contains a NUL byte; save the file as UTF-8")
 		return
 	}
-	text = marks.ReplaceAll(text, nil)
-	if line := findUnseen(text); line > 0 {
+	text = byteOrderMarks.ReplaceAll(text, nil)
+	if line := findInvisible(text); line > 0 {
 		refuse(line, "a line or value starts with a non-ASCII space or invisible character, often copied from a web page; replace it with a regular space")
 		return
 	}
-	text = plain(text)
+	text = normalize(text)
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	for r.remaining >= 0 {
 		var doc yaml.Node
@@ -95,7 +95,7 @@ func (r *reader) file(f File) {
 			return
 		}
 		if err != nil {
-			line, what := syntax(text, err)
+			line, what := explainSyntaxError(text, err)
 			refuse(line, "%s", what)
 			return
 		}
@@ -106,16 +106,16 @@ func (r *reader) file(f File) {
 }
 
 // byteOrderMarks matches byte order marks at the start of a line, which result from concatenating files.
-var marks = regexp.MustCompile(`(?m)^\x{feff}`)
+var byteOrderMarks = regexp.MustCompile(`(?m)^\x{feff}`)
 
-var pairs = regexp.MustCompile(`(\\+)u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
+var surrogatePairs = regexp.MustCompile(`(\\+)u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
 
 // normalize prepares text for the YAML parser. It replaces JSON surrogate pair escapes with their characters, and tab
 // indentation with spaces.
-func plain(text []byte) []byte {
+func normalize(text []byte) []byte {
 	if json.Valid(text) {
-		return pairs.ReplaceAllFunc(text, func(b []byte) []byte {
-			m := pairs.FindSubmatch(b)
+		return surrogatePairs.ReplaceAllFunc(text, func(b []byte) []byte {
+			m := surrogatePairs.FindSubmatch(b)
 			if len(m[1])%2 == 0 {
 				return b // an escaped backslash, then a u
 			}
@@ -144,7 +144,7 @@ func untab(text []byte) []byte {
 }
 
 // commonFields lists the fields that every resource has in addition to those of its kind.
-var head = []field{
+var commonFields = []field{
 	{name: "kind", shape: &shape{scalar: text}, required: true},
 	{name: "name", shape: &shape{scalar: text}, required: true},
 	{name: "was", shape: &shape{scalar: text}},
@@ -170,7 +170,7 @@ func (r *reader) document(file string, n *yaml.Node) {
 		return
 	}
 	before := len(r.problems)
-	spec, _ := c.object("", n, append(head[:len(head):len(head)], k.shape().object...)).(map[string]any)
+	spec, _ := c.object("", n, append(commonFields[:len(commonFields):len(commonFields)], k.shape().object...)).(map[string]any)
 	if len(r.problems) > before {
 		return
 	}
@@ -301,7 +301,7 @@ func (k *kind) declare(members map[string]any) (*Declaration, error) {
 	d := &Declaration{Kind: k.name}
 	d.Name, _ = members["name"].(string)
 	d.Was, _ = members["was"].(string)
-	for _, f := range head {
+	for _, f := range commonFields {
 		delete(members, f.name)
 	}
 	b, err := json.Marshal(members)

@@ -54,7 +54,7 @@ func TestRead(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	s := found[0].Body.(*Subscription)
-	if s.Order != "stream" || s.Concurrency != usualConcurrency || s.Retry.Attempts != 5 || s.Retry.AtLeast != Duration(time.Minute) || s.OnError != Park ||
+	if s.Order != "stream" || s.Concurrency != defaultConcurrency || s.Retry.Attempts != 5 || s.Retry.AtLeast != Duration(time.Minute) || s.OnError != Park ||
 		s.To.Postgres.OnLoss != "stop" || s.Hold != Duration(7*24*time.Hour) {
 		t.Errorf("defaults: %+v", s)
 	}

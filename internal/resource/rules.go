@@ -35,10 +35,10 @@ func (t *Topic) check(refuse refuseFunc) {
 func (s *Subscription) check(refuse refuseFunc) {
 	s.checkScope(refuse)
 	s.checkOrder(refuse)
-	if s.To.receivers() > 1 {
+	if s.To.countSinks() > 1 {
 		refuse("to", "has more than one sink; create a subscription for each")
 	}
-	for _, one := range []checked{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
+	for _, one := range []sinkConfig{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
 		one.check(s, refuse)
 	}
 	checkTexts(s, refuse)
@@ -61,7 +61,7 @@ func checkTexts(body any, refuse refuseFunc) {
 }
 
 // sinkConfig is the configuration of one sink type. check must accept a nil receiver.
-type checked interface {
+type sinkConfig interface {
 	check(s *Subscription, refuse refuseFunc)
 }
 
@@ -118,8 +118,8 @@ func (s *Subscription) checkOrder(refuse refuseFunc) {
 	if strict && s.Concurrency > 1 {
 		refuse("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
 	}
-	if s.Concurrency > mostConcurrency && s.To.Consumers == nil {
-		refuse("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, mostConcurrency)
+	if s.Concurrency > maxConcurrency && s.To.Consumers == nil {
+		refuse("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, maxConcurrency)
 	}
 	if strict && s.OnError == Park {
 		refuse("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
@@ -138,7 +138,7 @@ func (t *To) Outside() bool {
 }
 
 // countSinks returns the number of destinations that are set.
-func (t *To) receivers() (n int) {
+func (t *To) countSinks() (n int) {
 	for _, is := range []bool{t.Postgres != nil, t.MySQL != nil, t.SQLite != nil, t.Kafka != nil, t.HTTP != nil, t.Entity != nil, t.Consumers != nil, t.ChiefOfState != nil} {
 		if is {
 			n++

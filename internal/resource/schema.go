@@ -14,7 +14,7 @@ import (
 // source holds the files whose comments become the descriptions in the JSON Schema and in
 // docs/reference/resources.md. A field comment can end with "Default: ..." if no struct tag gives the default.
 //
-//go:embed topic.go keep.go subscription.go source.go kafka.go mysql.go access.go issuer.go values.go eventschema.go
+//go:embed topic.go retention.go subscription.go source.go kafka.go mysql.go access.go issuer.go values.go eventschema.go
 var source embed.FS
 
 // Descriptions of the fields that every kind has.
@@ -143,14 +143,14 @@ var comments = sync.OnceValue(func() map[string]string {
 		}
 		for _, d := range parsed.Decls {
 			if types, is := d.(*ast.GenDecl); is && types.Tok == token.TYPE {
-				gather(types, about)
+				collectDescriptions(types, about)
 			}
 		}
 	}
 	return about
 })
 
-func gather(types *ast.GenDecl, about map[string]string) {
+func collectDescriptions(types *ast.GenDecl, about map[string]string) {
 	for _, spec := range types.Specs {
 		t := spec.(*ast.TypeSpec)
 		about[t.Name.Name] = description(t.Name.Name, types.Doc)

@@ -23,8 +23,8 @@ func (s *EventSchema) check(refuse refuseFunc) {
 	switch {
 	case s.Type == "":
 		refuse("type", "is empty; specify the event type")
-	case strings.HasPrefix(s.Type, ownTypes):
-		refuse("type", "starts with %s, which is reserved for system events", ownTypes)
+	case strings.HasPrefix(s.Type, systemTypePrefix):
+		refuse("type", "starts with %s, which is reserved for system events", systemTypePrefix)
 	}
 	if len(s.Versions) == 0 {
 		refuse("versions", "is empty; define at least one version, for example 0: {json: {type: object}}")
@@ -51,8 +51,8 @@ func (s *EventSchema) checkAliases(refuse refuseFunc) {
 		switch {
 		case name == "":
 			refuse(field, "is empty; specify a former name of the event type")
-		case strings.HasPrefix(name, ownTypes):
-			refuse(field, "starts with %s, which is reserved for system events", ownTypes)
+		case strings.HasPrefix(name, systemTypePrefix):
+			refuse(field, "starts with %s, which is reserved for system events", systemTypePrefix)
 		case name == s.Type, slices.Contains(s.Aliases[:i], name):
 			refuse(field, "is a duplicate of %.80q", name)
 		}
@@ -60,7 +60,7 @@ func (s *EventSchema) checkAliases(refuse refuseFunc) {
 }
 
 // systemTypePrefix is the prefix of the event types that the server reserves.
-const ownTypes = "gesta."
+const systemTypePrefix = "gesta."
 
 func (v *SchemaVersion) check(field string, refuse refuseFunc) {
 	given := 0

@@ -30,7 +30,7 @@ func Rescope(was []Scope, now []string) (kept []Scope, added []string) {
 	added = slices.Clone(now)
 	for _, s := range was {
 		added = slices.DeleteFunc(added, func(p string) bool { return coveredBy(s.Topics, p) })
-		s.Topics = common(s.Topics, now)
+		s.Topics = intersect(s.Topics, now)
 		kept = append(kept, s)
 	}
 	return kept, added
@@ -38,7 +38,7 @@ func Rescope(was []Scope, now []string) (kept []Scope, added []string) {
 
 // intersect returns patterns for the topics that both lists match. If two patterns overlap partially, the one from a is
 // kept whole.
-func common(a, b []string) (both []string) {
+func intersect(a, b []string) (both []string) {
 	for _, p := range a {
 		if coveredBy(b, p) {
 			both = append(both, p)
@@ -48,7 +48,7 @@ func common(a, b []string) (both []string) {
 			switch {
 			case covers(p, q):
 				both = append(both, q)
-			case !apart(p, q):
+			case !disjoint(p, q):
 				both = append(both, p)
 			}
 		}
@@ -66,7 +66,7 @@ func coveredBy(all []string, pattern string) bool {
 func covers(pattern, other string) bool { return authz.Matches(pattern, other) }
 
 // disjoint reports whether the prefixes or suffixes of two patterns prove that no name matches both.
-func apart(a, b string) bool {
+func disjoint(a, b string) bool {
 	beginA, _, anyA := strings.Cut(a, "*")
 	beginB, _, anyB := strings.Cut(b, "*")
 	if !anyA || !anyB {

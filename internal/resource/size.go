@@ -8,7 +8,7 @@ const (
 	MostAtOnceBytes = 1 << 20
 	MostAtOnce      = 1000
 	// maxTextBytes limits the total size of the files in one apply, including comments.
-	mostText = 4 << 20
+	maxTextBytes = 4 << 20
 )
 
 // CheckSize returns an error if the application exceeds a limit.
@@ -44,8 +44,8 @@ func checkText(files []File) error {
 		total += len(f.Text)
 		indicators += countIndicators(f.Text)
 	}
-	if total > mostText {
-		return errs.New(errs.TooLarge, "the files have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", total, mostText).
+	if total > maxTextBytes {
+		return errs.New(errs.TooLarge, "the files have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", total, maxTextBytes).
 			With("limit", "apply_text_bytes")
 	}
 	if indicators > maxIndicators {

@@ -88,13 +88,13 @@ type Application struct {
 }
 
 // HasKafkaBacked reports whether the application contains a Kafka-backed topic.
-func (a *Application) Truths() bool { return a.topic(func(t *Topic) bool { return t.Kafka != nil }) }
+func (a *Application) Truths() bool { return a.anyTopic(func(t *Topic) bool { return t.Kafka != nil }) }
 
 // Removes reports whether the application contains a topic with a retention policy.
-func (a *Application) Removes() bool { return a.topic(func(t *Topic) bool { return t.Keep != nil }) }
+func (a *Application) Removes() bool { return a.anyTopic(func(t *Topic) bool { return t.Keep != nil }) }
 
 // anyTopic reports whether the application contains a topic that satisfies the predicate.
-func (a *Application) topic(holds func(*Topic) bool) bool {
+func (a *Application) anyTopic(holds func(*Topic) bool) bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindTopic {
 			return false

@@ -28,7 +28,7 @@ func (t Template) Parts() (parts []Part, err error) {
 			plain, rest = plain+rest[i:i+1], rest[i+2:]
 			continue
 		}
-		end := closing(rest[i:])
+		end := closingBrace(rest[i:])
 		if rest[i] == '}' || end < 0 {
 			return nil, errors.New("has an unmatched brace; enclose expressions in { and }, and double a literal brace")
 		}
@@ -57,7 +57,7 @@ func (t Template) All() iter.Seq2[string, string] {
 }
 
 // closingBrace returns the index of the brace that matches the first one, ignoring string literals, or -1.
-func closing(s string) int {
+func closingBrace(s string) int {
 	depth, quote := 0, byte(0)
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {

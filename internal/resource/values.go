@@ -60,7 +60,7 @@ func ParseDuration(text string) (Duration, error) {
 }
 
 func errDuration(text string) error {
-	return fmt.Errorf("is %.40q, which is not a valid duration; use %s", text, meantDuration(text))
+	return fmt.Errorf("is %.40q, which is not a valid duration; use %s", text, suggestDuration(text))
 }
 
 // String returns the shortest form that ParseDuration accepts.
@@ -104,7 +104,7 @@ func ParseSize(text string) (Size, error) {
 			return Size(n << (10 * (len(sizeUnits) - i))), nil
 		}
 	}
-	return 0, fmt.Errorf("is %.40q, which is not a valid size; use %s", text, meantSize(text))
+	return 0, fmt.Errorf("is %.40q, which is not a valid size; use %s", text, suggestSize(text))
 }
 
 var sizeUnits = []string{"TiB", "GiB", "MiB", "KiB"}
@@ -135,7 +135,7 @@ func (s Size) MarshalJSON() ([]byte, error) { return json.Marshal(s.String()) }
 // UnmarshalJSON accepts a string or {"secret": NAME}.
 func (t *Text) UnmarshalJSON(b []byte) error {
 	*t = Text{}
-	if first(b) == '"' {
+	if firstByte(b) == '"' {
 		return json.Unmarshal(b, &t.Value)
 	}
 	var s secret
@@ -156,17 +156,17 @@ func (t Text) MarshalJSON() ([]byte, error) {
 func (t *Texts) UnmarshalJSON(b []byte) error { return oneOrMany(b, (*[]Text)(t)) }
 
 // MarshalJSON writes a single value without a list.
-func (t Texts) MarshalJSON() ([]byte, error) { return alone([]Text(t)) }
+func (t Texts) MarshalJSON() ([]byte, error) { return marshalOneOrMany([]Text(t)) }
 
 // UnmarshalJSON accepts a single value or a list.
 func (s *Statements) UnmarshalJSON(b []byte) error { return oneOrMany(b, (*[]Statement)(s)) }
 
 // MarshalJSON writes a single value without a list.
-func (s Statements) MarshalJSON() ([]byte, error) { return alone([]Statement(s)) }
+func (s Statements) MarshalJSON() ([]byte, error) { return marshalOneOrMany([]Statement(s)) }
 
 // UnmarshalJSON accepts an expression, or an object with value and type.
 func (c *Column) UnmarshalJSON(b []byte) error {
-	if *c = (Column{}); first(b) == '"' {
+	if *c = (Column{}); firstByte(b) == '"' {
 		return json.Unmarshal(b, &c.Value)
 	}
 	type plain Column
@@ -184,7 +184,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON accepts a map of columns or a single expression.
 func (c *Columns) UnmarshalJSON(b []byte) error {
-	if *c = (Columns{}); first(b) == '"' {
+	if *c = (Columns{}); firstByte(b) == '"' {
 		return json.Unmarshal(b, &c.Members)
 	}
 	return json.Unmarshal(b, &c.Each)
@@ -199,7 +199,7 @@ func (c Columns) MarshalJSON() ([]byte, error) {
 }
 
 func oneOrMany[T any](b []byte, to *[]T) error {
-	if first(b) == '[' {
+	if firstByte(b) == '[' {
 		return json.Unmarshal(b, to)
 	}
 	var one T
@@ -208,14 +208,14 @@ func oneOrMany[T any](b []byte, to *[]T) error {
 	return err
 }
 
-func alone[T any](all []T) ([]byte, error) {
+func marshalOneOrMany[T any](all []T) ([]byte, error) {
 	if len(all) == 1 {
 		return json.Marshal(all[0])
 	}
 	return json.Marshal(all)
 }
 
-func first(b []byte) byte {
+func firstByte(b []byte) byte {
 	if b = bytes.TrimSpace(b); len(b) > 0 {
 		return b[0]
 	}

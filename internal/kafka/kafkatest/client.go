@@ -24,18 +24,18 @@ type client struct {
 	closed context.Context
 	close  context.CancelFunc
 
-	holder Holder
-	taken  bool
-	broken error // if not nil, no further transaction can begin
-	inside bool  // a transaction is open
-	tried  bool  // a write was attempted in the open transaction
-	mu     sync.Mutex
-	added  map[kafka.Partition]bool
-	next   map[kafka.Partition]int32
+	holder        Holder
+	taken         bool
+	broken        error // if not nil, no further transaction can begin
+	inTransaction bool  // a transaction is open
+	tried         bool  // a write was attempted in the open transaction
+	mu            sync.Mutex
+	added         map[kafka.Partition]bool
+	next          map[kafka.Partition]int32
 
-	at    map[int32]int64
-	stale bool // the client is reading from a deposed broker
-	cut   bool // the connections are closed, which the client notices on their next use
+	at           map[int32]int64
+	stale        bool // the client is reading from a deposed broker
+	disconnected bool // the connections are closed, which the client notices on their next use
 }
 
 // A request without a response is attempted up to tries times, with a delay of backoff. The odd value ensures that no
@@ -92,7 +92,7 @@ func (r result) String() string {
 
 // sendWithRetry retries a request that gets no response, as the library does. It calls Role.Lost for each such request,
 // unless the request acquires an ID.
-func (c *client) persist(ctx context.Context, kind request, what string, do func() result) (result, error) {
+func (c *client) sendWithRetry(ctx context.Context, kind request, what string, do func() result) (result, error) {
 	for try := 0; ; {
 		got, err := c.send(ctx, what, do)
 		switch {
@@ -122,19 +122,19 @@ func (c *client) persist(ctx context.Context, kind request, what string, do func
 // reconnects.
 func (c *client) send(ctx context.Context, what string, do func() result) (got result, err error) {
 	c.w.mu.Lock()
-	cut := c.cut
-	c.cut = cut && c.taken
+	cut := c.disconnected
+	c.disconnected = cut && c.taken
 	c.w.mu.Unlock()
 	if cut {
 		return got, errNoAnswer
 	}
-	return ask(ctx, c, what, nil, do)
+	return submit(ctx, c, what, nil, do)
 }
 
 // ProducerID acquires the transactional ID on the first call, and returns the producer ID and epoch.
 func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 	if !c.taken {
-		got, err := c.persist(ctx, taking, "takes the id", func() (r result) {
+		got, err := c.sendWithRetry(ctx, taking, "takes the id", func() (r result) {
 			r.holder, r.err = c.w.Take(c.role.ID)
 			return r
 		})
@@ -153,7 +153,7 @@ func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, er
 	switch r := r.(type) {
 	case *kmsg.AddPartitionsToTxnRequest:
 		h := Holder{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, Old: true}
-		said := kmsg.NewPtrAddPartitionsToTxnResponse()
+		resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 		var all []kafka.Partition
 		for _, t := range r.Topics {
 			topic := kmsg.NewAddPartitionsToTxnResponseTopic()
@@ -164,41 +164,41 @@ func (c *client) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, er
 				part.Partition = number
 				topic.Partitions = append(topic.Partitions, part)
 			}
-			said.Topics = append(said.Topics, topic)
+			resp.Topics = append(resp.Topics, topic)
 		}
-		got, err := c.persist(ctx, plain, fmt.Sprint("adds ", all), func() result { return result{err: c.w.Add(h, all...)} })
-		for i := range said.Topics {
-			for j := range said.Topics[i].Partitions {
-				said.Topics[i].Partitions[j].ErrorCode = code(got.err)
+		got, err := c.sendWithRetry(ctx, plain, fmt.Sprint("adds ", all), func() result { return result{err: c.w.Add(h, all...)} })
+		for i := range resp.Topics {
+			for j := range resp.Topics[i].Partitions {
+				resp.Topics[i].Partitions[j].ErrorCode = code(got.err)
 			}
 		}
-		return said, unlessSaid(got, err)
+		return resp, transportError(got, err)
 	case *kmsg.EndTxnRequest:
 		h := Holder{ID: r.TransactionalID, Producer: r.ProducerID, Epoch: r.ProducerEpoch, Old: true}
-		said := kmsg.NewPtrEndTxnResponse()
+		resp := kmsg.NewPtrEndTxnResponse()
 		got, err := c.end(ctx, plain, h, r.Commit)
-		said.ErrorCode = code(got.err)
-		return said, unlessSaid(got, err)
+		resp.ErrorCode = code(got.err)
+		return resp, transportError(got, err)
 	case *kmsg.ApiVersionsRequest:
-		said := kmsg.NewPtrApiVersionsResponse()
+		resp := kmsg.NewPtrApiVersionsResponse()
 		if !c.w.Old {
-			said.ApiKeys = append(said.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(kmsg.DescribeTransactions)})
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(kmsg.DescribeTransactions)})
 		}
-		return said, nil
+		return resp, nil
 	case *kmsg.DescribeTransactionsRequest:
-		said := kmsg.NewPtrDescribeTransactionsResponse()
-		_, err := c.persist(ctx, taking, "asks how the last transaction has ended", func() result {
+		resp := kmsg.NewPtrDescribeTransactionsResponse()
+		_, err := c.sendWithRetry(ctx, taking, "asks how the last transaction has ended", func() result {
 			one := kmsg.NewDescribeTransactionsResponseTransactionState()
 			one.State = c.w.State(r.TransactionalIDs[0])
-			said.TransactionStates = []kmsg.DescribeTransactionsResponseTransactionState{one}
+			resp.TransactionStates = []kmsg.DescribeTransactionsResponseTransactionState{one}
 			return result{}
 		})
-		return said, err
+		return resp, err
 	}
 	return nil, fmt.Errorf("this cluster does not know %T", r)
 }
 
-func unlessSaid(got result, err error) error {
+func transportError(got result, err error) error {
 	if got.err != nil {
 		return nil
 	}
@@ -206,15 +206,15 @@ func unlessSaid(got result, err error) error {
 }
 
 func code(err error) int16 {
-	var said *kerr.Error
-	if errors.As(err, &said) {
-		return said.Code
+	var resp *kerr.Error
+	if errors.As(err, &resp) {
+		return resp.Code
 	}
 	return 0
 }
 
 func (c *client) end(ctx context.Context, kind request, h Holder, commit bool) (result, error) {
-	return c.persist(ctx, kind, fmt.Sprintf("ends the transaction of epoch %d, commit %t", h.Epoch, commit), func() (r result) {
+	return c.sendWithRetry(ctx, kind, fmt.Sprintf("ends the transaction of epoch %d, commit %t", h.Epoch, commit), func() (r result) {
 		r.holder, r.err = c.w.end(h, commit)
 		return r
 	})
@@ -222,19 +222,19 @@ func (c *client) end(ctx context.Context, kind request, h Holder, commit bool) (
 
 // BeginTransaction starts a transaction locally, without sending a request.
 func (c *client) BeginTransaction() error {
-	if c.broken != nil || c.inside {
+	if c.broken != nil || c.inTransaction {
 		return fmt.Errorf("no transaction can begin: %w", c.broken)
 	}
-	c.inside, c.tried = true, false
+	c.inTransaction, c.tried = true, false
 	return nil
 }
 
 // EndTransaction commits or aborts the transaction, if it has started on the brokers.
 func (c *client) EndTransaction(ctx context.Context, how kgo.TransactionEndTry) error {
-	if !c.inside {
+	if !c.inTransaction {
 		return nil
 	}
-	c.inside = false
+	c.inTransaction = false
 	if len(c.added) == 0 {
 		if c.holder.Old || !c.tried {
 			return nil
@@ -244,7 +244,7 @@ func (c *client) EndTransaction(ctx context.Context, how kgo.TransactionEndTry) 
 	clear(c.added)
 	got, err := c.end(ctx, writing, c.holder, bool(how))
 	if err != nil {
-		c.broken, c.inside = err, true
+		c.broken, c.inTransaction = err, true
 		return err
 	}
 	if !c.holder.Old {
@@ -304,7 +304,7 @@ func (c *client) add(ctx context.Context, parts []kafka.Partition) error {
 		return nil
 	}
 	h := c.holder
-	_, err := c.persist(ctx, writing, fmt.Sprint("adds ", parts), func() result { return result{err: c.w.Add(h, parts...)} })
+	_, err := c.sendWithRetry(ctx, writing, fmt.Sprint("adds ", parts), func() result { return result{err: c.w.Add(h, parts...)} })
 	if err == nil {
 		for _, p := range parts {
 			c.added[p] = true
@@ -321,7 +321,7 @@ func (c *client) produce(ctx context.Context, p kafka.Partition, records []*kgo.
 	c.mu.Lock()
 	h, first := c.holder, c.next[p]
 	c.mu.Unlock()
-	got, err := c.persist(ctx, writing, fmt.Sprintf("writes %d to %v", len(batch), p), func() (r result) {
+	got, err := c.sendWithRetry(ctx, writing, fmt.Sprintf("writes %d to %v", len(batch), p), func() (r result) {
 		r.offset, r.err = c.w.Produce(h, p, first, batch)
 		return r
 	})
@@ -351,7 +351,7 @@ func (c *client) PollFetches(ctx context.Context) kgo.Fetches {
 		return false
 	}
 	for {
-		got, err := ask(ctx, c, "reads", ready, c.fetch)
+		got, err := submit(ctx, c, "reads", ready, c.fetch)
 		if err == nil {
 			return kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: c.role.Topic, Partitions: got}}}}
 		} else if !errors.Is(err, errNoAnswer) {

@@ -50,7 +50,7 @@ type batch struct {
 }
 
 // dedupBatches is how many batches per producer a partition remembers.
-const repeats = 5
+const dedupBatches = 5
 
 func (p *partition) producer(id int64) *producer {
 	one := p.producers[id]
@@ -83,7 +83,7 @@ func (p *partition) append(id int64, epoch int16, first int32, records []Record)
 	if one.open < 0 {
 		one.open = offset
 	}
-	one.next, one.last = after, append(one.last[max(0, len(one.last)-repeats+1):], batch{first, after, offset})
+	one.next, one.last = after, append(one.last[max(0, len(one.last)-dedupBatches+1):], batch{first, after, offset})
 	for _, r := range records {
 		r.Producer, r.Epoch, r.state = id, epoch, open
 		p.log = append(p.log, r)

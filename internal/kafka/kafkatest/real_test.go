@@ -95,12 +95,12 @@ func (r *real) take(id string, within time.Duration) (h Holder, err error) {
 	ask := kmsg.NewPtrInitProducerIDRequest()
 	ask.TransactionalID, ask.TransactionTimeoutMillis = &id, int32(within.Milliseconds())
 	err = r.settled(func() (int16, error) {
-		said, err := ask.RequestWith(r.ctx, r.old)
+		resp, err := ask.RequestWith(r.ctx, r.old)
 		if err != nil {
 			return 0, err
 		}
-		h = Holder{ID: id, Producer: said.ProducerID, Epoch: said.ProducerEpoch}
-		return said.ErrorCode, nil
+		h = Holder{ID: id, Producer: resp.ProducerID, Epoch: resp.ProducerEpoch}
+		return resp.ErrorCode, nil
 	})
 	return h, err
 }
@@ -112,11 +112,11 @@ func (r *real) add(h Holder, p kafka.Partition) error {
 	topic.Topic, topic.Partitions = p.Topic, []int32{p.Number}
 	ask.Topics = append(ask.Topics, topic)
 	return r.settled(func() (int16, error) {
-		said, err := ask.RequestWith(r.ctx, r.old)
+		resp, err := ask.RequestWith(r.ctx, r.old)
 		if err != nil {
 			return 0, err
 		}
-		return said.Topics[0].Partitions[0].ErrorCode, nil
+		return resp.Topics[0].Partitions[0].ErrorCode, nil
 	})
 }
 
@@ -128,11 +128,11 @@ func (r *real) produce(h Holder, p kafka.Partition, first int32, value string) (
 	topic.Topic, topic.TopicID, topic.Partitions = p.Topic, r.topic, append(topic.Partitions, part)
 	ask.Topics = append(ask.Topics, topic)
 	err = r.settled(func() (int16, error) {
-		said, err := r.speaks(h).Broker(1).RetriableRequest(r.ctx, ask)
+		resp, err := r.speaks(h).Broker(1).RetriableRequest(r.ctx, ask)
 		if err != nil {
 			return 0, err
 		}
-		got := said.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		got := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		offset = got.BaseOffset
 		return got.ErrorCode, nil
 	})
@@ -159,14 +159,14 @@ func (r *real) end(h Holder, commit bool) (Holder, error) {
 	ask := kmsg.NewPtrEndTxnRequest()
 	ask.TransactionalID, ask.ProducerID, ask.ProducerEpoch, ask.Commit = h.ID, h.Producer, h.Epoch, commit
 	err := r.settled(func() (int16, error) {
-		said, err := ask.RequestWith(r.ctx, r.speaks(h))
+		resp, err := ask.RequestWith(r.ctx, r.speaks(h))
 		if err != nil {
 			return 0, err
 		}
-		if !h.Old && said.ErrorCode == 0 {
-			h.Producer, h.Epoch = said.ProducerID, said.ProducerEpoch
+		if !h.Old && resp.ErrorCode == 0 {
+			h.Producer, h.Epoch = resp.ProducerID, resp.ProducerEpoch
 		}
-		return said.ErrorCode, nil
+		return resp.ErrorCode, nil
 	})
 	return h, err
 }

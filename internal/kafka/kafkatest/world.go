@@ -46,7 +46,7 @@ func NewWorld(seed uint64, topics map[string]int32) *World {
 	return &World{Brokers: NewBrokers(topics), Random: rand.New(rand.NewPCG(seed, 1))}
 }
 
-func (w *World) say(format string, args ...any) {
+func (w *World) logf(format string, args ...any) {
 	if w.Say != nil {
 		w.Say(format, args...)
 	}
@@ -101,7 +101,7 @@ type call struct {
 }
 
 // submit queues a request and waits until the World serves it.
-func ask[T any](ctx context.Context, c *client, what string, ready func() bool, do func() T) (answer T, err error) {
+func submit[T any](ctx context.Context, c *client, what string, ready func() bool, do func() T) (answer T, err error) {
 	gone, leave := context.WithCancel(ctx)
 	defer leave()
 	one := &call{who: c.name, what: what, ready: ready, do: func() any { return do() }, answer: make(chan any, 1), gone: gone}
@@ -142,30 +142,30 @@ func (w *World) Step() {
 		i := w.Random.IntN(len(w.late))
 		one := w.late[i]
 		if w.late = slices.Delete(w.late, i, i+1); w.Random.IntN(3) > 0 {
-			w.say("%s %s takes effect, which was given up", one.who, one.what)
+			w.logf("%s %s takes effect, which was given up", one.who, one.what)
 			one.do()
 		}
-	case chance < 24 && w.others():
+	case chance < 24 && w.foreignStep():
 	case chance < 25 && !w.Calm && w.expire(0):
 	case chance < 27 && w.depose():
 	case chance < 28 && !w.Calm:
 		if w.Random.IntN(8) == 0 {
 			w.restart()
 		}
-		w.pass(20 * time.Second)
+		w.advanceTime(20 * time.Second)
 	case len(ready) > 0:
 		w.serve(ready[w.Random.IntN(len(ready))])
 	case w.mark(), w.expire(transactionTimeout):
 	default:
-		w.pass(time.Second)
+		w.advanceTime(time.Second)
 	}
 }
 
 // transactionTimeout matches the timeout that Producers request.
 const transactionTimeout = 40 * time.Second
 
-func (w *World) pass(most time.Duration) {
-	time.Sleep(time.Duration(1 + w.Random.Int64N(int64(most))))
+func (w *World) advanceTime(limit time.Duration) {
+	time.Sleep(time.Duration(1 + w.Random.Int64N(int64(limit))))
 }
 
 // ready returns the requests that can be served, in an order that is independent of goroutine scheduling.
@@ -196,7 +196,7 @@ func (w *World) serve(one *call) {
 	w.waiting = slices.DeleteFunc(w.waiting, func(other *call) bool { return other == one })
 	w.mu.Unlock()
 	if one.answer == nil {
-		w.say("%s %s", one.who, one.what)
+		w.logf("%s %s", one.who, one.what)
 		one.do()
 		return
 	}
@@ -204,17 +204,17 @@ func (w *World) serve(one *call) {
 	switch {
 	case w.Calm || w.Forgot() || chance > 2 || one.ready != nil:
 		got := one.do()
-		w.say("%s %s: %v", one.who, one.what, got)
+		w.logf("%s %s: %v", one.who, one.what, got)
 		one.answer <- got
 		return
 	case chance == 0:
-		w.say("%s %s gets no answer", one.who, one.what)
+		w.logf("%s %s gets no answer", one.who, one.what)
 		w.late = append(w.late, one)
 	case chance == 1:
-		w.say("%s %s takes effect and gets no answer", one.who, one.what)
+		w.logf("%s %s takes effect and gets no answer", one.who, one.what)
 		one.do()
 	default:
-		w.say("%s %s is lost", one.who, one.what)
+		w.logf("%s %s is lost", one.who, one.what)
 	}
 	one.answer <- nil
 }
@@ -223,7 +223,7 @@ func (w *World) serve(one *call) {
 // partition, unless a process has a transaction open.
 func (w *World) Finish() {
 	for w.foreign != nil {
-		w.others()
+		w.foreignStep()
 	}
 	w.Settle()
 }
@@ -235,14 +235,14 @@ func (w *World) mark() bool {
 		return false
 	}
 	m := missing[w.Random.IntN(len(missing))]
-	w.say("the transaction of %s is marked in %v", m.ID, m.In)
+	w.logf("the transaction of %s is marked in %v", m.ID, m.In)
 	w.Mark(m)
 	return true
 }
 
 // restart restarts all brokers. Pending requests get no response, and Kafka 4.4 may lose unwritten markers.
 func (w *World) restart() {
-	w.say("the brokers end, and begin again")
+	w.logf("the brokers end, and begin again")
 	alive := 0
 	for _, p := range w.processes {
 		if p.dead.Err() == nil {
@@ -251,7 +251,7 @@ func (w *World) restart() {
 	}
 	for _, m := range w.Marks() {
 		if !w.Old && alive == 1 && m.ID != foreignID && w.Random.IntN(2) == 0 {
-			w.say("no marker of %s will be in %v", m.ID, m.In)
+			w.logf("no marker of %s will be in %v", m.ID, m.In)
 			w.Forget(m)
 		}
 	}
@@ -267,7 +267,7 @@ func (w *World) restart() {
 		return true
 	})
 	for _, c := range w.clients {
-		c.cut = true
+		c.disconnected = true
 	}
 }
 
@@ -283,7 +283,7 @@ func (w *World) expire(after time.Duration) bool {
 		return false
 	}
 	id := open[w.Random.IntN(len(open))]
-	w.say("the transaction of %s has taken too long", id)
+	w.logf("the transaction of %s has taken too long", id)
 	w.Expire(id)
 	return true
 }
@@ -292,28 +292,28 @@ func (w *World) expire(after time.Duration) bool {
 const foreignID = "foreign"
 
 // foreignStep lets another producer write a record, with or without a transaction, or end its transaction.
-func (w *World) others() bool {
+func (w *World) foreignStep() bool {
 	switch {
 	case w.foreign != nil:
 		h := *w.foreign
 		w.foreign = nil
 		how := w.Random.IntN(2) == 0
 		_, err := w.end(h, how)
-		w.say("another producer ends its transaction, commit %t: %v", how, err)
+		w.logf("another producer ends its transaction, commit %t: %v", how, err)
 	case w.Calm || w.Foreign == nil:
 		return false
 	default:
 		p, r := w.Foreign()
 		h, err := w.Take(foreignID)
 		if w.Random.IntN(2) == 0 || err != nil {
-			w.say("another producer writes to %v", p)
+			w.logf("another producer writes to %v", p)
 			w.Write(p, r)
 			return true
 		}
 		if _, err := w.Produce(h, p, 0, []Record{r}); err != nil {
 			panic(fmt.Sprint("another producer cannot write: ", err))
 		}
-		w.say("another producer writes to %v in a transaction", p)
+		w.logf("another producer writes to %v in a transaction", p)
 		w.foreign = &h
 	}
 	return true
@@ -329,7 +329,7 @@ func (w *World) depose() bool {
 	}
 	c := w.readers[w.Random.IntN(len(w.readers))]
 	if c.stale = !c.stale && !w.Calm; c.stale {
-		w.say("%s reads from a broker that was deposed", c.name)
+		w.logf("%s reads from a broker that was deposed", c.name)
 	}
 	return true
 }

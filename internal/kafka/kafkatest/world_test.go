@@ -24,7 +24,7 @@ type copier struct {
 	done bool
 }
 
-const most = 12
+const limit = 12
 
 var cursors = kafka.Partition{Topic: "cursors"}
 
@@ -41,7 +41,7 @@ func (c *copier) work(ctx context.Context) {
 	}
 	defer p.Close()
 	at, err := c.cursor(ctx, mark)
-	for err == nil && at < most && !p.Over() {
+	for err == nil && at < limit && !p.Over() {
 		var batch []*kgo.Record
 		for range 1 + at%3 {
 			at++
@@ -49,7 +49,7 @@ func (c *copier) work(ctx context.Context) {
 		}
 		err = p.Commit(append(batch, &kgo.Record{Topic: cursors.Topic, Value: fmt.Append(nil, at)}))
 	}
-	c.done = err == nil && at >= most
+	c.done = err == nil && at >= limit
 }
 
 func (c *copier) cursor(ctx context.Context, mark kafka.Mark) (at int, err error) {
@@ -152,7 +152,7 @@ func once(seen string) bool {
 			return false
 		}
 	}
-	return len(all) >= most
+	return len(all) >= limit
 }
 
 // TestSameSeedSameRun: a seed that has failed fails again.

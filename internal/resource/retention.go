@@ -34,17 +34,17 @@ const (
 	// KeepNewest is the short form of a Keep that sets only Newest.
 	KeepNewest = "newest"
 	// defaultKeepAfter is the default of Keep.After.
-	keepAfter = 7 * 24 * time.Hour
+	defaultKeepAfter = 7 * 24 * time.Hour
 	// minAge and minBytes are the lowest limits. Below them, events could be deleted before they can be read.
-	leastAge   = Duration(time.Minute)
-	leastBytes = Size(1 << 20)
+	minAge   = Duration(time.Minute)
+	minBytes = Size(1 << 20)
 	// KeepGrace is the delay before a new or stricter policy takes effect, which leaves time to notice a mistake.
 	KeepGrace = time.Hour
 )
 
 // UnmarshalJSON accepts an object or the string "newest".
 func (k *Keep) UnmarshalJSON(b []byte) error {
-	if *k = (Keep{}); first(b) == '"' {
+	if *k = (Keep{}); firstByte(b) == '"' {
 		k.Newest = true
 		return nil
 	}
@@ -67,7 +67,7 @@ func (k *Keep) Limited() bool { return k.Age > 0 || k.Bytes > 0 || k.Events > 0 
 // Behind returns After, or its default.
 func (k *Keep) Behind() time.Duration {
 	if k.After == nil {
-		return keepAfter
+		return defaultKeepAfter
 	}
 	return time.Duration(*k.After)
 }
@@ -94,10 +94,10 @@ func (k *Keep) check(refuse refuseFunc) {
 	switch {
 	case *k == Keep{} || k.After != nil && *k == Keep{After: k.After}:
 		refuse("keep", "has no limit; set age, bytes, events, newest or state, or omit keep to retain all events")
-	case k.Age > 0 && k.Age < leastAge:
-		refuse("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, leastAge)
-	case k.Bytes > 0 && k.Bytes < leastBytes:
-		refuse("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, leastBytes)
+	case k.Age > 0 && k.Age < minAge:
+		refuse("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, minAge)
+	case k.Bytes > 0 && k.Bytes < minBytes:
+		refuse("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, minBytes)
 	case k.State != "" && (name == "" || !strings.HasSuffix(k.State, "/"+strconv.Itoa(int(version)))):
 		refuse("keep.state", "is %.60q; it must be a snapshot type and version, for example order/3", k.State)
 	case k.Newest && k.State != "":
@@ -110,7 +110,7 @@ func (k *Keep) check(refuse refuseFunc) {
 }
 
 // stricter reports whether k deletes any event that than retains. A nil policy retains everything.
-func (k *Keep) narrower(than *Keep) bool {
+func (k *Keep) stricter(than *Keep) bool {
 	if k == nil {
 		return false
 	}
@@ -145,7 +145,7 @@ func (g *Keeping) next(was, is *Keep, at time.Time, now bool) *Keeping {
 	switch {
 	case now:
 		next.Said = at
-	case is.narrower(was):
+	case is.stricter(was):
 		next.From, next.Before = at.Add(KeepGrace), was
 	}
 	return next

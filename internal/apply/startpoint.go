@@ -12,7 +12,7 @@ import (
 
 // resolveStart resolves a starting point to a position in each shard, and estimates the number of events after it. The
 // estimate is the lower of the selected topics' total and the number of later events in the shards.
-func (s *Server) begin(
+func (s *Server) resolveStart(
 	ctx context.Context, text string, reads func(topic string) bool,
 ) (from string, events uint64, err error) {
 	point, err := event.ParsePoint(text, false)
@@ -66,7 +66,7 @@ func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (
 		case err != nil:
 			return position.Position{}, err
 		case len(batch.Events) > 0:
-			return before(batch)
+			return positionBefore(batch)
 		case batch.Live:
 			return batch.Position, nil
 		}
@@ -74,7 +74,7 @@ func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (
 }
 
 // positionBefore returns the position just before a batch's first event.
-func before(b event.Batch) (position.Position, error) {
+func positionBefore(b event.Batch) (position.Position, error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(b.Events[0], &v); err != nil {
 		return position.Position{}, err

@@ -12,7 +12,7 @@ import (
 // limit means guessing what is deleted.
 
 // durationUnits maps informal time units to supported ones.
-var spans = []struct {
+var durationUnits = []struct {
 	names  []string
 	unit   string
 	factor uint64
@@ -38,10 +38,10 @@ func quantity(text string) (n uint64, unit string, ok bool) {
 }
 
 // suggestDuration returns the duration that text probably means, or else examples.
-func meantDuration(text string) string {
+func suggestDuration(text string) string {
 	n, unit, ok := quantity(text)
 	if ok && unit != "" {
-		for _, s := range spans {
+		for _, s := range durationUnits {
 			meant := fmt.Sprint(n*s.factor) + s.unit
 			if _, err := ParseDuration(meant); slices.Contains(s.names, unit) && err == nil {
 				return meant
@@ -52,7 +52,7 @@ func meantDuration(text string) string {
 }
 
 // suggestSize returns the size that text probably means, or else examples.
-func meantSize(text string) string {
+func suggestSize(text string) string {
 	n, unit, ok := quantity(text)
 	if ok && unit != "" {
 		unit = strings.TrimSuffix(strings.TrimSuffix(unit, "b"), "i")
@@ -66,7 +66,7 @@ func meantSize(text string) string {
 }
 
 // suggestNumber returns a hint with the integer that text such as 1e6 or 1,000,000 means, or "" if it is unclear.
-func meantNumber(text string) string {
+func suggestNumber(text string) string {
 	f, err := strconv.ParseFloat(strings.NewReplacer(",", "", " ", "", "'", "").Replace(text), 64)
 	if err != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 {
 		return ""

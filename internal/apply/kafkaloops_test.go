@@ -36,7 +36,7 @@ func TestEchoesAreNoted(t *testing.T) {
 		`{"topic":"invoices","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                     false,
 	} {
 		answer := []*gestav1.ResourceEffect{{}}
-		s.noteEchoes([]resource.Effect{{Action: resource.Created, Now: made(resource.KindSubscription, "out", spec)}}, answer)
+		s.noteKafkaLoops([]resource.Effect{{Action: resource.Created, Now: made(resource.KindSubscription, "out", spec)}}, answer)
 		if got := strings.Join(answer[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
 			t.Errorf("%s: %q", spec, got)
 		}

@@ -35,7 +35,7 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 		if err != nil {
 			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
 		}
-		if note := s.otherState(d.Name, t.Keep); note != "" {
+		if note := s.snapshotMismatch(d.Name, t.Keep); note != "" {
 			answer[i].Notes = append(answer[i].Notes, note)
 		}
 		answer[i].Notes = append(answer[i].Notes, r.notes(t.Keep, effects[i].Now.Keeping, dry)...)
@@ -48,7 +48,7 @@ func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (not
 	if dry {
 		verb = "would be"
 	}
-	replaces := replacedText(k, when, verb)
+	replaces := compactionText(k, when, verb)
 	what := fmt.Sprintf("%d events (%s)", r.Events, sizeText(r.Bytes))
 	if r.Events == 1 {
 		what = "1 event (" + sizeText(r.Bytes) + ")"
@@ -80,7 +80,7 @@ func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (not
 
 // snapshotMismatch returns a warning if compaction requires a snapshot type that the topic's handler is not known to
 // write, and "" otherwise.
-func (s *Server) otherState(topic string, k *resource.Keep) string {
+func (s *Server) snapshotMismatch(topic string, k *resource.Keep) string {
 	if k.State == "" || s.Writes == nil {
 		return ""
 	}
@@ -95,7 +95,7 @@ func (s *Server) otherState(topic string, k *resource.Keep) string {
 }
 
 // compactionText describes what compaction will delete. It returns "" if the policy has no compaction.
-func replacedText(k *resource.Keep, when *resource.Keeping, verb string) string {
+func compactionText(k *resource.Keep, when *resource.Keeping, verb string) string {
 	by := ""
 	switch {
 	case k.Newest:

@@ -36,22 +36,22 @@ func (u *Uptake) Begin() (took func(change uint64), end func()) {
 }
 
 // pollInterval is how often Wait checks the workers.
-const lookAgain = 5 * time.Millisecond
+const pollInterval = 5 * time.Millisecond
 
 // Wait blocks until all workers have applied the given version or ctx is done.
 func (u *Uptake) Wait(ctx context.Context, change uint64) {
-	look := time.NewTicker(lookAgain)
-	defer look.Stop()
-	for !u.have(change) {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for !u.allApplied(change) {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (u *Uptake) have(change uint64) bool {
+func (u *Uptake) allApplied(change uint64) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for newest := range u.by {

@@ -11,10 +11,10 @@ import (
 )
 
 // checkTypeNames rejects a schema edit that leaves existing events with one of its former type names without a schema.
-func (s *Server) judgeNames(
+func (s *Server) checkTypeNames(
 	ctx context.Context, name string, was, now *resource.EventSchema, effects []resource.Effect,
 ) error {
-	after := s.willBe(resource.KindSchema, effects)
+	after := s.resourcesAfter(resource.KindSchema, effects)
 	for _, typ := range append([]string{was.Type}, was.Aliases...) {
 		described := func(r resource.Resource) bool {
 			other, err := r.Schema()
@@ -46,7 +46,7 @@ func withoutSchema(name, typ, example string, was, now *resource.EventSchema) er
 }
 
 // checkSchemaDeletion rejects deleting a schema that transforms existing events on read.
-func (s *Server) judgeDeletion(ctx context.Context, r *resource.Resource) error {
+func (s *Server) checkSchemaDeletion(ctx context.Context, r *resource.Resource) error {
 	spec, err := r.Schema()
 	if err != nil {
 		return nil // written by a newer version

@@ -10,7 +10,7 @@ import (
 // What goes before an entity's state depends on how many newer ones must stand behind it: an apply says so.
 func TestReplacedTextCountsStates(t *testing.T) {
 	for states, want := range map[int]string{0: "a newer snapshot exists", 1: "a newer snapshot exists", 3: "3 newer snapshots exist"} {
-		if text := replacedText(&resource.Keep{State: "order/3", States: states}, nil, "will be"); !strings.HasSuffix(text, want) {
+		if text := compactionText(&resource.Keep{State: "order/3", States: states}, nil, "will be"); !strings.HasSuffix(text, want) {
 			t.Errorf("states: %d: %s", states, text)
 		}
 	}

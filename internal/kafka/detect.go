@@ -19,11 +19,11 @@ func (n *NoPartitioner) Error() string {
 
 const (
 	// sampleSize is the number of recent records that are sampled per partition, and sampleTimeout limits the sampling.
-	mostSeen = 200
-	lookFor  = 5 * time.Second
+	sampleSize    = 200
+	sampleTimeout = 5 * time.Second
 	// minMatchRatio is the share of records that must match a partitioner. It is below 1, because producers can choose
 	// partitions explicitly.
-	enough = 0.95
+	minMatchRatio = 0.95
 )
 
 // DetectPartitioner infers from a topic's recent records which partitioner its producers use. If no record has a key,
@@ -33,18 +33,18 @@ func (c *Cluster) Places(ctx context.Context, topic string, partitions int) (str
 	if err != nil || partitions < 2 {
 		return "java", err
 	}
-	best, most, keyed := "java", 0, 0
+	best, bestCount, keyed := "java", 0, 0
 	for _, r := range records {
 		if len(r.Key) > 0 {
 			keyed++
 		}
 	}
 	for _, name := range []string{"java", "librdkafka", "sarama"} {
-		if n := explained(records, name, topic, partitions); n > most {
-			best, most = name, n
+		if n := countMatches(records, name, topic, partitions); n > bestCount {
+			best, bestCount = name, n
 		}
 	}
-	if float64(most) < enough*float64(keyed) {
+	if float64(bestCount) < minMatchRatio*float64(keyed) {
 		return "", &NoPartitioner{topic}
 	}
 	return best, nil
@@ -72,7 +72,7 @@ func (c *Cluster) Empty(ctx context.Context, topic string) (bool, error) {
 
 // countMatches counts the records that the partitioner places in their actual partition, either with the current
 // partition count or with the single earlier count that fits best.
-func explained(records []*kgo.Record, name, topic string, partitions int) (most int) {
+func countMatches(records []*kgo.Record, name, topic string, partitions int) (bestCount int) {
 	by := Partitioner(name).ForTopic(topic)
 	for before := partitions; before > 0; before-- {
 		n := 0
@@ -82,11 +82,11 @@ func explained(records []*kgo.Record, name, topic string, partitions int) (most 
 				n++
 			}
 		}
-		if n > most {
-			most = n
+		if n > bestCount {
+			bestCount = n
 		}
 	}
-	return most
+	return bestCount
 }
 
 // newest reads the most recent records of each partition, for up to sampleTimeout.
@@ -109,7 +109,7 @@ func (c *Cluster) newest(ctx context.Context, topic string) (all []*kgo.Record, 
 	ends.Each(func(end kadm.ListedOffset) {
 		first, _ := starts.Lookup(topic, end.Partition)
 		if end.Err == nil && end.Offset > first.Offset {
-			from[end.Partition] = Place{Offset: max(first.Offset, end.Offset-mostSeen), Epoch: -1}
+			from[end.Partition] = Place{Offset: max(first.Offset, end.Offset-sampleSize), Epoch: -1}
 			left[end.Partition] = end.Offset
 		}
 	})
@@ -121,7 +121,7 @@ func (c *Cluster) newest(ctx context.Context, topic string) (all []*kgo.Record, 
 		return nil, err
 	}
 	defer reader.Close()
-	ctx, cancel := context.WithTimeout(ctx, lookFor)
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	for len(left) > 0 {
 		records, err := reader.Next(ctx)

@@ -16,7 +16,7 @@ func TestUnpackedInParts(t *testing.T) {
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	client, err := c.Client(kgo.ProducerBatchMaxBytes(largestBatch+10<<20), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	client, err := c.Client(kgo.ProducerBatchMaxBytes(maxBatchBytes+10<<20), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.UnknownTopicRetries(-1))
 	if err != nil {
 		t.Fatal(err)
@@ -60,12 +60,12 @@ func TestUnpackedInParts(t *testing.T) {
 			seen[one.Partition]++
 			held += len(one.Value)
 		}
-		if held > 2*mostUnpacked {
+		if held > 2*maxDecompressedBytes {
 			t.Errorf("%d MiB came at once", held>>20)
 		}
 	}
 
-	write(1, make([]byte, largestBatch+1<<20))
+	write(1, make([]byte, maxBatchBytes+1<<20))
 	var large *TooLarge
 	for !errors.As(err, &large) {
 		if _, err = r.Next(ctx); ctx.Err() != nil {

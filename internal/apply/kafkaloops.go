@@ -11,9 +11,9 @@ import (
 // noteKafkaLoops warns if a subscription writes to a Kafka topic that a source reads back into the subscription's
 // input. The loop is not infinite, because records carry their origin, but other producers' records are written a
 // second time.
-func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+func (s *Server) noteKafkaLoops(effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	into := map[string]*resource.Source{}
-	for _, r := range s.willBe(resource.KindSource, effects) {
+	for _, r := range s.resourcesAfter(resource.KindSource, effects) {
 		if of, err := r.Source(); err == nil && of.Kafka != nil {
 			into[r.Name] = of
 		}
@@ -21,7 +21,7 @@ func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.Resourc
 	if len(into) == 0 {
 		return
 	}
-	for _, r := range s.willBe(resource.KindSubscription, effects) {
+	for _, r := range s.resourcesAfter(resource.KindSubscription, effects) {
 		out, err := r.Subscription()
 		if err != nil || out.Where != "" { // a filter may exclude the events that came from Kafka
 			continue
@@ -44,7 +44,7 @@ func (s *Server) noteEchoes(effects []resource.Effect, answer []*gestav1.Resourc
 }
 
 // resourcesAfter returns the resources of a kind as they will be after the effects.
-func (s *Server) willBe(kind string, effects []resource.Effect) []resource.Resource {
+func (s *Server) resourcesAfter(kind string, effects []resource.Effect) []resource.Resource {
 	all, _, _ := s.store.Declared(kind)
 	all = slices.Clone(all)
 	for i := range effects {

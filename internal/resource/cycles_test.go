@@ -14,12 +14,12 @@ func TestCircles(t *testing.T) {
 		c.Add(s.name, &Source{Topic: s.to, Events: &EventsSource{Topics: []string{"other", s.from}}})
 	}
 	c.Add("outside", &Source{Topic: "a", Postgres: &PostgresSource{}})
-	for name, way := range map[string]string{
+	for name, path := range map[string]string{
 		"one": "from topic b to c to d-1 to a to b;", "back": "from topic a to b to c to d-1 to a;", "self": "from topic self-all to self-all;",
 		"twin": "from topic g to f to g;", "aside": "", "into": "", "outside": "", "unknown": "",
 	} {
 		err := c.Check(name)
-		if way == "" && err != nil || way != "" && (err == nil || !strings.Contains(err.Error(), way)) {
+		if path == "" && err != nil || path != "" && (err == nil || !strings.Contains(err.Error(), path)) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 const (
 	// maxDecompressedBytes limits the decompressed data that a Reader has not consumed yet. Any remainder is fetched
 	// again.
-	mostUnpacked = 16 << 20
+	maxDecompressedBytes = 16 << 20
 	// maxBatchBytes limits the decompressed size of one batch, which can only be decompressed as a whole.
-	largestBatch = 64 << 20
+	maxBatchBytes = 64 << 20
 )
 
 // TooLarge is the error for a batch whose decompressed size exceeds a Reader's limit.
@@ -26,12 +26,12 @@ type TooLarge struct {
 }
 
 func (l *TooLarge) Error() string {
-	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that decompresses to more than %d MiB", l.Topic, l.Number, l.From, largestBatch>>20)
+	return fmt.Sprintf("topic %s, partition %d has a batch at offset %d that decompresses to more than %d MiB", l.Topic, l.Number, l.From, maxBatchBytes>>20)
 }
 
 // boundedDecompressor decompresses batches up to a memory limit, because a batch can be many times larger than its
 // compressed form.
-type unpacker struct {
+type boundedDecompressor struct {
 	kgo.Decompressor
 
 	mu   sync.Mutex // held per batch, so that large batches do not expand concurrently
@@ -41,10 +41,10 @@ type unpacker struct {
 
 // errBufferFull stops decompressing a partition's response. The library returns the records so far and fetches the rest
 // again.
-var errNoRoom = errors.New("the decompression buffer is full")
+var errBufferFull = errors.New("the decompression buffer is full")
 
-func newUnpacker() (*unpacker, error) {
-	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(largestBatch)) // it never connects
+func newBoundedDecompressor() (*boundedDecompressor, error) {
+	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(maxBatchBytes)) // it never connects
 	if err != nil {
 		return nil, err
 	}
@@ -53,17 +53,17 @@ func newUnpacker() (*unpacker, error) {
 	if !is {
 		return nil, errors.New("the Kafka client has no decompressor")
 	}
-	return &unpacker{Decompressor: inner}, nil
+	return &boundedDecompressor{Decompressor: inner}, nil
 }
 
 // Decompress implements kgo.Decompressor.
-func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) (_ []byte, err error) {
+func (u *boundedDecompressor) Decompress(packed []byte, codec kgo.CompressionCodecType) (_ []byte, err error) {
 	defer errs.Recover(&err) // the library calls this on its own goroutines
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.held >= mostUnpacked {
+	if u.held >= maxDecompressedBytes {
 		u.full = true
-		return nil, errNoRoom
+		return nil, errBufferFull
 	}
 	out, err := u.Decompressor.Decompress(packed, codec)
 	u.held += len(out)
@@ -71,7 +71,7 @@ func (u *unpacker) Decompress(packed []byte, codec kgo.CompressionCodecType) (_ 
 }
 
 // reset releases the memory budget and reports whether it had been exhausted.
-func (u *unpacker) taken() (full bool) {
+func (u *boundedDecompressor) reset() (full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	full, u.held, u.full = u.full, 0, false

@@ -13,7 +13,7 @@ import (
 
 // checkKeyCompaction rejects compaction by key for topics in which the newest event does not supersede the earlier
 // ones.
-func (s *Server) checkNewest(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
 	var problems resource.Problems
 	for i, d := range all {
 		t, is := d.Body.(*resource.Topic)

@@ -15,7 +15,7 @@ import (
 var atLine = regexp.MustCompile(`^line (\d+): `)
 
 // explainSyntaxError returns the line and message of a YAML error, with a hint about its likely cause.
-func syntax(text []byte, err error) (line int, what string) {
+func explainSyntaxError(text []byte, err error) (line int, what string) {
 	what = strings.TrimPrefix(err.Error(), "yaml: ")
 	if m := atLine.FindStringSubmatch(what); m != nil {
 		line, _ = strconv.Atoi(m[1])
@@ -30,7 +30,7 @@ func syntax(text []byte, err error) (line int, what string) {
 		if at < 1 || at > len(lines) {
 			continue
 		}
-		if advice := cmp.Or(slipIn(lines[at-1], what), steps(lines, at)); advice != "" {
+		if advice := cmp.Or(hintForLine(lines[at-1], what), indentHint(lines, at)); advice != "" {
 			return at, "invalid YAML (" + what + "): " + advice
 		}
 	}
@@ -46,8 +46,8 @@ func numbered(lines []string) (all []int) {
 }
 
 // hintForLine returns the advice for a line, or "" if it shows no known mistake.
-func slipIn(line, what string) string {
-	for _, s := range slips {
+func hintForLine(line, what string) string {
+	for _, s := range commonMistakes {
 		if found := s.pattern.FindStringSubmatch(line); found != nil && strings.Contains(what, s.only) {
 			return fmt.Sprintf(s.advice, found[len(found)-1])
 		}
@@ -57,7 +57,7 @@ func slipIn(line, what string) string {
 
 // commonMistakes lists patterns of invalid lines with their advice. The advice is a format string for the last
 // submatch.
-var slips = []struct {
+var commonMistakes = []struct {
 	pattern *regexp.Regexp
 	only    string // required substring of the parser's message
 	advice  string
@@ -73,7 +73,7 @@ var slips = []struct {
 }
 
 // indentHint returns advice if a field is indented differently from the preceding line, which already has a value.
-func steps(lines []string, at int) string {
+func indentHint(lines []string, at int) string {
 	if at < 2 || !hasValue.MatchString(lines[at-2]) || !isField.MatchString(lines[at-1]) {
 		return ""
 	}
@@ -91,11 +91,11 @@ var (
 func indent(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
 // invisibleChars matches non-ASCII spaces and invisible characters at the start of a line or a value.
-var unseen = regexp.MustCompile(`(?m)^\s*[\x{a0}\x{200b}\x{2060}]|^[\s-]*[A-Za-z_]+:[\x{a0}\x{200b}]`)
+var invisibleChars = regexp.MustCompile(`(?m)^\s*[\x{a0}\x{200b}\x{2060}]|^[\s-]*[A-Za-z_]+:[\x{a0}\x{200b}]`)
 
 // findInvisible returns the line of the first match of invisibleChars, or 0.
-func findUnseen(text []byte) int {
-	at := unseen.FindIndex(text)
+func findInvisible(text []byte) int {
+	at := invisibleChars.FindIndex(text)
 	if at == nil {
 		return 0
 	}

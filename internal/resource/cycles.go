@@ -46,32 +46,32 @@ func (c *Circles) Check(name string) error {
 	if first == nil {
 		return nil
 	}
-	way := c.back(first, []string{name}, map[string]bool{})
-	if way == nil {
+	path := c.findCycle(first, []string{name}, map[string]bool{})
+	if path == nil {
 		return nil
 	}
-	topics := make([]string, 0, len(way)+1)
-	for _, n := range way {
+	topics := make([]string, 0, len(path)+1)
+	for _, n := range path {
 		topics = append(topics, c.sources[n].Topic)
 	}
 	topics = append(topics, first.Topic)
 	return errs.New(errs.Invalid,
 		"source %s would create a cycle from topic %s; change the input topics of one of the sources %s",
-		name, strings.Join(topics, " to "), strings.Join(way, ", ")).With("source", name).With("field", "events")
+		name, strings.Join(topics, " to "), strings.Join(path, ", ")).With("source", name).With("field", "events")
 }
 
 // findCycle extends a path of sources depth-first until it leads back to first. Sources in seen are dead ends.
-func (c *Circles) back(first *Source, way []string, seen map[string]bool) []string {
-	topic := c.sources[way[len(way)-1]].Topic
+func (c *Circles) findCycle(first *Source, path []string, seen map[string]bool) []string {
+	topic := c.sources[path[len(path)-1]].Topic
 	if first.Events.Reads(topic) {
-		return way
+		return path
 	}
 	for _, next := range c.readersOf(topic) {
 		if seen[next] {
 			continue
 		}
 		seen[next] = true
-		if found := c.back(first, append(slices.Clip(way), next), seen); found != nil {
+		if found := c.findCycle(first, append(slices.Clip(path), next), seen); found != nil {
 			return found
 		}
 	}

@@ -15,10 +15,10 @@ func TestTablesThatFeedThemselves(t *testing.T) {
 	s := New(Options{Store: one{of: in}})
 	for table, code := range map[string]errs.Code{"orders": errs.Invalid, "copies": ""} {
 		out := made(resource.KindSubscription, "out", `{"topic":"orders","to":{"mysql":{"url":"mysql://db/shop","table":"`+table+`"}}}`)
-		if err := s.checkTables([]resource.Effect{{Action: resource.Created, Now: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
+		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Created, Now: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
 			t.Errorf("%s: %v", table, err)
 		}
-		if err := s.checkTables([]resource.Effect{{Action: resource.Unchanged, Now: out}}); err != nil {
+		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Unchanged, Now: out}}); err != nil {
 			t.Errorf("what is there already holds up other changes: %v", err)
 		}
 	}

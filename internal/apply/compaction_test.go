@@ -66,7 +66,7 @@ func TestNewestIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := New(Options{Log: &c.log, Serves: func(string) string { return c.service }})
-		err = s.checkNewest(t.Context(), all, []resource.Effect{{Action: resource.Created}})
+		err = s.checkKeyCompaction(t.Context(), all, []resource.Effect{{Action: resource.Created}})
 		if c.refused == "" && err == nil {
 			continue
 		}
@@ -80,12 +80,12 @@ func TestNewestIsRefused(t *testing.T) {
 func TestOtherStateIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
 		s := New(Options{Writes: func(string) (string, uint32) { return "order", 4 }})
-		if got := s.otherState("orders", &resource.Keep{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
+		if got := s.snapshotMismatch("orders", &resource.Keep{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
 			t.Errorf("%s: %q", state, got)
 		}
 	}
 	s := New(Options{Writes: func(string) (string, uint32) { return "", 0 }})
-	if got := s.otherState("orders", &resource.Keep{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
+	if got := s.snapshotMismatch("orders", &resource.Keep{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
 		t.Errorf("without a handler: %q", got)
 	}
 }

@@ -9,14 +9,14 @@ import (
 
 // checkTableLoops rejects a change after which a subscription writes to a table that is captured back into its own
 // input. Each event would then produce another one forever.
-func (s *Server) checkTables(effects []resource.Effect) error {
+func (s *Server) checkTableLoops(effects []resource.Effect) error {
 	changes := func(kind, name string) bool {
 		return slices.ContainsFunc(effects, func(e resource.Effect) bool {
 			return e.Now.Kind == kind && e.Now.Name == name && e.Action != resource.Unchanged
 		})
 	}
 	into := map[string]*resource.Source{}
-	for _, r := range s.willBe(resource.KindSource, effects) {
+	for _, r := range s.resourcesAfter(resource.KindSource, effects) {
 		if of, err := r.Source(); err == nil {
 			into[r.Name] = of
 		}
@@ -24,7 +24,7 @@ func (s *Server) checkTables(effects []resource.Effect) error {
 	if len(into) == 0 {
 		return nil
 	}
-	for _, r := range s.willBe(resource.KindSubscription, effects) {
+	for _, r := range s.resourcesAfter(resource.KindSubscription, effects) {
 		out, err := r.Subscription()
 		if err != nil {
 			continue // written by a newer version

@@ -20,7 +20,7 @@ var (
 	// parameterIn matches a URL parameter that holds a credential.
 	parameterIn = regexp.MustCompile(`(?i)([?&][^=&#]*(?:password|passwd|secret|token|key|signature|sig)[^=&#]*=)[^&#]+`)
 	// credentialHeader matches the names of headers that hold credentials.
-	lettingIn = regexp.MustCompile(`(?i)auth|cookie|password|secret|token|key|signature`)
+	credentialHeader = regexp.MustCompile(`(?i)auth|cookie|password|secret|token|key|signature`)
 )
 
 // hide returns a value with its credentials redacted.
@@ -28,7 +28,7 @@ func hide(field string, t Text) Text {
 	switch {
 	case t.Value == "":
 		return t
-	case ofKafka(field), strings.HasPrefix(field, "to.http.sign"), strings.HasPrefix(field, "to.http.headers.") && lettingIn.MatchString(field):
+	case isKafkaCredential(field), strings.HasPrefix(field, "to.http.sign"), strings.HasPrefix(field, "to.http.headers.") && credentialHeader.MatchString(field):
 		t.Value = Hidden
 	default:
 		t.Value = passwordIn.ReplaceAllString(t.Value, "${1}"+Hidden+"@")
@@ -56,7 +56,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 	if was != nil {
 		moved := brokersOf(d.Kind, was) != brokersOf(d.Kind, d.Spec)
 		_, _ = eachText(d.Kind, was, func(field string, t Text) Text {
-			if !moved || !ofKafka(field) {
+			if !moved || !isKafkaCredential(field) {
 				known[field] = t
 			}
 			return t
@@ -87,7 +87,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 }
 
 // isKafkaCredential reports whether a field holds a Kafka password or token.
-func ofKafka(field string) bool {
+func isKafkaCredential(field string) bool {
 	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token")
 }
 

@@ -33,10 +33,10 @@ func Partitioner(name string) kgo.Partitioner {
 type partitioner struct{ byKey kgo.Partitioner }
 
 func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
-	return &ofTopic{TopicPartitioner: p.byKey.ForTopic(topic)}
+	return &topicPartitioner{TopicPartitioner: p.byKey.ForTopic(topic)}
 }
 
-type ofTopic struct {
+type topicPartitioner struct {
 	kgo.TopicPartitioner
 	// last is the most recent record with a forced partition. The library asks again if the record needs a new batch,
 	// and has overwritten Record.Partition by then.
@@ -45,17 +45,17 @@ type ofTopic struct {
 }
 
 // OnNewBatch lets keyless records move to another partition with each batch.
-func (o *ofTopic) OnNewBatch() {
+func (o *topicPartitioner) OnNewBatch() {
 	if of, is := o.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch); is {
 		of.OnNewBatch()
 	}
 }
 
-func (o *ofTopic) RequiresConsistency(r *kgo.Record) bool {
+func (o *topicPartitioner) RequiresConsistency(r *kgo.Record) bool {
 	return r.Partition < 0 || o.TopicPartitioner.RequiresConsistency(r)
 }
 
-func (o *ofTopic) Partition(r *kgo.Record, n int) int {
+func (o *topicPartitioner) Partition(r *kgo.Record, n int) int {
 	if r.Partition < 0 {
 		o.last, o.at = r, -1-r.Partition
 	}
