@@ -24,7 +24,7 @@ func testLimits() *limits.Limits {
 	return &l
 }
 
-// counter gives the ids "new-1", "new-2", …
+// counter returns a generator of the IDs "new-1", "new-2" and so on.
 func counter() func() string {
 	n := 0
 	return func() string { n++; return fmt.Sprintf("new-%d", n) }
@@ -60,7 +60,7 @@ func TestDecodeAppendRequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clear(b) // the commit must not need it any more
+	clear(b) // the commit must not alias b
 	mustEqual(t, c, m)
 	if string(c.CommandID) != "cmd" || !c.NoCreate {
 		t.Errorf("command %q, no create %v", c.CommandID, c.NoCreate)
@@ -70,7 +70,7 @@ func TestDecodeAppendRequest(t *testing.T) {
 	}
 }
 
-// mustEqual holds a commit against the message it was made of.
+// mustEqual compares a commit with the message that it was built from.
 func mustEqual(t *testing.T, c *Commit, m *gestav1.AppendRequest) {
 	t.Helper()
 	if len(c.Streams) != len(m.GetStreams()) {
@@ -114,7 +114,7 @@ func TestEventsWithoutIDGetOne(t *testing.T) {
 	if got := ids(c); got != "new-1 mine new-2" {
 		t.Errorf("ids %s", got)
 	}
-	// With a command id they are derived, so that the repeated command is the same commit.
+	// With a command ID, the event IDs are derived, so a retried command produces the same commit.
 	m.CommandId = "c1"
 	first, err1 := FromProto(m, testLimits(), counter())
 	second, err2 := FromProto(m, testLimits(), counter())
@@ -230,7 +230,7 @@ func mustRefuse(t *testing.T, name string, err error, code errs.Code, field, lim
 	}
 }
 
-// TestDecodeRefusesWire: what the generated code cannot make, but a caller can send.
+// TestDecodeRefusesWire covers encodings that the generated code cannot produce but a caller can send.
 func TestDecodeRefusesWire(t *testing.T) {
 	str := func(b []byte, number protowire.Number, v string) []byte {
 		return protowire.AppendString(protowire.AppendTag(b, number, protowire.BytesType), v)
@@ -317,7 +317,7 @@ func TestDigest(t *testing.T) {
 			t.Errorf("another %s did not change the digest", name)
 		}
 	}
-	// It is in logs: it must never change.
+	// The digest is stored in logs and must never change.
 	if got := fmt.Sprintf("%x", first); got != goldenDigest {
 		t.Errorf("digest is %s", got)
 	}
@@ -338,7 +338,8 @@ func TestExpectMet(t *testing.T) {
 	}
 }
 
-// FuzzDecodeAppendRequest: what it accepts, the generated code accepts and means the same; canonical bytes stay as they are.
+// FuzzDecodeAppendRequest checks that the generated code accepts every accepted request with the same meaning, and that
+// canonical bytes are stable.
 func FuzzDecodeAppendRequest(f *testing.F) {
 	for _, m := range []*gestav1.AppendRequest{
 		request("orders", "o-7", full(), ev("", "T")),
@@ -373,7 +374,7 @@ func FuzzDecodeAppendRequest(f *testing.F) {
 	})
 }
 
-// TestDecodersForget: nothing of one request is found in the next.
+// TestPooledBuildersAreReset checks that no data leaks from one request into the next.
 func TestDecodersForget(t *testing.T) {
 	for range 3 {
 		if _, err := FromProto(request("t", "k", full()), testLimits(), counter()); err != nil {

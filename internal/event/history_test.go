@@ -33,11 +33,11 @@ func asked(t *testing.T, streams ...*gestav1.StreamAppend) (*Commit, error) {
 	lim := limits.Default()
 	lim.StateBytes, lim.CommitBytes = 100, 1000
 	c, err := DecodeAppendRequest(b, &lim, counter())
-	clear(b) // what is kept is copied
+	clear(b) // the commit must not alias b
 	return c, err
 }
 
-// TestHistoryIsTaken decodes appends of histories: where their streams begin, and the states that come with their events.
+// TestHistoryIsAccepted decodes appends of imported histories, with first revisions and snapshots.
 func TestHistoryIsTaken(t *testing.T) {
 	c, err := asked(t, past(57, []string{"A", "B", "C"}, sum("1"), sum("2"), sum("3")))
 	if err != nil {
@@ -64,7 +64,7 @@ func TestHistoryIsTaken(t *testing.T) {
 	}
 }
 
-// TestHistoryIsRefused names the field that is wrong with an append of a history.
+// TestHistoryIsRejected checks that the error for an invalid imported history names the field.
 func TestHistoryIsRefused(t *testing.T) {
 	exists := past(57, []string{"A"})
 	exists.Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 56}}

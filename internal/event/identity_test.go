@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestReordered lists the streams of one command in every way: its digest is that of the way in which they are put back, also when its
-// events got their ids from the command's.
+// TestReordered permutes the streams of a command. The reordered commit must have the digest of a commit built in that
+// order, even if its event IDs are derived from the command ID.
 func TestReordered(t *testing.T) {
 	stream := func(key string, events ...*gestav1.Event) *gestav1.StreamAppend {
 		return &gestav1.StreamAppend{Topic: "t", Key: key, Events: events}
@@ -46,9 +46,9 @@ func TestReordered(t *testing.T) {
 	}
 }
 
-// TestSourceIsPartOfTheName: two producers may use one id.
+// TestSourceIsPartOfIdentity checks that two producers can use the same ID.
 func TestSourceIsPartOfTheName(t *testing.T) {
-	for _, n := range []int{2, maxPairwise + 2} { // compared in pairs, and by a table
+	for _, n := range []int{2, maxPairwise + 2} { // covers both pairwise comparison and the hash table
 		var events []*gestav1.Event
 		for i := range n {
 			events = append(events, &gestav1.Event{Id: "1", Type: "T", Source: string(rune('a' + i))})
@@ -63,7 +63,7 @@ func TestSourceIsPartOfTheName(t *testing.T) {
 	}
 }
 
-// TestBlanksAreNotContent: what was saved in several lines is exported in one, and is still the same.
+// TestWhitespaceIsNotContent checks that multi-line JSON equals its single-line export.
 func TestBlanksAreNotContent(t *testing.T) {
 	of := func(contentType, data, trace string) []byte {
 		e := &gestav1.Event{Id: "1", Type: "T", ContentType: contentType, Data: []byte(data), Metadata: map[string]string{"a": "b"}}
@@ -93,7 +93,8 @@ func TestBlanksAreNotContent(t *testing.T) {
 	}
 }
 
-// TestTypesOfAttributesAreNotContent: an event that was stored before they were remembered is recognised when it comes again.
+// TestTypesOfAttributesAreNotContent checks that an event stored without attribute types is recognized as a duplicate
+// of one that has them.
 func TestTypesOfAttributesAreNotContent(t *testing.T) {
 	of := func(metadata map[string]string, trace string) *Commit {
 		c, err := traced(t, request("t", "k", &gestav1.Event{Id: "1", Type: "T", Data: []byte("1"), Metadata: metadata}), testLimits(), trace)

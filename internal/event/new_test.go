@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// onWire is the gesta.v1.AppendRequest that asks for the same. The generated code would refuse texts that are not
+// onWire returns the equivalent encoded gesta.v1.AppendRequest. The generated code would reject strings that are not
 // UTF-8.
 func onWire(spec *CommitSpec) (b []byte) {
 	text := func(dst []byte, number protowire.Number, v string) []byte {
@@ -44,7 +44,7 @@ func onWire(spec *CommitSpec) (b []byte) {
 	return flag(flag(text(b, 2, spec.CommandID), 3, spec.NoCreate), 4, spec.NewLife)
 }
 
-// mostly draws from the first half of the list, which is sound, and now and then from all of it.
+// mostly usually draws from the valid values, and occasionally from all of them.
 func mostly[T any](t *rapid.T, name string, sound, all []T) T {
 	if rapid.IntRange(0, 40).Draw(t, name+" may be wrong") == 0 {
 		return rapid.SampledFrom(append(slices.Clip(sound), all...)).Draw(t, name)
@@ -101,7 +101,8 @@ func drawSpec(t *rapid.T) *CommitSpec {
 	return spec
 }
 
-// TestNewIsDecode holds a commit of Go values against that of the same append on the wire: all of it, or the error.
+// TestNewIsDecode checks that New and DecodeAppendRequest return the same commit or the same error for equivalent
+// input.
 func TestNewIsDecode(t *testing.T) {
 	lim := limits.Default()
 	lim.CommitStreams, lim.CommitEvents, lim.CommitBytes, lim.MetadataEntries = 8, 16, 4000, 2
@@ -127,7 +128,7 @@ func TestNewIsDecode(t *testing.T) {
 	}
 }
 
-// TestFurtherMetadata: metadata that events have beside their own are theirs as if they were there.
+// TestFurtherMetadata checks that Further is equivalent to metadata in the events themselves.
 func TestFurtherMetadata(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		spec := drawSpec(t)
@@ -160,7 +161,7 @@ func sameError(a, b error) bool {
 	return x.Code == y.Code && x.Message == y.Message && cmp.Equal(x.Details, y.Details)
 }
 
-// TestNewKeepsNothing: the caller may use the memory of its events again.
+// TestNewKeepsNothing checks that the caller can reuse the memory of its events.
 func TestNewKeepsNothing(t *testing.T) {
 	data := []byte("first")
 	spec := &CommitSpec{Streams: []AppendSpec{{Topic: "t", Events: []Event{{ID: "1", Type: "T", Data: data}}}}}
@@ -174,7 +175,7 @@ func TestNewKeepsNothing(t *testing.T) {
 	}
 }
 
-// TestNewTakesDecisions: what commands add to a commit is held against its limits, and counted.
+// TestNewTakesDecisions checks that a commit's reply and snapshot are validated and counted in its size.
 func TestNewTakesDecisions(t *testing.T) {
 	lim := testLimits()
 	digest := RequestDigest("Do", &Payload{})

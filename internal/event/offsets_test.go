@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestOffsetsGrow puts offsets in any order, and holds the set against a map.
+// TestOffsetsGrow adds offsets in random order and compares the set with a map.
 func TestOffsetsGrow(t *testing.T) {
 	for seed := range uint64(50) {
 		r, o, want := rand.New(rand.NewPCG(seed, 1)), Offsets{}, map[uint64]bool{}

@@ -36,7 +36,7 @@ func goldenCarried() Carried {
 	return Carried{Topic: []byte("orders"), Key: []byte("o"), Revision: 300, State: State{Version: 3, Payload: Payload{ContentType: "b", Type: "S", Data: []byte{1, 2, 3}}}}
 }
 
-// TestGoldenRecords holds the bytes of format 1: they are in logs and must be read for ever.
+// TestGoldenRecords pins the bytes of format 1, which is stored in logs and must always be readable.
 func TestGoldenRecords(t *testing.T) {
 	prelude := Prelude{Term: 2, FirstOffset: 300, Events: 5, Recorded: 0x0102030405060708}
 	mustHex(t, AppendPrelude(nil, &prelude), "01"+"0200000000000000"+"2c01000000000000"+"05000000"+"0807060504030201")
@@ -137,7 +137,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// FuzzRecords: any bytes are refused with a code or read as something that is written and read as the same again.
+// FuzzRecords checks that arbitrary bytes are either rejected with an error code or decode to a value that round-trips.
 func FuzzRecords(f *testing.F) {
 	prelude, command, settings, reply, state := Prelude{Term: 2, FirstOffset: 3, Events: 4, Recorded: 5}, goldenCommand(), goldenSettings(), goldenReply(), goldenCarried()
 	f.Add(AppendPrelude(nil, &prelude))
@@ -189,7 +189,7 @@ func BenchmarkAppendPrelude(b *testing.B) {
 	}
 }
 
-// TestRequestDigestStays holds the digest that is stored with commands.
+// TestRequestDigestStays pins the digest that is stored with commands.
 func TestRequestDigestStays(t *testing.T) {
 	d := RequestDigest("withdraw", &Payload{ContentType: "application/json", Type: "W", Data: []byte("{}")})
 	mustHex(t, d[:], "c61b9df4071aeae8bc14481be87cf5bff0d8f229a98f3636842df78fb797d400")

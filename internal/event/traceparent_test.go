@@ -61,7 +61,7 @@ func TestAMalformedTraceparentIsPassedOver(t *testing.T) {
 	mustEqual(t, c, m)
 }
 
-// What fits within the limits without the traceparent is taken without it.
+// A request that fits the limits only without the traceparent is accepted without it.
 func TestATraceparentNeverMakesAnAppendFail(t *testing.T) {
 	m := request("t", "k", full())
 	for name, shrink := range map[string]func(*limits.Limits){
@@ -85,7 +85,7 @@ func TestATraceparentNeverMakesAnAppendFail(t *testing.T) {
 	}
 }
 
-// A repeat comes by another call, in another trace, and is still a repeat.
+// A retry has a different traceparent and is still a duplicate.
 func TestTraceparentsAreNotContent(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		e := &gestav1.Event{Id: "e", Type: "T", Data: rapid.SliceOf(rapid.Byte()).Draw(rt, "data"), Metadata: map[string]string{}}

@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// benchSegments is how many full segments the benchmarks read from: 10 are 2 million events.
+// benchSegments is the number of full segments that the benchmarks read from. Ten hold 2 million events.
 var benchSegments = flag.Int("segments", 4, "ingested segments to benchmark reading with")
 
 const (
-	benchEvents  = 200_000 // of 256 bytes in 64 MiB
+	benchEvents  = 200_000 // 256-byte events in a 64 MiB segment
 	benchStreams = 2_000_000
 )
 
-// history makes the events of a log whose keys are spread evenly over streams, in entries of 100.
+// history generates a log whose events are spread evenly over streams, with 100 per entry.
 type history struct {
 	random    *rand.Rand
 	streams   int
@@ -56,12 +56,12 @@ var (
 	benchTypes = [][]byte{[]byte("Registered"), []byte("Renamed"), []byte("Moved"), []byte("Blocked"), []byte("Released"), []byte("Left")}
 )
 
-// filled is an index of some full segments, and one in memory.
+// filled is an index with several ingested segments and one active table.
 type filled struct {
 	ix  *Index
 	h   *history
 	dir string
-	ids []uint64 // some, of ingested events
+	ids []uint64 // a sample of the ingested IDs
 }
 
 func fill(b testing.TB, segments, streams int) *filled {
@@ -118,7 +118,7 @@ func ok(b testing.TB, err error) {
 
 var shared = map[int]*filled{}
 
-// sharedIndex is filled once for all benchmarks that only read.
+// sharedIndex returns an index that is filled once for all read-only benchmarks.
 func sharedIndex(b *testing.B, streams int) *filled {
 	if shared[streams] == nil {
 		dir, err := os.MkdirTemp("", "index-bench")
@@ -131,7 +131,7 @@ func sharedIndex(b *testing.B, streams int) *filled {
 	return shared[streams]
 }
 
-// reportCPU adds the processor time of an operation to what a benchmark prints.
+// reportCPU adds the CPU time per operation to the benchmark's output.
 func reportCPU(b *testing.B) {
 	began := cpuTime()
 	b.Cleanup(func() { b.ReportMetric(float64((cpuTime()-began).Nanoseconds())/float64(b.N), "cpu-ns/op") })
@@ -139,7 +139,7 @@ func reportCPU(b *testing.B) {
 
 var benchDirs []string
 
-// inDir is a test whose folder outlives it.
+// inDir wraps a test so that its temporary directory outlives it.
 type inDir struct {
 	testing.TB
 	dir string
@@ -147,7 +147,7 @@ type inDir struct {
 
 func (d inDir) TempDir() string { return d.dir }
 
-// quickChecks is how many histories rapid tries unless told otherwise: a hundred take long.
+// quickChecks is the default number of histories that rapid tries. Its own default of 100 is too slow.
 const quickChecks = 36
 
 func TestMain(m *testing.M) {
@@ -253,7 +253,7 @@ func BenchmarkSealedHead(b *testing.B) {
 	})
 }
 
-// BenchmarkStream reads streams of about 10 events among all.
+// BenchmarkStream10 reads streams of about 10 events from a large index.
 func BenchmarkStream10(b *testing.B) {
 	streams := *benchSegments * benchEvents / 10
 	f := sharedIndex(b, streams)
@@ -310,7 +310,7 @@ func BenchmarkOpen(b *testing.B) {
 	b.ResetTimer()
 	for range b.N {
 		f.open(b)
-		_, err := f.ix.SealedIDs(1, nil) // waits for the id window
+		_, err := f.ix.SealedIDs(1, nil) // waits for the ID window
 		ok(b, err)
 		b.StopTimer()
 		ok(b, f.ix.Close())
@@ -320,7 +320,7 @@ func BenchmarkOpen(b *testing.B) {
 	f.open(b)
 }
 
-// BenchmarkSeal builds and ingests a full segment, over and over.
+// BenchmarkSeal repeatedly builds and ingests a full segment.
 func BenchmarkSeal(b *testing.B) {
 	f := fill(b, 0, benchStreams)
 	segment := f.segment(b, benchEvents)

@@ -10,7 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestHeadsBudget puts ten times what fits: the cache stays within its budget, says nothing wrong, and keeps what is used.
+// TestHeadsBudget inserts ten times the cache's capacity. The cache must stay within its budget, return no wrong head
+// and keep the entries in use.
 func TestHeadsBudget(t *testing.T) {
 	const budget = 2 << 20
 	h := newHeadCache(budget)
@@ -29,7 +30,7 @@ func TestHeadsBudget(t *testing.T) {
 		truth[string(key)] = head
 		h.put(hash, benchTopic, key, head, 0)
 		h.put(hash, benchTopic, key, Head{}, 0)                          // older
-		h.put(hash, benchTopic, key, Head{Revision: 9e9, Offset: 1}, 44) // of another generation
+		h.put(hash, benchTopic, key, Head{Revision: 9e9, Offset: 1}, 44) // from another generation
 		if i == 0 {
 			h.put(streamHash(benchTopic, hot), benchTopic, hot, Head{Revision: 7}, 0)
 		}
@@ -46,7 +47,7 @@ func TestHeadsBudget(t *testing.T) {
 	}
 }
 
-// TestHeadsComplete holds that nothing is known of absent streams once one was dropped, and everything before.
+// TestHeadsComplete checks that a miss proves absence until the first eviction, and not afterwards.
 func TestHeadsComplete(t *testing.T) {
 	h := newHeadCache(2 << 20)
 	absent := func(i int) bool {
@@ -70,7 +71,8 @@ func TestHeadsComplete(t *testing.T) {
 	}
 }
 
-// TestIDWindow moves a window over segments: what is in it is found, what left it long ago takes no memory.
+// TestIDWindow slides the window over segments. IDs in the window must be found, and long-expired ones must use no
+// memory.
 func TestIDWindow(t *testing.T) {
 	const window, each = 20_000, 500
 	w := newIDWindow(window)
@@ -139,7 +141,7 @@ func TestCachesBounded(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestNothingIsCompacted holds what the layout of keys is for.
+// TestNothingIsCompacted checks that the key layout avoids all Pebble compactions.
 func TestNothingIsCompacted(t *testing.T) {
 	s := newSmall(6, 200)
 	ix, err := s.open(vfs.NewMem())
@@ -152,7 +154,7 @@ func TestNothingIsCompacted(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestIngestAgain takes a segment's table in a second time, in place of the first.
+// TestIngestAgain ingests a segment's table a second time, replacing the first.
 func TestIngestAgain(t *testing.T) {
 	s := newSmall(3, 200)
 	ix, err := s.open(vfs.NewMem())
@@ -190,8 +192,8 @@ func TestHashesDiffer(t *testing.T) {
 	}
 }
 
-// TestHeadsWarm opens an index again: the first look-up brings the heads back, and then absent streams are known to be absent, as
-// long as everything fits.
+// TestHeadsWarm reopens an index. The first lookup reloads the heads, after which a miss proves absence again if they
+// all fit.
 func TestHeadsWarm(t *testing.T) {
 	s := newSmall(4, 200)
 	fs := vfs.NewMem()
@@ -214,8 +216,8 @@ func TestHeadsWarm(t *testing.T) {
 	}
 }
 
-// TestHeadsOfOthers takes in tables that were made elsewhere after an index was opened again: a replica that was away gets them. What the cache of heads then
-// lacks is not known to be absent, and what it has is the newest.
+// TestHeadsFromPeerTables reopens an index and ingests tables built elsewhere, as a lagging replica does. A cache miss
+// must then not prove absence, and cached heads must be the newest.
 func TestHeadsOfOthers(t *testing.T) {
 	s := newSmall(3, 200)
 	fs := vfs.NewMem()

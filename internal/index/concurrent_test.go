@@ -10,11 +10,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestReadersBeside reads all the time while events are added, segments roll, and tables are built, ingested and merged: what was there
-// when a reading began is found, whole and in order.
+// TestConcurrentReaders reads continuously while events are added, segments roll, and tables are built, ingested and
+// merged. Each read must return, in order, all events that existed when it began.
 func TestReadersBeside(t *testing.T) {
 	s := newSmall(8, 200)
-	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10}) // too little for heads
+	// too small for the heads
+	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10})
 	ok(t, err)
 	ix.width = 2
 	var added atomic.Int64 // events whose Add has returned
@@ -140,7 +141,7 @@ func readTopic(t *testing.T, ix *Index, known []Event, n int) {
 	}
 }
 
-// readIDHash does what the shard does: what was found counts only when no table was dropped meanwhile.
+// readIDHash looks up an ID as the shard does: the result counts only if no table was dropped in the meantime.
 func readIDHash(t *testing.T, ix *Index, known []Event, n int) {
 	e := known[n*31%len(known)]
 	for {
@@ -179,7 +180,7 @@ func readList(t *testing.T, ix *Index, known []Event, n int) {
 	}
 }
 
-// TestSameBytes holds that equal segments give equal tables, however they were added.
+// TestSameBytes checks that equal segments produce identical tables, however their events were batched.
 func TestSameBytes(t *testing.T) {
 	s := newSmall(2, 700)
 	for i := range s.batches[1] {
@@ -194,7 +195,7 @@ func TestSameBytes(t *testing.T) {
 		ok(t, err)
 		for _, segment := range []int{0, 1} {
 			ix.Begin(s.firsts[segment])
-			ix.current.terms.budget = 40 << 10 // some events have no terms
+			ix.current.terms.budget = 40 << 10 // leaves the terms of some events unindexed
 			for batch := range slices.Chunk(slices.Concat(s.batches[segment]...), size) {
 				ix.Add(batch)
 			}

@@ -15,9 +15,9 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// small is a log of a few short segments, as the shard would add it.
+// small is a log of a few short segments, as the shard would add them.
 type small struct {
-	events  int // in a segment
+	events  int // per segment
 	firsts  []uint64
 	batches [][][]Event
 }
@@ -84,7 +84,8 @@ func (s *small) run(ix *Index) error {
 	return nil
 }
 
-// recover does what the shard does at start: what is ingested is trusted, a table beside a segment is taken in, the rest is added.
+// recover does what the shard does at startup: it trusts the ingested segments, ingests existing table files and adds
+// the rest.
 func (s *small) recover(t testing.TB, ix *Index) (ingested int) {
 	in := ix.Ingested()
 	for i := range s.firsts {
@@ -102,7 +103,7 @@ func (s *small) recover(t testing.TB, ix *Index) (ingested int) {
 	return ingested
 }
 
-// check asks for every event by every way.
+// check looks up every event through every API.
 func (s *small) check(t testing.TB, ix *Index) {
 	t.Helper()
 	heads := map[string]Head{}
@@ -140,7 +141,7 @@ func (s *small) checkEvent(t testing.TB, ix *Index, e *Event) {
 	}
 }
 
-// TestCrash cuts the power at every operation that writes, with all, some and none of what was not synced left.
+// TestCrash cuts the power at every write operation, keeping all, some or none of the unsynced data.
 func TestCrash(t *testing.T) {
 	s := newSmall(3, 150)
 	for _, percent := range []int{0, 50, 100} {
@@ -160,7 +161,7 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// crashes gives the disk as it may be after a power cut before each operation of a run.
+// crashes returns the disk after a power failure before each operation of a run.
 func crashes(t *testing.T, s *small, percent int, random *rand.Rand) []*vfs.MemFS {
 	mem := vfs.NewCrashableMem()
 	var mu sync.Mutex
@@ -187,7 +188,7 @@ func crashes(t *testing.T, s *small, percent int, random *rand.Rand) []*vfs.MemF
 	return disks
 }
 
-// TestIngestedIsDurable holds that what Ingested says survives with nothing but what was synced.
+// TestIngestedIsDurable checks that the segments that Ingested reports survive the loss of all unsynced data.
 func TestIngestedIsDurable(t *testing.T) {
 	s := newSmall(2, 150)
 	mem := vfs.NewCrashableMem()
@@ -205,7 +206,7 @@ func TestIngestedIsDurable(t *testing.T) {
 	ok(t, again.Close())
 }
 
-// TestFailure fails each writing operation, once and for ever, and goes on with a healthy disk.
+// TestFailure fails each write operation, once and permanently, and then continues with a healthy disk.
 func TestFailure(t *testing.T) {
 	s := newSmall(2, 150)
 	for _, forever := range []bool{false, true} {
@@ -217,7 +218,7 @@ func TestFailure(t *testing.T) {
 	}
 }
 
-// failAt tells whether there was an nth operation.
+// failAt fails the nth operation and reports whether there was one.
 func failAt(t *testing.T, s *small, nth int, forever bool) bool {
 	mem := vfs.NewMem()
 	var mu sync.Mutex
@@ -240,7 +241,7 @@ func failAt(t *testing.T, s *small, nth int, forever bool) bool {
 		met = met || err != nil
 		if err == nil || ix.current != nil {
 			s.finish(ix)
-			s.check(t, ix) // reading goes on
+			s.check(t, ix) // reads still work
 		}
 		_ = ix.Close()
 	}
@@ -259,7 +260,7 @@ func failAt(t *testing.T, s *small, nth int, forever bool) bool {
 	return reached
 }
 
-// finish adds the segments that a failed run did not come to.
+// finish adds the segments that a failed run did not reach.
 func (s *small) finish(ix *Index) {
 	last, _ := ix.Last()
 	for i := range s.firsts {
@@ -269,7 +270,7 @@ func (s *small) finish(ix *Index) {
 	}
 }
 
-// TestFlippedTable flips each byte of a table: it is found, or what is read is right all the same.
+// TestFlippedTable flips each byte of a table. Either the corruption is detected or all reads are still correct.
 func TestFlippedTable(t *testing.T) {
 	s := newSmall(1, 50)
 	mem := vfs.NewMem()
@@ -307,8 +308,8 @@ func TestFlippedTable(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestDamagedFolder flips bytes in every file of the folder: Open begins anew or reads right, or reading says that it is damaged and
-// the next Open begins anew.
+// TestCorruptDirectory flips bytes in every file of the index. Either Open starts over, or reads are correct, or a read
+// reports corruption and the next Open starts over.
 func TestDamagedFolder(t *testing.T) {
 	s := newSmall(2, 150)
 	origin := vfs.NewMem()
@@ -352,7 +353,7 @@ func (s *small) damage(t *testing.T, origin *vfs.MemFS, name string, good []byte
 	t.Fatalf("%s: byte %d: still damaged after a new start", name, at)
 }
 
-// readable tells whether no reading fails.
+// readable reports whether all reads succeed.
 func (s *small) readable(ix *Index) bool {
 	it := ix.Topic(benchTopic, 0, false)
 	var scratch [100]Posting

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawQuery asks for anything that might be there, or is not.
+// drawQuery generates a query for values that may or may not exist.
 func (m *model) drawQuery(t *rapid.T) (q Query) {
 	topic, key := m.pick(t)
 	switch rapid.IntRange(0, 3).Draw(t, "names") {
@@ -49,7 +49,8 @@ func (q *Query) answeredBy(e *Event) bool {
 	return len(q.Types) == 0 || slices.ContainsFunc(q.Types, func(t []byte) bool { return bytes.Equal(t, e.Type) })
 }
 
-// checkFind holds that a Finder finds every event that answers, in order, once, where it is, and says truly how far it came.
+// checkFind checks that a Finder returns every matching event once, in order and with the right location, and that it
+// reports its progress correctly.
 func (m *model) checkFind(t *rapid.T) {
 	q := m.drawQuery(t)
 	from := rapid.Uint64Range(0, m.last()+2).Draw(t, "find from")
@@ -93,7 +94,7 @@ func (m *model) checkFind(t *rapid.T) {
 	}
 }
 
-// checkCounts counts every event of a topic, or of all, between some times.
+// checkCounts checks the event counts between random times, for one topic or all.
 func (m *model) checkCounts(t *rapid.T) {
 	topic, _ := m.pick(t)
 	if rapid.Bool().Draw(t, "all topics") {
@@ -117,8 +118,8 @@ func (m *model) checkCounts(t *rapid.T) {
 	}
 }
 
-// TestHostileTags adds events that each carry 32 tags no other carries: the table's terms stay within what they may take, and what has
-// none is still among what is found.
+// TestManyUniqueTags adds events with 32 unique tags each. The table's terms must stay within their budget, and events
+// with unindexed terms must still be candidates.
 func TestHostileTags(t *testing.T) {
 	h := newHistory(10)
 	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20})
@@ -168,11 +169,11 @@ func TestHostileTags(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestSize holds what a table takes on disk for an event of 256 bytes, which is about 340 in the log.
+// TestSize checks a table's size per 256-byte event, which takes about 340 bytes in the log.
 func TestSize(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		tags    int // of each event; the first is its own, the others are of one in 50
+		tags    int // per event; the first is unique, and the others occur on one event in 50
 		highest int64
 	}{{"types", 0, 24}, {"types and a tag of one", 1, 36}, {"types and three tags", 3, 40}} {
 		h, fs := newHistory(benchStreams), vfs.NewMem()

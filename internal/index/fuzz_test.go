@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// FuzzDecoders gives every decoder of values any bytes: each ends, and none panics or makes up more than the bytes can hold.
+// FuzzDecoders passes arbitrary bytes to every value decoder. Each must terminate without a panic and return no more
+// items than the bytes can hold.
 func FuzzDecoders(f *testing.F) {
 	f.Add([]byte{})
 	f.Add((&layout{SegmentMark: SegmentMark{FirstOffset: 1, LastOffset: 300, Events: 300}, idBits: 4, idWidth: 2}).append(nil))
@@ -55,7 +56,7 @@ func FuzzDecoders(f *testing.F) {
 	})
 }
 
-// FuzzStreamBlock holds that a block gives back what was put in.
+// FuzzStreamBlock checks that a stream block round-trips.
 func FuzzStreamBlock(f *testing.F) {
 	f.Add([]byte("abc"), []byte("abd"), uint64(3), uint64(900), true)
 	f.Fuzz(func(t *testing.T, a, b []byte, revision, offset uint64, gaps bool) {

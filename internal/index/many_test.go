@@ -8,7 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestManySegments counts which blocks of tables are read: opening an index and looking for a topic that is nowhere must not ask every segment.
+// TestManySegments counts block reads to check that opening an index and searching for an absent topic do not read
+// every segment.
 func TestManySegments(t *testing.T) {
 	const segments, few = 64, 16
 	s, o := newSmall(segments, 50), Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20, IDWindow: 1}
@@ -61,7 +62,8 @@ func TestManySegments(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestIDWindowOfManySegments has segments with an id each: one that is there is looked for in few of them, and none is lost when larger ones follow.
+// TestIDWindowOfManySegments uses segments with one ID each. A lookup must search only a few of them, and no ID may be
+// lost when larger segments follow.
 func TestIDWindowOfManySegments(t *testing.T) {
 	const small, large, each, window = 4000, 150, 1000, 100_000
 	w, random := newIDWindow(window), rand.New(rand.NewPCG(1, 1))

@@ -7,7 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestMarksOfAnEmptiedFolder leaves nothing but the marks of a folder that was being emptied: tables of another log, which get the numbers of those before, have their own.
+// TestMarksOfEmptiedDirectory leaves only the marks file in a partly emptied directory. Tables of another log, which
+// reuse the old file numbers, must get their own marks.
 func TestMarksOfAnEmptiedFolder(t *testing.T) {
 	mem, s := vfs.NewCrashableMem(), newSmall(3, 50)
 	ix, err := s.open(mem)

@@ -13,8 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// grown is an index of many segments of 100 events on a disk that counts, opened again: it has seen nothing yet, and
-// its caches hold next to nothing.
+// grown is a freshly reopened index of many 100-event segments, with tiny caches, on a disk that counts operations.
 type grown struct {
 	*small
 	ix           *Index
@@ -58,15 +57,15 @@ func grow(t *testing.T, segments int, merge bool) *grown {
 	return g
 }
 
-// cost returns how many reads and opens of files f took.
+// cost returns the numbers of file reads and opens that f causes.
 func (g *grown) cost(f func()) (reads, opens int64) {
 	reads, opens = g.reads.Load(), g.opens.Load()
 	f()
 	return g.reads.Load() - reads, g.opens.Load() - opens
 }
 
-// TestCostStaysSmall counts what looking for streams takes after a start, in an index of 8 segments and in one of 340:
-// new streams, whose heads are in no cache, and a stream that is in few of them.
+// TestCostStaysSmall compares the cost of stream lookups after startup in indexes of 8 and 340 segments, for new
+// streams that are in no cache and for a stream that is in few segments.
 func TestCostStaysSmall(t *testing.T) {
 	const asked = 200
 	for _, segments := range []int{8, 340} {
@@ -105,8 +104,8 @@ func TestCostStaysSmall(t *testing.T) {
 	}
 }
 
-// TestMergeOnDisk merges on the real file system, where merged tables are mapped, replaces tables that are being read,
-// and reads a damaged one.
+// TestMergeOnDisk merges on the real file system, where merged tables are memory-mapped. It replaces tables that are
+// being read, and reads a corrupt one.
 func TestMergeOnDisk(t *testing.T) {
 	s, dir := newSmall(8, 200), t.TempDir()
 	o := Options{Dir: filepath.Join(dir, "index"), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10}

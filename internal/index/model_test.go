@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// model is the log as a list, and what an index must say about it.
+// model holds the log as a list, from which it computes the expected results of the index.
 type model struct {
 	t        *rapid.T
 	fs       vfs.FS
@@ -18,18 +18,18 @@ type model struct {
 	window   uint64
 	events   []Event
 	commands []command
-	segments []uint64 // first entries; the last one is active
-	ends     []int    // events before the end of each segment but the last
+	segments []uint64 // first entry of each; the last is active
+	ends     []int    // cumulative event count at the end of each segment except the last
 	cmdEnds  []int
 	states   []carried
 	stEnds   []int
-	sealed   int // segments ingested
+	sealed   int // number of ingested segments
 	entry    uint64
 	time     int64
 	removed
 }
 
-// carried is a state in the log.
+// carried is a snapshot in the log.
 type carried struct {
 	topic, key []byte
 	revision   uint64
@@ -48,7 +48,7 @@ func (m *model) open() {
 	}
 }
 
-// merge merges a step, or all there is.
+// merge performs one merge or all pending ones.
 func (m *model) merge(t *rapid.T) {
 	for more, all := true, rapid.Bool().Draw(t, "all"); more; more = more && all {
 		var err error
@@ -65,7 +65,7 @@ func (m *model) no(err error) {
 
 func (m *model) file(i int) string { return fmt.Sprintf("seg-%d.idx", m.segments[i]) }
 
-// draw makes events with few names, so that streams span segments and collide in topics.
+// add adds events with few distinct names, so that streams span segments and share topics.
 func (m *model) add(t *rapid.T) {
 	n := rapid.SampledFrom([]int{1, 2, 7, 90, 300}).Draw(t, "n")
 	gappy := rapid.Bool().Draw(t, "gappy")
@@ -111,7 +111,7 @@ func (m *model) add(t *rapid.T) {
 	m.entry++
 }
 
-// carry adds a state for a stream that has events, or for one that has none.
+// carry adds a snapshot for a stream with or without events.
 func (m *model) carry(t *rapid.T) {
 	c := carried{loc: Loc{Entry: m.entry, Off: uint32(rapid.IntRange(0, 1<<20).Draw(t, "off")), Size: uint32(len(m.states))}}
 	c.topic, c.key = m.pick(t)
@@ -162,7 +162,7 @@ func (m *model) roll(*rapid.T) {
 	m.begin(m.entry)
 }
 
-// begin gives some tables so little room that their later events have no terms.
+// begin starts a table, sometimes with a term budget so small that later events are not indexed by term.
 func (m *model) begin(segment uint64) {
 	m.ix.Begin(segment)
 	if segment%3 == 0 {
@@ -186,7 +186,7 @@ func (m *model) reopen(*rapid.T) {
 	m.restore()
 }
 
-// lose deletes the folder; the tables beside the segments are taken in again.
+// lose deletes the index directory and ingests the table files again.
 func (m *model) lose(*rapid.T) {
 	m.no(m.ix.Close())
 	m.no(m.fs.RemoveAll("index"))
@@ -197,7 +197,7 @@ func (m *model) lose(*rapid.T) {
 	m.restore()
 }
 
-// restore adds what is in no ingested segment.
+// restore adds the events that are in no ingested segment.
 func (m *model) restore() {
 	if got := len(m.ix.Ingested()); got != m.sealed {
 		m.t.Fatalf("%d segments ingested, want %d", got, m.sealed)

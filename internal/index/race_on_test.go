@@ -2,5 +2,5 @@
 
 package index
 
-// underRace thins out the tests that are long and have nothing that runs beside: the detector makes them twenty times slower.
+// underRace thins out the long single-threaded tests, which the race detector makes twenty times slower.
 const underRace = 12

@@ -11,20 +11,20 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// removed is what the model has lost.
+// removed describes the events that were removed from the model.
 type removed struct {
-	first, front uint64            // what was dropped last
-	floors       map[string]uint64 // the highest revision of the streams of which nothing is left, by topic
+	first, front uint64            // arguments of the last Drop
+	floors       map[string]uint64 // per topic, the highest revision of any fully deleted stream
 	generation   uint64
 }
 
-// newest reports whether an event is its stream's last, which is never removed alone.
+// newest reports whether an event is the last of its stream, which compaction never removes.
 func (m *model) newest(i int) bool {
 	e := &m.events[i]
 	return !slices.ContainsFunc(m.events[i+1:], func(o Event) bool { return bytes.Equal(o.Topic, e.Topic) && bytes.Equal(o.Key, e.Key) })
 }
 
-// compact takes events out of a sealed segment, whose table is exchanged.
+// compact removes events from a sealed segment and exchanges its table.
 func (m *model) compact(t *rapid.T) {
 	if m.sealed == 0 {
 		t.Skip("nothing is sealed")
@@ -44,7 +44,7 @@ func (m *model) compact(t *rapid.T) {
 	}
 	d := m.ix.Draft(m.segments[at])
 	d.Add(left)
-	var commands []command // one goes with its event
+	var commands []command // a command is removed with its event
 	for _, c := range m.commands[cmds:m.cmdEnds[at]] {
 		if slices.ContainsFunc(left, func(e Event) bool { return e.Offset == c.offset }) {
 			d.AddCommand(c.hash, c.offset)
@@ -80,7 +80,7 @@ func (m *model) cached() (n int) {
 	return n
 }
 
-// drop removes segments from the front, as long as events follow.
+// drop removes leading segments, provided that later events remain.
 func (m *model) drop(t *rapid.T) {
 	if m.sealed == 0 {
 		t.Skip("nothing is sealed")
@@ -111,7 +111,7 @@ func (m *model) free(*rapid.T) {
 	m.no(m.ix.Free())
 }
 
-// checkNear looks for an event at an offset where there may be none.
+// checkNear calls LocateNear for an offset whose event may have been removed.
 func (m *model) checkNear(t *rapid.T) {
 	at := rapid.Uint64Range(0, m.last()+2).Draw(t, "near")
 	for _, backwards := range []bool{false, true} {
@@ -131,8 +131,8 @@ func (m *model) checkNear(t *rapid.T) {
 	}
 }
 
-// TestCompactedUnderMerged compacts one segment after the other under merged tables: they stay, also over a start, until half of what is under them was compacted, and
-// count what is left.
+// TestCompactedUnderMerged compacts the segments under merged tables one by one. The tables must remain, also across a
+// restart, until half of their segments are compacted, and counts must reflect the remaining events.
 func TestCompactedUnderMerged(t *testing.T) {
 	s := newSmall(8, 200)
 	o := Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10}
@@ -182,7 +182,8 @@ func TestCompactedUnderMerged(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestMarkVersion raises a table's version only where something was removed: whoever goes back to an older version builds anew no more than that.
+// TestMarkVersion checks that a table has the newer version only if its segment has removals, so that a downgrade
+// rebuilds as little as possible.
 func TestMarkVersion(t *testing.T) {
 	for want, past := range map[byte]Past{markVersion: {}, compactedMark: {Removal: 7}} {
 		if got := (&layout{SegmentMark: SegmentMark{Past: past}}).append(nil)[0]; got != want {

@@ -6,7 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// TestLostBeginning finds a stream whose first events are gone, unless the log says that it begins there.
+// TestLostBeginning checks that a stream without its first events is reported, unless the log records that it starts
+// there.
 func TestLostBeginning(t *testing.T) {
 	for _, begins := range []bool{true, false} {
 		var r Report

@@ -40,14 +40,14 @@ func options(fsys vfs.FS, dir string) shard.Options {
 	}
 }
 
-// commit is the i-th of a run, with so many words of data.
+// commit returns the i-th commit of a run, with the given number of words of data.
 func commit(i, words int) *event.Commit {
 	e := eventwire.Event{ID: fmt.Sprint("id", i), Type: "Happened", Data: []byte(strings.Repeat("data ", words))}
 	b := eventwire.AppendEvent(nil, &e)
 	c := &event.Commit{Bytes: len(b), Streams: []event.Append{{
 		Topic: []byte("orders"), Key: fmt.Appendf(nil, "k%d", i%7), Events: []event.Prepared{{ID: []byte(e.ID), Type: []byte(e.Type), Bytes: b}},
 	}}}
-	if i < 7 && i%2 == 1 { // some streams begin where their history elsewhere ended
+	if i < 7 && i%2 == 1 { // some streams continue an imported history
 		c.Streams[0].FirstRevision = 57
 	}
 	if i%9 == 0 {
@@ -56,7 +56,7 @@ func commit(i, words int) *event.Commit {
 	return c
 }
 
-// run makes a data folder as a node does: several sealed segments, one that is being written, topics, and a snapshot of them.
+// run creates a data directory as a node does, with several sealed segments, an active one, topics and a meta snapshot.
 func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 	t.Helper()
 	ctx, done := context.WithTimeout(t.Context(), time.Minute)
@@ -78,7 +78,8 @@ func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 		}
 	}
 	open := func(seg seglog.Segment) bool { return !seg.Sealed }
-	for all := s.Segments(); slices.ContainsFunc(all[:len(all)-1], open); all = s.Segments() { // only a sealed segment says that another follows
+	// only a sealed segment proves that another follows
+	for all := s.Segments(); slices.ContainsFunc(all[:len(all)-1], open); all = s.Segments() {
 		<-time.After(time.Millisecond)
 	}
 	if err := s.Close(); err != nil {
@@ -88,7 +89,7 @@ func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 	return events
 }
 
-// declare makes some topics, and moves a cursor until there is a snapshot.
+// createMeta creates some topics and updates a cursor until there is a meta snapshot.
 func declare(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
 	m, err := meta.Open(meta.Options{FS: fsys, Dir: filepath.Join(dir, MetaDir), Replica: 1, Voters: []uint64{1}, Topics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
@@ -125,7 +126,8 @@ func declare(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	}
 }
 
-// simulate makes a data folder on a simulated disk, without an index: it is checked fast, and harmed byte by byte.
+// simulate creates a data directory without an index on a simulated disk, which is fast to check and can be corrupted
+// byte by byte.
 func simulate(t *testing.T) (disk *crashfs.FS, dir string, events int) {
 	t.Helper()
 	disk, dir = crashfs.New(1), t.TempDir()
@@ -144,7 +146,7 @@ func check(t *testing.T, fsys vfs.FS, dir string) Report {
 	return r
 }
 
-// TestSoundFolder counts what is in a folder that nothing happened to, with and without its index.
+// TestIntactDirectory checks the counts for an intact directory, with and without its index.
 func TestSoundFolder(t *testing.T) {
 	dir := t.TempDir()
 	events := run(t, vfs.OS(), dir)
@@ -163,12 +165,12 @@ func TestSoundFolder(t *testing.T) {
 	}
 }
 
-// named tells that a finding names the file; a doubtful one counts for the newest segment alone.
+// named reports whether a finding names the file. A doubtful finding counts only for the newest segment.
 func named(r *Report, file string, newest bool) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.File == file && (!f.Doubtful || newest) })
 }
 
-// files lists what lies in a folder of a simulated disk.
+// files lists the files in directories of a simulated disk.
 func files(t *testing.T, fsys vfs.FS, dirs ...string) (names []string) {
 	t.Helper()
 	for _, dir := range dirs {
@@ -185,7 +187,7 @@ func files(t *testing.T, fsys vfs.FS, dirs ...string) (names []string) {
 	return names
 }
 
-// newest tells the segment that is being written in each folder.
+// newest returns the active segment of each directory.
 func newest(names []string) map[string]bool {
 	last := map[string]string{}
 	for _, name := range names {
@@ -200,7 +202,8 @@ func newest(names []string) map[string]bool {
 	return is
 }
 
-// TestFlips flips bytes all over the log, the hard states, the meta group and its snapshot: each is found, and its file named.
+// TestFlips flips bytes throughout the log, the hard states, the meta group and its snapshot. Each must be reported
+// with its file.
 func TestFlips(t *testing.T) {
 	disk, dir, _ := simulate(t)
 	names := files(t, disk, ShardDir(dir, ShardsDir, 1), filepath.Join(dir, MetaDir))
@@ -222,7 +225,8 @@ func TestFlips(t *testing.T) {
 			if !named(&r, name, is[name]) {
 				t.Errorf("%s, byte %d of %d: %+v", filepath.Base(name), at, len(whole), r.Findings)
 			}
-			healed := slices.Contains([]string{"hardstate", "openings"}, filepath.Base(name)) // by the next start
+			// repaired by the next start
+			healed := slices.Contains([]string{"hardstate", "openings"}, filepath.Base(name))
 			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Sound() && !strings.Contains(r.Findings[0].Message, "so restore its directory") {
 				t.Errorf("%s, byte %d: it is not said what to do: %+v", filepath.Base(name), at, r.Findings)
 			}
@@ -231,7 +235,7 @@ func TestFlips(t *testing.T) {
 	t.Logf("%d flips in %d files", n, len(names))
 }
 
-// TestTruncated cuts every file at some lengths, and removes it.
+// TestTruncated truncates every file at several lengths, and removes it.
 func TestTruncated(t *testing.T) {
 	disk, dir, _ := simulate(t)
 	names := files(t, disk, ShardDir(dir, ShardsDir, 1), filepath.Join(dir, MetaDir))
@@ -262,12 +266,12 @@ func TestTruncated(t *testing.T) {
 		}
 		switch filepath.Base(name) {
 		case "snapshot":
-			continue // the log behind it is whole here; package meta tests the other case
+			continue // the log is complete here; package meta tests the other case
 		case "openings":
-			continue // folders of the first release have none
+			continue // directories from the first release have none
 		}
 		if emptySegment(t, disk, name) {
-			continue // it was begun when the one before was full, and nothing is lost with it
+			continue // an empty last segment holds no data to lose
 		}
 		if r := check(t, one, dir); r.Sound() {
 			t.Errorf("%s (file %d) removed: nothing is found", filepath.Base(name), i)
@@ -275,7 +279,7 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// emptySegment tells that a file is the log's last segment and has no entry yet.
+// emptySegment reports whether a file is the log's last segment and has no entries.
 func emptySegment(t *testing.T, disk *crashfs.FS, name string) bool {
 	t.Helper()
 	first, ok := seglog.ParseName(filepath.Base(name))
@@ -294,12 +298,12 @@ func emptySegment(t *testing.T, disk *crashfs.FS, name string) bool {
 	return log.Last() < first
 }
 
-// unwritten tells that nothing but what was filled ahead is gone.
+// unwritten reports whether b contains only preallocated space.
 func unwritten(b []byte) bool {
 	return !slices.ContainsFunc(b, func(x byte) bool { return x != 0 })
 }
 
-// TestPowerCut cuts the power in the middle of a write: at most that one batch is reported, as doubtful, and that is not damage.
+// TestPowerCut cuts the power during a write. At most that batch may be reported, and only as doubtful.
 func TestPowerCut(t *testing.T) {
 	disk, dir := crashfs.New(1), t.TempDir()
 	if err := os.MkdirAll(ShardDir(dir, ShardsDir, 1), 0o755); err != nil {
@@ -337,7 +341,8 @@ func TestPowerCut(t *testing.T) {
 	}
 }
 
-// TestIndexDamage flips bytes in the tables beside the segments and in those of the index: each is found, and its file named.
+// TestIndexCorruption flips bytes in the tables next to the segments and in the index directory. Each must be reported
+// with its file.
 func TestIndexDamage(t *testing.T) {
 	dir := t.TempDir()
 	run(t, vfs.OS(), dir)
@@ -375,7 +380,7 @@ func TestIndexDamage(t *testing.T) {
 	t.Logf("%d flips in %d files", n, len(names))
 }
 
-// TestInterruptedInstall finds the note of one, and nothing of what lies about in between.
+// TestInterruptedInstall checks that an interrupted installation is reported and its intermediate files are not.
 func TestInterruptedInstall(t *testing.T) {
 	disk := crashfs.New(1)
 	dir := ShardDir("data", ShardsDir, 1)
@@ -396,7 +401,7 @@ func TestInterruptedInstall(t *testing.T) {
 	}
 }
 
-// TestNoFolder tells what is no data folder, and what is in use.
+// TestUnusableDirectory checks the errors for a directory that is not a data directory and for one that is in use.
 func TestNoFolder(t *testing.T) {
 	disk := crashfs.New(1)
 	if _, err := Check(Options{FS: disk, Dir: "none"}); errs.CodeOf(err) != errs.NotFound {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// denied is a folder of somebody else's.
+// denied is a file system on which the directory belongs to another user.
 type denied struct{ vfs.FS }
 
 func (denied) List(string) ([]string, error) { return nil, nil }

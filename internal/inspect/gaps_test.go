@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// remove removes two segments whole and every third event of the next two, and waits until the files lack all of it.
+// remove removes two whole segments and every third event of the next two, and waits until the files are rewritten.
 func remove(t *testing.T, dir string, events int) (removal uint64) {
 	t.Helper()
 	ctx, done := context.WithTimeout(t.Context(), time.Minute)
@@ -66,7 +66,8 @@ func remove(t *testing.T, dir string, events int) (removal uint64) {
 	}
 }
 
-// TestRemovals has a log that lacks its beginning and single events, which a removal explains, and then more, which none does.
+// TestRemovals checks a log whose missing start and events are explained by a removal record, and then one whose
+// missing events are not.
 func TestRemovals(t *testing.T) {
 	dir := t.TempDir()
 	removal := remove(t, dir, run(t, vfs.OS(), dir))
@@ -100,7 +101,7 @@ func TestRemovals(t *testing.T) {
 	if l, _, err = seglog.Open(o); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Trim(l.Behind(0)); err != nil { // with the removal itself
+	if err := l.Trim(l.Behind(0)); err != nil { // also trims the removal record
 		t.Fatal(err)
 	}
 	if err := l.Close(); err != nil {

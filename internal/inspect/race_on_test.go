@@ -2,5 +2,6 @@
 
 package inspect
 
-// flips is about how many bytes of a file are harmed, one at a time; the race detector makes each check several times as long.
+// flips is the approximate number of bytes per file that are corrupted, one at a time. The race detector makes each
+// check several times slower.
 const flips = 6

@@ -27,14 +27,14 @@ func openDisk(t *testing.T, fsys vfs.FS) *Disk {
 	return d
 }
 
-// write makes the write of one entry.
+// write returns a Write with one entry.
 func write(index, term uint64, size int) *Write {
 	data := seglog.AppendRecord(nil, 1, index, 1, make([]byte, size))
 	return &Write{entries: []*pb.Entry{toPB(seglog.Entry{Index: index, Term: term, Data: data})}, commit: index - 1}
 }
 
-// TestPumpWaitsForSpace fills the disk under a pump: nothing is answered, the owner is told, and when space returns everything is
-// stored once, in order.
+// TestPumpWaitsForSpace checks that a pump on a full disk acknowledges nothing and notifies its owner, and that it
+// stores everything once and in order when there is space again.
 func TestPumpWaitsForSpace(t *testing.T) {
 	disk := crashfs.New(1)
 	d := openDisk(t, disk)
@@ -81,7 +81,7 @@ func TestPumpWaitsForSpace(t *testing.T) {
 	}
 }
 
-// TestPumpStopsAtAFailure fails a sync: the owner is told once, and nothing more is stored.
+// TestPumpStopsAtAFailure checks that a failed sync is reported once and that nothing more is stored.
 func TestPumpStopsAtAFailure(t *testing.T) {
 	faults := faultfs.New(crashfs.New(1))
 	d := openDisk(t, faults)
@@ -90,19 +90,20 @@ func TestPumpStopsAtAFailure(t *testing.T) {
 	no := errors.New("the disk says no")
 	faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Err: no})
 	p.Add([]*Write{write(1, 1, 10)})
-	p.Run() // it ends by itself
+	p.Run() // returns without Close
 	if err := <-failed; !errors.Is(err, no) || len(failed) > 0 {
 		t.Fatal(err)
 	}
 	_ = d.Close()
 }
 
-// TestStoreAgain stores the same writes twice, as after a full disk, and then those of another term, which replace them.
+// TestStoreAgain stores the same writes twice, as after a full disk, and then replaces them with writes from another
+// term.
 func TestStoreAgain(t *testing.T) {
 	d := openDisk(t, crashfs.New(1))
 	open := func(index, term uint64) *Write {
 		w := write(index, term, 10)
-		w.commit = 0 // nothing of it is committed yet
+		w.commit = 0 // none of it is committed yet
 		return w
 	}
 	first := []*Write{open(1, 1), open(2, 1), open(3, 1)}
@@ -126,7 +127,7 @@ func TestStoreAgain(t *testing.T) {
 	}
 }
 
-// TestLogGone removes every segment beside a hard state: that is not a new replica.
+// TestLogGone checks that a directory with a hard state but no segments is not treated as a new replica.
 func TestLogGone(t *testing.T) {
 	disk := crashfs.New(1)
 	if err := openDisk(t, disk).Close(); err != nil {
@@ -149,7 +150,8 @@ func TestLogGone(t *testing.T) {
 	}
 }
 
-// TestOpensThroughEveryCrash cuts the power at every operation of the first open: the next one succeeds.
+// TestOpensThroughEveryCrash cuts the power at every operation of the first open and checks that the next open
+// succeeds.
 func TestOpensThroughEveryCrash(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := crashfs.New(uint64(n))
@@ -174,8 +176,8 @@ func TestOpensThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestVerifyStateNamesEachCopy flips every byte of both copies: the check names the copy, opening goes on with the other, and after it
-// both are whole.
+// TestVerifyStateNamesEachCopy flips every byte of both copies. VerifyState must name the corrupt copy, and opening
+// must use the other and repair it.
 func TestVerifyStateNamesEachCopy(t *testing.T) {
 	disk := crashfs.New(1)
 	s, err := openState(disk, stateName, true, []uint64{1})
@@ -207,7 +209,8 @@ func TestVerifyStateNamesEachCopy(t *testing.T) {
 	}
 }
 
-// TestNoSalvageInASoleHalf damages the log of a voter that decided alone until a change which is under way: nobody need have what is lost.
+// TestNoSalvageInASoleHalf checks that a log is not salvaged while its replica is the sole voter of the old half of a
+// joint configuration, because no other replica may have the lost entries.
 func TestNoSalvageInASoleHalf(t *testing.T) {
 	one, two, three := newMember(t, 1, 1), newMember(t, 2, 1), newMember(t, 3, 1)
 	one.elect(one, two, three)
@@ -228,7 +231,8 @@ func TestNoSalvageInASoleHalf(t *testing.T) {
 	}
 }
 
-// TestSalvageNeedsPeers damages the middle of a log: among several voters it is cut there and doubted, alone it is not opened.
+// TestSalvageNeedsPeers corrupts the middle of a log. With several voters it is truncated and in doubt; with one it
+// does not open.
 func TestSalvageNeedsPeers(t *testing.T) {
 	for _, voters := range [][]uint64{{1}, {1, 2, 3}} {
 		disk := crashfs.New(1)
@@ -264,8 +268,8 @@ func TestSalvageNeedsPeers(t *testing.T) {
 	}
 }
 
-// TestACutIsNotedLater stops a replica after the cut of its last batch, and before it has noted the doubt: the next open
-// does, also when an earlier doubt reaches farther.
+// TestDoubtIsRecordedAtNextOpen stops a replica after it has truncated its last batch but before it has saved the
+// doubt. The next open must save it, even if an earlier doubt has a higher index.
 func TestACutIsNotedLater(t *testing.T) {
 	m := newMember(t, 1, 1, 2, 3)
 	for term := uint64(1); term <= 3; term++ {
@@ -278,7 +282,7 @@ func TestACutIsNotedLater(t *testing.T) {
 	}
 	segs := m.disk.Log.Segments()
 	defer m.disk.Close()
-	m.fs = m.fs.Crash() // no clean stop, which would mark the last batch as whole
+	m.fs = m.fs.Crash() // a clean stop would mark the last batch as intact
 	if err := m.fs.Flip("log/00000000000000000001.seg", segs[len(segs)-1].Bytes-1); err != nil {
 		t.Fatal(err)
 	}

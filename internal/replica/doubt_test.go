@@ -12,7 +12,7 @@ func vote(kind pb.MessageType, from, logTerm, index uint64) *pb.Message {
 	return &pb.Message{Type: kind.Enum(), From: new(from), LogTerm: new(logTerm), Index: new(index)}
 }
 
-// TestDoubtWithholdsVotes follows the rule of the package document step by step: voter 1 may have lost entries up to 10.
+// TestDoubtWithholdsVotes follows the doubt rule step by step for voter 1, which may have lost entries up to 10.
 func TestDoubtWithholdsVotes(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	ask := func(kind pb.MessageType, from, term, index uint64) bool {
@@ -43,8 +43,8 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 	}
 }
 
-// TestDoubtAmongTheDoubtful holds that a group whose members were all torn can still elect: when everybody was heard, the
-// newest log wins.
+// TestDoubtOnAllVoters checks that a group whose members all truncated a batch can still elect a leader: once all have
+// reported, the newest log wins.
 func TestDoubtAmongTheDoubtful(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	for _, m := range []*pb.Message{vote(pb.MsgPreVote, 2, 3, 8), vote(pb.MsgPreVote, 3, 2, 9)} {
@@ -58,7 +58,7 @@ func TestDoubtAmongTheDoubtful(t *testing.T) {
 	}
 }
 
-// TestNoDoubtNoFilter holds that without a cut, and after catching up, every message passes.
+// TestNoDoubtNoFilter checks that no message is filtered without a truncation, or after catching up.
 func TestNoDoubtNoFilter(t *testing.T) {
 	fresh := newDoubt(1, HardState{Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	settled := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
@@ -67,8 +67,8 @@ func TestNoDoubtNoFilter(t *testing.T) {
 	}
 }
 
-// TestDoubtAsksBothHalves holds that while the group changes from 1, 2, 3 to 1, 4, 5, those who leave are asked as well: the change itself may
-// have been decided by 1 and 2, and so may all that it stands behind.
+// TestDoubtAsksBothHalves checks that outgoing voters are queried during a change from 1, 2, 3 to 1, 4, 5. Voters 1 and
+// 2 alone may have committed the change and everything before it.
 func TestDoubtAsksBothHalves(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
 	for _, from := range []uint64{3, 4, 5} {
@@ -83,7 +83,8 @@ func TestDoubtAsksBothHalves(t *testing.T) {
 	}
 }
 
-// TestLeaderIsAskedInTurn asks a leader to hand over to one voter after another: the first may have been removed meanwhile.
+// TestTransferTargetRotates checks that transfer requests name each voter in turn, because the first may have been
+// removed.
 func TestLeaderIsAskedInTurn(t *testing.T) {
 	d := newDoubt(1, HardState{Term: 3, Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
 	beat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(3))}
@@ -107,8 +108,8 @@ func TestLeaderIsAskedInTurn(t *testing.T) {
 	}
 }
 
-// TestLogsAreAskedFor holds that any replica tells its log to who is in doubt, also one that does not know yet that it votes, and that only an
-// answer to a question of this life counts.
+// TestLogQueries checks that every replica reports its log on request, even before it knows that it is a voter, and
+// that only responses to the current opening count.
 func TestLogsAreAskedFor(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 3)
 	open := func() (question *pb.Message) {
@@ -148,8 +149,8 @@ func TestLogsAreAskedFor(t *testing.T) {
 	}
 }
 
-// TestDoubtfulStaysInItsTerm grants pre-votes to a replica that may not ask for votes: in a newer term, having voted for itself, it would
-// refuse the one that can lead, again and again.
+// TestDoubtfulStaysInItsTerm grants pre-votes to a replica that may not request votes. If it started a new term and
+// voted for itself, it would repeatedly reject the candidate that can win.
 func TestDoubtfulStaysInItsTerm(t *testing.T) {
 	one := newMember(t, 1, 1, 2, 3)
 	st := one.disk.State.Load()
@@ -180,8 +181,8 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 	}
 }
 
-// TestLeaderTellsWhatItHasSent: a leader sends entries beside its own write. One that was stored elsewhere, acknowledged and lost may not be
-// stored here yet, and is committed when it is: until then nothing is told that leaves it out.
+// TestLeaderReportsSentEntries checks that a leader's log report waits for entries that it has sent but not yet stored.
+// A follower may have acknowledged and lost them, and they are committed once the leader stores them.
 func TestLeaderTellsWhatItHasSent(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	two.elect(one, two)
@@ -204,7 +205,7 @@ func TestLeaderTellsWhatItHasSent(t *testing.T) {
 	}
 	writing := two.writes
 	two.writes = nil
-	two.propose() // there is always something on its way
+	two.propose() // keep an entry in flight at all times
 	_ = two.ready()
 	two.r.Step(question)
 	two.writes, writing = writing, two.writes
@@ -217,9 +218,9 @@ func TestLeaderTellsWhatItHasSent(t *testing.T) {
 	}
 }
 
-// TestDoubtEndsInALaterTerm lets a group go on with one that has lost its end: the bound of that may be far above all
-// that there ever was. What it has of a later leader has everything committed before it, so it leads when that one is
-// lost and only it has the newest entry.
+// TestDoubtEndsInALaterTerm runs a group in which one replica's doubt is far above the real end of the log. An entry
+// from a later leader ends the doubt, so the replica can be elected when that leader fails and only it has the newest
+// entry.
 func TestDoubtEndsInALaterTerm(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
@@ -247,7 +248,7 @@ func TestDoubtEndsInALaterTerm(t *testing.T) {
 	}
 }
 
-// reopen closes a member, changes its hard state, and opens it again.
+// reopen closes a member, changes its hard state and reopens it.
 func (m *member) reopen(change func(*HardState)) {
 	m.t.Helper()
 	if err := m.disk.State.Update(change); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// member is one replica of a group that a test steps by hand.
+// member is one replica of a group that a test steps manually.
 type member struct {
 	t      *testing.T
 	id     uint64
@@ -46,13 +46,13 @@ func (m *member) open() {
 	}
 }
 
-// crash cuts the power and opens again.
+// crash cuts the power and reopens the member.
 func (m *member) crash() {
 	m.fs, m.writes = m.fs.Crash(), nil
 	m.open()
 }
 
-// ready does what is due, and gives what is to be sent; writes wait.
+// ready processes the replica's output and returns its messages. Writes are queued.
 func (m *member) ready() (out []*pb.Message) {
 	for {
 		o, more := m.r.Ready()
@@ -66,7 +66,7 @@ func (m *member) ready() (out []*pb.Message) {
 	}
 }
 
-// store makes durable what waits.
+// store makes the queued writes durable.
 func (m *member) store() (out []*pb.Message) {
 	m.t.Helper()
 	if err := m.disk.Store(m.writes); err != nil {
@@ -79,7 +79,7 @@ func (m *member) store() (out []*pb.Message) {
 	return out
 }
 
-// settle lets some replicas do all that is due, and talk to each other until they have no more to say.
+// settle runs the given replicas and delivers their messages until they are idle.
 func settle(ms ...*member) {
 	for quiet := 0; quiet < 2; quiet++ {
 		for _, m := range ms {
@@ -95,7 +95,7 @@ func settle(ms ...*member) {
 	}
 }
 
-// elect lets a member's time pass until it leads.
+// elect ticks a member until it is the leader.
 func (m *member) elect(ms ...*member) {
 	m.t.Helper()
 	for range 100 {
@@ -107,8 +107,8 @@ func (m *member) elect(ms ...*member) {
 	m.t.Fatalf("member %d does not lead: %+v", m.id, m.r.Status())
 }
 
-// TestVotesAreAskedForWhenTheTermIsDurable: a candidate that is elected without its own vote, and crashes before it is stored, would lead
-// the same term twice.
+// TestVoteRequestsWaitForDurableTerm guards against a candidate that is elected without its own vote and crashes before
+// storing it, which would let it lead the same term twice.
 func TestVotesAreAskedForWhenTheTermIsDurable(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	asks := func(ms []*pb.Message) (term uint64) {
@@ -171,7 +171,7 @@ func entries(ms []*pb.Message) (n int) {
 	return n
 }
 
-// TestSoleVoterSendsWhatIsDurable holds that nobody ever has more than the only voter.
+// TestSoleVoterSendsOnlyDurableEntries checks that no replica is ever ahead of a sole voter.
 func TestSoleVoterSendsWhatIsDurable(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
@@ -186,7 +186,7 @@ func TestSoleVoterSendsWhatIsDurable(t *testing.T) {
 	}
 }
 
-// TestSeveralVotersSendAtOnce holds that a leader among several sends beside its own write.
+// TestSeveralVotersSendAtOnce checks that a leader with other voters sends entries concurrently with its own write.
 func TestSeveralVotersSendAtOnce(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
@@ -197,7 +197,7 @@ func TestSeveralVotersSendAtOnce(t *testing.T) {
 	_ = one.store()
 }
 
-// TestEntriesDamagedOnTheWay holds that a follower takes no entry that does not match its checksum, and gets it again.
+// TestEntriesCorruptedInTransit checks that a follower rejects an entry with a bad checksum and receives it again.
 func TestEntriesDamagedOnTheWay(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
@@ -222,12 +222,13 @@ func TestEntriesDamagedOnTheWay(t *testing.T) {
 	}
 }
 
-// TestRemovalIsDecidedByBoth holds that a voter is removed through a joint configuration: those who stay have what it decided with.
+// TestRemovalIsDecidedByBoth checks that a voter is removed through a joint configuration, so that the remaining voters
+// have the entries it helped commit.
 func TestRemovalIsDecidedByBoth(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
 	one.change(ConfChange{Remove, 3})
-	settle(one, three) // the two decide, and the next step needs the one that is to stay
+	settle(one, three) // these two commit the change; the next step needs the voter that stays
 	if c := one.r.Conf(); len(c.VotersOutgoing) != 3 || len(c.Voters) != 2 {
 		t.Fatalf("after the removal was decided without voter 2 the group is %+v", c)
 	}
@@ -240,7 +241,8 @@ func TestRemovalIsDecidedByBoth(t *testing.T) {
 	}
 }
 
-// TestConfirmOfAnotherLife lets the answer to a question arrive after a restart, when a question of the same number is open.
+// TestConfirmFromBeforeRestart delivers a ReadIndex response after a restart, while a new request with the same number
+// is pending.
 func TestConfirmOfAnotherLife(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
@@ -249,7 +251,7 @@ func TestConfirmOfAnotherLife(t *testing.T) {
 		one.r.Step(m)
 	}
 	var late *pb.Message
-	for range 5 { // the leader asks its quorum, which is both
+	for range 5 { // the leader needs both replicas for its quorum
 		for _, m := range append(one.ready(), one.store()...) {
 			if m.GetType() == pb.MsgReadIndexResp {
 				late = m
@@ -274,8 +276,8 @@ func TestConfirmOfAnotherLife(t *testing.T) {
 	}
 }
 
-// TestSoleVoterIsSilentUntilItKnows asks an only voter that has just come back what is committed: it does not know before an entry of its
-// own term is.
+// TestSoleVoterDelaysReadIndex checks that a restarted sole voter does not answer a ReadIndex request before it has
+// committed an entry of its own term.
 func TestSoleVoterIsSilentUntilItKnows(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
@@ -307,7 +309,8 @@ func TestSoleVoterIsSilentUntilItKnows(t *testing.T) {
 	}
 }
 
-// TestDoubtOfOneThatKnowsOneVoter cuts the log of a replica that knows of one voter, and may be one itself by what it has lost.
+// TestDoubtWithOneKnownVoter truncates the log of a replica that knows only one voter, but whose lost entries may have
+// promoted it.
 func TestDoubtOfOneThatKnowsOneVoter(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
@@ -322,7 +325,7 @@ func TestDoubtOfOneThatKnowsOneVoter(t *testing.T) {
 	end := segs[len(segs)-1].Bytes
 	old := two.disk
 	defer old.Close()
-	two.fs = two.fs.Crash() // no clean stop, which would mark the last batch as whole
+	two.fs = two.fs.Crash() // a clean stop would mark the last batch as intact
 	if err := two.fs.Flip("log/00000000000000000001.seg", end-1); err != nil {
 		t.Fatal(err)
 	}
@@ -332,7 +335,7 @@ func TestDoubtOfOneThatKnowsOneVoter(t *testing.T) {
 	}
 }
 
-// TestNewVoterIsJoint holds that a single new voter, too, is decided by those before and those after.
+// TestNewVoterIsJoint checks that even a single new voter is added through a joint configuration.
 func TestNewVoterIsJoint(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
@@ -345,7 +348,8 @@ func TestNewVoterIsJoint(t *testing.T) {
 	}
 }
 
-// TestInstallKeepsANewerGroup installs what is older than a change that was applied here before the log lost its end.
+// TestInstallKeepsANewerGroup installs a snapshot that is older than a configuration that was applied before the log
+// lost its tail.
 func TestInstallKeepsANewerGroup(t *testing.T) {
 	one := newMember(t, 1, 1)
 	st := one.disk.State.Load()
@@ -364,7 +368,7 @@ func TestInstallKeepsANewerGroup(t *testing.T) {
 	}
 }
 
-// A learner that is removed hears nothing more from the group, so it is told at once, whatever follows.
+// A removed learner gets no further messages, so the commit of its removal must be sent immediately.
 func TestARemovedLearnerLearnsOfIt(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2), newMember(t, 3, 1, 2)
 	one.elect(one, two)

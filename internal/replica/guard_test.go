@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestRaftGivesUp tells a replica that it has applied more than there is, which Raft takes for a broken group. The process goes on, and the
-// replica neither stores nor sends anything more.
+// TestRaftPanicStopsReplica makes Raft panic by reporting more applied entries than exist. The process must survive,
+// and the replica must not store or send anything more.
 func TestRaftGivesUp(t *testing.T) {
 	one := newMember(t, 1, 1, 2, 3)
 	one.r.Step(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5))})

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestPaceCountsWhatIsTypicalAndWhatHangs: one hiccup is forgotten, a disk that stays slow is noticed, and one that hangs before it
-// has ended anything.
+// TestWriteLatency checks that one outlier fades, and that both a persistently slow disk and a hung write are detected.
 func TestPaceCountsWhatIsTypicalAndWhatHangs(t *testing.T) {
 	var p writeLatency
 	now := time.Now()

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestNoRoomForAnOpening opens a replica on a disk that has no room to note it, and later again: its folder is taken for
-// what it is both times, though others have been opened meanwhile, too.
+// TestNoRoomForAnOpening opens a replica on a disk with no space to record the opening, and again later. It must not be
+// taken for a stale copy either time, although its peers have also restarted.
 func TestNoRoomForAnOpening(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	all := []*member{a, b, c}

@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TestWhoJoinsARecoveredGroupCountsItsMembers reads the log of a group that was left to one replica while it was between two sets of voters:
-// the log says nothing of what became of the others.
+// TestJoinRecoveredGroup adds replicas to a group that was recovered with Alone during a joint configuration. The log
+// does not record that the other voters are gone.
 func TestWhoJoinsARecoveredGroupCountsItsMembers(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
@@ -26,7 +26,7 @@ func TestWhoJoinsARecoveredGroupCountsItsMembers(t *testing.T) {
 	one.open()
 	one.elect(one)
 
-	four := newMember(t, 4, 1, 2, 3) // as the group began
+	four := newMember(t, 4, 1, 2, 3) // the group's initial voters
 	for _, step := range []struct {
 		change           Change
 		voters, learners []uint64

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// silent is a machine that folds nothing.
+// nopMachine is a state machine that only records the applied index.
 type silent struct{ applied uint64 }
 
 func (s *silent) Apply(e Entry)                  { s.applied = e.Index }
@@ -21,13 +21,14 @@ func config(d *Disk, id uint64) Config {
 	return Config{ID: id, Disk: d, ElectionTicks: 10, HeartbeatTicks: 1, EntryBytes: 1 << 20, UncommittedBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// TestDamageEndsTheReplica damages what is not applied yet while the log is open: Raft, which would end the process, does not get to.
+// TestCorruptionStopsReplica corrupts unapplied entries in an open log. The replica must stop without Raft crashing the
+// process.
 func TestDamageEndsTheReplica(t *testing.T) {
 	disk := crashfs.New(1)
 	d := openDisk(t, disk)
 	for i := range uint64(5) {
 		w := write(i+1, 1, 100)
-		w.commit = 0 // found to be committed only by the next leader
+		w.commit = 0 // only the next leader commits it
 		if err := d.Store([]*Write{w}); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +69,8 @@ func TestDamageEndsTheReplica(t *testing.T) {
 	t.Fatal("the damage was not met")
 }
 
-// TestOfferThatIsNotNeeded has the offered entry: nothing is handed out, and the leader is told.
+// TestUnneededOffer offers a snapshot whose entry the replica has. No offer must be returned, and the leader must get
+// an acknowledgement.
 func TestOfferThatIsNotNeeded(t *testing.T) {
 	disk := crashfs.New(1)
 	d, err := OpenDisk(seglog.Options{FS: disk, Dir: "log", Shard: 1, SegmentBytes: 4 << 10}, []uint64{1, 2, 3})
@@ -117,7 +119,7 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 	if got, peerStamp := offer(1, 3); len(got) != 0 || peerStamp.GetIndex() != 4 {
 		t.Fatalf("what is committed already: %d offers, %v", len(got), peerStamp)
 	}
-	for _, end := range [][2]uint64{{2, 5}, {3, 9}} { // another entry, and one beyond the end
+	for _, end := range [][2]uint64{{2, 5}, {3, 9}} { // a conflicting entry, and one beyond the end
 		got, peerStamp := offer(end[0], end[1])
 		if len(got) != 1 || got[0].Index != end[1] || got[0].From != 2 || string(got[0].Data) != "data" || !peerStamp.GetReject() {
 			t.Fatalf("%d offers, %v", len(got), peerStamp)
@@ -128,8 +130,8 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 	}
 }
 
-// TestAnOfferIsAnswered offers a follower what it has installed, after an older message of the leader was compared: it
-// says that it has all of it, or the leader would offer it for ever.
+// TestAnOfferIsAnswered offers a follower a snapshot that it has already installed, after it compared an older message
+// from the leader. It must acknowledge the whole snapshot, or the leader would offer it forever.
 func TestAnOfferIsAnswered(t *testing.T) {
 	a, b := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	a.elect(a, b)
@@ -141,7 +143,7 @@ func TestAnOfferIsAnswered(t *testing.T) {
 	b.r.matched.upTo = 2
 	meta := &pb.SnapshotMetadata{Index: new(last), Term: new(term), ConfState: &pb.ConfState{Voters: []uint64{1, 2}}}
 	b.r.Step(&pb.Message{Type: pb.MsgSnap.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(term), Snapshot: &pb.Snapshot{Metadata: meta}})
-	for range 3 { // it may ask first whether the leader has what is committed here
+	for range 3 { // it may first ask whether the leader has its committed entries
 		for _, m := range append(b.ready(), b.store()...) {
 			if m.GetType() == pb.MsgAppResp && m.GetIndex() == last {
 				return
@@ -155,8 +157,8 @@ func TestAnOfferIsAnswered(t *testing.T) {
 	t.Fatal("it does not say that it has everything")
 }
 
-// TestWhoInstalledAnOfferGoesOn gives a follower a state in place of entries. When it has installed that, and is opened
-// again, its leader sends what comes next, and does not wait until it would offer another state.
+// TestReplicationResumesAfterInstall checks that once a follower has installed a snapshot and reopened, the leader
+// sends the next entries without waiting for the offer to expire.
 func TestWhoInstalledAnOfferGoesOn(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	a.elect(a, b, c)
@@ -165,7 +167,7 @@ func TestWhoInstalledAnOfferGoesOn(t *testing.T) {
 		settle(a, c)
 	}
 	offer := Snapshot{Index: a.r.Status().Last, Term: a.r.Status().Term}
-	a.r.store.broken = offer.Index + 1 // the entries before it cannot be had
+	a.r.store.broken = offer.Index + 1 // make the earlier entries unavailable
 	a.r.store.cfg.Snapshot = func() (Snapshot, error) { return offer, nil }
 	for range 10 {
 		a.r.Tick()

@@ -6,8 +6,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// An older copy may have forgotten a vote in any term that another voter has been in. It gives none there, though it
-// has heard of all logs.
+// A stale copy may have forgotten a vote in any term that another voter has reached. It must not vote in those terms,
+// even after all voters have reported their logs.
 func TestAnOlderCopyVotesInALaterTerm(t *testing.T) {
 	d := newDoubt(1, HardState{Term: 2, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	d.stale.on = true
@@ -17,7 +17,7 @@ func TestAnOlderCopyVotesInALaterTerm(t *testing.T) {
 	if d.mayAccept(log(pb.MsgVote, 2, 9), logEnd{3, 5}) {
 		t.Error("it votes before it has heard of all logs")
 	}
-	d.recordReport(log(pb.MsgPreVote, 2, 5)) // told in the next term, as a pre-vote is: this voter is in term 4
+	d.recordReport(log(pb.MsgPreVote, 2, 5)) // a report carries the next term, so this voter is in term 4
 	d.recordReport(log(pb.MsgPreVote, 3, 4))
 	if d.mayAccept(log(pb.MsgVote, 2, 4), logEnd{3, 5}) {
 		t.Error("it votes in a term that another voter has been in")

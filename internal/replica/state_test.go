@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestStateSurvivesEveryCrash stops a save at each of its operations and cuts the power: what opens is the state before or the
-// one being saved, and the one being saved once Save has returned.
+// TestStateSurvivesEveryCrash cuts the power at each operation of an update. The next open must find the old or the new
+// state, and the new one if the update succeeded.
 func TestStateSurvivesEveryCrash(t *testing.T) {
 	for seed := range uint64(40) {
 		for stop := 1; ; stop++ {
@@ -53,8 +53,8 @@ func TestStateSurvivesEveryCrash(t *testing.T) {
 	}
 }
 
-// TestWhatStateShowsIsDurable fails one operation of a save, as a killed process or a bad moment of the disk leaves it, opens the state
-// again, and cuts the power during that or after it: what was shown is found again, and what was saved before is never lost.
+// TestOpenedStateIsDurable fails one operation of an update, reopens the state, and cuts the power during or after
+// that. The state that the open returned must survive, and an earlier saved state must never be lost.
 func TestWhatStateShowsIsDurable(t *testing.T) {
 	for seed := range uint64(200) {
 		for fails := range 4 {
@@ -134,7 +134,7 @@ func TestStateOneCopyIsEnough(t *testing.T) {
 	}
 }
 
-// TestStateMissingBesideALog holds that a replica never comes back without its vote.
+// TestStateMissingWithLog checks that a replica never restarts without its vote.
 func TestStateMissingBesideALog(t *testing.T) {
 	if _, err := openState(crashfs.New(1), "hardstate", false, []uint64{1}); errs.CodeOf(err) != errs.Corrupt {
 		t.Fatalf("%v, want corrupt", err)
@@ -170,11 +170,11 @@ func FuzzDecodeSlot(f *testing.F) {
 	})
 }
 
-// TestStateOfFormat1 opens what the first release wrote.
+// TestStateOfFormat1 opens a hard state in the format of the first release.
 func TestStateOfFormat1(t *testing.T) {
 	want := HardState{Term: 3, Vote: 2, ConfIndex: 4, Conf: Conf{Voters: []uint64{1, 2}}}
 	b := encodeSlot(9, want)
-	n := len(encodeState(want)) - 4 // it had no past configurations
+	n := len(encodeState(want)) - 4 // format 1 has no past configurations
 	binary.LittleEndian.PutUint32(b[4:], 1)
 	binary.LittleEndian.PutUint32(b[16:], uint32(n))
 	binary.LittleEndian.PutUint32(b[20:], slotSum(b, n))
@@ -183,7 +183,7 @@ func TestStateOfFormat1(t *testing.T) {
 	}
 }
 
-// TestPastConfigurations holds which of them are kept, and that they always fit.
+// TestPastConfigurations checks which past configurations are retained, and that they always fit in a slot.
 func TestPastConfigurations(t *testing.T) {
 	h := HardState{Conf: Conf{Voters: []uint64{1}}}
 	for i := uint64(1); i <= 5; i++ {
@@ -205,7 +205,8 @@ func TestPastConfigurations(t *testing.T) {
 	}
 }
 
-// TestManyChangesInOneSegment holds that the configuration of the newest sealed segment stays known, whatever comes before the next.
+// TestManyChangesInOneSegment checks that the configuration of the newest sealed segment is retained, however many
+// changes follow it.
 func TestManyChangesInOneSegment(t *testing.T) {
 	h := HardState{Conf: Conf{Voters: []uint64{1}}}
 	voters := func(i uint64) Conf { return Conf{Voters: []uint64{1, i}} }
@@ -226,7 +227,7 @@ func TestManyChangesInOneSegment(t *testing.T) {
 	}
 }
 
-// A voter on its way out still decides: who closed it would leave the group without a majority.
+// An outgoing voter is still a member. Closing it could leave the group without a majority.
 func TestConfCounts(t *testing.T) {
 	c := Conf{Voters: []uint64{2}, Learners: []uint64{3}, VotersOutgoing: []uint64{1, 2}, LearnersNext: []uint64{4}}
 	for id := range uint64(6) {

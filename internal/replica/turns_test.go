@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// All groups of a node tick at the same moments, whenever they begin.
+// All groups of a node tick at the same times, regardless of when they start.
 func TestTicksMeet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns, period := NewTurns(), 50*time.Millisecond
@@ -28,7 +28,8 @@ func TestTicksMeet(t *testing.T) {
 	})
 }
 
-// No more groups store at once than there are turns, unless one has waited for long; and that several do is known for a while.
+// Concurrent writes are limited to the number of turns, unless a group has waited too long. Shared reports concurrent
+// writes for a while.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := NewTurns()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// meanwhile does something once, when something is logged.
+// logHook runs a function once, when something is logged.
 type meanwhile struct {
 	slog.Handler
 	do func()
@@ -22,8 +22,8 @@ func (m *meanwhile) Handle(context.Context, slog.Record) error {
 	return nil
 }
 
-// TestAVoteOutlivesAChangeOfMembers stores a vote, as the pump does beside the loop, while a configuration is being applied: Raft notes the
-// change after the hard state was looked at, and before it is saved.
+// TestVoteSurvivesConfChange stores a vote, as the pump does concurrently, while a configuration is being applied. Raft
+// logs the change after the hard state is read and before it is saved.
 func TestAVoteOutlivesAChangeOfMembers(t *testing.T) {
 	one, notes := newMember(t, 1, 1), &meanwhile{Handler: slog.DiscardHandler}
 	cfg := config(one.disk, 1)
@@ -35,7 +35,7 @@ func TestAVoteOutlivesAChangeOfMembers(t *testing.T) {
 	one.elect(one)
 	one.change(ConfChange{AddLearner, 2})
 	one.ready()
-	one.store() // it is committed, and not applied
+	one.store() // committed but not applied
 	notes.do = func() {
 		if err := one.disk.Store([]*Write{{hard: true, term: 77, vote: 3}}); err != nil {
 			t.Error(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// sealedLog writes entries in batches of that many, seals whatever is full, and closes.
+// sealedLog writes entries in batches of the given size, seals all full segments and closes the log.
 func sealedLog(t *testing.T, o Options, entries []Entry, batch int) []Segment {
 	t.Helper()
 	l, _ := mustOpen(t, o)
@@ -28,7 +28,7 @@ func sealedLog(t *testing.T, o Options, entries []Entry, batch int) []Segment {
 	return list
 }
 
-// carry copies a file from one disk to another, durably.
+// copyFile durably copies a file from one disk to another.
 func carry(t *testing.T, from, to vfs.FS, fromName, toName string) {
 	t.Helper()
 	src, err := from.Open(fromName)
@@ -59,8 +59,8 @@ func carry(t *testing.T, from, to vfs.FS, fromName, toName string) {
 
 const incoming = "data/0001/incoming"
 
-// behind makes a log that holds the first entries of another, sealed with other batches, and a suffix of its own; beside it lie the
-// segments that it lacks.
+// behind creates a lagging log: a prefix of another log, sealed with different batches, followed by its own suffix. The
+// segments that it lacks are in a separate directory.
 func behind(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
 	t.Helper()
 	all := entriesFor(0, 150, 3)
@@ -83,7 +83,8 @@ func behind(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
 	return disk, a, all[:a.Index]
 }
 
-// TestAssembleThroughEveryCrash cuts the power at every operation: doing it again makes the log whole, whatever was lost.
+// TestAssembleThroughEveryCrash cuts the power at every operation and checks that repeating Assemble always completes
+// the log.
 func TestAssembleThroughEveryCrash(t *testing.T) {
 	made, a, want := behind(t)
 	a.Doubt = a.Index + 7
@@ -101,7 +102,7 @@ func TestAssembleThroughEveryCrash(t *testing.T) {
 				t.Fatalf("operation %d: %+v", n, rec)
 			}
 			checkHolds(t, l, want)
-			mustAppend(t, l, 30, 5) // it goes on
+			mustAppend(t, l, 30, 5) // the log accepts appends
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -113,7 +114,7 @@ func TestAssembleThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestAssembleRefusesGaps is given too few segments, or another end than they have.
+// TestAssembleRefusesGaps passes too few segments, or the wrong last entry.
 func TestAssembleRefusesGaps(t *testing.T) {
 	made, a, _ := behind(t)
 	for name, change := range map[string]func(*Assembly){
@@ -134,7 +135,7 @@ func TestAssembleRefusesGaps(t *testing.T) {
 	}
 }
 
-// TestAssembleNothing resets a log to go on after an entry that it never had.
+// TestAssembleNothing resets a log to continue after an entry that it never had.
 func TestAssembleNothing(t *testing.T) {
 	disk, _, _ := behind(t)
 	if err := Assemble(testOptions(disk), Assembly{Index: 1000, Term: 9}); err != nil {
@@ -151,7 +152,7 @@ func TestAssembleNothing(t *testing.T) {
 	}
 }
 
-// TestReplaceThroughEveryCrash puts a file of another replica in a segment's place, beside a reader that holds the old one.
+// TestReplaceThroughEveryCrash replaces a segment with another replica's file while a reader holds the old one.
 func TestReplaceThroughEveryCrash(t *testing.T) {
 	all := entriesFor(0, 120, 3)
 	peer, made := crashfs.New(1), crashfs.New(2)
@@ -200,7 +201,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestReplaceRefusesOtherEntries holds that only the same entries take a segment's place.
+// TestReplaceRefusesOtherEntries checks that a replacement must have the same entries.
 func TestReplaceRefusesOtherEntries(t *testing.T) {
 	peer, disk := crashfs.New(1), crashfs.New(2)
 	list := sealedLog(t, testOptions(peer), entriesFor(0, 120, 4), 7)
@@ -212,8 +213,8 @@ func TestReplaceRefusesOtherEntries(t *testing.T) {
 	wantCode(t, l.Replace(2, incoming), errs.Invalid)
 }
 
-// TestSoundPrefixOfEveryLength cuts a sealed segment's file everywhere: what is said to be whole is, and at least up to the last
-// whole batch.
+// TestSoundPrefixOfEveryLength truncates a sealed segment file at every length. The reported prefix must be intact and
+// include the last complete batch.
 func TestSoundPrefixOfEveryLength(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -250,7 +251,7 @@ func TestSoundPrefixOfEveryLength(t *testing.T) {
 	}
 }
 
-// TestBehindCountsSealedSegments only.
+// TestBehindCountsSealedSegments checks that Behind never skips an unsealed segment.
 func TestBehindCountsSealedSegments(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	defer l.Close()

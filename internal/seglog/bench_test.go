@@ -8,12 +8,12 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// benchOptions are of a log on the real disk, as a node has it.
+// benchOptions returns the options of a production log on the real disk.
 func benchOptions(b *testing.B) Options {
 	return Options{FS: vfs.OS(), Dir: b.TempDir() + "/log", Shard: testShard, SegmentBytes: 64 << 20}
 }
 
-// batchEntry is an entry as a busy shard makes it: events of 256 bytes with their keys and ids, about 330 bytes each.
+// batchEntry returns an entry typical of a busy shard: 256-byte events, about 330 bytes each with keys and IDs.
 func batchEntry(index uint64, events int) Entry {
 	payload := make([]byte, 330)
 	for i := range payload {
@@ -26,7 +26,7 @@ func batchEntry(index uint64, events int) Entry {
 	return e
 }
 
-// nullFile takes writes and syncs that cost nothing, to measure what Append costs beside them.
+// nullFS makes writes and syncs free, to measure the rest of Append's cost.
 type nullFS struct{ vfs.FS }
 
 type nullFile struct{ vfs.File }
@@ -60,7 +60,7 @@ func benchAppend(b *testing.B, o Options, events int) {
 	b.SetBytes(int64(len(e.Data)))
 	b.ReportAllocs()
 	for b.Loop() {
-		e.Index = l.Last() + 1 // its records are sealed for another index, which Append does not look at
+		e.Index = l.Last() + 1 // the record checksums are for another index, but Append does not verify them
 		if err := l.Append([]Entry{e}, e.Index-1); err != nil {
 			b.Fatal(err)
 		}
@@ -80,7 +80,7 @@ func BenchmarkAppend(b *testing.B) {
 	}
 }
 
-// BenchmarkDisk is what the disk alone takes for the same: overwrite and sync in a file filled ahead.
+// BenchmarkDisk measures the disk alone: an overwrite and a sync in a preallocated file.
 func BenchmarkDisk(b *testing.B) {
 	for _, size := range []int{4 << 10, 85 << 10} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -135,7 +135,7 @@ func BenchmarkMark(b *testing.B) {
 	}
 }
 
-// filled makes a log of n entries of so many events.
+// filled creates a log of n entries with the given number of events each.
 func filled(b *testing.B, n, events int, seal bool) *Log {
 	o := benchOptions(b)
 	l, _ := mustOpen(b, o)

@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// TestCompact drops most entries of a segment and parts of others, and reads what is left by every way, also after an open.
+// TestCompact drops most entries of a segment and parts of others, and reads the rest through every API, also after
+// reopening.
 func TestCompact(t *testing.T) {
 	fs := crashfs.New(1)
 	o := testOptions(fs)
@@ -97,7 +98,8 @@ func TestCompact(t *testing.T) {
 	check(l)
 }
 
-// TestCompactedTableOfPlaces has a segment of many entries lose nearly all: its footer has no places for stretches of which nothing is left.
+// TestCompactedSparseFooter removes nearly all entries of a large segment and checks that the footer omits the empty
+// position blocks.
 func TestCompactedTableOfPlaces(t *testing.T) {
 	fs := crashfs.New(1)
 	o := testOptions(fs)

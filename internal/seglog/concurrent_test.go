@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// Readers read beside everything that can happen to a log; whatever they get is an entry that was there.
+// Readers run concurrently with every kind of write and must only get entries that were in the log.
 func TestReadersBesideTheWriter(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	stop := make(chan struct{})
@@ -133,7 +133,7 @@ func readFirstRecord(l *Log, e Entry) error {
 	_, payload, err := l.ReadRecord(e.Index, 0, uint32(len(w.Payload())), nil)
 	if errs.CodeOf(err) == errs.Corrupt {
 		if now, terr := l.Term(e.Index); terr != nil || now != e.Term {
-			return nil // truncated and written anew meanwhile: what was asked for is in no log
+			return nil // truncated and rewritten concurrently, so the requested record no longer exists
 		}
 	}
 	if err == nil && string(payload) != string(w.Payload()) {
@@ -144,7 +144,7 @@ func readFirstRecord(l *Log, e Entry) error {
 	return err
 }
 
-// A record costs one read of the file, wherever it is; neighbours cost none.
+// A random record costs one file read, and neighboring records cost none.
 func TestReadsOfTheFile(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -161,7 +161,7 @@ func TestReadsOfTheFile(t *testing.T) {
 		}
 	}
 	sealFull(t, l)
-	for range 2 { // the first time, blocks of position tables are read too
+	for range 2 { // the first pass also reads position blocks
 		before := disk.Counts().Reads
 		r := l.NewReader(1 << 20)
 		for i := range uint64(100) {
@@ -209,7 +209,7 @@ func TestHotPathsDoNotAllocatePerRecord(t *testing.T) {
 		}
 	}
 	append1()
-	if n := testing.AllocsPerRun(100, append1); n > 4 { // the view for readers, and tables that grow
+	if n := testing.AllocsPerRun(100, append1); n > 4 { // the readers' view and growing tables
 		t.Errorf("an append of 20 records allocates %v times", n)
 	}
 	l, _ = mustOpen(t, testOptions(crashfs.New(1)))

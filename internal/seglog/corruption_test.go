@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// threeKinds makes a small log with a sealed segment, one that is full, and the active one, which ends without a mark.
+// threeKinds creates a small log with a sealed segment, a full one, and an active one that ends without a mark.
 func threeKinds(t *testing.T) (disk *crashfs.FS, list []Segment, want []Entry, lastBatch int64) {
 	t.Helper()
 	disk = crashfs.New(1)
@@ -30,13 +30,13 @@ func threeKinds(t *testing.T) (disk *crashfs.FS, list []Segment, want []Entry, l
 	return disk, list, want, lastBatch
 }
 
-// outcome tells how a damaged log met Open: as damage named, or as a cut of the last batch, or not at all.
+// outcome is the result of opening a corrupt log: an error, a truncated last batch, or neither.
 type outcome struct {
 	corrupt *errs.Error
 	cut     *Cut
 }
 
-// meet opens a damaged log, and holds that nothing false is ever served.
+// openCorrupt opens a corrupt log and checks that it never returns wrong data.
 func meet(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 	t.Helper()
 	l, rec, err := Open(testOptions(disk))
@@ -77,7 +77,7 @@ func one(l *Log) func(uint64) (Entry, error) {
 	}
 }
 
-// reported holds that Verify finds the damage in the file, and that an error of Open names it.
+// reported checks that Verify finds the corruption in the file, and that any error from Open names the file.
 func reported(t *testing.T, disk *crashfs.FS, path string, out outcome) {
 	t.Helper()
 	r, err := Verify(testOptions(disk), nil)
@@ -107,7 +107,7 @@ func TestFlipOfEveryByte(t *testing.T) {
 		}
 		cuts := 0
 		for at := range int64(len(b)) {
-			// Zeros filled ahead are all alike: look at each where something begins, and at some of the rest.
+			// Preallocated zeros are all alike, so test only the first of each run and a sample of the rest.
 			if b[at] == 0 && at%61 != 0 && (at < 2 || b[at-1] == 0) || at%int64(sample) != 0 {
 				continue
 			}
@@ -158,7 +158,7 @@ func TestFileCutAtEveryLength(t *testing.T) {
 			before := disk.Clone()
 			out := meet(t, disk, want)
 			if size >= int(s.Bytes) && s.Full && !s.Sealed && out.corrupt == nil {
-				continue // an interrupted seal may have done that, and nothing is missing
+				continue // an interrupted seal can cause this, and no data is missing
 			}
 			if out.corrupt == nil {
 				t.Fatalf("%s cut to %d bytes of %d is not noticed: %+v", s.Name, size, len(b), out.cut)
@@ -168,14 +168,15 @@ func TestFileCutAtEveryLength(t *testing.T) {
 	}
 }
 
-// A file that grew batch by batch keeps its promise too: wherever it is cut short, a header that is left knows better.
+// A file that grew batch by batch is also protected: wherever it is truncated, a remaining header records a larger
+// size.
 func TestGrownFileCutAtEveryLength(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
 	for len(l.Segments()) < 2 || l.tail.used < 3*minSegmentBytes/4 {
 		mustAppend(t, l, 1, 1)
-		for range 8 { // marks make it longer than what is filled ahead
+		for range 8 { // marks grow the file beyond its preallocated size
 			if err := l.Mark(l.tail.commit + 1); err != nil {
 				t.Fatal(err)
 			}
@@ -205,7 +206,7 @@ func TestGrownFileCutAtEveryLength(t *testing.T) {
 	}
 }
 
-// Several damages are all reported, and what is whole between them is still visited.
+// Verify reports every corrupt location and still visits the intact entries between them.
 func TestVerifyReportsEveryDamage(t *testing.T) {
 	disk, list, want, _ := threeKinds(t)
 	for _, s := range list {
@@ -234,7 +235,7 @@ func TestVerifyReportsEveryDamage(t *testing.T) {
 	}
 }
 
-// The doubt outlives crashes and further opens until the log has grown past it, also through a roll and a truncation.
+// The doubt survives crashes, reopening, a roll and a truncation until the log has grown past it.
 func TestDoubtIsDurable(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -275,15 +276,16 @@ func TestDoubtIsDurable(t *testing.T) {
 	}
 }
 
-// Every cut raises the doubt, also one that held less than an earlier one may have: who was stopped before it acted on
-// the later one sees it.
+// Every truncation raises the doubt, even a smaller one, so that a caller that crashed before acting on it can detect
+// it.
 func TestEveryCutRaisesTheDoubt(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
 	mustAppend(t, l, 3, 1)
 	doubt := uint64(0)
-	for _, at := range []int64{10, batchHeader + 3, batchHeader + 3} { // the first hides how many entries it cuts
+	// the first corrupts the header, which hides the entry count
+	for _, at := range []int64{10, batchHeader + 3, batchHeader + 3} {
 		path, end := l.tail.file.path, l.tail.end
 		mustAppend(t, l, 1, 1)
 		if err := disk.Flip(path, end+at); err != nil {
@@ -297,7 +299,7 @@ func TestEveryCutRaisesTheDoubt(t *testing.T) {
 	}
 }
 
-// A header that cannot be read leaves the bound: so many entries as one batch takes at most.
+// If the batch header is unreadable, the bound is the maximum batch size.
 func TestCutOfUnreadableHeader(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -308,7 +310,7 @@ func TestCutOfUnreadableHeader(t *testing.T) {
 	if err := disk.Flip(path, end+10); err != nil {
 		t.Fatal(err)
 	}
-	o.MaxBatchEntries = 1 // what the file was written with counts
+	o.MaxBatchEntries = 1 // the value recorded in the file applies
 	_, rec := mustOpen(t, o)
 	if rec.Cut == nil || rec.Cut.HighestIndex != 3+8 {
 		t.Fatalf("%+v", rec.Cut)
@@ -339,7 +341,8 @@ func TestDamageBelowAMarkIsCorrupt(t *testing.T) {
 	}
 }
 
-// What was durable before a file got its name was not torn by a power cut: damage of it is never cut, though nothing follows.
+// Data that was durable before the file was renamed cannot be a torn write, so its corruption is an error even if
+// nothing follows.
 func TestDamageOfANewSegmentIsCorrupt(t *testing.T) {
 	for name, make := range map[string]func(l *Log){
 		"rolled": func(l *Log) {
@@ -368,7 +371,7 @@ func TestDamageOfANewSegmentIsCorrupt(t *testing.T) {
 	}
 }
 
-// Not even a mark can go missing from a segment that another one follows.
+// Even a missing mark is detected in a segment that has a successor.
 func TestMissingMarkIsCorrupt(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -388,7 +391,7 @@ func TestMissingMarkIsCorrupt(t *testing.T) {
 	wantCode(t, err, errs.Corrupt)
 }
 
-// Bytes of a log, stored in that very log by a client, are never taken for a batch.
+// Bytes of a log that a client stores in that same log are never taken for a batch.
 func TestStoredBatchesAreNotBatches(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -401,7 +404,7 @@ func TestStoredBatchesAreNotBatches(t *testing.T) {
 		t.Fatal(err)
 	}
 	stored := b[pageBytes:l.tail.end]
-	for pad := range 8 { // whatever the alignment
+	for pad := range 8 { // try every alignment
 		end := l.tail.end
 		i := l.Last() + 1
 		e := Entry{Index: i, Term: 1, Data: AppendRecord(nil, testShard, i, 1, append(make([]byte, pad), stored...))}

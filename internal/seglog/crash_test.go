@@ -13,16 +13,16 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// step is one call on the log, and what it does to the entries that the log must hold.
+// step is one call on the log and its effect on the expected entries.
 type step struct {
 	name string
 	call func(l *Log) error
-	// add are the entries that the call appends; from, if not 0, is where it truncates; trim what it trims below.
+	// add lists the appended entries. from, if not 0, is the truncation index. trim is the index passed to Trim.
 	add        []Entry
 	from, trim uint64
 }
 
-// script is a workload that goes through every write path of the log.
+// script returns a workload that covers every write path of the log.
 func script() []step {
 	var steps []step
 	var have []Entry
@@ -82,11 +82,11 @@ func script() []step {
 	return steps
 }
 
-// expectation is what the log may hold: all of have, up to some index of cut to len(have).
+// expectation describes the valid contents of the log: a prefix of have with at least min entries.
 type expectation struct {
 	have []Entry
-	min  int    // at least so many of them
-	trim uint64 // the first may be up to here
+	min  int    // minimum number of entries
+	trim uint64 // the highest valid first index
 }
 
 func (x *expectation) begin(s step) {
@@ -104,7 +104,7 @@ func (x *expectation) done(s step) {
 	x.min = len(x.have)
 }
 
-// check compares a log found after a crash.
+// check compares a log that was opened after a crash with the expectation.
 func (x *expectation) check(l *Log) error {
 	n := int(l.Last())
 	if n < x.min || n > len(x.have) {
@@ -116,7 +116,7 @@ func (x *expectation) check(l *Log) error {
 	return holds(l, x.have[min(int(l.First()-1), n):n])
 }
 
-// play goes through the script until a call fails, and tells what the log may hold then.
+// runSteps runs the script until a call fails and returns the valid contents of the log at that point.
 func play(l *Log, steps []step) (x expectation, at step, err error) {
 	for _, s := range steps {
 		x.begin(s)
@@ -128,7 +128,7 @@ func play(l *Log, steps []step) (x expectation, at step, err error) {
 	return x, step{}, nil
 }
 
-// survives opens the log after a crash, checks it, goes on with it, and opens it again.
+// survives opens the log after a crash, checks it, appends to it and reopens it.
 func survives(t *testing.T, disk *crashfs.FS, x *expectation) {
 	t.Helper()
 	o := testOptions(disk)
@@ -174,8 +174,8 @@ func sealFull(t *testing.T, l *Log) {
 	}
 }
 
-// Power is cut at every write, sync and change of names of the script, with several outcomes each. In between operation n and
-// n+1 is after operation n, so every boundary is met.
+// The power is cut at every write, sync and directory change of the script, with several outcomes each. That covers
+// every boundary between two operations.
 func TestPowerCutAnywhere(t *testing.T) {
 	t.Parallel()
 	steps := script()
@@ -217,7 +217,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 	}
 }
 
-// An operation fails, the process lives: whatever the log says then must be true.
+// One operation fails and the process keeps running. Everything that the log then reports must be true.
 func TestAnyOperationFails(t *testing.T) {
 	steps := script()
 	for n := 1; ; n += sample {
@@ -272,8 +272,8 @@ func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed 
 	}
 }
 
-// Power is cut, or the disk fails for a moment, while Open cuts a torn batch: what it may have held stays known, nothing else is lost, and
-// what is left of it never comes back.
+// The power is cut, or the disk fails briefly, while Open truncates a torn batch. The doubt must survive, nothing else
+// may be lost, and the remains of the batch must never reappear.
 func TestTroubleDuringRecovery(t *testing.T) {
 	wide := func(disk vfs.FS) Options {
 		o := testOptions(disk)
@@ -287,7 +287,7 @@ func TestTroubleDuringRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	path, end := l.tail.file.path, l.tail.end
-	if err := l.Append(largeEntries(7, 7, 1), 0); err != nil { // some pages
+	if err := l.Append(largeEntries(7, 7, 1), 0); err != nil { // several pages
 		t.Fatal(err)
 	}
 	if err := torn.Flip(path, l.tail.end-9); err != nil {
@@ -329,7 +329,7 @@ func TestTroubleDuringRecovery(t *testing.T) {
 	}
 }
 
-// largeEntries makes n entries of more than a sector each.
+// largeEntries returns n entries that are each larger than a sector.
 func largeEntries(first uint64, n int, term uint64) (all []Entry) {
 	for i := first; i < first+uint64(n); i++ {
 		all = append(all, Entry{Index: i, Term: term, Data: AppendRecord(nil, testShard, i, 1, bytes.Repeat([]byte{byte(i)}, 2000))})

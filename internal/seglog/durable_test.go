@@ -11,14 +11,16 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// killed is the disk as the next process finds it: all that was written is read, but for what the system took for written and has forgotten.
+// killed returns the disk after a process crash. All written data is readable, except for evicted pages that a failed
+// sync left unwritten.
 func killed(disk *crashfs.FS) *crashfs.FS {
 	after := disk.CrashKeepAll()
 	after.Forget()
 	return after
 }
 
-// A write, a sync or a name fails once, the process is started again, and then the power goes: what it was shown at its start, it finds again.
+// A write, sync or rename fails once, the process restarts, and then the power fails. Everything that Open returned
+// after the restart must survive.
 func TestWhatOpenShowsIsDurable(t *testing.T) {
 	t.Parallel()
 	steps := script()
@@ -39,7 +41,7 @@ func TestWhatOpenShowsIsDurable(t *testing.T) {
 			was.Reseed(uint64(1000*n + i))
 			after := was.CrashKeepAll()
 			forgets := faultfs.New(after)
-			if i > 0 { // at some moment while the log is opened
+			if i > 0 { // evict at some point during Open
 				forgets.Fail(faultfs.Rule{Op: faultfs.Read, After: (n + i) % 6, Times: 1, Block: after.Forget})
 			}
 			t.Run(fmt.Sprintf("%s/%d/%d", at.name, n, i), func(t *testing.T) {
@@ -58,7 +60,8 @@ func TestWhatOpenShowsIsDurable(t *testing.T) {
 	}
 }
 
-// The file grows, the disk fails the sync of that, and the process is started again: the file is as long as it was, whatever the system says.
+// The file grows, the sync of that fails, and the process restarts. The log must use the old size, whatever size the
+// kernel reports.
 func TestFailedGrowth(t *testing.T) {
 	const entry = 16 << 10
 	for n := 0; ; n++ {
@@ -67,7 +70,7 @@ func TestFailedGrowth(t *testing.T) {
 		o := testOptions(faulty)
 		o.SegmentBytes = 15 * entry
 		l, _ := mustOpen(t, o)
-		for len(l.Segments()) < 2 { // the second file is not filled ahead
+		for len(l.Segments()) < 2 { // the second file is not preallocated
 			e := Entry{Index: l.Last() + 1, Term: 1, Data: AppendRecord(nil, testShard, l.Last()+1, 1, make([]byte, entry))}
 			if err := l.Append([]Entry{e}, 0); err != nil {
 				t.Fatal(err)
@@ -94,7 +97,7 @@ func TestFailedGrowth(t *testing.T) {
 	}
 }
 
-// A full disk is named as what it is, also where writing the same bytes again takes space.
+// A full disk is reported as errs.NoSpace, including on file systems where overwriting needs space.
 func TestOpenOnAFullDisk(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))

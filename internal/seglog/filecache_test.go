@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// TestFileThatIsMissing removes the file of a segment that nobody reads: the next read calls it damaged, so that it is replaced.
+// TestMissingFileIsCorrupt removes the file of an idle segment. The next read must report corruption, so that the
+// segment is replaced.
 func TestFileThatIsMissing(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
@@ -35,7 +36,7 @@ func TestFileThatIsMissing(t *testing.T) {
 	}
 }
 
-// counted counts the files that are open.
+// counted is a file system that counts open files.
 type counted struct {
 	vfs.FS
 	now, most int
@@ -61,7 +62,7 @@ func (f *countedFile) Close() error {
 	return f.File.Close()
 }
 
-// TestFewFilesAreOpen opens and verifies a log with more segments than a process may have files.
+// TestFewFilesAreOpen opens and verifies a log with more segments than the open file limit.
 func TestFewFilesAreOpen(t *testing.T) {
 	disk := &counted{FS: crashfs.New(1)}
 	o := testOptions(disk)

@@ -31,7 +31,7 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// Whatever stands in place of headers, entries and footer, a decoder says no, or gives what encodes to the same bytes.
+// For arbitrary bytes, each decoder either fails or returns a value that encodes to the same bytes.
 func FuzzDecoders(f *testing.F) {
 	h := header{version: Version, shard: testShard, first: 1, salt: 5, segmentBytes: minSegmentBytes, maxBatch: 8, size: 8192, durableEnd: pageBytes}
 	f.Add(h.encode())
@@ -68,7 +68,8 @@ func FuzzDecoders(f *testing.F) {
 	})
 }
 
-// A log whose file was overwritten anywhere with anything opens without it, or names it, and serves nothing false.
+// After any overwrite of a file, the log either opens without the affected data or names the file, and never returns
+// wrong data.
 func FuzzDamagedFiles(f *testing.F) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(f, testOptions(disk))

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestGapsAreFilledFromAPeer damages or removes a segment in every way that keeps the log from opening, and fills it with the one of a
-// replica that wrote other batches.
+// TestGapsAreFilledFromAPeer corrupts or removes a segment in every way that prevents opening, and fills the gap from a
+// replica that batched differently.
 func TestGapsAreFilledFromAPeer(t *testing.T) {
 	all := entriesFor(0, 150, 3)
 	peer, made := crashfs.New(1), crashfs.New(2)
@@ -80,8 +80,8 @@ func TestGapsAreFilledFromAPeer(t *testing.T) {
 	}
 }
 
-// TestGapAtTheEnd is none that a sealed segment of a peer may fill: what the last segment held may have been acknowledged by this replica
-// alone.
+// TestGapAtTheEnd checks that the last segment is never reported as a gap, because only this replica may have
+// acknowledged its entries.
 func TestGapAtTheEnd(t *testing.T) {
 	disk, list, _, _ := threeKinds(t)
 	if err := disk.Flip(filepath.Join("data/0001", list[len(list)-1].Name), 20); err != nil {
@@ -91,12 +91,13 @@ func TestGapAtTheEnd(t *testing.T) {
 	wantCode(t, err, errs.Corrupt)
 }
 
-// TestOpenSinceASegment passes over damage at the beginning, and then drops it for good. Until that is done, the log is as it was.
+// TestOpenSinceASegment skips corruption at the start of the log and then drops it permanently. Until then the files
+// are unchanged.
 func TestOpenSinceASegment(t *testing.T) {
 	all := entriesFor(0, 150, 3)
 	made := crashfs.New(1)
 	list := sealedLog(t, testOptions(made), all, 3)
-	for i, at := range []int64{30, 0, sealOffset + 20} { // headers, a file that is missing
+	for i, at := range []int64{30, 0, sealOffset + 20} { // corrupt headers and a missing file
 		path := filepath.Join("data/0001", list[i].Name)
 		if i == 1 {
 			if err := made.Remove(path); err != nil {

@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files of the format anew: only before its first release")
 
-// goldenLog makes a log that has one of everything.
+// goldenLog creates a log that uses every feature of the format.
 func goldenLog(t *testing.T) (*crashfs.FS, *Log, []Entry) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
@@ -37,7 +37,7 @@ func goldenLog(t *testing.T) (*crashfs.FS, *Log, []Entry) {
 	if err := disk.Flip(l.tail.file.path, end+batchHeader); err != nil {
 		t.Fatal(err)
 	}
-	l, _ = mustOpen(t, o) // leaves the note of a cut
+	l, _ = mustOpen(t, o) // writes a cut marker
 	mustAppend(t, l, 1, 10)
 	return disk, l, entries(t, l)
 }
@@ -51,7 +51,7 @@ func entries(t *testing.T, l *Log) []Entry {
 	return all
 }
 
-// A log of format 1 is written byte for byte as ever, and one that was written ever opens.
+// Format 1 is written byte for byte as in the golden files, and those files open.
 func TestGoldenFormat1(t *testing.T) {
 	disk, l, want := goldenLog(t)
 	folder := filepath.Join(t.TempDir(), "log")
@@ -122,7 +122,7 @@ func readGolden(t *testing.T, path string) []byte {
 	return b
 }
 
-// What is left of a compacted segment is written byte for byte as ever, in format 2, and takes its place among segments of format 1.
+// A compacted segment is written byte for byte as in the golden file, in format 2, and works among format 1 segments.
 func TestGoldenFormat2(t *testing.T) {
 	disk, l, want := goldenLog(t)
 	goldenCompacted(t, disk, l, want, 2, func(e Entry) ([]byte, error) {
@@ -137,7 +137,7 @@ func TestGoldenFormat2(t *testing.T) {
 	})
 }
 
-// Where places are left out it is format 3.
+// A compacted segment with a sparse footer has format 3.
 func TestGoldenFormat3(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))

@@ -15,7 +15,7 @@ import (
 
 const testShard = 7
 
-// testOptions are of a small log, whose salts are always the same.
+// testOptions returns the options of a small log with deterministic salts.
 func testOptions(fs vfs.FS) Options {
 	salt := uint64(0)
 	return Options{
@@ -33,7 +33,8 @@ func mustOpen(t testing.TB, o Options) (*Log, Recovery) {
 	return l, rec
 }
 
-// entryFor makes an entry whose content follows from index and term: a few records of different sizes, or raw bytes.
+// entryFor returns an entry whose content is derived from index and term: a few records of different sizes, or raw
+// bytes.
 func entryFor(index, term uint64) Entry {
 	rng := rand.New(rand.NewPCG(index, term))
 	e := Entry{Index: index, Term: term}
@@ -48,7 +49,7 @@ func entryFor(index, term uint64) Entry {
 	return e
 }
 
-// entriesFor makes n entries after last.
+// entriesFor returns the n entries after last.
 func entriesFor(last uint64, n int, term uint64) []Entry {
 	out := make([]Entry, n)
 	for i := range out {
@@ -68,7 +69,7 @@ func sameEntry(a, b Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Type == b.Type && bytes.Equal(a.Data, b.Data)
 }
 
-// checkHolds reads everything, in every way, and compares it with what the log should hold: want, and nothing after it.
+// checkHolds reads the whole log through every API and checks that it contains exactly want.
 func checkHolds(t testing.TB, l *Log, want []Entry) {
 	t.Helper()
 	if err := holds(l, want); err != nil {
@@ -196,7 +197,7 @@ func TestLogKeepsWhatWasAppended(t *testing.T) {
 	checkHolds(t, l, want)
 }
 
-// Segments end at the same entries however the entries were batched, so replicas have the same segments and digests.
+// Segments end at the same entries regardless of batching, so replicas have the same segments and digests.
 func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 	all := entriesFor(0, 400, 3)
 	var want []Segment

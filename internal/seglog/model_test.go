@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// model is a log beside the simplest thing that behaves like one: a slice.
+// model pairs a log with a slice that models it.
 type model struct {
 	disk   *crashfs.FS
 	l      *Log
@@ -17,10 +17,10 @@ type model struct {
 	first  uint64
 	term   uint64
 	commit uint64
-	sealed uint64 // last index of what was sealed
+	sealed uint64 // the last sealed index
 }
 
-// A log does what a slice does, whatever is done in whatever order, over closes, kills and power cuts.
+// A log behaves like a slice under any sequence of operations, including closes, process crashes and power failures.
 func TestLogIsASlice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{disk: crashfs.New(rapid.Uint64().Draw(t, "seed")), first: 1, term: 1}
@@ -88,7 +88,7 @@ func (m *model) seal(t *rapid.T) {
 		if s.Full && !s.Sealed && s.Last <= m.commit && s.Last < m.last() {
 			err := m.l.Seal(s.First)
 			if segs := m.l.Segments(); err != nil && s.First == segs[len(segs)-1].First {
-				continue // the last one, of which a truncation has taken what came after
+				continue // a truncation has made this the last segment
 			}
 			m.ok(t, err)
 			m.sealed = max(m.sealed, s.Last)
@@ -109,7 +109,7 @@ func (m *model) check(t *rapid.T) {
 	if m.l.First() != m.first || m.l.Last() != m.last() {
 		t.Fatalf("the log goes from %d to %d, the model from %d to %d", m.l.First(), m.l.Last(), m.first, m.last())
 	}
-	// All of it would take too long each time: some of it, anywhere.
+	// Checking everything each time is too slow, so check a random range.
 	if len(m.have) > 0 {
 		i := rapid.IntRange(0, len(m.have)-1).Draw(t, "read")
 		m.ok(t, readsAs(m.l, m.l.NewReader(256), m.have[i]))

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// salvaged opens a damaged log and holds that what it serves is a beginning of what was written, that what is gone was named, and that
-// the next open remembers.
+// salvaged opens a corrupt log with Salvage. It checks that the log is a prefix of the written entries, that the loss
+// is reported, and that the next open still knows it.
 func salvaged(t *testing.T, disk *crashfs.FS, want []Entry) *Cut {
 	t.Helper()
 	o := testOptions(disk)
@@ -39,7 +39,7 @@ func salvaged(t *testing.T, disk *crashfs.FS, want []Entry) *Cut {
 	return rec.Cut
 }
 
-// TestSalvage damages the last segment everywhere behind its header page, and cuts its file at every length.
+// TestSalvage corrupts the last segment at every offset after its header page, and truncates its file at every length.
 func TestSalvage(t *testing.T) {
 	made, list, want, _ := threeKinds(t)
 	active := list[len(list)-1]
@@ -81,7 +81,7 @@ func TestSalvage(t *testing.T) {
 	}
 }
 
-// TestSalvageThroughEveryCrash cuts the power at every operation of it: the next one does it again.
+// TestSalvageThroughEveryCrash cuts the power at every operation of a salvage and checks that the next open repeats it.
 func TestSalvageThroughEveryCrash(t *testing.T) {
 	made, list, want, _ := threeKinds(t)
 	active := list[len(list)-1]

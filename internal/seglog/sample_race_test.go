@@ -2,6 +2,6 @@
 
 package seglog
 
-// The exhaustive tests run in one goroutine, where the race detector finds nothing and makes them several times slower: under it
-// they take each fifth case. Without it they take every one.
+// The exhaustive tests use one goroutine, so the race detector only slows them down. With it they run every fifth case,
+// and without it all.
 const sample = 5

@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// A full disk stops appends before anything is written, and they go on when there is space: no reopening, nothing lost.
+// A full disk fails appends before anything is written. They resume when there is space, without reopening or data
+// loss.
 func TestDiskFullAndFreeAgain(t *testing.T) {
 	disk := crashfs.New(1)
 	disk.SetCapacity(40 << 10)
@@ -41,7 +42,7 @@ func TestDiskFullAndFreeAgain(t *testing.T) {
 	checkHolds(t, l, want)
 }
 
-// Whatever write meets a full disk, the code says so, and after a reopening everything acknowledged is there.
+// Any write that hits a full disk returns errs.NoSpace, and all acknowledged entries are present after reopening.
 func TestNoSpaceAtAnyWrite(t *testing.T) {
 	steps := script()
 	for n := 0; ; n += sample {
@@ -57,7 +58,7 @@ func TestNoSpaceAtAnyWrite(t *testing.T) {
 		wantCode(t, err, errs.NoSpace)
 		poisoned := l.usable() != nil
 		if !poisoned {
-			// The log takes writes still: what was asked for is possible now, but for a part of an append.
+			// The log is still writable, so the call can be retried, except for a partly written append.
 			if err := at.call(l); err != nil {
 				t.Fatalf("%s again after %v: %v", at.name, n, err)
 			}
@@ -92,7 +93,7 @@ func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 	checkHolds(t, l, entriesFor(0, 2, 1))
 }
 
-// A disk that others have filled leaves the segment under way the room it needs: the next one's file lends it.
+// On a disk that others have filled, the active segment takes the space that it needs from the next segment's file.
 func TestNextSegmentLends(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
@@ -105,7 +106,7 @@ func TestNextSegmentLends(t *testing.T) {
 		t.Fatal(err)
 	}
 	disk.SetCapacity(crashfs.DefaultCapacity - free)
-	for len(l.Segments()) == 1 { // one by one: their headers take more than was allowed for
+	for len(l.Segments()) == 1 { // append one at a time, so that batch headers exceed the preallocation
 		if err := l.Append(entriesFor(l.Last(), 1, 1), 0); err != nil {
 			t.Fatalf("entry %d: %v", l.Last()+1, err)
 		}

@@ -2,7 +2,7 @@ package sim
 
 import "testing"
 
-// TestCopies plays groups in which an older copy of one node's disk is put back now and then.
+// TestCopies simulates groups in which one node's disk is occasionally restored from a stale copy.
 func TestCopies(t *testing.T) {
 	var total CopiesStats
 	count := max(1, seeds()/3)
@@ -20,7 +20,7 @@ func (s *CopiesStats) add(o CopiesStats) {
 	s.Lacked += o.Lacked
 }
 
-// TestHistories plays groups that an older copy may split while the node is away that has everything.
+// TestHistories simulates groups whose history a stale copy can fork while the only up-to-date node is offline.
 func TestHistories(t *testing.T) {
 	var total HistoriesStats
 	count := max(1, seeds()/10)

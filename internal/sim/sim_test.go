@@ -22,7 +22,7 @@ var (
 	steps     = flag.Int("steps", 8000, "how many actions the hostile part of a run has")
 )
 
-// The worlds, as a seed makes them.
+// The scenarios, as functions of the seed.
 func three(seed uint64) Config   { return Config{Seed: seed, Nodes: 3, Steps: *steps, Join: seed%3 == 0} }
 func members(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps, Members: true} }
 func removing(seed uint64) Config {
@@ -33,10 +33,11 @@ func checking(seed uint64) Config {
 }
 func council3(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
 
-// alone is shorter: every crash has it build its index anew, of ever more segments.
+// alone is shorter, because every crash rebuilds the index from a growing number of segments.
 func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *steps / 4} }
 
-// TestSeeds plays many runs of three nodes. A failing seed is played again with its trace on the test's output:
+// TestSeeds runs many seeds with three nodes. A failing seed is run again with its trace in the test's output. To run
+// one seed:
 //
 //	go test ./internal/sim -run TestSeeds -seed N -seeds 1
 func TestSeeds(t *testing.T) {
@@ -48,7 +49,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestMembers plays groups whose members change all the time.
+// TestMembers simulates groups whose membership changes continuously.
 func TestMembers(t *testing.T) {
 	var total Stats
 	playAll(t, seeds(), members, Run, total.add)
@@ -58,10 +59,10 @@ func TestMembers(t *testing.T) {
 	}
 }
 
-// TestRemovals plays groups whose leaders remove events.
+// TestRemovals simulates groups whose leaders remove events.
 func TestRemovals(t *testing.T) {
 	var total Stats
-	count := max(1, seeds()/15) // they are long, so that there is something to remove
+	count := max(1, seeds()/15) // these runs are long, so that there are events to remove
 	playAll(t, count, removing, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
@@ -69,7 +70,7 @@ func TestRemovals(t *testing.T) {
 	}
 }
 
-// TestSchemas plays groups whose events are held against schemas that change.
+// TestSchemas simulates groups that validate events against changing schemas.
 func TestSchemas(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/10)
@@ -80,7 +81,7 @@ func TestSchemas(t *testing.T) {
 	}
 }
 
-// TestMeta plays the meta group: changes from every node, forwarded to the one that leads.
+// TestMeta simulates the meta group, with updates from every node that are forwarded to the leader.
 func TestMeta(t *testing.T) {
 	var total MetaStats
 	playAll(t, seeds(), council3, RunMeta, total.add)
@@ -90,7 +91,7 @@ func TestMeta(t *testing.T) {
 	}
 }
 
-// TestOneNode plays a group of one, where every crash may tear the last batch.
+// TestOneNode simulates a single-node group, where every crash can tear the last batch.
 func TestOneNode(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/3)
@@ -101,7 +102,7 @@ func TestOneNode(t *testing.T) {
 	}
 }
 
-// playAll plays seeds of a world, on all processors, and adds up what they met.
+// runAll runs seeds of a scenario on all processors and sums their statistics.
 func playAll[S any](t *testing.T, count int, world func(uint64) Config, run func(Config) (S, error), add func(S)) {
 	t.Helper()
 	var (
@@ -135,7 +136,7 @@ func playAll[S any](t *testing.T, count int, world func(uint64) Config, run func
 	}
 }
 
-// TestSoak plays all worlds as long as it is told.
+// TestSoak runs all scenarios for the requested duration.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("it is played by make soak")
@@ -168,7 +169,7 @@ func playMeta(cfg Config) error {
 	return err
 }
 
-// replay plays a failing run again, and shows how it ended.
+// replay runs a failed seed again and prints the end of its trace.
 func replay(t *testing.T, cfg Config, err error, run func(Config) error) {
 	t.Helper()
 	var trace bytes.Buffer
@@ -181,7 +182,7 @@ func replay(t *testing.T, cfg Config, err error, run func(Config) error) {
 	t.Fatalf("%+v\n%v\nagain: %v\n…%s\nthe whole trace is in %s", cfg, err, again, tail[max(0, len(tail)-6000):], name)
 }
 
-// TestSameSeedSameRun holds that a failing seed can be replayed.
+// TestSameSeedSameRun checks that runs are deterministic, so that a failure can be reproduced.
 func TestSameSeedSameRun(t *testing.T) {
 	var a, b bytes.Buffer
 	for _, w := range []*bytes.Buffer{&a, &b} {
@@ -238,7 +239,7 @@ func (s *MetaStats) add(o MetaStats) {
 	s.Whole += o.Whole
 }
 
-// TestFailedSeeds plays seeds that once broke a promise, each with what it had found.
+// TestFailedSeeds runs the seeds that have found bugs, as regression tests.
 func TestFailedSeeds(t *testing.T) {
 	for seed, found := range map[uint64]string{
 		2:     "a leader counted on entries that a follower had cut, and sent it a commit beyond its log",
@@ -253,7 +254,7 @@ func TestFailedSeeds(t *testing.T) {
 	}
 }
 
-// TestFailedMembers does the same for groups whose members change.
+// TestFailedMembers is like TestFailedSeeds for the membership scenario.
 func TestFailedMembers(t *testing.T) {
 	for seed, found := range map[uint64]string{
 		76:  "a learner that knew of one voter had no doubt of what it had lost, and its leader sent it a commit beyond its log",

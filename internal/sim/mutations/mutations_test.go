@@ -26,7 +26,7 @@ var (
 
 const root = "../../.."
 
-// TestListFollowsTheSource holds that each mutation can be applied, in one place.
+// TestListFollowsTheSource checks that each mutation's excerpt occurs exactly once.
 func TestListFollowsTheSource(t *testing.T) {
 	for _, m := range slices.Concat(List, Kafka) {
 		b, err := os.ReadFile(filepath.Join(root, m.File))
@@ -42,7 +42,7 @@ func TestListFollowsTheSource(t *testing.T) {
 	}
 }
 
-// TestMutations applies each mutation, and fails for those that nothing notices.
+// TestMutations applies each mutation and fails for those that survive.
 func TestMutations(t *testing.T) {
 	if !*mutate {
 		t.Skip("it is run by make mutate")
@@ -66,7 +66,8 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// try tells by what a mutation is caught, if it is. The source stays as it is: the compiler is told of another file in its place.
+// try returns a description of what caught the mutation, if anything. It uses a compiler overlay and does not modify
+// the source.
 func (m *Mutation) try(t *testing.T) (how string, err error) {
 	dir := t.TempDir()
 	file, err := filepath.Abs(filepath.Join(root, m.File))
@@ -92,7 +93,7 @@ func (m *Mutation) try(t *testing.T) (how string, err error) {
 	return m.worlds(dir, overlay)
 }
 
-// own runs the mutation's test. A test that does not compile is no catch.
+// runOwnTest runs the mutation's dedicated test. A compilation failure does not count as catching it.
 func (m *Mutation) own(overlay string) (string, error) {
 	args := strings.Fields(m.Test)
 	out, err := in(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-timeout=4m", "-overlay=" + overlay}, args...)...)
@@ -105,7 +106,7 @@ func (m *Mutation) own(overlay string) (string, error) {
 	return "by go test " + m.Test + ": " + firstLine(out, "--- FAIL") + firstLine(out, "panic:"), nil
 }
 
-// worlds plays a hundred seeds of each world at a time.
+// runSimulations runs each scenario in batches of a hundred seeds.
 func (m *Mutation) worlds(dir, overlay string) (string, error) {
 	binary := filepath.Join(dir, "sim.test")
 	if out, err := in(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./internal/sim"); err != nil {
@@ -130,7 +131,7 @@ func in(dir string, within time.Duration, name string, args ...string) ([]byte, 
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = dir
 	if dir != root {
-		c.Env = append(os.Environ(), "TMPDIR="+dir) // traces of failing seeds go with the binary
+		c.Env = append(os.Environ(), "TMPDIR="+dir) // traces of failing seeds are deleted with the binary
 	}
 	out, err := c.CombinedOutput()
 	if ctx.Err() != nil {

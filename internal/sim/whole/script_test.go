@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/sim/simnet"
 )
 
-// script plays what is written down instead of drawn, and then all checks.
+// script runs a fixed scenario instead of random faults, followed by all checks.
 func script(t *testing.T, do func(*world)) {
 	t.Helper()
 	var trace bytes.Buffer
@@ -35,7 +35,8 @@ func script(t *testing.T, do func(*world)) {
 	}
 }
 
-// The nodes learn where the others are from each other, and the meta group remembers it. Before it does, all of them may stop.
+// Nodes learn each other's addresses from their peers, and the meta group stores them. All nodes may stop before it
+// has.
 func TestPowerCutWhileForming(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(time.Second, "the nodes have founded their cluster", func() bool {
@@ -47,7 +48,7 @@ func TestPowerCutWhileForming(t *testing.T) {
 	})
 }
 
-// A node that was down while another one joined and took the lead does not know whom to answer.
+// A node that was down while another joined and became leader does not know the leader's address.
 func TestAnUnknownLeader(t *testing.T) {
 	for _, far := range []time.Duration{0, 95 * time.Millisecond} {
 		t.Run(far.String(), func(t *testing.T) { script(t, func(w *world) { w.net.Far = far; unknownLeader(w) }) })
@@ -83,13 +84,13 @@ func unknownLeader(w *world) {
 	}
 }
 
-// leadsMeta tells that the machine's node says that it leads the meta group.
+// leadsMeta reports whether the machine's node considers itself the leader of the meta group.
 func (m *machine) leadsMeta() bool {
 	n, err := clusterOf(m.running().gateway()).GetNode(context.Background(), &gestav1.GetNodeRequest{NodeId: m.name})
 	return err == nil && slices.ContainsFunc(n.GetNode().GetReplicas(), func(r *gestav1.ClusterReplica) bool { return r.Shard == 0 && r.Role == "leader" })
 }
 
-// remove takes a node out.
+// remove removes m through the node on machine by.
 func (w *world) remove(by, m *machine) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -101,7 +102,7 @@ func (w *world) remove(by, m *machine) error {
 	return err
 }
 
-// fourth has one more node join the first three.
+// fourth adds a fourth node to the cluster.
 func (w *world) fourth() *machine {
 	n4 := w.newMachine("n4", true)
 	n4.start()
@@ -109,7 +110,7 @@ func (w *world) fourth() *machine {
 	return n4
 }
 
-// A node that is removed is gone at once, so what is left must be enough to change the groups that it still counts in.
+// A removed node stops immediately, so the remaining nodes must form a quorum in every group that still counts it.
 func TestTheLastButOneStays(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(10*time.Second, "the cluster serves", w.allReady)
@@ -121,7 +122,8 @@ func TestTheLastButOneStays(t *testing.T) {
 	})
 }
 
-// Of two nodes that are removed at the same moment each is told that the other is there. What is left must decide all the same.
+// When two nodes are removed concurrently, each removal sees the other node as present. The remaining nodes must still
+// have a quorum.
 func TestTwoAreRemovedAtOnce(t *testing.T) {
 	script(t, func(w *world) {
 		n4 := w.fourth()
@@ -139,7 +141,7 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 	})
 }
 
-// A voter that has lost the end of its log may wait for the very node that is to be removed: that one stays until the
+// A voter that lost the end of its log may be waiting for the node that is to be removed. That node must stay until the
 // voter has caught up.
 func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
 	script(t, func(w *world) {
@@ -179,7 +181,7 @@ func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
 	})
 }
 
-// doubt makes a replica that is not open one that has lost the end of its log.
+// doubt marks a closed replica as having lost the end of its log.
 func (m *machine) doubt(t *testing.T, folder string) {
 	t.Helper()
 	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: folder, Shard: 1, SegmentBytes: segmentBytes}, nil)
@@ -192,7 +194,8 @@ func (m *machine) doubt(t *testing.T, folder string) {
 	}
 }
 
-// A shard of one copy moves, and its old node is removed as soon as that is taken: not before the shard does without it.
+// A single-replica shard is moved, and its old node is removed as early as possible. The removal must wait until the
+// shard no longer needs the node.
 func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
@@ -225,7 +228,7 @@ func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 	})
 }
 
-// The old node of a shard that has moved gets its space back, and has the shard again when it returns.
+// After a shard has moved, its old node frees the space, and can host the shard again later.
 func TestSpaceOfAMovedShard(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
@@ -263,7 +266,7 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 	})
 }
 
-// segments counts the files of a log.
+// segments counts the segment files of a log.
 func (m *machine) segments(folder string) (n int) {
 	names, _ := m.disk.List(folder)
 	for _, name := range names {
@@ -274,7 +277,8 @@ func (m *machine) segments(folder string) (n int) {
 	return n
 }
 
-// A shard shall have one copy, and the node that was to keep it is removed at the same moment. Whatever comes first, the shard decides.
+// A shard is reduced to one replica while the node that would keep it is removed. The shard must keep a quorum in
+// either order.
 func TestTheOnlyOneThatStaysGoes(t *testing.T) {
 	for _, after := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(after.String(), func(t *testing.T) { script(t, func(w *world) { theOnlyOneThatStaysGoes(w, after) }) })
@@ -290,7 +294,8 @@ func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 	w.acts.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		_ = transfer(ctx, gateway, 1, stays.name) // who was chosen to lead stays, and does not lead yet
+		// the preferred leader is the one that stays, but it does not lead yet
+		_ = transfer(ctx, gateway, 1, stays.name)
 		p, err := clusterOf(gateway).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: 1, Factor: 1})
 		w.trace("one copy: %v %v", p.GetShard().GetNodeIds(), err)
 	})
@@ -299,7 +304,7 @@ func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 	w.acts.Wait()
 }
 
-// A node that hears nothing of its removal finds it out, though its own connections to the others stand.
+// A node that misses the notification of its removal detects it, although its outgoing connections still work.
 func TestARemovedNodeFindsOut(t *testing.T) {
 	script(t, func(w *world) {
 		n4 := w.fourth()
@@ -318,7 +323,7 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 	})
 }
 
-// So does one that was removed before it had learned who the members are.
+// The same holds for a node that is removed before it has learned the membership.
 func TestARemovedNewcomerFindsOut(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
@@ -340,11 +345,12 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 	})
 }
 
-// A shard is made and moved at once, and its first node removed before the one that decides about that has heard of it. The shard goes on.
+// A shard is created and immediately moved, and its first node is removed before the node that approves removals knows
+// about the move. The shard must stay available.
 func TestANodeGoesThatAShardHasJustLeft(t *testing.T) {
 	script(t, func(w *world) {
 		n4 := w.fourth()
-		w.sleep(8 * time.Second) // until nothing counts as new
+		w.sleep(8 * time.Second) // until no node counts as recently started
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		status, err := clusterOf(w.machines[0].running().gateway()).Status(context.Background(), &gestav1.ClusterStatusRequest{})

@@ -21,7 +21,7 @@ var (
 	lasts     = flag.Duration("lasts", 40*time.Second, "how long, in virtual time, the hostile part of a run is")
 )
 
-// TestWhole plays whole clusters.
+// TestWhole simulates complete clusters.
 func TestWhole(t *testing.T) {
 	var total Stats
 	for seed := *first; seed < *first+uint64(seeds()); seed++ {
@@ -34,7 +34,7 @@ func TestWhole(t *testing.T) {
 	}
 }
 
-// TestSoak plays as long as it is told.
+// TestSoak runs seeds for the requested duration.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("it is played by make soak")
@@ -47,7 +47,7 @@ func TestSoak(t *testing.T) {
 	t.Logf("seeds %d to %d: nothing found", from, seed-1)
 }
 
-// play plays a seed. When it fails it keeps the trace.
+// runSeed runs one seed and saves the trace if it fails.
 func play(t *testing.T, seed uint64) (stats Stats) {
 	t.Helper()
 	var trace bytes.Buffer

@@ -209,7 +209,7 @@ func TestKeepSyncedAndKeepAll(t *testing.T) {
 	}
 }
 
-// A process is killed, and then the power goes: what it had not synced can still be lost.
+// Data that a killed process had not synced can still be lost in a later power failure.
 func TestKilledThenPowerCut(t *testing.T) {
 	d := New(1)
 	f := create(t, d, "a")
@@ -230,7 +230,7 @@ func TestKilledThenPowerCut(t *testing.T) {
 	}
 }
 
-// What a failed sync was to write is read and never written, until it is written again or read from the disk.
+// Data from a failed sync stays readable but is never written, until it is rewritten or evicted.
 func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 	old, copied := strings.Repeat("o", 3*pageBytes), strings.Repeat("n", 3*pageBytes)
 	pages := func(d *FS) [3]string {
@@ -304,7 +304,7 @@ func TestAfterACrashEverythingOldFails(t *testing.T) {
 	}
 }
 
-// What one run does, every run does.
+// Runs with the same seed have the same results.
 func TestDeterminism(t *testing.T) {
 	for seed := range uint64(20) {
 		first, second := history(t, seed), history(t, seed)
@@ -314,7 +314,7 @@ func TestDeterminism(t *testing.T) {
 	}
 }
 
-// history works on a disk through several crashes and tells all that is found.
+// history uses a disk through several crashes and returns a description of its contents.
 func history(t *testing.T, seed uint64) string {
 	var told strings.Builder
 	d := New(seed)
@@ -453,7 +453,7 @@ func TestOverwritingWithZeros(t *testing.T) {
 	}
 }
 
-// The work of a simulation: a preallocated segment, some batches, a crash.
+// This is a typical simulation workload: a preallocated segment, some batches and a crash.
 func BenchmarkCrashOfAPreallocatedFile(b *testing.B) {
 	d := New(1)
 	f := create(b, d, "a")

@@ -7,11 +7,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// model is a file as plain bytes: what is read now, and for every byte all that it may be after a crash.
+// model is a file as plain bytes: its current contents, and the values that each byte may have after a crash.
 type model struct {
 	now    []byte
 	synced []byte
-	may    map[int][]byte // values that the disk may have beside the synced one
+	may    map[int][]byte // possible on-disk values other than the synced one
 	dirty  map[int]bool   // pages that the next sync writes
 }
 
@@ -46,7 +46,8 @@ func (m *model) crash(found []byte) {
 	clear(m.dirty)
 }
 
-// Reads are what was written; after a crash, every byte is what the last sync that wrote its page, or some write since, left there.
+// Reads return the written data. After a crash, each byte has the value from the last sync of its page or from a later
+// write.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := New(rapid.Uint64().Draw(t, "seed"))
@@ -102,7 +103,7 @@ func step(t *rapid.T, f interface {
 	m.write(b, off)
 }
 
-// allowed gives the bytes found after a crash, having checked each.
+// allowed checks and returns the file's bytes after a crash.
 func allowed(t *rapid.T, d *FS, m *model) []byte {
 	found, err := d.Bytes("a")
 	if err != nil {

@@ -146,7 +146,7 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 		if err := f.SyncData(); !errors.Is(err, syscall.EIO) {
 			t.Fatalf("got %v", err)
 		}
-		must(t, f.SyncData()) // it has nothing to write
+		must(t, f.SyncData()) // there is nothing left to write
 		if b, err := inner.CrashKeepSynced().Bytes("a"); err != nil || len(b) == 0 {
 			lost++
 		}
