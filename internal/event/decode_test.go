@@ -375,7 +375,7 @@ func FuzzDecodeAppendRequest(f *testing.F) {
 }
 
 // TestPooledBuildersAreReset checks that no data leaks from one request into the next.
-func TestDecodersForget(t *testing.T) {
+func TestPooledBuildersAreReset(t *testing.T) {
 	for range 3 {
 		if _, err := FromProto(request("t", "k", full()), testLimits(), counter()); err != nil {
 			t.Fatal(err)

@@ -38,7 +38,7 @@ func asked(t *testing.T, streams ...*gestav1.StreamAppend) (*Commit, error) {
 }
 
 // TestHistoryIsAccepted decodes appends of imported histories, with first revisions and snapshots.
-func TestHistoryIsTaken(t *testing.T) {
+func TestHistoryIsAccepted(t *testing.T) {
 	c, err := asked(t, past(57, []string{"A", "B", "C"}, sum("1"), sum("2"), sum("3")))
 	if err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestHistoryIsTaken(t *testing.T) {
 }
 
 // TestHistoryIsRejected checks that the error for an invalid imported history names the field.
-func TestHistoryIsRefused(t *testing.T) {
+func TestHistoryIsRejected(t *testing.T) {
 	exists := past(57, []string{"A"})
 	exists.Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 56}}
 	second := past(0, []string{"A"}, sum("1"))

@@ -47,7 +47,7 @@ func TestReordered(t *testing.T) {
 }
 
 // TestSourceIsPartOfIdentity checks that two producers can use the same ID.
-func TestSourceIsPartOfTheName(t *testing.T) {
+func TestSourceIsPartOfIdentity(t *testing.T) {
 	for _, n := range []int{2, maxPairwise + 2} { // covers both pairwise comparison and the hash table
 		var events []*gestav1.Event
 		for i := range n {
@@ -64,7 +64,7 @@ func TestSourceIsPartOfTheName(t *testing.T) {
 }
 
 // TestWhitespaceIsNotContent checks that multi-line JSON equals its single-line export.
-func TestBlanksAreNotContent(t *testing.T) {
+func TestWhitespaceIsNotContent(t *testing.T) {
 	of := func(contentType, data, trace string) []byte {
 		e := &gestav1.Event{Id: "1", Type: "T", ContentType: contentType, Data: []byte(data), Metadata: map[string]string{"a": "b"}}
 		c, err := traced(t, request("t", "k", e), testLimits(), trace)

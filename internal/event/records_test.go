@@ -99,7 +99,7 @@ func TestRecordsRoundTrip(t *testing.T) {
 	})
 }
 
-func TestDamagedRecords(t *testing.T) {
+func TestCorruptRecords(t *testing.T) {
 	prelude, command, settings, reply, state := Prelude{Term: 1}, goldenCommand(), goldenSettings(), goldenReply(), goldenCarried()
 	for name, c := range map[string]struct {
 		payload []byte

@@ -47,7 +47,7 @@ func TestTheCallersTraceparentIsKept(t *testing.T) {
 	}
 }
 
-func TestAMalformedTraceparentIsPassedOver(t *testing.T) {
+func TestMalformedTraceparentIsIgnored(t *testing.T) {
 	m := request("t", "k", full())
 	c, err := traced(t, m, testLimits(), "00-nothing")
 	if err != nil || c.Streams[0].Events[0].Traceparent() != "" {

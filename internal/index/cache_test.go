@@ -218,7 +218,7 @@ func TestHeadsWarm(t *testing.T) {
 
 // TestHeadsFromPeerTables reopens an index and ingests tables built elsewhere, as a lagging replica does. A cache miss
 // must then not prove absence, and cached heads must be the newest.
-func TestHeadsOfOthers(t *testing.T) {
+func TestHeadsFromPeerTables(t *testing.T) {
 	s := newSmall(3, 200)
 	fs := vfs.NewMem()
 	ix, err := s.open(fs)

@@ -12,7 +12,7 @@ import (
 
 // TestConcurrentReaders reads continuously while events are added, segments roll, and tables are built, ingested and
 // merged. Each read must return, in order, all events that existed when it began.
-func TestReadersBeside(t *testing.T) {
+func TestConcurrentReaders(t *testing.T) {
 	s := newSmall(8, 200)
 	// too small for the heads
 	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10})

@@ -310,7 +310,7 @@ func TestFlippedTable(t *testing.T) {
 
 // TestCorruptDirectory flips bytes in every file of the index. Either Open starts over, or reads are correct, or a read
 // reports corruption and the next Open starts over.
-func TestDamagedFolder(t *testing.T) {
+func TestCorruptDirectory(t *testing.T) {
 	s := newSmall(2, 150)
 	origin := vfs.NewMem()
 	ix, err := s.open(origin)

@@ -120,7 +120,7 @@ func (m *model) checkCounts(t *rapid.T) {
 
 // TestManyUniqueTags adds events with 32 unique tags each. The table's terms must stay within their budget, and events
 // with unindexed terms must still be candidates.
-func TestHostileTags(t *testing.T) {
+func TestManyUniqueTags(t *testing.T) {
 	h := newHistory(10)
 	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20})
 	ok(t, err)

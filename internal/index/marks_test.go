@@ -9,7 +9,7 @@ import (
 
 // TestMarksOfEmptiedDirectory leaves only the marks file in a partly emptied directory. Tables of another log, which
 // reuse the old file numbers, must get their own marks.
-func TestMarksOfAnEmptiedFolder(t *testing.T) {
+func TestMarksOfEmptiedDirectory(t *testing.T) {
 	mem, s := vfs.NewCrashableMem(), newSmall(3, 50)
 	ix, err := s.open(mem)
 	ok(t, err)

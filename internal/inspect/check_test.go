@@ -85,12 +85,12 @@ func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	declare(ctx, t, fsys, dir)
+	createMeta(ctx, t, fsys, dir)
 	return events
 }
 
 // createMeta creates some topics and updates a cursor until there is a meta snapshot.
-func declare(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
+func createMeta(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	t.Helper()
 	m, err := meta.Open(meta.Options{FS: fsys, Dir: filepath.Join(dir, MetaDir), Replica: 1, Voters: []uint64{1}, Topics: 10, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -147,7 +147,7 @@ func check(t *testing.T, fsys vfs.FS, dir string) Report {
 }
 
 // TestIntactDirectory checks the counts for an intact directory, with and without its index.
-func TestSoundFolder(t *testing.T) {
+func TestIntactDirectory(t *testing.T) {
 	dir := t.TempDir()
 	events := run(t, vfs.OS(), dir)
 	for _, indexed := range []bool{true, false} {
@@ -310,7 +310,7 @@ func TestPowerCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	faults := faultfs.New(disk)
-	declare(t.Context(), t, faults, dir)
+	createMeta(t.Context(), t, faults, dir)
 	s, err := shard.Open(options(faults, dir))
 	if err != nil {
 		t.Fatal(err)
@@ -343,7 +343,7 @@ func TestPowerCut(t *testing.T) {
 
 // TestIndexCorruption flips bytes in the tables next to the segments and in the index directory. Each must be reported
 // with its file.
-func TestIndexDamage(t *testing.T) {
+func TestIndexCorruption(t *testing.T) {
 	dir := t.TempDir()
 	run(t, vfs.OS(), dir)
 	names := slices.DeleteFunc(files(t, vfs.OS(), ShardDir(dir, ShardsDir, 1), ShardDir(dir, IndexDir, 1)), func(name string) bool {
@@ -402,7 +402,7 @@ func TestInterruptedInstall(t *testing.T) {
 }
 
 // TestUnusableDirectory checks the errors for a directory that is not a data directory and for one that is in use.
-func TestNoFolder(t *testing.T) {
+func TestUnusableDirectory(t *testing.T) {
 	disk := crashfs.New(1)
 	if _, err := Check(Options{FS: disk, Dir: "none"}); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ func (denied) List(string) ([]string, error) { return nil, nil }
 
 func (denied) Lock(string) (io.Closer, error) { return nil, fs.ErrPermission }
 
-func TestCheckTellsAFolderThatIsNotOnesOwnFromOneInUse(t *testing.T) {
+func TestPermissionDeniedIsNotReportedAsInUse(t *testing.T) {
 	if _, err := Check(Options{FS: denied{vfs.OS()}, Dir: "data"}); err == nil || strings.Contains(err.Error(), "in use") || !strings.Contains(err.Error(), "permission denied for") {
 		t.Error(err)
 	}

@@ -270,7 +270,7 @@ func TestSalvageNeedsPeers(t *testing.T) {
 
 // TestDoubtIsRecordedAtNextOpen stops a replica after it has truncated its last batch but before it has saved the
 // doubt. The next open must save it, even if an earlier doubt has a higher index.
-func TestACutIsNotedLater(t *testing.T) {
+func TestDoubtIsRecordedAtNextOpen(t *testing.T) {
 	m := newMember(t, 1, 1, 2, 3)
 	for term := uint64(1); term <= 3; term++ {
 		if err := m.disk.Store([]*Write{{hard: true, term: term}, write(term, term, 100)}); err != nil {

@@ -45,7 +45,7 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 
 // TestDoubtOnAllVoters checks that a group whose members all truncated a batch can still elect a leader: once all have
 // reported, the newest log wins.
-func TestDoubtAmongTheDoubtful(t *testing.T) {
+func TestDoubtOnAllVoters(t *testing.T) {
 	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	for _, m := range []*pb.Message{vote(pb.MsgPreVote, 2, 3, 8), vote(pb.MsgPreVote, 3, 2, 9)} {
 		d.recordReport(m)
@@ -85,7 +85,7 @@ func TestDoubtAsksBothHalves(t *testing.T) {
 
 // TestTransferTargetRotates checks that transfer requests name each voter in turn, because the first may have been
 // removed.
-func TestLeaderIsAskedInTurn(t *testing.T) {
+func TestTransferTargetRotates(t *testing.T) {
 	d := newDoubt(1, HardState{Term: 3, Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
 	beat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(3))}
 	var asked []uint64
@@ -110,7 +110,7 @@ func TestLeaderIsAskedInTurn(t *testing.T) {
 
 // TestLogQueries checks that every replica reports its log on request, even before it knows that it is a voter, and
 // that only responses to the current opening count.
-func TestLogsAreAskedFor(t *testing.T) {
+func TestLogQueries(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 3)
 	open := func() (question *pb.Message) {
 		st := one.disk.State.Load()
@@ -183,7 +183,7 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 
 // TestLeaderReportsSentEntries checks that a leader's log report waits for entries that it has sent but not yet stored.
 // A follower may have acknowledged and lost them, and they are committed once the leader stores them.
-func TestLeaderTellsWhatItHasSent(t *testing.T) {
+func TestLeaderReportsSentEntries(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	two.elect(one, two)
 	tells := func(ms []*pb.Message) (last uint64) {

@@ -19,7 +19,7 @@ type member struct {
 	voters []uint64
 	disk   *Disk
 	r      *Replica
-	silent
+	nopMachine
 	writes    []*Write
 	confirmed []uint64
 }
@@ -109,7 +109,7 @@ func (m *member) elect(ms ...*member) {
 
 // TestVoteRequestsWaitForDurableTerm guards against a candidate that is elected without its own vote and crashes before
 // storing it, which would let it lead the same term twice.
-func TestVotesAreAskedForWhenTheTermIsDurable(t *testing.T) {
+func TestVoteRequestsWaitForDurableTerm(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	asks := func(ms []*pb.Message) (term uint64) {
 		for _, m := range ms {
@@ -172,7 +172,7 @@ func entries(ms []*pb.Message) (n int) {
 }
 
 // TestSoleVoterSendsOnlyDurableEntries checks that no replica is ever ahead of a sole voter.
-func TestSoleVoterSendsWhatIsDurable(t *testing.T) {
+func TestSoleVoterSendsOnlyDurableEntries(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 2})
@@ -198,7 +198,7 @@ func TestSeveralVotersSendAtOnce(t *testing.T) {
 }
 
 // TestEntriesCorruptedInTransit checks that a follower rejects an entry with a bad checksum and receives it again.
-func TestEntriesDamagedOnTheWay(t *testing.T) {
+func TestEntriesCorruptedInTransit(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
 	one.propose()
@@ -243,7 +243,7 @@ func TestRemovalIsDecidedByBoth(t *testing.T) {
 
 // TestConfirmFromBeforeRestart delivers a ReadIndex response after a restart, while a new request with the same number
 // is pending.
-func TestConfirmOfAnotherLife(t *testing.T) {
+func TestConfirmFromBeforeRestart(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	one.elect(one, two)
 	two.r.Confirm(1)
@@ -278,7 +278,7 @@ func TestConfirmOfAnotherLife(t *testing.T) {
 
 // TestSoleVoterDelaysReadIndex checks that a restarted sole voter does not answer a ReadIndex request before it has
 // committed an entry of its own term.
-func TestSoleVoterIsSilentUntilItKnows(t *testing.T) {
+func TestSoleVoterDelaysReadIndex(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 2})
@@ -311,7 +311,7 @@ func TestSoleVoterIsSilentUntilItKnows(t *testing.T) {
 
 // TestDoubtWithOneKnownVoter truncates the log of a replica that knows only one voter, but whose lost entries may have
 // promoted it.
-func TestDoubtOfOneThatKnowsOneVoter(t *testing.T) {
+func TestDoubtWithOneKnownVoter(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 2})

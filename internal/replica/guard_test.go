@@ -12,7 +12,7 @@ import (
 
 // TestRaftPanicStopsReplica makes Raft panic by reporting more applied entries than exist. The process must survive,
 // and the replica must not store or send anything more.
-func TestRaftGivesUp(t *testing.T) {
+func TestRaftPanicStopsReplica(t *testing.T) {
 	one := newMember(t, 1, 1, 2, 3)
 	one.r.Step(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5))})
 	one.ready()

@@ -6,7 +6,7 @@ import (
 )
 
 // TestWriteLatency checks that one outlier fades, and that both a persistently slow disk and a hung write are detected.
-func TestPaceCountsWhatIsTypicalAndWhatHangs(t *testing.T) {
+func TestWriteLatency(t *testing.T) {
 	var p writeLatency
 	now := time.Now()
 	write := func(took time.Duration, times int) {

@@ -9,7 +9,7 @@ import (
 
 // TestJoinRecoveredGroup adds replicas to a group that was recovered with Alone during a joint configuration. The log
 // does not record that the other voters are gone.
-func TestWhoJoinsARecoveredGroupCountsItsMembers(t *testing.T) {
+func TestJoinRecoveredGroup(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
 	one.change(ConfChange{Remove, 3})

@@ -12,18 +12,18 @@ import (
 )
 
 // nopMachine is a state machine that only records the applied index.
-type silent struct{ applied uint64 }
+type nopMachine struct{ applied uint64 }
 
-func (s *silent) Apply(e Entry)                  { s.applied = e.Index }
-func (*silent) RoleChanged(uint64, Role, uint64) {}
-func (*silent) Confirmed(n, index uint64)        {}
+func (s *nopMachine) Apply(e Entry)                  { s.applied = e.Index }
+func (*nopMachine) RoleChanged(uint64, Role, uint64) {}
+func (*nopMachine) Confirmed(n, index uint64)        {}
 func config(d *Disk, id uint64) Config {
 	return Config{ID: id, Disk: d, ElectionTicks: 10, HeartbeatTicks: 1, EntryBytes: 1 << 20, UncommittedBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // TestCorruptionStopsReplica corrupts unapplied entries in an open log. The replica must stop without Raft crashing the
 // process.
-func TestDamageEndsTheReplica(t *testing.T) {
+func TestCorruptionStopsReplica(t *testing.T) {
 	disk := crashfs.New(1)
 	d := openDisk(t, disk)
 	for i := range uint64(5) {
@@ -33,7 +33,7 @@ func TestDamageEndsTheReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r, err := Open(config(d, 1), &silent{})
+	r, err := Open(config(d, 1), &nopMachine{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestDamageEndsTheReplica(t *testing.T) {
 
 // TestUnneededOffer offers a snapshot whose entry the replica has. No offer must be returned, and the leader must get
 // an acknowledgement.
-func TestOfferThatIsNotNeeded(t *testing.T) {
+func TestUnneededOffer(t *testing.T) {
 	disk := crashfs.New(1)
 	d, err := OpenDisk(seglog.Options{FS: disk, Dir: "log", Shard: 1, SegmentBytes: 4 << 10}, []uint64{1, 2, 3})
 	if err != nil {
@@ -85,7 +85,7 @@ func TestOfferThatIsNotNeeded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m := &silent{}
+	m := &nopMachine{}
 	r, err := Open(config(d, 1), m)
 	if err != nil {
 		t.Fatal(err)
@@ -159,7 +159,7 @@ func TestAnOfferIsAnswered(t *testing.T) {
 
 // TestReplicationResumesAfterInstall checks that once a follower has installed a snapshot and reopened, the leader
 // sends the next entries without waiting for the offer to expire.
-func TestWhoInstalledAnOfferGoesOn(t *testing.T) {
+func TestReplicationResumesAfterInstall(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	a.elect(a, b, c)
 	for range 5 {

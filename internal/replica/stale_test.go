@@ -8,7 +8,7 @@ import (
 
 // A stale copy may have forgotten a vote in any term that another voter has reached. It must not vote in those terms,
 // even after all voters have reported their logs.
-func TestAnOlderCopyVotesInALaterTerm(t *testing.T) {
+func TestStaleCopyVotesInALaterTerm(t *testing.T) {
 	d := newDoubt(1, HardState{Term: 2, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	d.stale.on = true
 	log := func(kind pb.MessageType, from, term uint64) *pb.Message {

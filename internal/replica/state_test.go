@@ -55,7 +55,7 @@ func TestStateSurvivesEveryCrash(t *testing.T) {
 
 // TestOpenedStateIsDurable fails one operation of an update, reopens the state, and cuts the power during or after
 // that. The state that the open returned must survive, and an earlier saved state must never be lost.
-func TestWhatStateShowsIsDurable(t *testing.T) {
+func TestOpenedStateIsDurable(t *testing.T) {
 	for seed := range uint64(200) {
 		for fails := range 4 {
 			for stop := 1; stop < 6; stop++ {
@@ -135,7 +135,7 @@ func TestStateOneCopyIsEnough(t *testing.T) {
 }
 
 // TestStateMissingWithLog checks that a replica never restarts without its vote.
-func TestStateMissingBesideALog(t *testing.T) {
+func TestStateMissingWithLog(t *testing.T) {
 	if _, err := openState(crashfs.New(1), "hardstate", false, []uint64{1}); errs.CodeOf(err) != errs.Corrupt {
 		t.Fatalf("%v, want corrupt", err)
 	}

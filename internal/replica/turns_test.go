@@ -7,7 +7,7 @@ import (
 )
 
 // All groups of a node tick at the same times, regardless of when they start.
-func TestTicksMeet(t *testing.T) {
+func TestTicksAreAligned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns, period := NewTurns(), 50*time.Millisecond
 		if d := (*Turns)(nil).Until(period); d != period {

@@ -7,14 +7,14 @@ import (
 )
 
 // logHook runs a function once, when something is logged.
-type meanwhile struct {
+type logHook struct {
 	slog.Handler
 	do func()
 }
 
-func (*meanwhile) Enabled(context.Context, slog.Level) bool { return true }
+func (*logHook) Enabled(context.Context, slog.Level) bool { return true }
 
-func (m *meanwhile) Handle(context.Context, slog.Record) error {
+func (m *logHook) Handle(context.Context, slog.Record) error {
 	if do := m.do; do != nil {
 		m.do = nil
 		do()
@@ -24,8 +24,8 @@ func (m *meanwhile) Handle(context.Context, slog.Record) error {
 
 // TestVoteSurvivesConfChange stores a vote, as the pump does concurrently, while a configuration is being applied. Raft
 // logs the change after the hard state is read and before it is saved.
-func TestAVoteOutlivesAChangeOfMembers(t *testing.T) {
-	one, notes := newMember(t, 1, 1), &meanwhile{Handler: slog.DiscardHandler}
+func TestVoteSurvivesConfChange(t *testing.T) {
+	one, notes := newMember(t, 1, 1), &logHook{Handler: slog.DiscardHandler}
 	cfg := config(one.disk, 1)
 	cfg.Logger = slog.New(notes)
 	var err error

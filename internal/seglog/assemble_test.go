@@ -29,7 +29,7 @@ func sealedLog(t *testing.T, o Options, entries []Entry, batch int) []Segment {
 }
 
 // copyFile durably copies a file from one disk to another.
-func carry(t *testing.T, from, to vfs.FS, fromName, toName string) {
+func copyFile(t *testing.T, from, to vfs.FS, fromName, toName string) {
 	t.Helper()
 	src, err := from.Open(fromName)
 	if err != nil {
@@ -75,7 +75,7 @@ func behind(t *testing.T) (disk *crashfs.FS, a Assembly, want []Entry) {
 		if i < len(mine) && mine[i].Sealed && mine[i].Digest == s.Digest {
 			continue
 		}
-		carry(t, ahead, disk, filepath.Join("data/0001", s.Name), filepath.Join(incoming, s.Name))
+		copyFile(t, ahead, disk, filepath.Join("data/0001", s.Name), filepath.Join(incoming, s.Name))
 	}
 	if len(a.Segments) < 4 || mine[0].Digest != list[0].Digest {
 		t.Fatalf("%d segments; this tests nothing", len(a.Segments))
@@ -159,7 +159,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 	list := sealedLog(t, testOptions(peer), all, 7)
 	sealedLog(t, testOptions(made), all, 3)
 	second := list[1]
-	carry(t, peer, made, filepath.Join("data/0001", second.Name), filepath.Join(incoming, second.Name))
+	copyFile(t, peer, made, filepath.Join("data/0001", second.Name), filepath.Join(incoming, second.Name))
 	path := filepath.Join("data/0001", second.Name)
 	if err := made.Flip(path, second.Bytes/2); err != nil {
 		t.Fatal(err)
@@ -206,7 +206,7 @@ func TestReplaceRefusesOtherEntries(t *testing.T) {
 	peer, disk := crashfs.New(1), crashfs.New(2)
 	list := sealedLog(t, testOptions(peer), entriesFor(0, 120, 4), 7)
 	sealedLog(t, testOptions(disk), entriesFor(0, 120, 3), 3)
-	carry(t, peer, disk, filepath.Join("data/0001", list[0].Name), filepath.Join(incoming, list[0].Name))
+	copyFile(t, peer, disk, filepath.Join("data/0001", list[0].Name), filepath.Join(incoming, list[0].Name))
 	l, _ := mustOpen(t, testOptions(disk))
 	defer l.Close()
 	wantCode(t, l.Replace(1, incoming), errs.Invalid)

@@ -100,7 +100,7 @@ func TestCompact(t *testing.T) {
 
 // TestCompactedSparseFooter removes nearly all entries of a large segment and checks that the footer omits the empty
 // position blocks.
-func TestCompactedTableOfPlaces(t *testing.T) {
+func TestCompactedSparseFooter(t *testing.T) {
 	fs := crashfs.New(1)
 	o := testOptions(fs)
 	o.SegmentBytes = 128 << 10

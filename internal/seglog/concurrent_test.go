@@ -12,7 +12,7 @@ import (
 )
 
 // Readers run concurrently with every kind of write and must only get entries that were in the log.
-func TestReadersBesideTheWriter(t *testing.T) {
+func TestConcurrentReaders(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	stop := make(chan struct{})
 	var all sync.WaitGroup

@@ -37,7 +37,7 @@ type outcome struct {
 }
 
 // openCorrupt opens a corrupt log and checks that it never returns wrong data.
-func meet(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
+func openCorrupt(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 	t.Helper()
 	l, rec, err := Open(testOptions(disk))
 	if err != nil {
@@ -116,7 +116,7 @@ func TestFlipOfEveryByte(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := disk.Clone()
-			out := meet(t, disk, want)
+			out := openCorrupt(t, disk, want)
 			reported(t, before, path, out)
 			if out.cut != nil {
 				cuts++
@@ -156,7 +156,7 @@ func TestFileCutAtEveryLength(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := disk.Clone()
-			out := meet(t, disk, want)
+			out := openCorrupt(t, disk, want)
 			if size >= int(s.Bytes) && s.Full && !s.Sealed && out.corrupt == nil {
 				continue // an interrupted seal can cause this, and no data is missing
 			}
@@ -200,14 +200,14 @@ func TestGrownFileCutAtEveryLength(t *testing.T) {
 		if err := f.Truncate(int64(size)); err != nil {
 			t.Fatal(err)
 		}
-		if out := meet(t, cut, want); out.corrupt == nil {
+		if out := openCorrupt(t, cut, want); out.corrupt == nil {
 			t.Fatalf("cut to %d bytes of %d is not noticed: %+v", size, len(b), out.cut)
 		}
 	}
 }
 
 // Verify reports every corrupt location and still visits the intact entries between them.
-func TestVerifyReportsEveryDamage(t *testing.T) {
+func TestVerifyReportsAllCorruption(t *testing.T) {
 	disk, list, want, _ := threeKinds(t)
 	for _, s := range list {
 		path := filepath.Join("data/0001", s.Name)
@@ -317,7 +317,7 @@ func TestCutOfUnreadableHeader(t *testing.T) {
 	}
 }
 
-func TestDamageBelowAMarkIsCorrupt(t *testing.T) {
+func TestCorruptionBeforeAMarkIsAnError(t *testing.T) {
 	disk := crashfs.New(1)
 	o := testOptions(disk)
 	l, _ := mustOpen(t, o)
@@ -343,7 +343,7 @@ func TestDamageBelowAMarkIsCorrupt(t *testing.T) {
 
 // Data that was durable before the file was renamed cannot be a torn write, so its corruption is an error even if
 // nothing follows.
-func TestDamageOfANewSegmentIsCorrupt(t *testing.T) {
+func TestCorruptionInANewSegmentIsAnError(t *testing.T) {
 	for name, make := range map[string]func(l *Log){
 		"rolled": func(l *Log) {
 			for len(l.Segments()) == 1 {

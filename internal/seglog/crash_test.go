@@ -117,7 +117,7 @@ func (x *expectation) check(l *Log) error {
 }
 
 // runSteps runs the script until a call fails and returns the valid contents of the log at that point.
-func play(l *Log, steps []step) (x expectation, at step, err error) {
+func runSteps(l *Log, steps []step) (x expectation, at step, err error) {
 	for _, s := range steps {
 		x.begin(s)
 		if err := s.call(l); err != nil {
@@ -188,7 +188,7 @@ func TestPowerCutAnywhere(t *testing.T) {
 		var at step
 		l, _, err := Open(o)
 		if err == nil {
-			x, at, err = play(l, steps)
+			x, at, err = runSteps(l, steps)
 		}
 		if err == nil {
 			if n < 150 {
@@ -226,7 +226,7 @@ func TestAnyOperationFails(t *testing.T) {
 		o := testOptions(faulty)
 		l, _ := mustOpen(t, o)
 		faulty.FailNth(n)
-		x, at, err := play(l, steps)
+		x, at, err := runSteps(l, steps)
 		if err == nil {
 			return
 		}
@@ -274,7 +274,7 @@ func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed 
 
 // The power is cut, or the disk fails briefly, while Open truncates a torn batch. The doubt must survive, nothing else
 // may be lost, and the remains of the batch must never reappear.
-func TestTroubleDuringRecovery(t *testing.T) {
+func TestFaultsDuringRecovery(t *testing.T) {
 	wide := func(disk vfs.FS) Options {
 		o := testOptions(disk)
 		o.SegmentBytes = 64 << 10

@@ -21,7 +21,7 @@ func killed(disk *crashfs.FS) *crashfs.FS {
 
 // A write, sync or rename fails once, the process restarts, and then the power fails. Everything that Open returned
 // after the restart must survive.
-func TestWhatOpenShowsIsDurable(t *testing.T) {
+func TestOpenedLogIsDurable(t *testing.T) {
 	t.Parallel()
 	steps := script()
 	for n := 1; ; n++ {
@@ -29,7 +29,7 @@ func TestWhatOpenShowsIsDurable(t *testing.T) {
 		faulty := faultfs.New(disk)
 		l, _ := mustOpen(t, testOptions(faulty))
 		faulty.Fail(faultfs.Rule{After: n - 1, Times: 1})
-		x, at, err := play(l, steps)
+		x, at, err := runSteps(l, steps)
 		if err == nil && faulty.Count() < n {
 			return
 		}

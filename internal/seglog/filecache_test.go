@@ -11,7 +11,7 @@ import (
 
 // TestMissingFileIsCorrupt removes the file of an idle segment. The next read must report corruption, so that the
 // segment is replaced.
-func TestFileThatIsMissing(t *testing.T) {
+func TestMissingFileIsCorrupt(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
 	for term := uint64(1); len(l.Segments()) < 4; term++ {

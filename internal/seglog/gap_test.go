@@ -57,7 +57,7 @@ func TestGapsAreFilledFromAPeer(t *testing.T) {
 			if g.Err == nil {
 				t.Fatalf("%s: %+v", name, g)
 			}
-			carry(t, peer, disk, filepath.Join("data/0001", Name(g.First)), filepath.Join(incoming, Name(g.First)))
+			copyFile(t, peer, disk, filepath.Join("data/0001", Name(g.First)), filepath.Join(incoming, Name(g.First)))
 			wrong := g
 			wrong.Term++
 			wantCode(t, Fill(testOptions(disk), wrong, incoming), errs.Invalid)

@@ -150,7 +150,7 @@ func wantCode(t testing.TB, err error, code errs.Code) {
 	}
 }
 
-func TestLogKeepsWhatWasAppended(t *testing.T) {
+func TestAppendAndRead(t *testing.T) {
 	o := testOptions(crashfs.New(1))
 	l, rec := mustOpen(t, o)
 	if rec != (Recovery{}) || l.First() != 1 || l.Last() != 0 {
@@ -231,7 +231,7 @@ func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 	}
 }
 
-func TestMarksWithNothingBetweenAreOne(t *testing.T) {
+func TestRedundantMarksAreSkipped(t *testing.T) {
 	fs := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(fs))
 	if err := l.Mark(0); err != nil {
@@ -260,7 +260,7 @@ func TestMarksWithNothingBetweenAreOne(t *testing.T) {
 	}
 }
 
-func TestTruncateAndGoOnDifferently(t *testing.T) {
+func TestTruncateAndAppendOtherEntries(t *testing.T) {
 	o := testOptions(crashfs.New(1))
 	l, _ := mustOpen(t, o)
 	mustAppend(t, l, 300, 1)
@@ -287,7 +287,7 @@ func TestTruncateAndGoOnDifferently(t *testing.T) {
 
 func errOf[T any](_ T, err error) error { return err }
 
-func TestTruncateRefusesWhatIsCommitted(t *testing.T) {
+func TestTruncateRejectsCommittedEntries(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	mustAppend(t, l, 200, 1)
 	if err := l.Mark(150); err != nil {

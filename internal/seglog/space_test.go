@@ -51,7 +51,7 @@ func TestNoSpaceAtAnyWrite(t *testing.T) {
 		o := testOptions(faulty)
 		l, _ := mustOpen(t, o)
 		faulty.Fail(faultfs.Rule{Op: faultfs.Write | faultfs.Create | faultfs.SyncData, After: n, Times: 1, Err: syscall.ENOSPC, Short: 100})
-		x, at, err := play(l, steps)
+		x, at, err := runSteps(l, steps)
 		if err == nil {
 			return
 		}
@@ -94,7 +94,7 @@ func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 }
 
 // On a disk that others have filled, the active segment takes the space that it needs from the next segment's file.
-func TestNextSegmentLends(t *testing.T) {
+func TestSpareFileYieldsSpace(t *testing.T) {
 	disk := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(disk))
 	mustAppend(t, l, 1, 1)

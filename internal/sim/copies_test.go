@@ -6,7 +6,7 @@ import "testing"
 func TestCopies(t *testing.T) {
 	var total CopiesStats
 	count := max(1, seeds()/3)
-	playAll(t, count, council3, RunCopies, total.add)
+	runAll(t, count, council3, RunCopies, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.PutBack == 0 || total.Lacked == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -24,7 +24,7 @@ func (s *CopiesStats) add(o CopiesStats) {
 func TestHistories(t *testing.T) {
 	var total HistoriesStats
 	count := max(1, seeds()/10)
-	playAll(t, count, council3, RunHistories, total.add)
+	runAll(t, count, council3, RunHistories, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Recognised == 0 || total.Split == 0 || total.After == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)

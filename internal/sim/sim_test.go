@@ -42,7 +42,7 @@ func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *ste
 //	go test ./internal/sim -run TestSeeds -seed N -seeds 1
 func TestSeeds(t *testing.T) {
 	var total Stats
-	playAll(t, seeds(), three, Run, total.add)
+	runAll(t, seeds(), three, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.Mended == 0 || total.Salvaged == 0 || total.Changes == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -52,7 +52,7 @@ func TestSeeds(t *testing.T) {
 // TestMembers simulates groups whose membership changes continuously.
 func TestMembers(t *testing.T) {
 	var total Stats
-	playAll(t, seeds(), members, Run, total.add)
+	runAll(t, seeds(), members, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Elections < seeds() || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Cuts == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -63,7 +63,7 @@ func TestMembers(t *testing.T) {
 func TestRemovals(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/15) // these runs are long, so that there are events to remove
-	playAll(t, count, removing, Run, total.add)
+	runAll(t, count, removing, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -74,7 +74,7 @@ func TestRemovals(t *testing.T) {
 func TestSchemas(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/10)
-	playAll(t, count, checking, Run, total.add)
+	runAll(t, count, checking, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Entered < count/2 || total.Misfit < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -84,7 +84,7 @@ func TestSchemas(t *testing.T) {
 // TestMeta simulates the meta group, with updates from every node that are forwarded to the leader.
 func TestMeta(t *testing.T) {
 	var total MetaStats
-	playAll(t, seeds(), council3, RunMeta, total.add)
+	runAll(t, seeds(), council3, RunMeta, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Refused == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.AnswersLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.Whole < seeds()/2) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -95,7 +95,7 @@ func TestMeta(t *testing.T) {
 func TestOneNode(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/3)
-	playAll(t, count, alone, Run, total.add)
+	runAll(t, count, alone, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Cuts == 0) {
 		t.Fatalf("the runs did not meet what they are about: %+v", total)
@@ -103,7 +103,7 @@ func TestOneNode(t *testing.T) {
 }
 
 // runAll runs seeds of a scenario on all processors and sums their statistics.
-func playAll[S any](t *testing.T, count int, world func(uint64) Config, run func(Config) (S, error), add func(S)) {
+func runAll[S any](t *testing.T, count int, world func(uint64) Config, run func(Config) (S, error), add func(S)) {
 	t.Helper()
 	var (
 		mu     sync.Mutex

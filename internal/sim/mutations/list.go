@@ -21,7 +21,7 @@ var List = []Mutation{
 	},
 	{
 		Rule: "durable: data recovered from the page cache after a restart is not rewritten",
-		File: "internal/seglog/renew.go",
+		File: "internal/seglog/durable.go",
 		Old:  "vfs.Rewrite(t.file.f, sc.newest.before.end, t.end)",
 		New:  "vfs.Rewrite(t.file.f, t.end, t.end)",
 	},
@@ -100,7 +100,7 @@ var List = []Mutation{
 		File: "internal/replica/doubt.go",
 		Old:  "	if ok && bytes.Equal(nonce, r.confirms.nonce[:]) {",
 		New:  "	if ok && len(nonce) > 0 {",
-		Test: "./internal/replica -run TestLogsAreAskedFor",
+		Test: "./internal/replica -run TestLogQueries",
 		Why:  "it requires a late response, a log that advanced in the meantime, and corruption of the new entries",
 	},
 	{
@@ -108,21 +108,21 @@ var List = []Mutation{
 		File: "internal/replica/doubt.go",
 		Old:  "	d.turn++",
 		New:  "	d.turn = 1",
-		Test: "./internal/replica -run TestLeaderIsAskedInTurn",
+		Test: "./internal/replica -run TestTransferTargetRotates",
 		Why:  "it requires a removal just before a voter restarts in doubt, and a stable leader; one seed in several thousand has that",
 	},
 	{
 		Rule: "older: a replica restored from a stale data directory participates",
-		File: "internal/replica/older.go",
+		File: "internal/replica/stale.go",
 		Old:  "	case slices.Contains(r.openings.past, number):",
 		New:  "	case true:",
 	},
 	{
 		Rule: "older: a forgotten vote is cast again",
-		File: "internal/replica/older.go",
+		File: "internal/replica/stale.go",
 		Old:  "return !o.on || term > o.others",
 		New:  "return true",
-		Test: "./internal/replica -run TestAnOlderCopyVotesInALaterTerm",
+		Test: "./internal/replica -run TestStaleCopyVotesInALaterTerm",
 		Why:  "it requires an election in the term of the forgotten vote; one in several hundred seeds with stale copies has that",
 	},
 	{
@@ -158,7 +158,7 @@ var List = []Mutation{
 		File: "internal/replica/members.go",
 		Old:  "	return r.sole && m.GetType()",
 		New:  "	return false && m.GetType()",
-		Test: "./internal/replica -run TestSoleVoterSendsWhatIsDurable",
+		Test: "./internal/replica -run TestSoleVoterSendsOnlyDurableEntries",
 		Why:  "it requires a power failure between two writes during a promotion, which is too rare in the simulation",
 	},
 	{

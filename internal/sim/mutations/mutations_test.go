@@ -88,13 +88,13 @@ func (m *Mutation) try(t *testing.T) (how string, err error) {
 		return "", err
 	}
 	if m.Test != "" {
-		return m.own(overlay)
+		return m.runOwnTest(overlay)
 	}
-	return m.worlds(dir, overlay)
+	return m.runSimulations(dir, overlay)
 }
 
 // runOwnTest runs the mutation's dedicated test. A compilation failure does not count as catching it.
-func (m *Mutation) own(overlay string) (string, error) {
+func (m *Mutation) runOwnTest(overlay string) (string, error) {
 	args := strings.Fields(m.Test)
 	out, err := in(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-timeout=4m", "-overlay=" + overlay}, args...)...)
 	switch {
@@ -107,7 +107,7 @@ func (m *Mutation) own(overlay string) (string, error) {
 }
 
 // runSimulations runs each scenario in batches of a hundred seeds.
-func (m *Mutation) worlds(dir, overlay string) (string, error) {
+func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	binary := filepath.Join(dir, "sim.test")
 	if out, err := in(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./internal/sim"); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)

@@ -111,7 +111,7 @@ func (w *world) fourth() *machine {
 }
 
 // A removed node stops immediately, so the remaining nodes must form a quorum in every group that still counts it.
-func TestTheLastButOneStays(t *testing.T) {
+func TestRemovalKeepsAQuorum(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(10*time.Second, "the cluster serves", w.allReady)
 		w.until(10*time.Second, "one of three is removed", func() bool { return w.remove(w.machines[0], w.machines[2]) == nil })
@@ -143,7 +143,7 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 
 // A voter that lost the end of its log may be waiting for the node that is to be removed. That node must stay until the
 // voter has caught up.
-func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
+func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
 	script(t, func(w *world) {
 		decides := w.fourth()
 		w.newMachine("n5", true).start()
@@ -182,9 +182,9 @@ func TestANodeStaysThatAnotherWaitsFor(t *testing.T) {
 }
 
 // doubt marks a closed replica as having lost the end of its log.
-func (m *machine) doubt(t *testing.T, folder string) {
+func (m *machine) doubt(t *testing.T, dir string) {
 	t.Helper()
-	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: folder, Shard: 1, SegmentBytes: segmentBytes}, nil)
+	d, err := replica.OpenDisk(seglog.Options{FS: m.disk, Dir: dir, Shard: 1, SegmentBytes: segmentBytes}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,19 +196,19 @@ func (m *machine) doubt(t *testing.T, folder string) {
 
 // A single-replica shard is moved, and its old node is removed as early as possible. The removal must wait until the
 // shard no longer needs the node.
-func TestANodeGoesWhileItsShardMoves(t *testing.T) {
+func TestRemoveNodeDuringShardMove(t *testing.T) {
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
-		gateway := w.machines[0].running().gateway()
+		gw := w.machines[0].running().gateway()
 		ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 		defer cancel()
-		if _, err := clusterOf(gateway).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1}); err != nil {
+		if _, err := clusterOf(gw).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1}); err != nil {
 			w.fail("add a shard: %v", err)
 			return
 		}
 		var from, to *machine
 		w.until(10*time.Second, "the shard has a place", func() bool {
-			shards, _ := shardsOf(ctx, gateway)
+			shards, _ := shardsOf(ctx, gw)
 			for _, m := range w.machines {
 				if len(shards) == 2 && len(shards[1].NodeIds) == 1 && shards[1].NodeIds[0] == m.name {
 					from = m
@@ -218,7 +218,7 @@ func TestANodeGoesWhileItsShardMoves(t *testing.T) {
 			}
 			return from != nil
 		})
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gateway, 2, from.name, to.name) == nil })
+		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, 2, from.name, to.name) == nil })
 		w.until(20*time.Second, "the node is removed", func() bool {
 			if remove(ctx, to.running().gateway(), from.name) == nil {
 				from.removed.Store(true)
@@ -235,40 +235,40 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		n4 := w.fourth()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 		defer cancel()
-		gateway := w.machines[0].running().gateway()
-		old, folder := w.machines[2], "/data/shards/0001"
-		for old.segments(folder) < 3 {
+		gw := w.machines[0].running().gateway()
+		old, dir := w.machines[2], "/data/shards/0001"
+		for old.segments(dir) < 3 {
 			if _, _, err := gateway.Append(ctx, simCaller, gatewaytest.Commit(event.Expect{}, [2]string{"orders", "o"})); err != nil {
 				w.fail("append: %v", err)
 				return
 			}
 		}
-		before := old.segments(folder)
+		before := old.segments(dir)
 		moves := func(from, to string) {
-			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gateway, 1, from, to) == nil })
+			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gw, 1, from, to) == nil })
 			w.until(20*time.Second, "it is there", func() bool {
-				groups, err := clusterOf(gateway).Status(ctx, &gestav1.ClusterStatusRequest{})
+				groups, err := clusterOf(gw).Status(ctx, &gestav1.ClusterStatusRequest{})
 				return err == nil && groups.Groups[1].Settled && slices.Contains(groups.Groups[1].Voters, to)
 			})
 		}
 		moves(old.name, n4.name)
-		if now := old.segments(folder); now < before {
+		if now := old.segments(dir); now < before {
 			w.fail("the log went at once, from %d segments to %d", before, now)
 		}
-		w.until(2*time.Minute, "the space is free", func() bool { return old.segments(folder) == 1 })
+		w.until(2*time.Minute, "the space is free", func() bool { return old.segments(dir) == 1 })
 		old.crash(true, w.rng)
 		old.start()
 		w.until(20*time.Second, "four nodes serve again", w.allReady)
 		moves(n4.name, old.name)
-		if now := old.segments(folder); now < before {
+		if now := old.segments(dir); now < before {
 			w.fail("the old node votes again with %d of %d segments", now, before)
 		}
 	})
 }
 
 // segments counts the segment files of a log.
-func (m *machine) segments(folder string) (n int) {
-	names, _ := m.disk.List(folder)
+func (m *machine) segments(dir string) (n int) {
+	names, _ := m.disk.List(dir)
 	for _, name := range names {
 		if filepath.Ext(name) == ".seg" {
 			n++
@@ -279,7 +279,7 @@ func (m *machine) segments(folder string) (n int) {
 
 // A shard is reduced to one replica while the node that would keep it is removed. The shard must keep a quorum in
 // either order.
-func TestTheOnlyOneThatStaysGoes(t *testing.T) {
+func TestRemoveLastRemainingReplica(t *testing.T) {
 	for _, after := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(after.String(), func(t *testing.T) { script(t, func(w *world) { theOnlyOneThatStaysGoes(w, after) }) })
 	}
@@ -288,15 +288,15 @@ func TestTheOnlyOneThatStaysGoes(t *testing.T) {
 func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 	n4 := w.fourth()
 	w.sleep(3 * time.Second) // until the groups have settled
-	gateway := n4.running().gateway()
-	shards, _ := shardsOf(context.Background(), gateway)
+	gw := n4.running().gateway()
+	shards, _ := shardsOf(context.Background(), gw)
 	stays := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != shards[0].Leader })]
 	w.acts.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
 		// the preferred leader is the one that stays, but it does not lead yet
-		_ = transfer(ctx, gateway, 1, stays.name)
-		p, err := clusterOf(gateway).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: 1, Factor: 1})
+		_ = transfer(ctx, gw, 1, stays.name)
+		p, err := clusterOf(gw).ReplicateShard(ctx, &gestav1.ReplicateShardRequest{Shard: 1, Factor: 1})
 		w.trace("one copy: %v %v", p.GetShard().GetNodeIds(), err)
 	})
 	w.sleep(after)
@@ -347,7 +347,7 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 
 // A shard is created and immediately moved, and its first node is removed before the node that approves removals knows
 // about the move. The shard must stay available.
-func TestANodeGoesThatAShardHasJustLeft(t *testing.T) {
+func TestRemoveNodeRightAfterShardMove(t *testing.T) {
 	script(t, func(w *world) {
 		n4 := w.fourth()
 		w.sleep(8 * time.Second) // until no node counts as recently started
@@ -361,13 +361,13 @@ func TestANodeGoesThatAShardHasJustLeft(t *testing.T) {
 		decides := status.Groups[0].Leader
 		to := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.name != decides })]
 		w.net.SlowDown(simnet.Way{From: n4.name, To: decides}, 800*time.Millisecond)
-		gateway := to.running().gateway()
-		made, err := clusterOf(gateway).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1})
+		gw := to.running().gateway()
+		made, err := clusterOf(gw).AddShard(ctx, &gestav1.AddShardRequest{Factor: 1})
 		if err != nil || made.GetShard().GetNodeIds()[0] != n4.name {
 			w.fail("add a shard: %+v %v", made, err)
 			return
 		}
-		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gateway, made.GetShard().GetShard(), n4.name, to.name) == nil })
+		w.until(10*time.Second, "the shard moves", func() bool { return move(ctx, gw, made.GetShard().GetShard(), n4.name, to.name) == nil })
 		w.until(30*time.Second, "the node is removed", func() bool { return w.remove(to, n4) == nil })
 		w.net.Heal()
 	})

@@ -25,7 +25,7 @@ var (
 func TestWhole(t *testing.T) {
 	var total Stats
 	for seed := *first; seed < *first+uint64(seeds()); seed++ {
-		total.add(play(t, seed))
+		total.add(runSeed(t, seed))
 	}
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
@@ -42,13 +42,13 @@ func TestSoak(t *testing.T) {
 	from, began := uint64(time.Now().UnixMicro()), time.Now()
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		play(t, seed)
+		runSeed(t, seed)
 	}
 	t.Logf("seeds %d to %d: nothing found", from, seed-1)
 }
 
 // runSeed runs one seed and saves the trace if it fails.
-func play(t *testing.T, seed uint64) (stats Stats) {
+func runSeed(t *testing.T, seed uint64) (stats Stats) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error

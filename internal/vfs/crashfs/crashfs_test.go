@@ -80,7 +80,7 @@ func TestNamesAreLostWithoutSyncDir(t *testing.T) {
 	}
 }
 
-func TestMoveBetweenFoldersNeverLosesBothNames(t *testing.T) {
+func TestMoveBetweenDirsNeverLosesBothNames(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(300) {
 		d := New(seed)
@@ -107,7 +107,7 @@ func TestMoveBetweenFoldersNeverLosesBothNames(t *testing.T) {
 	}
 }
 
-func TestSyncOfTheOldFolderKeepsTheMove(t *testing.T) {
+func TestSyncOfSourceDirKeepsTheMove(t *testing.T) {
 	d := New(1)
 	must(t, d.MkdirAll("x"))
 	must(t, d.MkdirAll("y"))
@@ -355,7 +355,7 @@ func dump(t *testing.T, d *FS, dir string) string {
 	return told.String()
 }
 
-func TestCloneIsApart(t *testing.T) {
+func TestCloneIsIndependent(t *testing.T) {
 	d := New(3)
 	f := create(t, d, "a")
 	put(t, f, "both", 0)

@@ -156,7 +156,7 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 	}
 }
 
-func TestBlockHoldsUpWithoutFailing(t *testing.T) {
+func TestBlockDelaysWithoutFailing(t *testing.T) {
 	d, inner, f := newDisk(t)
 	reached, release := make(chan struct{}), make(chan struct{})
 	d.Fail(Rule{Op: SyncData, Times: 1, Block: func() { close(reached); <-release }})
