@@ -130,7 +130,7 @@ func TestValueFails(t *testing.T) {
 func TestValueRefuses(t *testing.T) {
 	for text, want := range map[string]string{
 		" ": "empty", "data.": "line 1", "total": "undeclared", "key +": "line 1", strings.Repeat("x", MostBytes+1): "at most",
-		`{"a": data.x.matches(key)}`: "quotes",
+		`{"a": data.x.matches(key)}`: "string literal",
 	} {
 		if _, err := values.Value(text, "columns.c"); err == nil || !strings.HasPrefix(err.Error(), "columns.c: ") || !strings.Contains(err.Error(), want) ||
 			errs.As(err).Details["field"] != "columns.c" {

@@ -102,7 +102,7 @@ func TestWhatWouldCheckNothingIsRefused(t *testing.T) {
 		`{"requried": ["a"]}`:                                     "requried is not a JSON Schema keyword; prefix custom keywords with x-",
 		`{"properties": {"a": {"min": 1}}}`:                       "properties.a.min is not a JSON Schema keyword; prefix custom keywords with x-",
 		`{"properties": {"a": {"type": "nmber"}}}`:                "properties.a.type must be one of",
-		`{"properties": {"a": {"format": "datetime"}}}`:           "properties.a.format is \"datetime\", which is not known",
+		`{"properties": {"a": {"format": "datetime"}}}`:           "properties.a.format is \"datetime\", which is an unknown format",
 		`{"properties": {"a": {"$ref": "file:///etc/passwd"}}}`:   "properties.a.$ref has an unresolved reference",
 		`{"properties": {"a": {"$ref": "http://127.0.0.1:1/a"}}}`: "properties.a.$ref has an unresolved reference",
 		`{"properties": {"a": {"$ref": "#/$defs/b"}}}`:            "properties.a.$ref refers to a location that does not exist",

@@ -104,7 +104,7 @@ func TestDescriptionsHaveOneForm(t *testing.T) {
 		t.Errorf("comments and blanks make a difference: %v", err)
 	}
 	if _, err := s.Only("shop.Placd"); err == nil || !strings.Contains(err.Error(),
-		"there are shop.Money, shop.Placed") {
+		"available messages: shop.Money, shop.Placed") {
 		t.Errorf("an unknown message: %v", err)
 	}
 	_, err = Compile(context.Background(), "a.proto",

@@ -80,7 +80,7 @@ func TestNoBrokerAnswers(t *testing.T) {
 	}()
 	addr := l.Addr().String()
 	_, err = newRig(t, 1).source(func(j *journal) { j.spec.Kafka.KafkaCluster = resource.KafkaCluster{Brokers: []string{addr}} }).check()
-	if err == nil || !strings.Contains(err.Error(), "no broker answers at "+addr) || errs.CodeOf(err) == errs.Invalid {
+	if err == nil || !strings.Contains(err.Error(), "cannot reach any broker at "+addr) || errs.CodeOf(err) == errs.Invalid {
 		t.Error(err)
 	}
 }

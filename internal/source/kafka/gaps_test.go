@@ -130,8 +130,8 @@ func TestLostRecords(t *testing.T) {
 		change map[string]any
 		want   string
 	}{
-		"shorter":  {map[string]any{"next": 5, "last": 4}, "offsets 3 to 4: a leader was elected"},
-		"replaced": {map[string]any{"sum": 1}, "offsets 2 to 2: a leader was elected"},
+		"shorter":  {map[string]any{"next": 5, "last": 4}, "offsets 3 to 4: they were lost in an unclean leader election"},
+		"replaced": {map[string]any{"sum": 1}, "offsets 2 to 2: they were lost in an unclean leader election"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newRig(t, 1)

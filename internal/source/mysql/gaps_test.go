@@ -96,7 +96,7 @@ func TestUsedNumbers(t *testing.T) {
 		j.until("I items >1")
 		j.close()
 		d.run(resets[d.kind])
-		j.expectGap("lacks")
+		j.expectGap("is missing transaction")
 		for i := range 20 {
 			d.run("replace into items values (" + string(rune('2'+i%8)) + ")")
 		}

@@ -30,7 +30,7 @@ func TestCheckingADeclaration(t *testing.T) {
 		"fine":         {settings: settings{url: url, tables: []tableName{{"public", "items"}}}},
 		"outbox":       {settings: settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true}},
 		"no key":       {settings: settings{url: url, tables: []tableName{{"public", "notes"}}}, note: "public.notes has no primary key"},
-		"partitions":   {settings: settings{url: url, tables: []tableName{{"public", "days"}}}, note: "its partitions monday have not"},
+		"partitions":   {settings: settings{url: url, tables: []tableName{{"public", "days"}}}, note: "its partitions monday do not"},
 		"misspelled":   {settings: without(url, "items.idd"), note: "column items.idd in exclude_columns does not exist"},
 		"key left out": {settings: without(url, "items.id"), note: "part of the row key"},
 		"no outbox":    {settings: settings{url: url, tables: []tableName{{"public", "items"}}, outbox: true}, err: "missing columns aggregatetype, aggregateid, type, payload"},

@@ -289,7 +289,7 @@ func TestPartitions(t *testing.T) {
 		{"insert into days values (21)", ""},
 		{"alter table days attach partition days2 for values from (10) to (20)", "had a partition attached"},
 		{"truncate days1", "has a partition whose rows were replaced"},
-		{"alter table days detach partition days2", "had a partition detached"},
+		{"alter table days detach partition days2", "had a partition detached or dropped"},
 	} {
 		was := marks()["public.days"]
 		run(t, sql, c.do)
