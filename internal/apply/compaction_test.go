@@ -59,7 +59,7 @@ func TestNewestIsRefused(t *testing.T) {
 		{newestLog{key: "a", event: plain}, "", ""},
 		{newestLog{event: plain}, "", "events without a key, and only one of them would be retained"},
 		{newestLog{key: "a", event: decided}, "", "produced by a handler"},
-		{newestLog{key: "a", event: plain}, "shop", "the service shop has a handler for this kind"},
+		{newestLog{key: "a", event: plain}, "shop", "service shop has a handler for this kind"},
 	} {
 		all, err := resource.Read(resource.File{Text: []byte("kind: topic\nname: prices\nkeep: newest\n")})
 		if err != nil {

@@ -154,7 +154,7 @@ func TestExpressions(t *testing.T) {
 		`topic: t, data: 'type == "Gone" ? null : data'`: `t "a" as it is`,
 		`topic: t, timestamp: data.at`:                   `t "a" 2026-01-02T03:04:05Z`,
 		`topic: t, timestamp: data.ms`:                   `t "a" 2023-11-14T22:13:20Z`,
-		`topic: t, timestamp: data.region`:               `to.kafka.timestamp: "eu" is no time`,
+		`topic: t, timestamp: data.region`:               `to.kafka.timestamp: "eu" is not a valid time`,
 		`topic: t, key: data.missing`:                    `to.kafka.key: the expression reads a field that the event does not have`,
 		`topic: t, data: data.missing`:                   `to.kafka.data: the expression reads a field that the event does not have`,
 		`topic: "a{data.missing}"`:                       `to.kafka.topic: the expression reads a field that the event does not have`,

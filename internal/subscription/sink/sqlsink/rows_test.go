@@ -152,8 +152,8 @@ func TestCompileRefuses(t *testing.T) {
 		`{"table": "t", "upsert": {"id": "key"}, "delete": "key"}`:                                   "to.postgres.delete: the expression returns",
 		`{"table": "t", "upsert": {"id": "key"}, "version": "v"}`:                                    `to.postgres.version is "v"`,
 		`{"table": "t", "upsert": {"id": {"value": "key", "type": "text); drop table x"}}}`:          "to.postgres.upsert.id.type is",
-		`{"statements": {"A": {"sql": "drop table t"}}}`:                                             `to.postgres.statements.A begins with "drop"`,
-		`{"statements": {"A": {"sql": " -- insert\n /* update */ truncate t"}}}`:                     `begins with "truncate"`,
+		`{"statements": {"A": {"sql": "drop table t"}}}`:                                             `to.postgres.statements.A starts with "drop"`,
+		`{"statements": {"A": {"sql": " -- insert\n /* update */ truncate t"}}}`:                     `starts with "truncate"`,
 		`{"statements": {"A": [{"sql": "insert into t values ($1)", "args": ["data.x", "dat.y"]}]}}`: "undeclared reference to 'dat'",
 	} {
 		var table resource.Table
