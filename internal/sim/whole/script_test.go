@@ -238,7 +238,7 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		gw := w.machines[0].running().gateway()
 		old, dir := w.machines[2], "/data/shards/0001"
 		for old.segments(dir) < 3 {
-			if _, _, err := gateway.Append(ctx, simCaller, gatewaytest.Commit(event.Expect{}, [2]string{"orders", "o"})); err != nil {
+			if _, _, err := gw.Append(ctx, simCaller, gatewaytest.Commit(event.Expect{}, [2]string{"orders", "o"})); err != nil {
 				w.fail("append: %v", err)
 				return
 			}
