@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// complete finds the large values that the stream left out of a row and that its stream in the log lacks: after a change of the key, and
-// where the source began without reading the tables. The row is read when others see the change. Should it have changed since, then the
-// stream brings that too; and should it be gone, its deletion.
+// complete fetches the unchanged TOAST values that pgoutput omitted from an update and that the row's event stream does
+// not have either. That happens after a key change, and when the source started without a snapshot. The row is read
+// once the change is visible to other sessions. If the row has been updated or deleted since, the replication stream
+// delivers that change too.
 func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 	if c.Op != opUpdate {
 		return nil
@@ -143,7 +144,8 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	return true, nil
 }
 
-// awaitSeen waits until others see what a transaction has written. The stream can be ahead of that.
+// awaitVisible waits until a transaction's writes are visible to other sessions. The replication stream can deliver a
+// transaction before that.
 func (f *feed) awaitSeen(ctx context.Context, xid uint32) error {
 	tick := time.NewTicker(seenEvery)
 	defer tick.Stop()

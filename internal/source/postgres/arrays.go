@@ -2,19 +2,19 @@ package postgres
 
 import "bytes"
 
-// maxDepth is PostgreSQL's: an array has at most six dimensions.
+// maxDepth is PostgreSQL's limit on the dimensions of an array.
 const maxDepth = 6
 
-// arrayReader reads an array's text, like {1,NULL,"a \"b\""} or {{1,2},{3,4}}. One with bounds, [3:5]={1,2,3}, is none that
-// JSON could tell from {1,2,3}.
+// arrayReader parses the text form of an array, such as {1,NULL,"a \"b\""} or {{1,2},{3,4}}. It rejects an array with
+// explicit bounds, such as [3:5]={1,2,3}, because JSON could not distinguish it from {1,2,3}.
 type arrayReader struct {
 	codec
 	text  []byte
 	at    int
-	value []byte // an element without its quotes and backslashes
+	value []byte // the current element, unquoted and unescaped
 }
 
-// append writes it as a JSON list. ok is false where the text is none that it knows whole.
+// append appends the array as a JSON list. ok is false if the text cannot be parsed completely.
 func (r *arrayReader) append(to []byte) (out []byte, ok bool) {
 	out, ok = r.braces(to, 1)
 	return out, ok && r.at == len(r.text)

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// Check implements source.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	f := &feed{origin: o, kinds: kinds{}}
 	defer func() {
@@ -37,7 +37,8 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
-// publishable reports what the source's role lacks to publish the tables.
+// checkPublishable returns an error if the source's role cannot publish the tables, or if the configured publication
+// does not cover them.
 func (f *feed) publishable(ctx context.Context) error {
 	p := f.origin.publications
 	all, err := f.sql.ask(ctx, "select has_database_privilege(current_database(), 'create'), exists(select from pg_publication where pubname = $1)", p.name)
@@ -69,10 +70,11 @@ func (f *feed) isOutbox(ctx context.Context) error {
 	return nil
 }
 
-// lostChanges are the first minor versions that send all changes of a transaction that wrote to a table before it was published.
+// fixedMinorVersions maps each major version to its first minor version that does not lose the changes of a transaction
+// which wrote to a table before it was published.
 var lostChanges = map[int]int{14: 18, 15: 13, 16: 9, 17: 5}
 
-// notes are what a person should know although the source works.
+// notes returns warnings about conditions that do not prevent the source from working.
 func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 	for _, t := range f.tables {
 		if lacks := t.lacks(); lacks != "" && !f.origin.outbox && (t.identified || !f.origin.publications.foreign) {
@@ -99,7 +101,7 @@ func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 	return slices.Concat(notes, broken, parts, excluded, of), err
 }
 
-// checkExcluded holds the columns that stay out against those that are there.
+// checkExcluded compares exclude_columns with the tables' actual columns.
 func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 	if f.origin.rows == nil || len(f.origin.rows.Excluded) == 0 {
 		return nil, nil
@@ -122,7 +124,7 @@ const askBareParts = `select t.relname, string_agg(c.relname, ', ' order by c.re
 	join pg_class t on t.oid = w::oid and t.relkind = 'p' and t.relreplident = 'f' cross join lateral pg_partition_tree(t.oid) l
 	join pg_class c on c.oid = l.relid where l.isleaf and c.relreplident <> 'f' group by t.relname`
 
-// barePartitions are those that have not inherited their table's REPLICA IDENTITY FULL: nobody does.
+// partitionIdentityNotes warns about partitions that lack their table's REPLICA IDENTITY FULL, which is not inherited.
 func (f *feed) barePartitions(ctx context.Context) (notes []string, err error) {
 	oids := make([]string, len(f.tables))
 	for i, t := range f.tables {
@@ -135,7 +137,7 @@ func (f *feed) barePartitions(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
-// settingNotes are about settings of the server that harm the application, or the source on another day.
+// settingNotes warns about server settings that can harm the application or break the source later.
 func (f *feed) settingNotes(ctx context.Context) (notes []string, err error) {
 	all, err := f.sql.ask(ctx, `select current_setting('synchronous_standby_names'), coalesce(current_setting('idle_replication_slot_timeout', true), '0'),
 		current_setting('synchronized_standby_slots', true) = '' and exists(select from pg_replication_slots where slot_type = 'physical')`)

@@ -16,26 +16,27 @@ import (
 )
 
 const (
-	markPrefix = "gesta" // of the messages that are marks in the stream
+	markPrefix = "gesta" // prefix of the logical messages that serve as watermarks
 
-	// A chunk begins small, since nobody knows how large the rows are, and grows up to one of these.
+	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
+	// chunkBytes.
 	firstRows  = 100
 	mostRows   = 10_000
 	chunkBytes = 4 << 20
 
-	// seenEvery is how often it is asked whether older transactions have ended.
+	// visibilityInterval is how often the server is polled to see whether older transactions have ended.
 	seenEvery = 20 * time.Millisecond
 )
 
-// chunks reads tables beside the stream. Its own goroutine makes the queries; that of the stream writes what they found, where
-// their marks come.
+// snapshotter reads tables in chunks, concurrently with the replication stream. Its own goroutine runs the queries. The
+// stream's goroutine writes each chunk when the chunk's watermark arrives.
 type chunks struct {
 	*feed
 	translator
 	streams cdc.Streams
 	sql     session
-	session string    // tells its marks from those of others
-	written chan bool // whether the chunk whose mark came was written; otherwise it is to be read again
+	session string    // distinguishes this feed's watermarks from those of other feeds
+	written chan bool // whether the chunk was written at its watermark; if not, it must be read again
 
 	mu     sync.Mutex
 	beside beside
@@ -43,12 +44,12 @@ type chunks struct {
 }
 
 func newChunks(f *feed, to translator) *chunks {
-	rows, _ := to.(*cdc.Events) // those of an outbox have no streams of their own
+	rows, _ := to.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
 	return &chunks{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}, session: f.origin.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
 		active: len(f.unread()) > 0}
 }
 
-// unread are the tables that are to be read.
+// unread returns the tables that need a chunked snapshot.
 func (f *feed) unread() (all []*table) {
 	for _, t := range f.tables {
 		if f.at.Tables[t.String()].Unread && !f.origin.outbox {
@@ -58,7 +59,8 @@ func (f *feed) unread() (all []*table) {
 	return all
 }
 
-// Append is the translator of the stream.
+// Append implements cdc.Translator for the replication stream. During a snapshot, it also records each change for the
+// merge.
 func (c *chunks) Append(to []source.Event, change *Change, at cdc.Place) []source.Event {
 	c.locked(func() {
 		if c.active {
@@ -76,7 +78,7 @@ func (c *chunks) locked(f func()) {
 	f()
 }
 
-// run reads the tables, one after another.
+// run takes a snapshot of each unread table in turn.
 func (c *chunks) run(ctx context.Context) (err error) {
 	all := c.unread()
 	if len(all) == 0 {
@@ -90,7 +92,7 @@ func (c *chunks) run(ctx context.Context) (err error) {
 		c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
 	}
 	for _, t := range all {
-		if !t.keyed { // its rows could not be told apart from those that the stream brings
+		if !t.keyed { // without a key, its rows cannot be matched with streamed changes
 			err = c.isRead(ctx, t)
 		} else {
 			err = c.read(ctx, t)
@@ -148,7 +150,7 @@ func (c *chunks) read(ctx context.Context, t *table) error {
 	}
 }
 
-// mark hands a chunk over, and sets its mark.
+// emitWatermark hands a chunk to the merger and writes its watermark to the WAL.
 func (c *chunks) mark(ctx context.Context, found *chunk) error {
 	var number int
 	c.locked(func() { number = c.beside.read(found) })
@@ -156,7 +158,7 @@ func (c *chunks) mark(ctx context.Context, found *chunk) error {
 	return err
 }
 
-// awaitFence waits until all transactions have ended that the notes may lack.
+// awaitFence waits for the end of all transactions whose changes the merger may not have recorded.
 func (c *chunks) awaitFence(ctx context.Context) error {
 	tick := time.NewTicker(seenEvery)
 	defer tick.Stop()
@@ -201,15 +203,15 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 	return err
 }
 
-// tableQuery reads a table in the order of its key.
+// tableQuery reads a table in key order.
 type tableQuery struct {
 	table   *table
 	of      *Relation
 	numbers []int // the attribute numbers of the columns
-	keys    []int // the columns of the key, in the index's order
+	keys    []int // indexes of the key columns, in index order
 	sql     string
-	bare    string // the same with nulls for all that is no key
-	behind  string // the condition for the rows behind one
+	bare    string // like sql, but with NULL for all non-key columns
+	behind  string // the condition that selects the rows after a given key
 	order   string
 }
 
@@ -254,7 +256,8 @@ func (c *chunks) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
 	return q, nil
 }
 
-// chunk reads the next rows. The server alone compares keys: their order is that of its collations.
+// chunk reads up to limit rows after the given key. Only the server compares keys, because their order depends on its
+// collations.
 func (c *chunks) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
 	all, err := c.sql.run(ctx, beginLocked(q.table)+"; select pg_current_snapshot()")
 	if err != nil {
@@ -289,12 +292,13 @@ func (c *chunks) chunk(ctx context.Context, q *tableQuery, after []string, limit
 	return found, size, err
 }
 
-// unsendable reports whether the server has a row that it cannot put into an answer: its text is too large, or has no equivalent in UTF-8.
+// unsendable reports whether the server failed to send a row because a value is too large or cannot be converted to
+// UTF-8.
 func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, code(err))
 }
 
-// refused gives the next row, which cannot be sent, by its key alone.
+// refused returns a chunk with only the key of the next row, which the server cannot send in full.
 func (c *chunks) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
 	bare := *q
 	bare.sql = q.bare
@@ -305,7 +309,8 @@ func (c *chunks) refused(ctx context.Context, q *tableQuery, after []string, why
 	return found, err
 }
 
-// take keeps the rows that a query finds. Where they are much larger than those before, it is cut.
+// collectRows stores the rows of a query result in found. If the rows are much larger than expected, it cancels the
+// query and reports the chunk as cut short.
 func (c *chunks) take(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
 	var kept cdc.Memory
 	for !cut && result.NextRow() {
@@ -336,7 +341,7 @@ func keyTexts(row []Cell, keys []int) []string {
 	return texts
 }
 
-// came writes a chunk where its mark comes in the stream.
+// onWatermark writes a chunk when its watermark arrives in the stream.
 func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 	rest, ours := strings.CutPrefix(string(text), c.session+" ")
 	if !ours || string(prefix) != markPrefix {
@@ -355,7 +360,7 @@ func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 	return err
 }
 
-// write gives the rows to the log, with the place up to which the table was read.
+// write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress.
 func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 	// Exclusions are applied only now, when the stream has shown every name that the columns had before the query.
 	if found.of, err = c.excluded.flag(ctx, found.of, found.numbers); err != nil {

@@ -7,20 +7,21 @@ import (
 	"strings"
 )
 
-// firstOwnType is where the numbers of types begin that somebody has made; PostgreSQL's own never change.
+// firstUserOID is the lowest OID of a user-defined type. The OIDs of built-in types never change.
 const firstOwnType = 16384
 
-// kinds knows the types that columns have had. What it does not know it asks for once.
+// typeCache maps type OIDs to their resolved types. Each unknown type is looked up once.
 type kinds map[uint32]kind
 
-// kind is a type as rows need it: behind domains, and with that of an array's elements.
+// resolvedType is a type with domains replaced by their base types, and with the element type of an array.
 type kind struct{ base, element uint32 }
 
 const askKind = `with recursive b as (select oid, typbasetype, typelem, typtype, typcategory from pg_type where oid = $1
 	union all select t.oid, t.typbasetype, t.typelem, t.typtype, t.typcategory from b join pg_type t on b.typtype = 'd' and t.oid = b.typbasetype)
 	select oid, case when typcategory = 'A' then typelem else 0 end from b where typtype <> 'd'`
 
-// of gives the kind of a type. One that is gone, since the stream can be behind, stays as it is.
+// resolve returns the resolved form of a type. A type that has been dropped, which can happen when the stream lags,
+// resolves to itself.
 func (k kinds) of(ctx context.Context, sql session, oid uint32) (kind, error) {
 	if oid < firstOwnType {
 		return kind{base: oid}, nil
@@ -48,18 +49,19 @@ func (k kinds) of(ctx context.Context, sql session, oid uint32) (kind, error) {
 }
 
 func number(s string) uint32 {
-	n, _ := strconv.ParseUint(s, 10, 32) // the catalog gives numbers
+	n, _ := strconv.ParseUint(s, 10, 32) // the catalog always returns valid numbers
 	return uint32(n)
 }
 
-// askColumns gives a table's columns, and which of them name a row: those of the primary key, or under USING INDEX of the index.
+// columnsSQL lists a table's columns and whether each is part of the row key, which is the primary key or the index of
+// REPLICA IDENTITY USING INDEX.
 const askColumns = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey), false), a.attgenerated, c.relreplident
 	from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end
 	where c.oid = $1 order by a.attnum`
 
-// complete adds what the stream does not say of a table: the kinds of its columns and, where the whole row or nothing is its
-// identity, or its key is deferrable, which of them are the key.
+// complete adds the information that a Relation message lacks. It resolves the column types, and it looks up the key
+// columns if the replica identity is FULL or NOTHING or the primary key is deferrable.
 func (k kinds) complete(ctx context.Context, sql session, of *Relation) error {
 	for i := range of.Columns {
 		found, err := k.of(ctx, sql, of.Columns[i].Type)
@@ -85,7 +87,8 @@ func (k kinds) complete(ctx context.Context, sql session, of *Relation) error {
 	return nil
 }
 
-// relation describes a table as it is, with those of its columns that are published; none: all but generated ones.
+// relation describes a table's current published columns. If published is empty, it includes all columns except
+// generated ones.
 func (k kinds) relation(ctx context.Context, sql session, t *table, published []string) (*Relation, error) {
 	all, err := sql.ask(ctx, askColumns, t.oid)
 	if err != nil {
@@ -110,8 +113,8 @@ func (k kinds) relation(ctx context.Context, sql session, t *table, published []
 	return of, nil
 }
 
-// selects is the query that reads a table's rows, in the order of its columns; bare: with nulls for all but the key. Rows of tables
-// that inherit from it are not its own.
+// selectSQL returns the query that reads a table's rows, excluding those of inheriting tables. If keyOnly is true, all
+// non-key columns are NULL.
 func selects(of *Relation, t *table, where string, bare bool) string {
 	names := make([]string, len(of.Columns))
 	for i, c := range of.Columns {

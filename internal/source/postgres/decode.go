@@ -8,24 +8,23 @@ import (
 	"time"
 )
 
-// message is what the stream says, decoded from pgoutput's protocol 1. Texts and cells refer to the bytes that it was
-// decoded from.
+// message is a decoded message of pgoutput protocol version 1. Its byte slices and cells alias the input.
 type message struct {
 	kind byte
-	// of a begin and a commit
+	// Set for Begin and Commit.
 	commit, end LSN
 	time        time.Time
 	xid         uint32
-	// of a change, and of a truncation, which can name several tables
+	// Set for row changes, and for Truncate, which can list several tables.
 	change Change
 	tables []*Relation
-	// of a table's description
+	// Set for Relation.
 	relation *Relation
-	// of a message that somebody wrote into the stream
+	// Set for a logical decoding message.
 	prefix, text []byte
 }
 
-// The kinds of messages.
+// The pgoutput message types.
 const (
 	msgBegin    = 'B'
 	msgCommit   = 'C'
@@ -39,7 +38,8 @@ const (
 	msgText     = 'M'
 )
 
-// decoder knows the tables that the stream has described. Cells are reused: a message is valid until the next one.
+// decoder decodes pgoutput messages and remembers the relations that they describe. It reuses cells, so a message is
+// valid only until the next one is decoded.
 type decoder struct {
 	relations map[uint32]*Relation
 	old, new  []Cell
@@ -47,7 +47,7 @@ type decoder struct {
 
 var errShort = errors.New("message is truncated")
 
-// decode reads one message.
+// decode decodes one message into m.
 func (d *decoder) decode(b []byte, m *message) error {
 	if len(b) == 0 {
 		return errors.New("empty replication message")
@@ -58,7 +58,7 @@ func (d *decoder) decode(b []byte, m *message) error {
 	case msgBegin:
 		m.commit, m.time, m.xid = LSN(r.uint64()), r.time(), r.uint32()
 	case msgCommit:
-		r.byte() // flags, of which there are none
+		r.byte() // flags, currently unused
 		m.commit, m.end, m.time = LSN(r.uint64()), LSN(r.uint64()), r.time()
 	case msgRelation:
 		d.relation(&r, m)
@@ -67,7 +67,7 @@ func (d *decoder) decode(b []byte, m *message) error {
 	case msgTruncate:
 		d.truncate(&r, m)
 	case msgText:
-		r.byte() // whether it belongs to a transaction
+		r.byte() // whether the message is transactional
 		r.uint64()
 		m.prefix = r.text()
 		m.text = r.take(int(r.uint32()))
@@ -88,7 +88,7 @@ func (d *decoder) relation(r *reader, m *message) {
 		of.Schema = "pg_catalog"
 	}
 	count := int(r.uint16())
-	if count*10 > len(r.rest) { // each has ten bytes at least
+	if count*10 > len(r.rest) { // each column takes at least ten bytes
 		r.err = errShort
 		return
 	}
@@ -96,7 +96,7 @@ func (d *decoder) relation(r *reader, m *message) {
 	for i := range of.Columns {
 		key := r.byte()&1 != 0
 		of.Columns[i] = Column{Name: string(r.text()), Type: r.uint32(), Key: key}
-		r.uint32() // the type's modifier
+		r.uint32() // type modifier
 	}
 	if r.err == nil {
 		if d.relations == nil {
@@ -146,7 +146,7 @@ func (d *decoder) row(r *reader, m *message) {
 
 func (d *decoder) truncate(r *reader, m *message) {
 	count := int(r.uint32())
-	r.byte() // whether it cascades, and restarts sequences
+	r.byte() // the CASCADE and RESTART IDENTITY flags
 	if count*4 != len(r.rest) {
 		r.err = errShort
 		return
@@ -156,7 +156,7 @@ func (d *decoder) truncate(r *reader, m *message) {
 	}
 }
 
-// reader takes values off a message. After an error it gives zeros.
+// reader reads values from a message. After an error, it returns zero values.
 type reader struct {
 	rest []byte
 	err  error
@@ -200,7 +200,7 @@ func (r *reader) uint64() uint64 {
 	return 0
 }
 
-// text ends with a zero byte.
+// text reads a NUL-terminated string.
 func (r *reader) text() []byte {
 	end := bytes.IndexByte(r.rest, 0)
 	b := r.take(end + 1)
@@ -211,7 +211,7 @@ func (r *reader) text() []byte {
 	return b[:end]
 }
 
-// epoch is where PostgreSQL's times begin.
+// epoch is the zero point of PostgreSQL's timestamps.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (r *reader) time() time.Time { return epoch.Add(time.Duration(r.uint64()) * time.Microsecond) }

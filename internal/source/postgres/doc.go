@@ -1,48 +1,50 @@
-// Package postgres brings what happens in tables of a PostgreSQL database into the log, by logical replication.
+// Package postgres is the CDC connector for PostgreSQL. It captures table changes through logical replication with the
+// pgoutput plugin.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Only what was committed becomes events, a transaction at a time and in the order of the commits.
-//   - A slot begins only where there is no cursor yet. A slot that is missing, stands beyond the cursor, or has another
-//     history than the cursor is a gap, which is reported.
-//   - The server is told only of positions that the log has, so it keeps what the log lacks, and nothing longer.
-//   - Nothing here stops the application's writes.
+//   - Only committed changes become events, one transaction at a time and in commit order.
+//   - A replication slot is created only if there is no source position yet. A slot that is missing, is ahead of the
+//     checkpoint, or belongs to a different history is reported as a gap.
+//   - Only committed positions are confirmed to the server, so it retains exactly the WAL that is still needed.
+//   - The connector never blocks the application's writes.
 //
-// # What can go wrong over there
+// # Upstream failures
 //
-// Each line has a test on a real server.
+// Each row of this table is tested against a real server.
 //
-//	situation                                          what happens
-//	the log takes nothing for long                     the session lives, nothing is confirmed; after ten minutes the slot is let go
-//	other tables write, ours are quiet                 the cursor moves and is confirmed once for each 16 MiB
-//	the server stops                                   it gets its answer at once, or after 5 s the connection ends
-//	the server crashes, and sends again                what the log has is left out
-//	an older session holds the slot                    it is ended; where that is refused, it is named
-//	the slot is gone, moved, made anew, given up       a gap
-//	an older copy of the database was restored         a gap
-//	a standby takes over                               the source goes on; a gap, if the standby lacked something that the log has
-//	the old primary still runs                         refused, until the address is that of the new one
-//	an upgrade                                         a gap, until a person accepts the new history
-//	a transaction stays open                           it is named; a new slot waits for it, and the old one is not given up for it
-//	too much log or catalog is kept for the source      the slot is given up, which is a gap
-//	commits wait for the source, as for a standby      it disconnects
-//	a table has no identity, or loses it               its new rows alone are published, so that updates work
-//	a table is made anew, or published anew            it is read again; of an outbox: a gap
-//	a table is dropped                                 the others are captured; it is read when it is there again
-//	a column has other values, type or name            the table is read again
-//	a partition comes with rows, goes, or is emptied   the table is read again
-//	the publication has other tables                   their changes are skipped
-//	an excluded column is renamed                      it stays excluded; the source stops if it cannot identify the column
-//	the publication is dropped                         a gap
-//	a value makes the stream fail at the same place    after three times the place is named, and a person asked
-//	rights, wal_level, kinds of table, poolers         refused when the source is declared, with what to do
+//	situation                                           behavior
+//	the log accepts no writes for a long time           the session stays alive; the slot is released after ten minutes
+//	only other tables are written                       the checkpoint advances and is confirmed every 16 MiB
+//	the server shuts down                               it gets its confirmation at once, or a disconnect after 5 s
+//	the server crashes and resends changes              changes that are already committed are skipped
+//	an older session holds the slot                     it is terminated, or reported if that is not permitted
+//	the slot is dropped, advanced, recreated or lost    a gap
+//	an older backup of the database is restored         a gap
+//	a standby is promoted                               the source continues; a gap if captured changes were lost
+//	the old primary is still running                    rejected until the address points to the new primary
+//	a major version upgrade                             a gap, until an operator accepts the new history
+//	a transaction stays open                            it is reported; a new slot waits, and an existing one is kept
+//	the slot retains too much WAL or catalog data       the slot is dropped, which causes a gap
+//	the source is treated as a synchronous standby      it disconnects
+//	a table has or gets no replica identity             only its inserts are published, so that updates keep working
+//	a table is recreated or published again             a new snapshot; a gap for an outbox
+//	a table is dropped                                  the others are captured; a new snapshot when it returns
+//	a column's values, type or name change              a new snapshot
+//	a partition is attached, detached or truncated      a new snapshot
+//	the publication contains other tables               their changes are skipped
+//	an excluded column is renamed                       it stays excluded; the source stops if it cannot identify it
+//	the publication is dropped                          a gap
+//	a value repeatedly breaks the stream                after three attempts, the source stops and reports the position
+//	permissions, wal_level, table kinds, poolers        rejected with a remedy when the source is applied
 //
-// # How it is made
+// # Design
 //
-// The feed has a replication session, which gives transactions, and an ordinary one for the catalog. decode.go knows the
-// bytes of pgoutput, relation.go what they say of rows, and rows.go what becomes of these.
+// A feed has a replication session for the change stream and ordinary sessions for the catalog. Start reading at
+// connector.go and feed.go. decode.go parses pgoutput messages, transactions.go assembles them into batches, and
+// package cdc turns row changes into events.
 //
-// What is in the tables already is read beside the stream, in chunks that go on after any crash: merge.go says how a row that
-// was read finds its place among the changes, and chunks.go makes the queries. An outbox is read in one snapshot before its
-// stream, since each of its rows is an event, once.
+// Existing rows are read concurrently with the stream, in chunks that resume after a crash. chunks.go runs the queries,
+// and watermark.go orders each chunk among the streamed changes. An outbox is instead read in a single snapshot before
+// streaming starts, because each of its rows must become exactly one event.
 package postgres

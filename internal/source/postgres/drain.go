@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// drainEvery is how often the server is asked how far it has sent.
+// drainInterval is how often Drain asks the server for its send position.
 const drainEvery = 50 * time.Millisecond
 
-// Drain implements capture.Drainer: it finds out how far the database's log goes, and waits until the stream has passed that.
+// Drain implements source.Drainer. It reads the current end of the WAL and waits until the stream has passed it.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	end, err := f.origin.end(ctx)
 	if err != nil {
@@ -20,11 +20,11 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	defer tick.Stop()
 	for {
 		passed := f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end
-		if number, err = f.queue.Newest(); err != nil || passed { // asked after that, it counts all that came before the place
+		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
 			return number, err
 		}
 		if st := f.stream.Load(); st != nil {
-			_ = st.status(true) // an error ends the stream too, and so the queue
+			_ = st.status(true) // an error also ends the stream, and with it the queue
 		}
 		select {
 		case <-tick.C:
@@ -34,7 +34,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	}
 }
 
-// end is how far the database's log goes.
+// walEnd returns the server's current WAL flush position.
 func (o *Origin) end(ctx context.Context) (end LSN, err error) {
 	sql, err := connect(ctx, o.config, nil)
 	if err != nil {

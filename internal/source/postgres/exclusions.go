@@ -74,7 +74,7 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 	return nil
 }
 
-// seed derives a lineage from a table's mark, for checkpoints that were written without lineages.
+// seed derives a lineage from a table's stored state, for checkpoints that were written without lineages.
 func (e *exclusions) seed(name tableName, m *mark) {
 	l := &lineage{Table: name, Entries: m.Excluded}
 	entries := e.entries(name)

@@ -10,10 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// errPooler is for addresses that take no replication.
+// errPooler is the error for an address that does not accept replication connections.
 var errPooler = stop("this address belongs to a connection pooler that does not support replication; connect to the database directly")
 
-// code is the SQLSTATE of an error, or nothing.
+// sqlState returns the SQLSTATE code of an error, or "".
 func code(err error) string {
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
@@ -22,16 +22,16 @@ func code(err error) string {
 	return ""
 }
 
-// isGap reports whether an error says that something is missing.
+// isGap reports whether err is a *source.Gap.
 func isGap(err error) bool {
 	var lost *source.Gap
 	return errors.As(err, &lost)
 }
 
-// stopping reports whether an error says that the server stops or starts.
+// stopping reports whether err means that the server is shutting down or starting up.
 func stopping(err error) bool { return strings.HasPrefix(code(err), "57P0") }
 
-// failure says what an error means, without secrets: a gap, what needs a person, or what passes.
+// classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
 func failure(err error, words redact.Words) error {
 	var lost *source.Gap
 	var held *source.Stop
@@ -53,7 +53,7 @@ func failure(err error, words redact.Words) error {
 	switch class := said.Code[:min(2, len(said.Code))]; {
 	case removed(said), said.Code == "55000", said.Code == "42704":
 		return gap("the database cannot resume from the source position: %s (%s)", text, said.Code)
-	case said.Code == "08P01": // an option of the connection is refused that every server takes
+	case said.Code == "08P01": // a connection option that every real server accepts was rejected
 		return errPooler
 	case class == "28", class == "3D", said.Code == "42501", said.Code == "53400":
 		return stop("the database rejected the request: %s (%s)", text, said.Code)
@@ -61,7 +61,7 @@ func failure(err error, words redact.Words) error {
 	return errors.New(text + " (" + said.Code + ")")
 }
 
-// failure says what an error means for this source. An outbox has no rows that could be read anew.
+// classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
 func (o *Origin) failure(err error) error {
 	var lost *source.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
@@ -70,7 +70,7 @@ func (o *Origin) failure(err error) error {
 	return err
 }
 
-// adding says more in an error, which stays what it is.
+// withSuffix appends text to an error's message and preserves its classification.
 func adding(more string, err error) error {
 	var lost *source.Gap
 	var held *source.Stop
@@ -85,18 +85,18 @@ func adding(more string, err error) error {
 	return errors.New(err.Error() + more)
 }
 
-// mostFailures is how often a feed may fail in the same way at the same place before a person is asked.
+// maxFailures is how often a feed may fail identically at the same position before the source stops.
 const mostFailures = 3
 
-// sameFailure knows how the last feeds ended. It is used by one of them at a time.
+// repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
 type sameFailure struct {
 	at    LSN
 	text  string
 	times int
 }
 
-// check gives a feed's error, and says so when the server fails again and again behind the same place: with a value that it cannot write, or
-// that is larger than it can send.
+// check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing at the same
+// position, for example on a value that it cannot encode or that is too large to send.
 func (s *sameFailure) check(at LSN, err error, code string) error {
 	var lost *source.Gap
 	var held *source.Stop
@@ -112,7 +112,7 @@ func (s *sameFailure) check(at LSN, err error, code string) error {
 	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)
 }
 
-// removed reports whether the server lacks a part of its log; it has no code of its own for that.
+// walRemoved reports whether a required WAL segment has been removed. PostgreSQL has no specific SQLSTATE for that.
 func removed(e *pgconn.PgError) bool {
 	return (e.Code == "58P01" || e.Code == "XX000") && strings.Contains(e.Message, "has already been removed")
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// feed reads the tables, then the stream. One goroutine of its own does so; the caller takes what it has read.
+// feed captures the tables of one source. Background goroutines read the snapshot and the replication stream into a
+// queue, from which Next takes the batches.
 type feed struct {
 	origin      *Origin
 	sql         session
@@ -21,28 +22,28 @@ type feed struct {
 	server      server
 	at          position
 	tables      []*table
-	absent      []string // declared tables that are not there
+	absent      []string // selected tables that do not exist
 
 	excluded exclusions
 	layouts  map[string]*layout     // by table OID; used only by the stream
 	lost     atomic.Pointer[string] // a selected table whose changes arrived under another name and were skipped
 
 	kinds  kinds
-	noted  patch    // what the cursor lacks since a person or a standby has changed the history
-	advice []string // warnings that hold as long as the feed
+	noted  patch    // checkpoint changes made while opening that are not written yet
+	advice []string // warnings that apply for the lifetime of the feed
 
 	queue  *cdc.Queue
 	stream atomic.Pointer[stream]
 	state  cdc.State
 
-	draining atomic.Int32  // how many wait until the stream has passed a place: the cursor is written at each sign of life then
-	passed   atomic.Uint64 // up to where the server has sent everything
+	draining atomic.Int32  // number of Drain calls; while positive, every keepalive writes the checkpoint
+	passed   atomic.Uint64 // position up to which the server has sent everything
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
 }
 
-// begin starts the feed's work. It goes on until Close, or until one of its two halves cannot.
+// begin starts the feed's reader and watcher. They run until Close is called or one of them fails.
 func (f *feed) begin(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
@@ -80,7 +81,8 @@ func (f *feed) run(ctx context.Context) (err error) {
 	return f.follow(ctx)
 }
 
-// makeSlot makes the slot when the log has its name: so a slot of that name is known to be ours after any crash.
+// createSlot creates the replication slot after its name is committed to the checkpoint. After a crash, a slot of that
+// name is therefore known to belong to this source.
 func (f *feed) makeSlot(ctx context.Context) (snapshot string, err error) {
 	if err = f.queue.Settle(ctx, source.Batch{Due: true, Moved: f.noted.Bytes()}); err != nil {
 		return "", err
@@ -96,7 +98,7 @@ func (f *feed) makeSlot(ctx context.Context) (snapshot string, err error) {
 	return snapshot, err
 }
 
-// follow reads the stream.
+// follow reads the replication stream and runs the chunked snapshot alongside it.
 func (f *feed) follow(ctx context.Context) error {
 	f.state.Phase("streaming")
 	beside := newChunks(f, f.origin.translate())
@@ -115,7 +117,7 @@ func (f *feed) follow(ctx context.Context) error {
 	reporting.Go(func() {
 		defer errs.Contain(ctx)
 		cancel(st.report(ctx))
-		st.close() // ends run
+		st.close() // makes st.run return
 	})
 	reporting.Go(func() {
 		defer errs.Contain(ctx)
@@ -152,7 +154,7 @@ func (f *feed) follow(ctx context.Context) error {
 	return err
 }
 
-// listening takes what a stream brings to its transactions.
+// streamListener passes the messages of a stream to its transaction assembler.
 type listening struct {
 	stream *stream
 	feed   *feed
@@ -162,7 +164,7 @@ type listening struct {
 func (l *listening) message(b []byte) error { return l.into.take(b) }
 
 func (l *listening) idle(end LSN, asked bool) error {
-	if asked && l.into.open { // there is nothing new that could be confirmed
+	if asked && l.into.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
 	}
 	if asked {
@@ -176,7 +178,8 @@ func (l *listening) idle(end LSN, asked bool) error {
 	return err
 }
 
-// notice is about a publication that was missing at some place, from version 18 on; before, that ended the stream.
+// notice turns the warning about a missing publication into a gap. PostgreSQL 18 and later send this warning; earlier
+// versions end the stream instead.
 func (l *listening) notice(e *pgconn.PgError) error {
 	if e.Code == "55000" {
 		return gap("changes are missing: %s", e.Message)

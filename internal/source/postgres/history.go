@@ -14,7 +14,8 @@ func gap(format string, args ...any) error {
 	return &source.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
-// follows reports whether a server has the history that a cursor belongs to, up to the cursor at least.
+// checkHistory returns an error unless the server has the checkpoint's history, at least up to the checkpoint's
+// position.
 func (s *server) follows(ctx context.Context, replication session, p position) error {
 	switch {
 	case p.System != s.system:
@@ -37,7 +38,7 @@ func (s *server) follows(ctx context.Context, replication session, p position) e
 	return nil
 }
 
-// forkOf finds where a newer timeline has left an older one.
+// forkOf returns the position at which a newer timeline branched off an older one.
 func forkOf(ctx context.Context, replication session, older, newer uint32) (LSN, error) {
 	all, err := replication.run(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", newer))
 	if err != nil {
@@ -49,7 +50,8 @@ func forkOf(ctx context.Context, replication session, older, newer uint32) (LSN,
 	return forkIn(all[0][1], older)
 }
 
-// forkIn reads a timeline's history: each line has an older one, where it was left, and why.
+// forkIn finds the branch point in a timeline history file. Each line has a timeline ID, the position at which it
+// ended, and a reason.
 func forkIn(history string, older uint32) (fork LSN, err error) {
 	for line := range strings.Lines(history) {
 		fields := strings.Fields(line)

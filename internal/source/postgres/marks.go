@@ -10,29 +10,34 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// mark is what a table was when it was read. PostgreSQL's stream says nothing when a migration makes a table anew, gives its rows
-// another look, or takes a partition away.
+// tableState records a table's definition as of its snapshot. It is part of the checkpoint. The replication stream does
+// not report when a migration recreates a table, rewrites its rows or detaches a partition, so such changes are
+// detected by comparing states.
 type mark struct {
 	OID string `json:"oid"`
-	// Published are the publication and the table's place in it: another one means that changes were left out in between.
+	// Published identifies the publication and the table's entry in it. A different value means that changes were not
+	// published in between.
 	Published string `json:"published"`
-	// Columns have number, type, modifier and name, and in front a d where new rows have a default.
+	// Columns holds one string per column: "d" if it has a default and "-" otherwise, then its number, type, modifier
+	// and name.
 	Columns []string `json:"columns"`
-	// Key has the numbers of the columns that name a row.
+	// Key lists the attribute numbers of the key columns.
 	Key string `json:"key"`
-	// Parts are the partitions with rows: their oids, and the files that the rows are in.
+	// Parts lists the leaf partitions, each with its OID and its file node.
 	Parts []string `json:"parts"`
-	// To is where its rows go: the topic, and what their keys begin with. Excluded are the columns that are left out.
+	// To is the target topic and key prefix. Excluded lists the excluded columns.
 	To       string   `json:"to"`
 	Excluded []string `json:"excluded"`
-	// Unread: the rows that are there have not come yet.
+	// Unread is set until the table's snapshot is complete.
 	Unread bool `json:"unread"`
-	// After is the key of the last row that was read.
+	// After is the key of the last row that the snapshot has read.
 	After []string `json:"after"`
 }
 
-// A partition that was made as one was empty then, and its rows are in the stream; one that was attached has brought its own. Both
-// rows of the catalog that are compared are written when a table is made, and the first of them again when it is attached.
+// tableStatesSQL reads the state of the selected tables. A table that was created as a partition started out empty, so
+// its rows are in the stream, whereas an attached table brings its own rows. The query tells them apart by xmin: the
+// pg_inherits and pg_type rows are written together when a partition is created, but attaching writes only the
+// pg_inherits row.
 const askMarks = `select n.nspname || '.' || t.relname, t.oid,
 	(select coalesce(max(concat(p.oid, ' ', r.oid, case when p.pubname = $3 then ' inserts' end)), '') from pg_publication p
 		left join pg_publication_rel r on r.prpubid = p.oid and r.prrelid = t.oid
@@ -46,7 +51,7 @@ const askMarks = `select n.nspname || '.' || t.relname, t.oid,
 		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
-// findMarks gives the marks of tables by name.
+// readTableStates returns the current state of each existing selected table, by name.
 func (o *Origin) findMarks(ctx context.Context, sql session) (map[string]*mark, error) {
 	wanted, err := json.Marshal(o.tables)
 	if err != nil {
@@ -79,7 +84,7 @@ func (o *Origin) findMarks(ctx context.Context, sql session) (map[string]*mark, 
 	return marks, nil
 }
 
-// declare notes what the declaration says of a table.
+// setTarget records the table's target and excluded columns from the source's definition.
 func (m *mark) declare(s *resource.Source, of *Relation) {
 	rows := databaseOf(s.Postgres)
 	m.To = cdc.TopicOf(s, of) + "/" + rows.KeyPrefix(s, of)
@@ -90,10 +95,11 @@ func (m *mark) declare(s *resource.Source, of *Relation) {
 	}
 }
 
-// insertsAlone ends mark.Published of a table without an identity.
+// insertsOnly is the suffix of tableState.Published for a table without a replica identity.
 const insertsAlone = " inserts"
 
-// missed says why changes of a table can be missing, or nothing. A table that has lost its identity was moved by the source itself.
+// missed returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
+// count, because the source makes that move itself.
 func (m *mark) missed(now *mark) string {
 	switch {
 	case m.OID != now.OID:
@@ -108,7 +114,7 @@ func (m *mark) missed(now *mark) string {
 	return "was added to the publication again"
 }
 
-// changed says why a table has to be read again, or nothing.
+// changed returns why a table needs a new snapshot, or "".
 func (m *mark) changed(now *mark) string {
 	if why := m.missed(now); why != "" {
 		return why
@@ -131,7 +137,7 @@ func (m *mark) changed(now *mark) string {
 	return m.changedParts(now.Parts)
 }
 
-// column is a text of mark.Columns in its parts: default, number, type, modifier, name.
+// column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func column(text string) []string { return strings.SplitN(text, " ", 5) }
 
 func (m *mark) changedColumn(now []string) string {
@@ -170,14 +176,15 @@ func (m *mark) changedParts(now []string) string {
 	return ""
 }
 
-// same reports whether the cursor says already what a table is.
+// same reports whether the stored state already matches the current one.
 func (m *mark) same(now *mark) bool {
 	return m.Published == now.Published && m.Key == now.Key && m.To == now.To && slices.Equal(m.Columns, now.Columns) &&
 		slices.Equal(m.Parts, now.Parts) && slices.Equal(m.Excluded, now.Excluded)
 }
 
-// compare holds the tables that are there against the cursor's marks. It gives what to change in the cursor, and why tables that
-// were read before have to be read again, as changed says. read: those that are new to the source are to be read.
+// compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as
+// determined by changed, the reasons why known tables need a new snapshot. If read is true, tables that are new to the
+// source get a snapshot.
 func (p *position) compare(now map[string]*mark, read bool, changed func(was, now *mark) string) (changes patch, again []string) {
 	changes = patch{}
 	for name, m := range now {

@@ -2,53 +2,54 @@ package postgres
 
 import "slices"
 
-// beside is how rows that are read from a table find their place in the stream, which goes on meanwhile.
+// merger orders the rows of snapshot chunks among the changes of the replication stream, which keeps running meanwhile.
 //
-// A query sees the table as it is at some moment, and the stream tells of other moments: it can be behind, and it can be ahead,
-// since a transaction is in it before others see what it wrote. So
+// A query sees the table at one moment, while the stream can be behind that moment or ahead of it, because a
+// transaction is streamed before its writes become visible. The merger follows these rules:
 //
-//   - the rows of a query are written where a mark comes in the stream that was set after the query;
-//   - what the stream has brought of a row by a transaction that the query does not see holds, and of a row that was merely
-//     updated so the query gives the large columns that the stream left out;
-//   - for that, the transactions are noted that the stream has brought and that no query has seen. What was not noted, since the
-//     reading or this feed began later, is seen by all queries once all transactions have ended that were older than a fence.
+//   - A chunk's rows are written when a watermark, emitted after the query, arrives in the stream.
+//   - A streamed change from a transaction that the query did not see takes precedence over the chunk's row. If that
+//     change was only an update, the chunk supplies the unchanged TOAST values that the stream omitted.
+//   - To that end, the merger records the changes of streamed transactions that no query has seen yet. It has no record
+//     of transactions from before the snapshot or the feed started, so queries wait until all transactions older than a
+//     fence have ended, which makes them visible.
 //
-// It is stepped: it knows no connection and no clock. Its user calls note for every change that the stream brings.
+// A merger performs no I/O and has no clock. The caller must call note for every streamed change.
 type beside struct {
 	notes []note
-	fence uint64 // a transaction that began when notes were being taken; 0: there is none yet
-	past  bool   // all that were older have ended
-	chunk *chunk // was read, and waits for its mark
+	fence uint64 // ID of a transaction that began after recording started, or 0
+	past  bool   // all transactions older than the fence have ended
+	chunk *chunk // the chunk that is waiting for its watermark
 	marks int
 }
 
-// note is what one transaction did to a row, or to all of a table.
+// note records the effect of one transaction on a row or on a whole table.
 type note struct {
 	xid     uint32
 	table   uint32
 	key     string
 	all     bool
-	updated bool     // the row stayed, and has its key
-	lacks   []string // large columns that the stream left out
+	updated bool     // the row was updated without a key change
+	lacks   []string // TOAST columns that the stream omitted
 }
 
-// maxNotes bounds the memory for them. Past it they are forgotten, and the next query waits for a new fence.
+// maxNotes limits the memory for notes. Beyond it, they are discarded and the next query waits for a new fence.
 const maxNotes = 200_000
 
-// chunk is what a query has found.
+// chunk is the result of one snapshot query.
 type chunk struct {
 	mark    int
 	seen    snapshot
 	of      *Relation
 	numbers []int // the attribute numbers of the columns
 	rows    [][]Cell
-	keys    []int // the columns of the key, in the order of reading
-	// refused says why the only row has nothing but its key.
+	keys    []int // indexes of the key columns, in sort order
+	// refused, if set, explains why the chunk's only row has just its key.
 	refused string
-	last    []string // the key of the last row, as PostgreSQL writes it; nil: the table has no more
+	last    []string // key of the last row in text form, or nil at the end of the table
 }
 
-// note remembers a change.
+// note records a streamed change.
 func (b *beside) note(xid uint32, c *Change) {
 	n := note{xid: xid, table: c.Relation.ID}
 	switch {
@@ -71,16 +72,16 @@ func (b *beside) note(xid uint32, c *Change) {
 	}
 }
 
-// setFence takes the number of a transaction that has begun just now.
+// setFence sets the fence to the ID of a transaction that has just begun.
 func (b *beside) setFence(xid uint64) { b.fence, b.past = xid, false }
 
-// ready reports whether a query may be made, as far as a snapshot of just now says.
+// ready reports whether queries may start, given a current transaction snapshot.
 func (b *beside) ready(now *snapshot) bool {
 	b.past = b.past || b.fence != 0 && now.xmin >= b.fence
 	return b.past
 }
 
-// read takes what a query has found. The mark whose number it gives is to be set now.
+// read registers the result of a query. The caller must then emit a watermark with the returned number.
 func (b *beside) read(c *chunk) (mark int) {
 	b.marks++
 	c.mark = b.marks
@@ -89,8 +90,8 @@ func (b *beside) read(c *chunk) (mark int) {
 	return c.mark
 }
 
-// merge gives the chunk whose mark has come, with the rows that are to be written here. It gives nil when that was forgotten: then the
-// query is to be made again.
+// merge returns the chunk for a watermark, reduced to the rows that must be written at this position. It returns nil if
+// the chunk was discarded, in which case the query must be repeated.
 func (b *beside) merge(mark int) *chunk {
 	c := b.chunk
 	if c == nil || c.mark != mark {
@@ -103,7 +104,7 @@ func (b *beside) merge(mark int) *chunk {
 			continue
 		}
 		if n.all {
-			c.rows = nil // who came since is in the stream
+			c.rows = nil // truncated; all rows inserted since are in the stream
 			return c
 		}
 		if before, ok := changed[n.key]; ok {
@@ -119,7 +120,8 @@ func (b *beside) merge(mark int) *chunk {
 	return c
 }
 
-// leave takes from a row what the stream knows better, and reports whether anything is left.
+// keepOmitted reduces a snapshot row to its key and the columns that the stream omitted. It reports whether the row is
+// still needed.
 func (n *note) leave(of *Relation, row []Cell) bool {
 	if !n.updated || len(n.lacks) == 0 {
 		return false

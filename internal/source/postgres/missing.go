@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// begin notes where the log is when the reading of a table begins of which it has rows already. All that is there gets an event
-// behind that place, from the reading or from the stream.
+// begin records the log's end offset for each table whose snapshot is about to start and that already has rows in the
+// log. Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
 func (c *chunks) begin(ctx context.Context) error {
 	began := patch{}
 	for _, t := range c.unread() {
@@ -45,10 +45,11 @@ func (c *chunks) begin(ctx context.Context) error {
 	return err
 }
 
-// mostGone is how many rows can go without a person's word, whatever part of the table they are.
+// maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
 const mostGone = 1000
 
-// missing deletes the rows that the log has and the table has not, when all of that was read: they went while nobody listened.
+// deleteMissing runs at the end of a table's snapshot. It deletes the rows that are in the log but no longer in the
+// table, because they were deleted while the source was not capturing.
 func (c *chunks) missing(ctx context.Context, of *Relation) error {
 	began := c.at.Began[of.Schema+"."+of.Table]
 	if began == 0 || c.streams.Keyed(of) == nil {
@@ -63,7 +64,8 @@ func (c *chunks) missing(ctx context.Context, of *Relation) error {
 	return c.streams.Drop(ctx, of, began, c.translator, &place{lsn: c.at.At})
 }
 
-// allowed stops the source where more rows would go than the table has, until a person has looked.
+// checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
+// contains.
 func (c *chunks) allowed(ctx context.Context, of *Relation, began uint64) error {
 	gone := 0
 	for _, err := range c.streams.Old(ctx, of, began) {

@@ -15,44 +15,45 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// settings are what a source is made of.
+// settings is the configuration of a PostgreSQL source.
 type settings struct {
 	url    string
-	hidden bool   // the whole address is a secret, not its password alone
-	name   string // of the slot and of the publications; no other source has it
+	hidden bool   // the whole URL is secret, not only its password
+	name   string // name of the slot and the publications, unique to this source
 	tables []tableName
-	// outbox: the only table has events, which are its new rows. orderBy is the column that those are read by that are there already.
+	// outbox means that the only table is a transactional outbox. orderBy is the column that orders its existing rows.
 	outbox      bool
 	orderBy     string
-	publication string // one that somebody else has made
-	fromEnd     bool   // what is there already is left out
-	walLimit    uint64 // how much of its log the database may keep for the source; 0: there is no limit
+	publication string // an existing publication that the source does not manage
+	fromEnd     bool   // skip the initial snapshot
+	walLimit    uint64 // maximum WAL that the slot may retain, or 0 for no limit
 	bounds      cdc.Bounds
-	// declared says where rows go. Of an outbox, and from the end, it is nil: nothing is read again when that changes.
+	// declared determines the target topics. It is nil for an outbox and with fromEnd, where a changed target does not
+	// cause a new snapshot.
 	declared *resource.Source
 	rows     *cdc.Database
 }
 
-// Origin is a PostgreSQL database that a source captures.
+// Connector captures changes from a PostgreSQL database.
 type Origin struct {
 	settings
 	config       *pgconn.Config
 	words        redact.Words
 	publications publications
 	translate    func() translator
-	written      source.Written         // nil: nothing is known of the log
-	kept         atomic.Uint64          // how much of its log the database kept for the source when it was asked last
-	stopped      atomic.Int64           // when the server said last that it stops, in nanoseconds
-	met          atomic.Pointer[string] // when that server had begun
+	written      source.Written         // nil if the log cannot be queried
+	kept         atomic.Uint64          // bytes of WAL that the slot retained at the last check
+	stopped      atomic.Int64           // when the server last reported a shutdown, in Unix nanoseconds
+	met          atomic.Pointer[string] // start time of the server that was last connected
 
 	stuck sameFailure
 
-	// These are constants but for tests.
+	// These are overridden only in tests.
 	slotTimeout, watchEvery, tablesEvery, stuckAfter time.Duration
 	oldestCatalog                                    uint64
 }
 
-// New makes the origin of a source.
+// New returns the connector for a source.
 func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	p := s.Postgres
 	set := settings{
@@ -96,13 +97,14 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 // Held implements source.Holder.
 func (o *Origin) Held() uint64 { return o.kept.Load() }
 
-// slotTimeout is how long a new slot waits for the transactions that were open when it began.
+// slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second
 
-// afterStop is how long a server that stops is left alone: each session that comes early lets it wait anew.
+// shutdownGrace is how long the source stays away from a server that is shutting down. Each new session would delay the
+// shutdown further.
 const afterStop = 10 * time.Second
 
-// Open implements source.Origin.
+// Open implements source.Connector.
 func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err == nil {
@@ -125,7 +127,7 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	return f, nil
 }
 
-// leaveAlone waits until a server that has said that it stops has had the time to. One that has begun anew needs no more.
+// awaitShutdown waits until a server that reported a shutdown has had time to complete it, or has restarted.
 func (o *Origin) leaveAlone(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -139,7 +141,7 @@ func (o *Origin) leaveAlone(ctx context.Context) error {
 	return nil
 }
 
-// begunAnew reports whether the server is another process than the source has met last.
+// restarted reports whether the server has restarted since the source last connected.
 func (o *Origin) begunAnew(ctx context.Context) bool {
 	met := o.met.Load()
 	if met == nil {
@@ -154,7 +156,7 @@ func (o *Origin) begunAnew(ctx context.Context) bool {
 	return err == nil && now[0][0] != *met
 }
 
-// open connects, and finds out whether the feed can begin or go on.
+// open connects and determines whether the feed can start or resume.
 func (f *feed) open(ctx context.Context) error {
 	if err := f.arrive(ctx); err != nil {
 		return err
@@ -175,7 +177,7 @@ func (f *feed) open(ctx context.Context) error {
 	return f.excluded.open(ctx, f, stored)
 }
 
-// arrive connects, and finds out whether the server and the tables will do.
+// connectAndInspect opens the sessions and verifies the server and the tables.
 func (f *feed) arrive(ctx context.Context) (err error) {
 	o := f.origin
 	if f.sql, err = connect(ctx, o.config, nil); err != nil {
@@ -195,12 +197,13 @@ func (f *feed) arrive(ctx context.Context) (err error) {
 		return err
 	}
 	for _, t := range f.tables {
-		t.identified = t.identified && !o.outbox // of an outbox only new rows are wanted
+		t.identified = t.identified && !o.outbox // only inserts are published for an outbox
 	}
 	return nil
 }
 
-// openNew begins where there is no cursor, or anew. A slot that the cursor does not name is somebody else's.
+// openNew starts without a checkpoint, or for a resync. An existing slot that the checkpoint does not name belongs to
+// another client.
 func (f *feed) openNew(ctx context.Context) error {
 	o := f.origin
 	if f.at.Slot == "" {
@@ -217,14 +220,15 @@ func (f *feed) openNew(ctx context.Context) error {
 		return err
 	}
 	unread := !o.fromEnd || f.at.Resume == resumeResync
-	for _, m := range f.at.Tables { // of a reading that was only announced
+	for _, m := range f.at.Tables { // a snapshot was scheduled but not completed
 		unread = unread || m.Unread
 	}
 	f.at.Slot = o.name
 	return f.begins(ctx, unread)
 }
 
-// begins notes that there is no slot yet. unread: what is in the tables is to be read.
+// resetCheckpoint prepares a checkpoint without a position, so that a new slot is created. If unread is true, all
+// tables get a snapshot.
 func (f *feed) begins(ctx context.Context, unread bool) error {
 	marks, err := f.origin.findMarks(ctx, f.sql)
 	if err != nil {
@@ -243,7 +247,7 @@ func (f *feed) begins(ctx context.Context, unread bool) error {
 	return nil
 }
 
-// openAgain goes on from a cursor, if the server still has everything behind it.
+// openExisting resumes from the checkpoint if the server still has all later changes.
 func (f *feed) openAgain(ctx context.Context) error {
 	s, err := findSlot(ctx, f.sql, f.at.Slot, f.server.version)
 	if err != nil {
@@ -273,7 +277,7 @@ func (f *feed) openAgain(ctx context.Context) error {
 	return f.compare(ctx, accepted)
 }
 
-// goesOn reports what stands in the way of going on from the cursor, and takes the slot.
+// claimSlot verifies that the stream can resume from the checkpoint, and terminates any session that holds the slot.
 func (f *feed) goesOn(ctx context.Context, s *slot) error {
 	if err := f.server.follows(ctx, f.replication, f.at); err != nil {
 		return err
@@ -293,7 +297,7 @@ func (f *feed) goesOn(ctx context.Context, s *slot) error {
 	return s.free(ctx, f.sql)
 }
 
-// changed says why a table has to be read again, or why events of an outbox are missing.
+// changed returns why a table needs a new snapshot, or why events of an outbox may be missing.
 func (o *Origin) changed(was, now *mark) string {
 	if o.outbox {
 		return was.missed(now)
@@ -301,14 +305,14 @@ func (o *Origin) changed(was, now *mark) string {
 	return was.changed(now)
 }
 
-// compare finds the tables that have to be read, since they are new to the source or have changed without a word in the stream.
-// accepted: a person knows that nothing is missing.
+// compare schedules a snapshot for each table that is new to the source or that changed in a way the stream does not
+// report. accepted means that an operator has confirmed that nothing is missing.
 func (f *feed) compare(ctx context.Context, accepted bool) error {
 	marks, err := f.origin.findMarks(ctx, f.sql)
 	if err != nil {
 		return err
 	}
-	for _, name := range f.absent { // what it was decides whether it has to be read when it is there again
+	for _, name := range f.absent { // keep the old state, to compare with when the table returns
 		if was := f.at.Tables[name]; was != nil {
 			marks[name] = was
 		}
@@ -333,7 +337,7 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 	return nil
 }
 
-// Remove implements source.Origin.
+// Remove implements source.Connector.
 func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
 	p, err := readPosition(at)
 	if err != nil || p.Slot == "" {
@@ -350,7 +354,7 @@ func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
 	return o.left(p, err)
 }
 
-// left says what is left behind in the other database, and how to remove it by hand.
+// cleanupError extends err with the statements that remove the remaining slot and publications manually.
 func (o *Origin) left(p position, err error) error {
 	if err == nil {
 		return nil

@@ -2,11 +2,11 @@ package postgres
 
 import "time"
 
-// place is where in the stream a change stands.
+// changePos is the position of a change in the replication stream.
 type place struct {
 	lsn  LSN
 	time time.Time
-	xid  uint32 // of the transaction
+	xid  uint32 // transaction ID
 }
 
 func (p *place) String() string  { return p.lsn.String() }

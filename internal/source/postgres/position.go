@@ -7,12 +7,12 @@ import (
 	"strconv"
 )
 
-// LSN is a place in the server's write-ahead log.
+// LSN is a log sequence number, a position in the server's write-ahead log (WAL).
 type LSN uint64
 
 func (l LSN) String() string { return string(l.append(nil)) }
 
-// append writes the form that PostgreSQL has: 16/B374D848.
+// append appends the LSN in PostgreSQL's notation, for example 16/B374D848.
 func (l LSN) append(to []byte) []byte {
 	from := len(to)
 	to = strconv.AppendUint(append(strconv.AppendUint(to, uint64(l>>32), 16), '/'), uint64(uint32(l)), 16)
@@ -24,10 +24,10 @@ func (l LSN) append(to []byte) []byte {
 	return to
 }
 
-// MarshalText gives the form that PostgreSQL writes.
+// MarshalText implements encoding.TextMarshaler with PostgreSQL's notation.
 func (l LSN) MarshalText() ([]byte, error) { return l.append(nil), nil }
 
-// UnmarshalText reads it.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (l *LSN) UnmarshalText(b []byte) error {
 	var high, low uint32
 	if n, err := fmt.Sscanf(string(b), "%X/%X", &high, &low); err != nil || n != 2 {
@@ -37,40 +37,42 @@ func (l *LSN) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// position is the cursor of a source. It names the history that it belongs to.
+// position is the checkpoint of a PostgreSQL source. It is stored in the log as JSON.
 type position struct {
-	// System and Timeline are the history of the other database.
+	// System and Timeline identify the history of the upstream database.
 	System   string `json:"system,omitempty"`
 	Timeline uint32 `json:"timeline,omitempty"`
-	// Slot is written before the slot is made, so a slot of this name is then known to be ours.
+	// Slot is written before the slot is created, so a slot of this name is known to belong to this source.
 	Slot string `json:"slot,omitempty"`
-	// At is a place between two records: of all transactions that end up to there, nothing is missing. 0: there is no slot yet.
+	// At is a position between two WAL records. All transactions that end at or before it have been captured. It is 0
+	// until the slot exists.
 	At LSN `json:"at,omitempty"`
-	// Part is where a transaction goes on that comes in parts.
+	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
-	// Tables are those that are captured, by name.
+	// Tables holds the state of the captured tables, by name.
 	Tables map[string]*mark `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began are the offsets in the log at which the readings of tables began that the log had rows of before.
+	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
-	// Resume is how to go on after a gap.
+	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
-	// ConfirmExclusions is set by capture.ConfirmExclusions, and removed by the next feed.
+	// ConfirmExclusions is set by source.ConfirmExclusions, and removed by the next feed.
 	ConfirmExclusions bool `json:"confirm_exclusions,omitempty"`
 }
 
-// The values of Resume: see capture.Resync and capture.Accept.
+// The values of Resume; see source.Resync and source.Accept.
 const (
 	resumeResync = "resync"
 	resumeAccept = "accept"
 )
 
-// part is a place within a transaction: its commit record, and how many of its changes the log has.
+// part is a position within a transaction: the LSN of its commit record and the number of its changes that are in the
+// log.
 type part struct {
 	Commit  LSN    `json:"commit"`
 	Changes uint64 `json:"changes"`
-	Number  int    `json:"number"` // of the part
+	Number  int    `json:"number"` // number of the part
 }
 
 func readPosition(at []byte) (p position, err error) {
@@ -86,7 +88,7 @@ func readPosition(at []byte) (p position, err error) {
 	return p, nil
 }
 
-// moved is the patch of a place between two transactions.
+// positionPatch returns the checkpoint update for a position between two transactions.
 func moved(to LSN) json.RawMessage {
 	return append(to.append(append(make([]byte, 0, 32), `{"at":"`...)), `"}`...)
 }

@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// publications are what the stream of a source brings. One that the server makes itself has a second one beside it, for tables
-// without an identity: of these only inserts can be published, since the application's updates and deletions would fail.
+// publications are the publications that a source streams. A source that manages its own has a second one for tables
+// without a replica identity. It publishes only inserts, because publishing updates and deletes would make them fail in
+// the application.
 type publications struct {
 	name string
-	// foreign: somebody else has made it, and looks after it.
+	// foreign is set for an existing publication that the user manages.
 	foreign bool
 }
 
-// inserts is the name of the second. Names have at most 63 bytes, and what makes ours unique is their end.
+// inserts returns the name of the inserts-only publication. Names are limited to 63 bytes, so it keeps the end of the
+// base name, which makes it unique.
 func (p publications) inserts() string { return p.name[max(0, len(p.name)-55):] + "_inserts" }
 
 func (p publications) names() []string {
@@ -24,7 +26,7 @@ func (p publications) names() []string {
 	return []string{p.name, p.inserts()}
 }
 
-// list writes names as the option publication_names has them.
+// list formats names for the publication_names option.
 func list(names []string) string {
 	all := make([]string, len(names))
 	for i, name := range names {
@@ -33,8 +35,8 @@ func list(names []string) string {
 	return strings.Join(all, ",")
 }
 
-// ensure publishes the tables, and nothing else. Only where the tables are read anew can one that had no identity have its updates
-// published again: some are missing.
+// ensure makes the publications contain exactly the given tables. A table that has gained a replica identity is moved
+// to the main publication only if resync is true, because its earlier updates are missing.
 func (p publications) ensure(ctx context.Context, sql session, tables []*table, anew bool) error {
 	for _, name := range p.names() {
 		all, err := sql.ask(ctx, "select puballtables from pg_publication where pubname = $1", name)
@@ -59,7 +61,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 	return p.arrange(ctx, sql, tables, anew)
 }
 
-// statement makes one of the publications.
+// statement returns the SQL that creates one of the publications.
 func (p publications) statement(name string, tables []*table) string {
 	publish := "insert, update, delete, truncate"
 	if name == p.inserts() {
@@ -78,7 +80,7 @@ func (p publications) statement(name string, tables []*table) string {
 	return sql + " with (publish = '" + publish + "', publish_via_partition_root = true)"
 }
 
-// refused says what an owner of the tables has to do in our place.
+// permissionError returns an error with the statement that the tables' owner must run instead.
 func (p publications) refused(tables []*table) error {
 	var without []string
 	for _, t := range tables {
@@ -95,7 +97,7 @@ func (p publications) refused(tables []*table) error {
 		"run: %s; and configure the source with publication: %s", sql, p.name)
 }
 
-// covers reports tables that somebody else's publication lacks.
+// covers returns an error if a user-managed publication lacks one of the tables.
 func (p publications) covers(ctx context.Context, sql session, tables []*table) error {
 	published, err := p.members(ctx, sql)
 	if err != nil {
@@ -117,7 +119,8 @@ func (p publications) covers(ctx context.Context, sql session, tables []*table) 
 	return nil
 }
 
-// A publication's filter may use, and its columns must have, those by which the server names rows. It says so only when a row changes.
+// brokenTablesSQL finds tables whose row filter uses a column outside the replica identity, or whose column list omits
+// part of it. PostgreSQL reports this only when a row is updated or deleted.
 const askBroken = `select n.nspname || '.' || t.relname from pg_publication p join pg_publication_rel r on r.prpubid = p.oid
 	join pg_class t on t.oid = r.prrelid join pg_namespace n on n.oid = t.relnamespace
 	left join pg_index i on i.indrelid = t.oid and case t.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end
@@ -125,7 +128,7 @@ const askBroken = `select n.nspname || '.' || t.relname from pg_publication p jo
 		r.prattrs is not null and (t.relreplident = 'f' or exists(select from unnest(i.indkey) k where k <> all(r.prattrs)))
 		or t.relreplident <> 'f' and exists(select from regexp_matches(r.prqual::text, ':varattno (\d+)', 'g') m where m[1]::int2 <> all(i.indkey)))`
 
-// broken warns of what somebody else's publication lacks: kinds of changes, and keys without which updates and deletions fail.
+// broken warns if a user-managed publication omits operations, or makes updates and deletes fail upstream.
 func (p publications) broken(ctx context.Context, sql session, version int, outbox bool) (warnings []string, err error) {
 	if !p.foreign {
 		return nil, nil
@@ -143,7 +146,7 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 	return warnings, err
 }
 
-// askLeftOut names the kinds of changes that a publication lacks. An outbox needs inserts alone.
+// omittedOperationsSQL lists the operations that a publication does not publish. An outbox needs only inserts.
 const askLeftOut = `select string_agg(kind, ' and ') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
 	('delete', pubdelete or $2::bool), ('truncate', pubtruncate or $2::bool)) k(kind, has) where pubname = $1 and not has having count(*) > 0`
 
@@ -156,7 +159,7 @@ func (p publications) leavesOut(ctx context.Context, sql session, outbox bool) (
 	return warnings, err
 }
 
-// members are the tables that are published, and by what.
+// members returns the publications that contain each published table.
 func (p publications) members(ctx context.Context, sql session) (map[tableName][]string, error) {
 	all, err := sql.ask(ctx, "select schemaname, tablename, pubname from pg_publication_tables where pubname = $1 or pubname = $2", p.name, p.inserts())
 	if err != nil {
@@ -170,7 +173,8 @@ func (p publications) members(ctx context.Context, sql session) (map[tableName][
 	return members, nil
 }
 
-// arrange brings our publications to what the tables are: who has an identity is in the first, who has none in the second.
+// arrange updates the source's own publications. Tables with a replica identity go into the main one, and all others
+// into the inserts-only one.
 func (p publications) arrange(ctx context.Context, sql session, tables []*table, anew bool) error {
 	published, err := p.members(ctx, sql)
 	if err != nil {
@@ -195,7 +199,7 @@ func (p publications) arrange(ctx context.Context, sql session, tables []*table,
 			change = append(change, "alter publication "+quoted(in)+" add table only "+t.quoted())
 		}
 	}
-	for name, in := range published { // was taken out of the declaration
+	for name, in := range published { // no longer selected
 		for _, from := range in {
 			change = append(change, "alter publication "+quoted(from)+" drop table only "+quoted(name[:]...))
 		}
@@ -207,7 +211,7 @@ func (p publications) arrange(ctx context.Context, sql session, tables []*table,
 	return err
 }
 
-// drop removes what ensure has made.
+// drop removes the publications that ensure created.
 func (p publications) drop(ctx context.Context, sql session) error {
 	if p.foreign {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// read reads an outbox in one snapshot: that of the new slot, or a later one. Its rows are events, each of which comes once, and in
-// the declared order. Tables are read beside the stream, in chunks.
+// readOutbox reads the existing rows of an outbox in a single snapshot, which is that of the new slot or a later one.
+// Each row becomes one event, in the configured order. Ordinary tables are read in chunks instead.
 func (f *feed) read(ctx context.Context, snapshot string) error {
 	if !f.origin.outbox || !f.at.Tables[f.tables[0].String()].Unread {
 		return nil
@@ -30,15 +30,15 @@ func (f *feed) read(ctx context.Context, snapshot string) error {
 	return f.isRead(ctx, t)
 }
 
-// isRead notes in the cursor that nothing is left to be read of a table.
+// markRead records in the checkpoint that a table's snapshot is complete.
 func (f *feed) isRead(ctx context.Context, t *table) error {
 	done := patch{"tables": patch{t.String(): patch{"unread": false, "after": nil}}}
 	_, err := f.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
 	return err
 }
 
-// beginReading takes the snapshot. One that is not the slot's must see what was written before the tables were published, so it
-// waits for the transactions that were open then.
+// beginSnapshot starts the snapshot transaction. A snapshot other than the slot's must see everything written before
+// the tables were published, so it first waits for the transactions that are open.
 func (f *feed) beginReading(ctx context.Context, snapshot string) error {
 	begin := "begin isolation level repeatable read read only"
 	if snapshot != "" {
@@ -117,8 +117,8 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 	return nil
 }
 
-// parts are the columns of a table that are published, and the filter of its rows; both only where somebody else has made the
-// publication, from version 15 on.
+// parts returns a table's published columns and row filter. Both exist only in a user-managed publication on PostgreSQL
+// 15 or later.
 func (p publications) parts(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
 	columns, where, published, err := p.lookUp(ctx, sql, t, version)
 	if err == nil && !published {

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// What happens to rows is the same in all databases.
+// Aliases for the database-independent types of package cdc.
 type (
 	Relation   = cdc.Relation
 	Column     = cdc.Column
@@ -34,7 +34,7 @@ const (
 
 const notUTF8 = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
 
-// databaseOf says what the rows of PostgreSQL are like.
+// databaseOf returns the cdc.Database for a PostgreSQL source.
 func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	return &cdc.Database{
 		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: notUTF8,
@@ -42,7 +42,7 @@ func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	}
 }
 
-// translatorOf gives what makes events of the changes that a source brings, for one feed after another.
+// translatorOf returns a function that creates the translator for each feed of a source.
 func translatorOf(s *resource.Source) func() translator {
 	if s.Postgres.Outbox == "" {
 		return func() translator { return newRowEvents(s) }
@@ -54,7 +54,7 @@ func newRowEvents(s *resource.Source) *cdc.Events {
 	return cdc.NewEvents(s, databaseOf(s.Postgres))
 }
 
-// Key implements cdc.Codec: the value that data.key has, without quotes.
+// Key implements cdc.Codec. It returns the value as it appears in data.key, without quotes.
 func (c *codec) Key(text []byte) string {
 	if c.form == asText || c.form == asNumber {
 		return string(text)
@@ -80,7 +80,8 @@ func (c *codec) CanBe(text string) bool {
 	return true
 }
 
-// Payload implements cdc.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
+// Payload implements cdc.Codec. A bytea value becomes raw bytes, a text value that holds JSON is used as is, and any
+// other value is converted to JSON.
 func (c *codec) Payload(text []byte) (data []byte, contentType string) {
 	switch {
 	case c.typ == bytea:

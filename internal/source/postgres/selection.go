@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// interrupted replaces mark.Published in the checkpoint when changes of a table were lost. It matches no publication,
-// so the next feed takes a new snapshot of the table, or reports a gap for an outbox.
+// interrupted replaces tableState.Published in the checkpoint when changes of a table were lost. It matches no
+// publication, so the next feed takes a new snapshot of the table, or reports a gap for an outbox.
 const interrupted = "interrupted"
 
 // selection decides which changes in the stream belong to the source. An existing publication can contain any number

@@ -8,15 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// server is what a source must know of a server before it uses it.
+// server holds the properties of a server that a source checks before using it.
 type server struct {
-	version   int // as in server_version_num: 170002
+	version   int // server_version_num, for example 170002
 	standby   bool
-	replicate bool // the role may read the stream
+	replicate bool // the role has the replication privilege
 	database  string
 	role      string
-	began     string // when it was started
-	// Who it is, and where its log ends.
+	began     string // the server's start time
+	// The result of IDENTIFY_SYSTEM.
 	system   string
 	timeline uint32
 	end      LSN
@@ -33,7 +33,7 @@ const askServer = `select current_setting('server_version_num'), current_setting
 		or exists(select from pg_roles where rolname = 'rds_replication' and pg_has_role(current_user, oid, 'member')),
 	current_database(), current_user, extract(epoch from pg_postmaster_start_time())`
 
-// meet finds out whether a server can have a source.
+// inspectServer reads the server's properties and verifies that it supports logical replication.
 func meet(ctx context.Context, sql session) (s server, err error) {
 	all, err := sql.ask(ctx, askServer)
 	if err != nil {
@@ -48,7 +48,7 @@ func meet(ctx context.Context, sql session) (s server, err error) {
 	case s.standby:
 		return s, stop("this server is a standby, which cannot create publications or write watermarks. Use the primary's address, " +
 			"or list both to follow failovers automatically: postgres://USER@HOST1,HOST2/NAME?target_session_attrs=primary")
-	case row[1] != "logical" && s.version < 190000: // from 19 on the first slot raises it
+	case row[1] != "logical" && s.version < 190000: // from version 19 on, the first slot raises wal_level
 		return s, stop("wal_level is %s: set it to logical (alter system set wal_level = 'logical') and restart the database. "+
 			"On Amazon RDS set rds.logical_replication = 1, on Cloud SQL cloudsql.logical_decoding = on", row[1])
 	case !s.replicate:
@@ -58,7 +58,7 @@ func meet(ctx context.Context, sql session) (s server, err error) {
 	return s, nil
 }
 
-// identify asks a replication session who the server is.
+// identify runs IDENTIFY_SYSTEM on a replication session.
 func (s *server) identify(ctx context.Context, replication session) error {
 	all, err := replication.run(ctx, "IDENTIFY_SYSTEM")
 	switch {

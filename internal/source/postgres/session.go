@@ -9,23 +9,23 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// sessionSettings make values have one text, whatever the role or the database has set. No limit of the server may end a
-// session that reads a large table, or waits; and row security must fail a reading, not empty it.
+// sessionSettings fix the text format of values, regardless of role and database defaults. They disable timeouts that
+// could end a long snapshot or wait, and they make row-level security fail a snapshot instead of silently hiding rows.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "timezone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
 	"lc_monetary": "C", "client_encoding": "UTF8", "row_security": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 }
 
-// connectTimeout is for addresses that say nothing of it.
+// connectTimeout applies if the URL does not specify one.
 const connectTimeout = 10 * time.Second
 
-// session is a connection that takes SQL, and where it is one for replication also the commands of that.
+// session is a connection for SQL statements and, in replication mode, replication commands.
 type session struct {
 	*pgconn.PgConn
 }
 
-// connect opens a session; more are settings of this one alone.
+// connect opens a session. more holds additional settings for it.
 func connect(ctx context.Context, config *pgconn.Config, more map[string]string) (session, error) {
 	config = config.Copy()
 	if config.RuntimeParams["application_name"] == "" {
@@ -43,7 +43,7 @@ func connect(ctx context.Context, config *pgconn.Config, more map[string]string)
 	}
 	s := session{c}
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
-		// Nothing is converted there, and UTF8 would fail at the first byte that is not.
+		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
 		if _, err = s.run(ctx, "set client_encoding = 'SQL_ASCII'"); err != nil {
 			s.leave()
 			return session{}, err
@@ -52,19 +52,20 @@ func connect(ctx context.Context, config *pgconn.Config, more map[string]string)
 	return s, nil
 }
 
-// leave ends the session without waiting for the server for long.
+// disconnect closes the session, waiting at most one second for the server.
 func (s session) leave() {
 	if s.PgConn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_ = s.Close(ctx) // it is given up in any case
+		_ = s.Close(ctx) // the connection is closed either way
 	}
 }
 
-// rows are the texts that a query gave; a null is empty.
+// rows is a query result in text form. NULL is an empty string.
 type rows [][]string
 
-// run sends statements in the simple protocol, the only one that replication sessions take, and gives the last result.
+// run executes statements and returns the last result. It uses the simple query protocol, the only one that replication
+// sessions support.
 func (s session) run(ctx context.Context, sql string) (rows, error) {
 	results, err := s.Exec(ctx, sql).ReadAll()
 	if err != nil || len(results) == 0 {
@@ -73,7 +74,7 @@ func (s session) run(ctx context.Context, sql string) (rows, error) {
 	return textsOf(results[len(results)-1]), nil
 }
 
-// ask sends one query with parameters, whose types the server finds out.
+// query executes one statement with parameters, whose types the server infers.
 func (s session) ask(ctx context.Context, sql string, params ...string) (rows, error) {
 	values := make([][]byte, len(params))
 	for i, p := range params {
@@ -94,7 +95,7 @@ func textsOf(result *pgconn.Result) rows {
 	return all
 }
 
-// quoted writes a name as SQL does.
+// quoted returns a quoted, possibly qualified SQL identifier.
 func quoted(parts ...string) string {
 	all := make([]string, len(parts))
 	for i, p := range parts {
@@ -103,7 +104,7 @@ func quoted(parts ...string) string {
 	return strings.Join(all, ".")
 }
 
-// literal writes a text as SQL does, whatever standard_conforming_strings is.
+// literal returns a SQL string literal that is valid regardless of standard_conforming_strings.
 func literal(s string) string {
 	s = "'" + strings.ReplaceAll(s, "'", "''") + "'"
 	if strings.Contains(s, `\`) {

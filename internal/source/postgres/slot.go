@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// slot is what the server keeps for a source.
+// slot describes a replication slot.
 type slot struct {
 	name      string
 	plugin    string
 	database  string
-	pid       string // of the session that uses it
-	confirmed LSN    // 0: it is only being made
-	lost      string // why it can give nothing more
+	pid       string // process ID of the session that holds the slot
+	confirmed LSN    // 0 while the slot is being created
+	lost      string // why the slot was invalidated, if it was
 }
 
-// findSlot gives nil where there is none.
+// findSlot returns the named slot, or nil if it does not exist.
 func findSlot(ctx context.Context, sql session, name string, version int) (*slot, error) {
 	reason := "''"
 	if version >= 170000 {
@@ -37,7 +37,7 @@ func findSlot(ctx context.Context, sql session, name string, version int) (*slot
 	return s, s.confirmed.UnmarshalText([]byte(row[3]))
 }
 
-// losses say why a slot was given up by the server.
+// invalidationReasons describes the reasons for which a server invalidates a slot.
 var losses = map[string]string{
 	"wal_removed":            "it retained more WAL than max_slot_wal_keep_size allows",
 	"rows_removed":           "required catalog rows were removed",
@@ -45,7 +45,7 @@ var losses = map[string]string{
 	"idle_timeout":           "it was idle for longer than idle_replication_slot_timeout",
 }
 
-// check reports what stands in the way of going on from a place.
+// check returns a gap if the slot cannot resume from the given position.
 func (s *slot) check(at LSN) error {
 	switch {
 	case s.lost != "":
@@ -61,7 +61,8 @@ func (s *slot) check(at LSN) error {
 	return nil
 }
 
-// free ends the session that holds a slot: an older one of ours, of which the server has not noticed that it is gone.
+// free terminates the session that holds the slot. It is normally an earlier session of this source whose loss the
+// server has not noticed.
 func (s *slot) free(ctx context.Context, sql session) error {
 	if s.pid == "0" {
 		return nil
@@ -81,7 +82,7 @@ func (s *slot) free(ctx context.Context, sql session) error {
 	return fmt.Errorf("replication slot %s is in use by session %s, which did not terminate", s.name, s.pid)
 }
 
-// dropSlot removes a slot, whoever uses it.
+// dropSlot drops a slot, terminating any session that holds it.
 func dropSlot(ctx context.Context, sql session, name string, version int) error {
 	s, err := findSlot(ctx, sql, name, version)
 	if err != nil || s == nil {
@@ -94,8 +95,8 @@ func dropSlot(ctx context.Context, sql session, name string, version int) error 
 	return err
 }
 
-// makeSlot makes a slot. The snapshot that it gives shows the tables as they are where the slot begins, and lives until the
-// session's next command.
+// createSlot creates a slot. The returned snapshot shows the tables as of the slot's start position and is valid until
+// the session's next command.
 func makeSlot(ctx context.Context, sql, replication session, name string, version int, timeout time.Duration) (begins LSN, snapshot string, err error) {
 	options := "EXPORT_SNAPSHOT"
 	if version >= 170000 {
@@ -116,7 +117,7 @@ func makeSlot(ctx context.Context, sql, replication session, name string, versio
 	return begins, all[0][2], begins.UnmarshalText([]byte(all[0][1]))
 }
 
-// waitsFor names the transactions that a new slot waits for.
+// slotBlockedError returns an error that lists the transactions which block the creation of a slot.
 func waitsFor(ctx context.Context, sql session) error {
 	names, err := openTransactions(ctx, sql)
 	if err != nil {
@@ -129,7 +130,7 @@ func waitsFor(ctx context.Context, sql session) error {
 		strings.Join(names, "; ") + ". Wait, or end them (select pg_terminate_backend(PID), rollback prepared 'NAME')")
 }
 
-// openTransactions describes those that have written something, the oldest first.
+// openTransactions describes the open transactions that hold a transaction ID or snapshot, oldest first.
 func openTransactions(ctx context.Context, sql session) ([]string, error) {
 	all, err := sql.ask(ctx, `select kind || name || ', open for ' || date_trunc('second', now() - began) from (
 		select 'session ' kind, pid::text name, xact_start began from pg_stat_activity

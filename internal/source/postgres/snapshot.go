@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// snapshot says which transactions a query sees: all below xmin, none from xmax on, and of those between all but the running.
+// snapshot describes which transactions a query sees: all below xmin, none from xmax on, and those in between that are
+// not running.
 type snapshot struct {
 	xmin, xmax uint64
 	running    []uint64
 }
 
-// readSnapshot reads what pg_current_snapshot() gives: 10:20:10,14,15.
+// readSnapshot parses the result of pg_current_snapshot(), for example 10:20:10,14,15.
 func readSnapshot(text string) (s snapshot, err error) {
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 {
@@ -32,8 +33,8 @@ func readSnapshot(text string) (s snapshot, err error) {
 	return snapshot{xmin: all[0], xmax: all[1], running: all[2:]}, nil
 }
 
-// sees reports whether what a transaction wrote is seen, once it has committed. The stream gives the lower half of its number;
-// those of which it tells lie within two billion of the newest.
+// sees reports whether a committed transaction is visible in the snapshot. The stream provides only the low 32 bits of
+// the ID, which suffice because streamed transactions are within two billion of the latest.
 func (s *snapshot) sees(xid uint32) bool {
 	full := s.xmax + uint64(int64(int32(xid-uint32(s.xmax))))
 	return full < s.xmin || full < s.xmax && !slices.Contains(s.running, full)

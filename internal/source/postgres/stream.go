@@ -14,17 +14,21 @@ import (
 )
 
 const (
-	// statusEvery is how often the server hears from us, whatever the log does: it ends a session after wal_sender_timeout.
+	// statusInterval is how often a status update is sent even without progress. The server ends a silent session after
+	// wal_sender_timeout.
 	statusEvery = 10 * time.Second
-	// mostSilence ends a connection. The server can be silent for minutes while it decodes what is not for us.
+	// readTimeout ends a silent connection. The server can be silent for minutes while it decodes changes to other
+	// tables.
 	mostSilence = 10 * time.Minute
-	// answerWithin is how long a server that asks, since it stops, may wait until the log has everything.
+	// confirmTimeout is how long a server that requests confirmation, usually to shut down, waits for its changes to be
+	// committed.
 	answerWithin = 5 * time.Second
-	// senderTimeout is wal_sender_timeout for our session: with a shorter one the server would ask all the time.
+	// senderTimeout is the session's wal_sender_timeout. With a shorter one, the server would request confirmations
+	// constantly.
 	senderTimeout = "60s"
 )
 
-// stream is a replication session under way. One goroutine receives, another reports our position.
+// stream is a running replication session. One goroutine receives messages, and another sends status updates.
 type stream struct {
 	conn     net.Conn
 	frontend *pgproto3.Frontend
@@ -33,13 +37,13 @@ type stream struct {
 	writing sync.Mutex
 
 	mu        sync.Mutex
-	confirmed LSN // what the log has
-	reported  LSN // what the server knows of it
-	awaited   LSN // what it asked for; 0: nothing
+	confirmed LSN // position committed to the log
+	reported  LSN // position last sent to the server
+	awaited   LSN // position that the server is waiting for, or 0
 	since     time.Time
 }
 
-// startStream begins after a place. The session belongs to the stream from then on, also after an error.
+// startStream starts replication after the given position. It takes ownership of the session, even if it fails.
 func startStream(s session, slot string, from LSN, publications []string) (*stream, error) {
 	hijacked, err := s.Hijack()
 	if err != nil {
@@ -70,7 +74,7 @@ func (s *stream) begun() error {
 	}
 }
 
-// receive waits for a message; an error of the server is an error.
+// receive waits for the next message and converts a server error into a Go error.
 func (s *stream) receive() (pgproto3.BackendMessage, error) {
 	if err := s.conn.SetReadDeadline(time.Now().Add(mostSilence)); err != nil {
 		return nil, err
@@ -88,16 +92,17 @@ func (s *stream) receive() (pgproto3.BackendMessage, error) {
 	return m, nil
 }
 
-// listener is told what a stream brings.
+// listener receives the messages of a stream.
 type listener interface {
-	// message has the bytes of one message of pgoutput.
+	// message handles one encoded pgoutput message.
 	message([]byte) error
-	// idle is a place up to which the server has sent everything; asked: it waits until we have confirmed it.
+	// idle reports that the server has sent everything up to end. If asked is true, the server is waiting for a
+	// confirmation.
 	idle(end LSN, asked bool) error
 	notice(*pgconn.PgError) error
 }
 
-// run listens until there is an error.
+// run passes messages to the listener until an error occurs.
 func (s *stream) run(to listener) error {
 	for {
 		m, err := s.receive()
@@ -118,7 +123,7 @@ func (s *stream) run(to listener) error {
 
 func forward(b []byte, to listener) error {
 	switch {
-	case len(b) >= 25 && b[0] == 'w': // the message's place, the end of the log, and the server's time
+	case len(b) >= 25 && b[0] == 'w': // the header holds the message's LSN, the end of the WAL and the server's time
 		return to.message(b[25:])
 	case len(b) == 18 && b[0] == 'k':
 		return to.idle(LSN(binary.BigEndian.Uint64(b[1:])), b[17] != 0)
@@ -126,7 +131,8 @@ func forward(b []byte, to listener) error {
 	return errors.New("received a replication message that is neither WAL data nor a keepalive")
 }
 
-// await notes that the server waits until we have confirmed a place. Any other answer would let it ask again at once.
+// await records that the server is waiting for confirmation of a position. Replying with an earlier one would make it
+// ask again immediately.
 func (s *stream) await(end LSN) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +141,7 @@ func (s *stream) await(end LSN) {
 	}
 }
 
-// confirm says what the log has. It does not block.
+// confirm records the position that is committed to the log. It does not block.
 func (s *stream) confirm(to LSN) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +154,8 @@ func (s *stream) confirm(to LSN) {
 	}
 }
 
-// report sends what is confirmed, until the context ends: at once when the server waits for it, else at most once a second.
+// report sends status updates until ctx is done: immediately if the server is waiting, and otherwise at most once a
+// second.
 func (s *stream) report(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -173,7 +180,7 @@ func (s *stream) report(ctx context.Context) error {
 	}
 }
 
-// due reports whether the server lacks something that it should know.
+// due reports whether a status update should be sent.
 func (s *stream) due() (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,7 +195,7 @@ func (s *stream) due() (bool, error) {
 	return s.confirmed > s.reported, nil
 }
 
-// status sends the place up to which the log has everything. probe asks the server for a sign of life.
+// status sends the confirmed position. If probe is true, it asks the server to reply with a keepalive.
 func (s *stream) status(probe bool) error {
 	s.mu.Lock()
 	at := s.confirmed
@@ -215,8 +222,8 @@ func (s *stream) write(b []byte) error {
 	return err
 }
 
-// close ends the session in order, and with it whatever waits for it.
+// close terminates the session, which unblocks any pending read.
 func (s *stream) close() {
-	_ = s.write([]byte{'X', 0, 0, 0, 4}) // the server notices the end of the connection too
+	_ = s.write([]byte{'X', 0, 0, 0, 4}) // best effort; the server also notices the closed connection
 	_ = s.conn.Close()
 }

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// table is what the catalog says of a table that is captured.
+// table is the catalog information about a captured table.
 type table struct {
 	schema, name string
 	oid          string
-	kind         string // r ordinary, p partitioned
+	kind         string // "r" for ordinary, "p" for partitioned
 	owned        bool
-	identified   bool // updates and deletions can be published without failing
+	identified   bool // has a replica identity, so updates and deletes can be published
 	keyed        bool // it has a key that identifies its rows
 	rows         uint64
 }
@@ -21,19 +21,20 @@ func (t *table) String() string { return t.schema + "." + t.name }
 
 func (t *table) quoted() string { return quoted(t.schema, t.name) }
 
-// identified tells of a table c whether its rows have an identity: without one, a published UPDATE or DELETE fails.
+// identified is a SQL condition that is true if table c has a replica identity. Without one, a published UPDATE or
+// DELETE fails.
 const identified = `(c.relreplident = 'f' or exists(select from pg_index i where i.indrelid = c.oid and i.indisvalid and i.indimmediate
 	and case c.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end))`
 
-// allIdentified tells it of a table t, whose rows are in its leaves if it is partitioned.
+// allIdentified is the same condition for table t, or for all its leaves if it is partitioned.
 const allIdentified = `not exists(select from pg_class c where (c.oid = t.oid and t.relkind = 'r' or c.oid in
 	(select relid from pg_partition_tree(t.oid) where isleaf)) and not ` + identified + `)`
 
-// keyed tells of a table t whether its rows have a key.
+// keyed is a SQL condition that is true if table t has a row key.
 const keyed = `exists(select from pg_index i where i.indrelid = t.oid
 	and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)`
 
-// lacks says what is not captured of a table, and why; empty: it has all that it needs.
+// limitation describes which rows or changes of a table cannot be captured and why. It returns "" if there are none.
 func (t *table) lacks() string {
 	const hidden = " has no usable replica identity (it is set to nothing, or the primary key is deferrable): "
 	switch {
@@ -48,7 +49,8 @@ func (t *table) lacks() string {
 		"Add a primary key, then resync the source"
 }
 
-// askTables takes names as JSON: [["public", "orders"], …]. The rows of a partitioned table are in its leaves.
+// tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. The row estimate
+// of a partitioned table is the sum over its leaves.
 const askTables = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
 	has_table_privilege(t.oid, 'select'), row_security_active(t.oid),
 	` + allIdentified + `,
@@ -58,7 +60,8 @@ const askTables = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersisten
 	exists(select from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker')
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
-// findTables looks the declared tables up, and names those that are not there. What can never be captured is refused.
+// findTables looks up the selected tables and returns the names of the missing ones. It fails if a table can never be
+// captured.
 func findTables(ctx context.Context, sql session, names []tableName) (tables []*table, absent []string, err error) {
 	wanted, err := json.Marshal(names)
 	if err != nil {
@@ -87,7 +90,7 @@ func findTables(ctx context.Context, sql session, names []tableName) (tables []*
 	return tables, absent, nil
 }
 
-// need refuses to go on with fewer tables.
+// requireTables returns an error if fewer than the given number of tables exist.
 func (f *feed) need(tables int) error {
 	if len(f.tables) >= tables {
 		return nil
@@ -111,7 +114,7 @@ func (t *table) refuse(row []string, sql session) error {
 	return nil
 }
 
-// tableName is a schema and the name in it.
+// tableName is a schema name and a table name.
 type tableName [2]string
 
 func (n tableName) String() string { return n[0] + "." + n[1] }

@@ -5,36 +5,37 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// idleWAL is how much WAL without any event for us may pass before the cursor is written, and so confirmed.
+// idleWAL is the amount of WAL without captured changes after which the checkpoint is written and confirmed anyway.
 const idleWAL = 16 << 20
 
-// give takes a batch and the place that may be confirmed once the log has it.
+// emitFunc receives a batch and the position that may be confirmed once the batch is committed.
 type give func(b source.Batch, upTo LSN) error
 
-// transactions puts the messages of a stream together: a transaction is one batch, or several where it is too large for
-// one. What the cursor covers is left out. It does nothing else, so that it can be tried with recorded streams.
+// transactions assembles pgoutput messages into batches: one per transaction, or several if it is too large. It skips
+// changes that the checkpoint already covers. It performs no I/O itself, so it can be tested with recorded streams.
 type transactions struct {
 	decoder
 	translator
 	bounds cdc.Bounds
 	give   give
-	// describe completes what the stream says of a table.
+	// describe adds catalog information to a Relation message.
 	describe func(*Relation) error
 	// filter selects tables and columns; see selection.filter.
 	filter func(*Relation, place) (selected *Relation, lost string, err error)
-	// complete finds large values that the stream left out and the log lacks.
+	// complete fetches the TOAST values that neither the stream nor the log has.
 	complete func(*Change, place) error
-	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
+	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
+	// that are not in the log yet.
 	emptied func(of *Relation, pending []source.Event, add func(*Change) error) error
-	// marked takes a message that stands between two transactions.
+	// onMessage handles a logical decoding message, such as a watermark.
 	marked func(prefix, text []byte) error
 
-	at      LSN   // nothing is missing before it
-	written LSN   // the place of the last batch
-	part    *part // what the log has of the transaction behind it, where that comes in parts
+	at      LSN   // all transactions before this position have been captured
+	written LSN   // position of the last batch
+	part    *part // progress within the next transaction, if it is split
 
-	open    bool // a transaction is under way
-	covered bool // the log has it
+	open    bool // a transaction is in progress
+	covered bool // the current transaction is already in the log
 	commit  LSN
 	place   place
 	changes uint64
@@ -44,7 +45,7 @@ type transactions struct {
 	lost    patch // marks the selected tables of which the transaction's changes were skipped
 }
 
-// take handles one message of pgoutput.
+// handle processes one pgoutput message.
 func (t *transactions) take(b []byte) error {
 	m := &t.message
 	if err := t.decode(b, m); err != nil {
@@ -78,8 +79,8 @@ func (t *transactions) take(b []byte) error {
 func (t *transactions) begin(m *message) error {
 	t.open, t.commit, t.changes = true, m.commit, 0
 	t.place = place{lsn: m.commit, time: m.time, xid: m.xid}
-	// The place is the end of a record, and this the beginning of the commit's. So that record lies before the place exactly
-	// when its end, which comes only with the commit, does not lie beyond.
+	// t.at is the end of a record, and m.commit is the start of the commit record. The commit record therefore starts
+	// before t.at exactly if it also ends at or before it. Its end is not known until the Commit message.
 	t.covered = m.commit < t.at
 	if t.part != nil && !t.covered && m.commit > t.part.Commit {
 		return &source.Gap{Words: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
@@ -87,11 +88,11 @@ func (t *transactions) begin(m *message) error {
 	return nil
 }
 
-// inParts reports whether the log has a part of the transaction under way.
+// inParts reports whether part of the current transaction is already in the log.
 func (t *transactions) inParts() bool { return t.part != nil && t.part.Commit == t.commit }
 
-// change adds the events of one change. The changes of a transaction always come in the same order, so their number is a
-// place; their own places in the log are none.
+// change adds the events for one change. A transaction's changes always arrive in the same order, so their index serves
+// as a position; their LSNs cannot.
 func (t *transactions) change(c *Change) error {
 	t.changes++
 	if t.covered || t.inParts() && t.changes <= t.part.Changes {
@@ -123,7 +124,7 @@ func (t *transactions) change(c *Change) error {
 	return t.add(c)
 }
 
-// add makes the events of what the change under way does.
+// add appends the events for a change and splits the transaction if it exceeds the commit limits.
 func (t *transactions) add(c *Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.place)
@@ -140,7 +141,7 @@ func (t *transactions) add(c *Change) error {
 	return nil
 }
 
-// cut gives the first events of a transaction that is too large for one commit, up to the change before the last.
+// split emits the first count events of an oversized transaction, which cover the changes before the current one.
 func (t *transactions) cut(count int) error {
 	next := &part{Commit: t.commit, Changes: t.changes - 1, Number: 1}
 	if t.inParts() {
@@ -184,7 +185,7 @@ func (t *transactions) withLost(p patch) []byte {
 	return p.Bytes()
 }
 
-// idle is a place up to which the server has nothing more for us. Within a transaction it means nothing.
+// idle reports that the server has no more changes up to end. It is ignored within a transaction.
 func (t *transactions) idle(end LSN, asked bool) error {
 	if t.open {
 		return nil
@@ -196,7 +197,8 @@ func (t *transactions) idle(end LSN, asked bool) error {
 	return t.passed()
 }
 
-// passed writes the cursor once in a while although nothing came for it: otherwise the server would keep its log for ever.
+// flushIfIdle writes the checkpoint after idleWAL bytes without events. Otherwise, the server would retain its WAL
+// indefinitely.
 func (t *transactions) passed() error {
 	if t.at < t.written+idleWAL {
 		return nil

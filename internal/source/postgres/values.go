@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// form is what becomes of a type's values in JSON. What JSON cannot say stays PostgreSQL's text, as a string.
+// form is the JSON representation of a type's values. A value that JSON cannot represent becomes a string with
+// PostgreSQL's text.
 type form uint8
 
 const (
@@ -15,11 +16,11 @@ const (
 	asBool
 	asNumber
 	asJSON
-	asTime // a date with a time: ISO 8601, as RFC 3339 has it
+	asTime // a timestamp, in RFC 3339 format
 	asList
 )
 
-// PostgreSQL's own types have the same oids everywhere.
+// forms maps built-in type OIDs, which are the same on every server, to their representation.
 var forms = map[uint32]form{
 	16: asBool,
 	21: asNumber, 23: asNumber, 20: asNumber, 26: asNumber, // int2, int4, int8, oid
@@ -29,11 +30,11 @@ var forms = map[uint32]form{
 }
 
 const (
-	boxes = 1020 // the only type of array whose elements have a semicolon between them
+	boxes = 1020 // box[], the only array type whose delimiter is a semicolon
 	uuids = 2950
 )
 
-// elements are the types of the elements of PostgreSQL's own arrays.
+// elements maps built-in array types to their element types.
 var elements = map[uint32]uint32{
 	1000: 16, 1001: 17, 1002: 18, 1003: 19, 1016: 20, 1005: 21, 1006: 22, 1007: 23, 1008: 24, 1009: 25, 1028: 26, 1010: 27,
 	1011: 28, 1012: 29, 1013: 30, 199: 114, 143: 142, 1017: 600, 1018: 601, 1019: 602, boxes: 603, 1027: 604, 629: 628,
@@ -45,12 +46,12 @@ var elements = map[uint32]uint32{
 	271: 5069, 1263: 2275, 3644: 3642,
 }
 
-// codec turns the texts of a column's type into JSON.
+// codec converts the text values of a column type to JSON.
 type codec struct {
 	typ     uint32
 	form    form
-	element form // of a list
-	between byte // the elements of a list
+	element form // form of an array's elements
+	between byte // delimiter between an array's elements
 }
 
 func codecOf(c *Column) *codec {
@@ -76,7 +77,7 @@ func (c *codec) Append(to, text []byte) []byte {
 	if out, ok := r.append(to); ok {
 		return out
 	}
-	if json.Valid(text) { // from the key of an event, which has JSON already
+	if json.Valid(text) { // the value comes from a stream key and is already JSON
 		return append(to, text...)
 	}
 	return cdc.AppendString(to, text)
@@ -84,7 +85,7 @@ func (c *codec) Append(to, text []byte) []byte {
 
 func appendAs(to []byte, f form, text []byte) []byte {
 	switch {
-	case f == asBool && (string(text) == "t" || string(text) == "true"): // the latter from the key of an event
+	case f == asBool && (string(text) == "t" || string(text) == "true"): // the long form comes from a stream key
 		return append(to, "true"...)
 	case f == asBool && (string(text) == "f" || string(text) == "false"):
 		return append(to, "false"...)
@@ -96,8 +97,8 @@ func appendAs(to []byte, f form, text []byte) []byte {
 	return cdc.AppendString(to, text)
 }
 
-// appendTime writes 2026-01-31 12:00:00.5+00 as RFC 3339 has it. That has no infinity, nobody before Christ and no year
-// 10000, and no seconds in an offset.
+// appendTime converts a timestamp such as 2026-01-31 12:00:00.5+00 to RFC 3339. It keeps PostgreSQL's text for values
+// that RFC 3339 cannot represent: infinity, BC dates, years after 9999 and offsets with seconds.
 func appendTime(to, text []byte) []byte {
 	const day, second = len("2026-01-31"), len("2026-01-31 12:00:00")
 	numeric := func(part []byte) bool { return len(bytes.Trim(part, "0123456789:.+-")) == 0 }

@@ -14,23 +14,24 @@ import (
 )
 
 const (
-	// watchEvery is how long an application's updates can fail after a migration has taken a table's key away, since a published
-	// table without an identity takes none.
+	// watchInterval is the watcher's polling interval. It bounds how long the application's updates can fail after a
+	// migration removes a table's key, because a published table without a replica identity rejects updates.
 	watchEvery = 2 * time.Second
-	// tablesEvery is how often the tables are compared with the cursor's marks.
+	// tablesInterval is how often the tables are compared with their states in the checkpoint.
 	tablesEvery = time.Minute
-	// oldestCatalog is how many transactions back a slot may hold the dead rows of the catalog. At two billion the database stops.
+	// maxCatalogAge is the number of transactions for which a slot may retain dead catalog rows. At two billion, the
+	// database stops accepting writes.
 	oldestCatalog = 500_000_000
 )
 
-// watcher looks after the other database while a feed is at work.
+// watcher monitors and protects the upstream database while a feed is running.
 type watcher struct {
 	*feed
-	sql      session // its own, since the feed's reads tables
+	sql      session // a separate session, because the feed's is in use
 	compared time.Time
 }
 
-// watch goes on until the context ends, or until the feed must not go on.
+// watch polls the database until ctx is done or the feed must end.
 func (f *feed) watch(ctx context.Context) error {
 	sql, err := connect(ctx, f.origin.config, nil)
 	if err != nil {
@@ -80,7 +81,8 @@ const askIdentities = `select n.nspname, t.relname, p.pubname = $2, ` + keyed + 
 	join pg_namespace n on n.oid = t.relnamespace cross join lateral (select ` + allIdentified + ` as identified) l
 	where p.pubname = $2 or p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (l.identified and ` + keyed + `)`
 
-// identities lets no update of the application fail: a table that has lost its identity is published with inserts alone.
+// protectUpdates keeps the application's updates from failing. It moves a table that has lost its replica identity to
+// the inserts-only publication.
 func (w *watcher) identities(ctx context.Context) (warnings []string, err error) {
 	p := w.origin.publications
 	all, err := w.sql.ask(ctx, askIdentities, p.name, p.inserts())
@@ -123,17 +125,17 @@ const askHeld = `select pg_current_wal_flush_lsn(), confirmed_flush_lsn, pg_wal_
 	age(catalog_xmin), (select sync_state from pg_stat_replication where pid = active_pid)
 	from pg_replication_slots where slot_name = $1 and confirmed_flush_lsn is not null`
 
-// kept is what the database keeps for a source.
+// slotUsage describes the data that the database retains for a source's slot.
 type kept struct {
 	end, confirmed LSN
-	wal, age       uint64 // bytes of its log, and transactions whose dead rows stay in the catalog
-	sync           string // whether commits wait for the source
+	wal, age       uint64 // retained WAL in bytes, and the age of catalog_xmin in transactions
+	sync           string // sync_state, which shows whether commits wait for the source
 }
 
-// behind is how much of the log the source has not had.
+// behind returns the number of WAL bytes that the source has not confirmed.
 func (k *kept) behind() uint64 { return uint64(max(k.end, k.confirmed) - k.confirmed) }
 
-// kept asks for it; nil: there is no slot.
+// slotUsage returns the slot's usage, or nil if there is no slot.
 func (w *watcher) kept(ctx context.Context) (*kept, error) {
 	all, err := w.sql.ask(ctx, askHeld, w.origin.name)
 	if err != nil {
@@ -151,12 +153,12 @@ func (w *watcher) kept(ctx context.Context) (*kept, error) {
 	return k, errors.Join(k.end.UnmarshalText([]byte(row[0])), k.confirmed.UnmarshalText([]byte(row[1])))
 }
 
-// endangers reports whether that is more than the database should keep.
+// exceedsLimits reports whether the slot retains more than is safe for the database.
 func (o *Origin) endangers(k *kept) bool {
 	return o.walLimit != 0 && k.wal > o.walLimit || k.age >= o.oldestCatalog
 }
 
-// held looks at what the database keeps for the source, and gives its place up before that endangers the database.
+// checkSlot monitors the data that the slot retains, and drops the slot before it endangers the database.
 func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
 	k, err := w.kept(ctx)
 	if k == nil || err != nil {
@@ -177,14 +179,14 @@ func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
 	return nil, w.giveUp(ctx, k)
 }
 
-// spare looks after the database once when the feed cannot begin: the application's updates go on, and the disk does not fill. more says what
-// was given up for that.
+// protectOnce runs the watcher's safeguards once when the feed cannot open, so that the application's updates keep
+// working and the disk does not fill up. If it drops the slot, it returns a suffix for the error message.
 func (f *feed) spare(ctx context.Context) (more string) {
 	if f.sql.PgConn == nil || f.server.version == 0 || f.server.standby || f.at.Slot == "" {
-		return "" // there is nothing here that is known to be ours
+		return "" // no object here is known to belong to this source
 	}
 	w := &watcher{feed: f, sql: f.sql}
-	_, _ = w.identities(ctx) // it is tried again with the next feed
+	_, _ = w.identities(ctx) // the next feed retries
 	k, err := w.kept(ctx)
 	if k == nil || err != nil || !f.origin.endangers(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.origin.name, f.server.version) != nil {
 		return ""
@@ -192,7 +194,7 @@ func (f *feed) spare(ctx context.Context) (more string) {
 	return ". The replication slot was dropped because it retained " + size(k.wal) + " of WAL"
 }
 
-// oldest names the transaction that holds a slot back. A new slot would have to wait for it too.
+// oldest describes the transaction that holds back the slot. A new slot would have to wait for it too.
 func (w *watcher) oldest(ctx context.Context) string {
 	names, err := openTransactions(ctx, w.sql)
 	if err != nil || len(names) == 0 {
@@ -201,15 +203,15 @@ func (w *watcher) oldest(ctx context.Context) string {
 	return names[0]
 }
 
-// giveUp drops the slot. The source has a gap then, and the database its disk.
+// abandonSlot drops the slot. This causes a gap for the source but frees the database's disk.
 func (w *watcher) giveUp(ctx context.Context, k *kept) error {
 	why := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
 		"retained %s of WAL and catalog rows for %d transactions. Resync the source", size(k.wal), k.age)
-	w.cancel(why) // ends the session that uses the slot, for this reason and no other
+	w.cancel(why) // end the slot's session first, so that this is the reported cause
 	return dropSlot(context.WithoutCancel(ctx), w.sql, w.origin.name, w.server.version)
 }
 
-// size writes a number of bytes for people.
+// size formats a number of bytes with a binary unit.
 func size(n uint64) string {
 	const units = "KMGTPE"
 	value, unit := float64(n)/1024, 0
@@ -219,7 +221,7 @@ func size(n uint64) string {
 	return fmt.Sprintf("%.1f %ciB", value, units[unit])
 }
 
-// compare ends the feed when a table has to be read again: the next one does so.
+// compare ends the feed if a table needs a new snapshot, which the next feed then takes.
 func (w *watcher) compare(ctx context.Context) error {
 	marks, err := w.origin.findMarks(ctx, w.sql)
 	if err != nil {
@@ -245,8 +247,8 @@ func (w *watcher) compare(ctx context.Context) error {
 	return w.checkPublished(ctx)
 }
 
-// checkPublished stops the source if an existing publication no longer contains a selected table. Marks do not show
-// that when the table was published through its schema or its partition root.
+// checkPublished stops the source if an existing publication no longer contains a selected table. Table states do not
+// show that when the table was published through its schema or its partition root.
 func (w *watcher) checkPublished(ctx context.Context) error {
 	if !w.origin.publications.foreign {
 		return nil
