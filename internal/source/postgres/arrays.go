@@ -39,7 +39,7 @@ func (r *arrayReader) braces(to []byte, depth int) (out []byte, ok bool) {
 			return to, false
 		case r.take('}'):
 			return append(to, ']'), true
-		case !r.take(r.between):
+		case !r.take(r.delimiter):
 			return to, false
 		}
 		to = append(to, ',')
@@ -62,7 +62,7 @@ func (r *arrayReader) item(to []byte) (out []byte, ok bool) {
 		return appendAs(to, r.element, r.value), true
 	}
 	rest := r.text[r.at:]
-	end := bytes.IndexAny(rest, string([]byte{r.between, '}'}))
+	end := bytes.IndexAny(rest, string([]byte{r.delimiter, '}'}))
 	if end <= 0 || bytes.ContainsAny(rest[:end], `{"\`) {
 		return to, false
 	}

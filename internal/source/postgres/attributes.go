@@ -6,21 +6,21 @@ import (
 	"slices"
 )
 
-const askAttributes = `select a.attname, a.attisdropped, a.attgenerated <> '', n.nspname, c.relname
+const attributesSQL = `select a.attname, a.attisdropped, a.attgenerated <> '', n.nspname, c.relname
 	from pg_attribute a join pg_class c on c.oid = a.attrelid join pg_namespace n on n.oid = c.relnamespace
 	where a.attrelid = $1 and a.attnum > 0 order by a.attnum`
 
 // attributes returns all columns of a table, including dropped ones, so that attribute n is at index n-1. It also
 // returns a WAL position that is later than the query.
 func (f *feed) attributes(ctx context.Context, sql session, oid string) (all []attribute, now LSN, err error) {
-	found, err := sql.ask(ctx, askAttributes, oid)
+	found, err := sql.query(ctx, attributesSQL, oid)
 	if err != nil {
 		return nil, 0, err
 	}
 	var published []string
 	if len(found) > 0 {
 		t := &table{schema: found[0][3], name: found[0][4]}
-		if published, _, _, err = f.origin.publications.lookUp(ctx, sql, t, f.server.version); err != nil {
+		if published, _, _, err = f.connector.publications.lookUp(ctx, sql, t, f.server.version); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -31,7 +31,7 @@ func (f *feed) attributes(ctx context.Context, sql session, oid string) (all []a
 		a.Sent = !a.Dropped && !generated && (published == nil || slices.Contains(published, a.Name))
 		all = append(all, a)
 	}
-	position, err := sql.ask(ctx, "select pg_current_wal_insert_lsn()")
+	position, err := sql.query(ctx, "select pg_current_wal_insert_lsn()")
 	if err != nil {
 		return nil, 0, err
 	}
@@ -47,40 +47,40 @@ func beginLocked(t *table) string {
 
 // attributeNumbers returns the attribute number that each column name of a relation has now. It fails if a column is
 // missing or the table's name refers to another table.
-func attributeNumbers(ctx context.Context, sql session, of *Relation) ([]int, error) {
-	found, err := sql.ask(ctx, askAttributes, oidOf(of))
+func attributeNumbers(ctx context.Context, sql session, rel *Relation) ([]int, error) {
+	found, err := sql.query(ctx, attributesSQL, oidOf(rel))
 	if err != nil {
 		return nil, err
 	}
-	numbers := make([]int, len(of.Columns))
-	for i, c := range of.Columns {
+	numbers := make([]int, len(rel.Columns))
+	for i, c := range rel.Columns {
 		numbers[i] = 1 + slices.IndexFunc(found, func(row []string) bool {
-			return row[0] == c.Name && row[3] == of.Schema && row[4] == of.Table
+			return row[0] == c.Name && row[3] == rel.Schema && row[4] == rel.Table
 		})
 		if numbers[i] == 0 {
-			return nil, errAltered(of)
+			return nil, errAltered(rel)
 		}
 	}
 	return numbers, nil
 }
 
-func errAltered(of *Relation) error {
-	return fmt.Errorf("table %s.%s was altered during its snapshot; reconnecting", of.Schema, of.Table)
+func errAltered(rel *Relation) error {
+	return fmt.Errorf("table %s.%s was altered during its snapshot; reconnecting", rel.Schema, rel.Table)
 }
 
 // readable returns the published columns of a table as it is now, with their attribute numbers and the publication's
 // row filter. The caller holds the lock of beginLocked.
-func (f *feed) readable(ctx context.Context, sql session, t *table) (of *Relation, numbers []int, where string, err error) {
-	columns, where, err := f.origin.publications.parts(ctx, sql, t, f.server.version)
+func (f *feed) readable(ctx context.Context, sql session, t *table) (rel *Relation, numbers []int, where string, err error) {
+	columns, where, err := f.connector.publications.parts(ctx, sql, t, f.server.version)
 	if err != nil {
 		return nil, nil, "", err
 	}
-	if of, err = (kinds{}).relation(ctx, sql, t, columns); err != nil {
+	if rel, err = (typeCache{}).relation(ctx, sql, t, columns); err != nil {
 		return nil, nil, "", err
 	}
-	if len(of.Columns) == 0 {
-		return nil, nil, "", errAltered(of)
+	if len(rel.Columns) == 0 {
+		return nil, nil, "", errAltered(rel)
 	}
-	numbers, err = attributeNumbers(ctx, sql, of)
-	return of, numbers, where, err
+	numbers, err = attributeNumbers(ctx, sql, rel)
+	return rel, numbers, where, err
 }

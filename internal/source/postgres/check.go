@@ -13,25 +13,25 @@ import (
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
-	f := &feed{origin: o, kinds: kinds{}}
+	f := &feed{connector: o, types: typeCache{}}
 	defer func() {
-		f.sql.leave()
-		f.replication.leave()
+		f.sql.disconnect()
+		f.replication.disconnect()
 	}()
-	if err = f.arrive(ctx); err == nil {
-		err = f.need(len(o.tables))
+	if err = f.connectAndInspect(ctx); err == nil {
+		err = f.requireTables(len(o.tables))
 	}
 	if err == nil {
-		err = f.publishable(ctx)
+		err = f.checkPublishable(ctx)
 	}
 	if err == nil && o.outbox {
-		err = f.isOutbox(ctx)
+		err = f.checkOutbox(ctx)
 	}
 	if err == nil {
 		notes, err = f.notes(ctx)
 	}
 	var held *source.Stop
-	if err = failure(err, o.words); errors.As(err, &held) {
+	if err = classify(err, o.secrets); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}
 	return notes, err
@@ -39,9 +39,9 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 
 // checkPublishable returns an error if the source's role cannot publish the tables, or if the configured publication
 // does not cover them.
-func (f *feed) publishable(ctx context.Context) error {
-	p := f.origin.publications
-	all, err := f.sql.ask(ctx, "select has_database_privilege(current_database(), 'create'), exists(select from pg_publication where pubname = $1)", p.name)
+func (f *feed) checkPublishable(ctx context.Context) error {
+	p := f.connector.publications
+	all, err := f.sql.query(ctx, "select has_database_privilege(current_database(), 'create'), exists(select from pg_publication where pubname = $1)", p.name)
 	if err != nil {
 		return err
 	}
@@ -53,18 +53,18 @@ func (f *feed) publishable(ctx context.Context) error {
 	}
 	for _, t := range f.tables {
 		if !t.owned || all[0][0] != "t" {
-			return p.refused(f.tables)
+			return p.permissionError(f.tables)
 		}
 	}
 	return nil
 }
 
-func (f *feed) isOutbox(ctx context.Context) error {
-	of, err := f.kinds.relation(ctx, f.sql, f.tables[0], nil)
+func (f *feed) checkOutbox(ctx context.Context) error {
+	rel, err := f.types.relation(ctx, f.sql, f.tables[0], nil)
 	if err != nil {
 		return err
 	}
-	if lacks := cdc.OutboxLacks(of); len(lacks) > 0 {
+	if lacks := cdc.OutboxLacks(rel); len(lacks) > 0 {
 		return stop("%s is not a valid outbox table: missing columns %s", f.tables[0], strings.Join(lacks, ", "))
 	}
 	return nil
@@ -72,24 +72,24 @@ func (f *feed) isOutbox(ctx context.Context) error {
 
 // fixedMinorVersions maps each major version to its first minor version that does not lose the changes of a transaction
 // which wrote to a table before it was published.
-var lostChanges = map[int]int{14: 18, 15: 13, 16: 9, 17: 5}
+var fixedMinorVersions = map[int]int{14: 18, 15: 13, 16: 9, 17: 5}
 
 // notes returns warnings about conditions that do not prevent the source from working.
 func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 	for _, t := range f.tables {
-		if lacks := t.lacks(); lacks != "" && !f.origin.outbox && (t.identified || !f.origin.publications.foreign) {
+		if lacks := t.limitation(); lacks != "" && !f.connector.outbox && (t.identified || !f.connector.publications.foreign) {
 			notes = append(notes, lacks)
 		}
 	}
-	if major, minor := f.server.version/10000, f.server.version%10000; minor < lostChanges[major] {
+	if major, minor := f.server.version/10000, f.server.version%10000; minor < fixedMinorVersions[major] {
 		notes = append(notes, "this PostgreSQL version can lose changes to tables that are added to a publication during writes; "+
 			"upgrade to the latest minor version")
 	}
-	broken, err := f.origin.publications.broken(ctx, f.sql, f.server.version, f.origin.outbox)
+	broken, err := f.connector.publications.broken(ctx, f.sql, f.server.version, f.connector.outbox)
 	if err != nil {
 		return nil, err
 	}
-	parts, err := f.barePartitions(ctx)
+	parts, err := f.partitionIdentityNotes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -97,40 +97,40 @@ func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	of, err := f.settingNotes(ctx)
-	return slices.Concat(notes, broken, parts, excluded, of), err
+	settings, err := f.settingNotes(ctx)
+	return slices.Concat(notes, broken, parts, excluded, settings), err
 }
 
 // checkExcluded compares exclude_columns with the tables' actual columns.
 func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
-	if f.origin.rows == nil || len(f.origin.rows.Excluded) == 0 {
+	if f.connector.rows == nil || len(f.connector.rows.Excluded) == 0 {
 		return nil, nil
 	}
-	marks, err := f.origin.findMarks(ctx, f.sql)
+	states, err := f.connector.readTableStates(ctx, f.sql)
 	var all []*Relation
-	for _, t := range f.origin.tables {
-		of := &Relation{Schema: t[0], Table: t[1]}
-		if m := marks[t[0]+"."+t[1]]; m != nil {
+	for _, t := range f.connector.tables {
+		rel := &Relation{Schema: t[0], Table: t[1]}
+		if m := states[t[0]+"."+t[1]]; m != nil {
 			for _, c := range m.Columns {
-				of.Columns = append(of.Columns, Column{Name: column(c)[4], Key: slices.Contains(strings.Fields(m.Key), column(c)[1])})
+				rel.Columns = append(rel.Columns, Column{Name: column(c)[4], Key: slices.Contains(strings.Fields(m.Key), column(c)[1])})
 			}
 		}
-		all = append(all, of)
+		all = append(all, rel)
 	}
-	return f.origin.rows.CheckExcluded(all), err
+	return f.connector.rows.CheckExcluded(all), err
 }
 
-const askBareParts = `select t.relname, string_agg(c.relname, ', ' order by c.relname) from json_array_elements_text($1::json) w
+const partitionIdentitiesSQL = `select t.relname, string_agg(c.relname, ', ' order by c.relname) from json_array_elements_text($1::json) w
 	join pg_class t on t.oid = w::oid and t.relkind = 'p' and t.relreplident = 'f' cross join lateral pg_partition_tree(t.oid) l
 	join pg_class c on c.oid = l.relid where l.isleaf and c.relreplident <> 'f' group by t.relname`
 
 // partitionIdentityNotes warns about partitions that lack their table's REPLICA IDENTITY FULL, which is not inherited.
-func (f *feed) barePartitions(ctx context.Context) (notes []string, err error) {
+func (f *feed) partitionIdentityNotes(ctx context.Context) (notes []string, err error) {
 	oids := make([]string, len(f.tables))
 	for i, t := range f.tables {
 		oids[i] = t.oid
 	}
-	all, err := f.sql.ask(ctx, askBareParts, "["+strings.Join(oids, ",")+"]")
+	all, err := f.sql.query(ctx, partitionIdentitiesSQL, "["+strings.Join(oids, ",")+"]")
 	for _, row := range all {
 		notes = append(notes, row[0]+" has replica identity full, but its partitions "+row[1]+" do not, so their updates and deletes include only the key of the old row. Set it on each partition")
 	}
@@ -139,7 +139,7 @@ func (f *feed) barePartitions(ctx context.Context) (notes []string, err error) {
 
 // settingNotes warns about server settings that can harm the application or break the source later.
 func (f *feed) settingNotes(ctx context.Context) (notes []string, err error) {
-	all, err := f.sql.ask(ctx, `select current_setting('synchronous_standby_names'), coalesce(current_setting('idle_replication_slot_timeout', true), '0'),
+	all, err := f.sql.query(ctx, `select current_setting('synchronous_standby_names'), coalesce(current_setting('idle_replication_slot_timeout', true), '0'),
 		current_setting('synchronized_standby_slots', true) = '' and exists(select from pg_replication_slots where slot_type = 'physical')`)
 	if err != nil {
 		return nil, err

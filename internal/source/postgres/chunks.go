@@ -16,21 +16,21 @@ import (
 )
 
 const (
-	markPrefix = "gesta" // prefix of the logical messages that serve as watermarks
+	watermarkPrefix = "gesta" // prefix of the logical messages that serve as watermarks
 
 	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
 	// chunkBytes.
 	firstRows  = 100
-	mostRows   = 10_000
+	maxRows    = 10_000
 	chunkBytes = 4 << 20
 
 	// visibilityInterval is how often the server is polled to see whether older transactions have ended.
-	seenEvery = 20 * time.Millisecond
+	visibilityInterval = 20 * time.Millisecond
 )
 
 // snapshotter reads tables in chunks, concurrently with the replication stream. Its own goroutine runs the queries. The
 // stream's goroutine writes each chunk when the chunk's watermark arrives.
-type chunks struct {
+type snapshotter struct {
 	*feed
 	translator
 	streams cdc.Streams
@@ -39,20 +39,20 @@ type chunks struct {
 	written chan bool // whether the chunk was written at its watermark; if not, it must be read again
 
 	mu     sync.Mutex
-	beside beside
+	merger merger
 	active bool
 }
 
-func newChunks(f *feed, to translator) *chunks {
+func newSnapshotter(f *feed, to translator) *snapshotter {
 	rows, _ := to.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
-	return &chunks{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}, session: f.origin.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
+	return &snapshotter{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}, session: f.connector.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
 		active: len(f.unread()) > 0}
 }
 
 // unread returns the tables that need a chunked snapshot.
 func (f *feed) unread() (all []*table) {
 	for _, t := range f.tables {
-		if f.at.Tables[t.String()].Unread && !f.origin.outbox {
+		if f.at.Tables[t.String()].Unread && !f.connector.outbox {
 			all = append(all, t)
 		}
 	}
@@ -61,10 +61,10 @@ func (f *feed) unread() (all []*table) {
 
 // Append implements cdc.Translator for the replication stream. During a snapshot, it also records each change for the
 // merge.
-func (c *chunks) Append(to []source.Event, change *Change, at cdc.Place) []source.Event {
+func (c *snapshotter) Append(to []source.Event, change *Change, at cdc.Place) []source.Event {
 	c.locked(func() {
 		if c.active {
-			c.beside.note(at.(*place).xid, change)
+			c.merger.note(at.(*changePos).xid, change)
 		}
 	})
 	return c.translator.Append(to, change, at)
@@ -72,28 +72,28 @@ func (c *chunks) Append(to []source.Event, change *Change, at cdc.Place) []sourc
 
 // locked calls f with mu held. It releases mu if f panics, because the feed waits for the snapshot goroutine before it
 // reports a panic.
-func (c *chunks) locked(f func()) {
+func (c *snapshotter) locked(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f()
 }
 
 // run takes a snapshot of each unread table in turn.
-func (c *chunks) run(ctx context.Context) (err error) {
+func (c *snapshotter) run(ctx context.Context) (err error) {
 	all := c.unread()
 	if len(all) == 0 {
 		return nil
 	}
-	if c.sql, err = connect(ctx, c.origin.config, map[string]string{"synchronous_commit": "local"}); err != nil {
+	if c.sql, err = connect(ctx, c.connector.config, map[string]string{"synchronous_commit": "local"}); err != nil {
 		return err
 	}
-	defer c.sql.leave()
+	defer c.sql.disconnect()
 	for _, t := range all {
 		c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
 	}
 	for _, t := range all {
 		if !t.keyed { // without a key, its rows cannot be matched with streamed changes
-			err = c.isRead(ctx, t)
+			err = c.markRead(ctx, t)
 		} else {
 			err = c.read(ctx, t)
 		}
@@ -104,11 +104,11 @@ func (c *chunks) run(ctx context.Context) (err error) {
 	c.state.Phase("streaming")
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.active, c.beside = false, beside{}
+	c.active, c.merger = false, merger{}
 	return nil
 }
 
-func (c *chunks) read(ctx context.Context, t *table) error {
+func (c *snapshotter) read(ctx context.Context, t *table) error {
 	q, err := c.queryOf(ctx, t)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (c *chunks) read(ctx context.Context, t *table) error {
 			return err
 		}
 		count, last := len(found.rows), found.last
-		if err = c.mark(ctx, found); err != nil {
+		if err = c.emitWatermark(ctx, found); err != nil {
 			return err
 		}
 		select {
@@ -146,30 +146,30 @@ func (c *chunks) read(ctx context.Context, t *table) error {
 		if last == nil {
 			return nil
 		}
-		after, limit = last, min(2*max(limit, 1), mostRows, max(1, chunkBytes*count/max(size, 1)))
+		after, limit = last, min(2*max(limit, 1), maxRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 }
 
 // emitWatermark hands a chunk to the merger and writes its watermark to the WAL.
-func (c *chunks) mark(ctx context.Context, found *chunk) error {
+func (c *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
 	var number int
-	c.locked(func() { number = c.beside.read(found) })
-	_, err := c.sql.ask(ctx, "select pg_logical_emit_message(true, $1, $2)", markPrefix, fmt.Sprint(c.session, " ", number))
+	c.locked(func() { number = c.merger.read(found) })
+	_, err := c.sql.query(ctx, "select pg_logical_emit_message(true, $1, $2)", watermarkPrefix, fmt.Sprint(c.session, " ", number))
 	return err
 }
 
 // awaitFence waits for the end of all transactions whose changes the merger may not have recorded.
-func (c *chunks) awaitFence(ctx context.Context) error {
-	tick := time.NewTicker(seenEvery)
+func (c *snapshotter) awaitFence(ctx context.Context) error {
+	tick := time.NewTicker(visibilityInterval)
 	defer tick.Stop()
 	for {
 		c.mu.Lock()
-		past, set := c.beside.past, c.beside.fence != 0
+		past, set := c.merger.fencePassed, c.merger.fence != 0
 		c.mu.Unlock()
 		if past {
 			return nil
 		}
-		if err := c.look(ctx, set); err != nil {
+		if err := c.pollFence(ctx, set); err != nil {
 			return err
 		}
 		select {
@@ -180,7 +180,7 @@ func (c *chunks) awaitFence(ctx context.Context) error {
 	}
 }
 
-func (c *chunks) look(ctx context.Context, set bool) error {
+func (c *snapshotter) pollFence(ctx context.Context, set bool) error {
 	if !set {
 		all, err := c.sql.run(ctx, "select pg_current_xact_id()")
 		if err != nil {
@@ -190,7 +190,7 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 		if err != nil {
 			return err
 		}
-		c.locked(func() { c.beside.setFence(xid) })
+		c.locked(func() { c.merger.setFence(xid) })
 	}
 	all, err := c.sql.run(ctx, "select pg_current_snapshot()")
 	if err != nil {
@@ -198,37 +198,37 @@ func (c *chunks) look(ctx context.Context, set bool) error {
 	}
 	now, err := readSnapshot(all[0][0])
 	if err == nil {
-		c.locked(func() { c.beside.ready(&now) })
+		c.locked(func() { c.merger.ready(&now) })
 	}
 	return err
 }
 
 // tableQuery reads a table in key order.
 type tableQuery struct {
-	table   *table
-	of      *Relation
-	numbers []int // the attribute numbers of the columns
-	keys    []int // indexes of the key columns, in index order
-	sql     string
-	bare    string // like sql, but with NULL for all non-key columns
-	behind  string // the condition that selects the rows after a given key
-	order   string
+	table    *table
+	rel      *Relation
+	numbers  []int // the attribute numbers of the columns
+	keys     []int // indexes of the key columns, in index order
+	sql      string
+	keyOnly  string // like sql, but with NULL for all non-key columns
+	afterKey string // the condition that selects the rows after a given key
+	order    string
 }
 
-const askKeyOrder = `select a.attname from pg_class c join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end,
+const keyOrderSQL = `select a.attname from pg_class c join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end,
 	unnest(i.indkey) with ordinality k(attnum, place) join pg_attribute a on a.attnum = k.attnum
 	where c.oid = $1 and a.attrelid = c.oid and k.place <= i.indnkeyatts order by k.place`
 
-func (c *chunks) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
+func (c *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
 	if _, err := c.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	of, numbers, where, err := c.readable(ctx, c.sql, t)
+	rel, numbers, where, err := c.readable(ctx, c.sql, t)
 	if err != nil {
 		return nil, err
 	}
-	q := &tableQuery{table: t, of: of, numbers: numbers}
-	order, err := c.sql.ask(ctx, askKeyOrder, t.oid)
+	q := &tableQuery{table: t, rel: rel, numbers: numbers}
+	order, err := c.sql.query(ctx, keyOrderSQL, t.oid)
 	if err != nil {
 		return nil, err
 	}
@@ -237,50 +237,50 @@ func (c *chunks) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
 	}
 	var names, places []string
 	for n, row := range order {
-		for i := range of.Columns {
-			if of.Columns[i].Name == row[0] {
+		for i := range rel.Columns {
+			if rel.Columns[i].Name == row[0] {
 				q.keys = append(q.keys, i)
 			}
 		}
 		names, places = append(names, quoted(row[0])), append(places, fmt.Sprint("$", n+1))
 	}
-	q.sql, q.bare = selects(of, t, "", false), selects(of, t, "", true)
-	q.behind = "(" + strings.Join(names, ", ") + ") > (" + strings.Join(places, ", ") + ")"
+	q.sql, q.keyOnly = selectSQL(rel, t, "", false), selectSQL(rel, t, "", true)
+	q.afterKey = "(" + strings.Join(names, ", ") + ") > (" + strings.Join(places, ", ") + ")"
 	q.order = " order by " + strings.Join(names, ", ")
 	if where != "" {
 		where = " where (" + where + ")"
-		q.sql, q.bare, q.behind = q.sql+where, q.bare+where, " and "+q.behind
+		q.sql, q.keyOnly, q.afterKey = q.sql+where, q.keyOnly+where, " and "+q.afterKey
 	} else {
-		q.behind = " where " + q.behind
+		q.afterKey = " where " + q.afterKey
 	}
 	return q, nil
 }
 
 // chunk reads up to limit rows after the given key. Only the server compares keys, because their order depends on its
 // collations.
-func (c *chunks) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
+func (c *snapshotter) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
 	all, err := c.sql.run(ctx, beginLocked(q.table)+"; select pg_current_snapshot()")
 	if err != nil {
 		return nil, 0, err
 	}
 	// The query names its columns. After a rename it could read one that is excluded or not published.
-	if numbers, err := attributeNumbers(ctx, c.sql, q.of); err != nil {
+	if numbers, err := attributeNumbers(ctx, c.sql, q.rel); err != nil {
 		return nil, 0, err
 	} else if !slices.Equal(numbers, q.numbers) {
-		return nil, 0, errAltered(q.of)
+		return nil, 0, errAltered(q.rel)
 	}
-	found = &chunk{of: q.of, numbers: q.numbers}
+	found = &chunk{rel: q.rel, numbers: q.numbers}
 	if found.seen, err = readSnapshot(all[0][0]); err != nil {
 		return nil, 0, err
 	}
 	sql, params := q.sql, make([][]byte, len(after))
 	if after != nil {
-		sql += q.behind
+		sql += q.afterKey
 		for i, text := range after {
 			params[i] = []byte(text)
 		}
 	}
-	size, cut, err := c.take(ctx, c.sql.ExecParams(ctx, sql+q.order+" limit "+strconv.Itoa(limit), params, nil, nil, nil), found)
+	size, cut, err := c.collectRows(ctx, c.sql.ExecParams(ctx, sql+q.order+" limit "+strconv.Itoa(limit), params, nil, nil, nil), found)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -295,23 +295,23 @@ func (c *chunks) chunk(ctx context.Context, q *tableQuery, after []string, limit
 // unsendable reports whether the server failed to send a row because a value is too large or cannot be converted to
 // UTF-8.
 func unsendable(err error) bool {
-	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, code(err))
+	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
 // refused returns a chunk with only the key of the next row, which the server cannot send in full.
-func (c *chunks) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
-	bare := *q
-	bare.sql = q.bare
-	found, _, err := c.chunk(ctx, &bare, after, 1)
+func (c *snapshotter) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
+	keyOnly := *q
+	keyOnly.sql = q.keyOnly
+	found, _, err := c.chunk(ctx, &keyOnly, after, 1)
 	if err == nil {
-		found.refused = "the database cannot send the row: " + c.origin.words.Cut(why.Error())
+		found.refused = "the database cannot send the row: " + c.connector.secrets.Cut(why.Error())
 	}
 	return found, err
 }
 
 // collectRows stores the rows of a query result in found. If the rows are much larger than expected, it cancels the
 // query and reports the chunk as cut short.
-func (c *chunks) take(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
+func (c *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
 	var kept cdc.Memory
 	for !cut && result.NextRow() {
 		row, n := kept.Row(result.Values())
@@ -323,7 +323,7 @@ func (c *chunks) take(ctx context.Context, result *pgconn.ResultReader, found *c
 			return 0, false, err
 		}
 	}
-	if _, err = result.Close(); cut && code(err) == cancelled {
+	if _, err = result.Close(); cut && sqlState(err) == cancelled {
 		err = nil
 	}
 	return size, cut, err
@@ -342,9 +342,9 @@ func keyTexts(row []Cell, keys []int) []string {
 }
 
 // onWatermark writes a chunk when its watermark arrives in the stream.
-func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
+func (c *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) error {
 	rest, ours := strings.CutPrefix(string(text), c.session+" ")
-	if !ours || string(prefix) != markPrefix {
+	if !ours || string(prefix) != watermarkPrefix {
 		return nil
 	}
 	number, err := strconv.Atoi(rest)
@@ -352,7 +352,7 @@ func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 		return err
 	}
 	var found *chunk
-	c.locked(func() { found = c.beside.merge(number) })
+	c.locked(func() { found = c.merger.merge(number) })
 	if found != nil {
 		err = c.write(ctx, found)
 	}
@@ -361,21 +361,21 @@ func (c *chunks) came(ctx context.Context, prefix, text []byte) error {
 }
 
 // write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress.
-func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
+func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	// Exclusions are applied only now, when the stream has shown every name that the columns had before the query.
-	if found.of, err = c.excluded.flag(ctx, found.of, found.numbers); err != nil {
+	if found.rel, err = c.excluded.flag(ctx, found.rel, found.numbers); err != nil {
 		return err
 	}
-	name := found.of.Schema + "." + found.of.Table
-	b, size, at := source.Batch{}, 0, &place{lsn: c.at.At}
+	name := found.rel.Schema + "." + found.rel.Table
+	b, size, at := source.Batch{}, 0, &changePos{lsn: c.at.At}
 	for i, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.of, New: row, Refused: found.refused}, at)
+		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.refused}, at)
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}
 		if i < len(found.rows)-1 && (len(b.Events) >= cdc.ReadingEvents || size >= cdc.ReadingBytes) {
-			b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, keyTexts(row, found.keys))}}}.Bytes()
+			b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
 			if _, err := c.queue.Put(ctx, b, 0); err != nil {
 				return err
 			}
@@ -388,12 +388,12 @@ func (c *chunks) write(ctx context.Context, found *chunk) (err error) {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
 	}
 	if after != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, after)}}}.Bytes()
+		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, after)}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil || found.last != nil {
 			return err
 		}
 	}
-	if err := c.missing(ctx, found.of); err != nil {
+	if err := c.deleteMissing(ctx, found.rel); err != nil {
 		return err
 	}
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}

@@ -58,7 +58,7 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(1, 2))
 		for range 700 {
 			_, err := load.run(t.Context(), fmt.Sprintf(changes[rnd.IntN(len(changes))], rnd.IntN(1600)))
-			if err != nil && code(err) != "23505" {
+			if err != nil && sqlState(err) != "23505" {
 				done <- err
 				return
 			}
@@ -101,7 +101,7 @@ func TestAChunkOfLargeRowsIsCut(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, `alter table items alter name set storage external; insert into items select n, repeat('x', 500000) from generate_series(1, 60) n`)
 	f := j.feed.(*feed)
-	c := newChunks(f, plain{})
+	c := newSnapshotter(f, plain{})
 	c.sql = sql
 	q, err := c.queryOf(t.Context(), f.tables[0])
 	must(t, err)

@@ -8,36 +8,36 @@ import (
 )
 
 // firstUserOID is the lowest OID of a user-defined type. The OIDs of built-in types never change.
-const firstOwnType = 16384
+const firstUserOID = 16384
 
 // typeCache maps type OIDs to their resolved types. Each unknown type is looked up once.
-type kinds map[uint32]kind
+type typeCache map[uint32]resolvedType
 
 // resolvedType is a type with domains replaced by their base types, and with the element type of an array.
-type kind struct{ base, element uint32 }
+type resolvedType struct{ base, element uint32 }
 
-const askKind = `with recursive b as (select oid, typbasetype, typelem, typtype, typcategory from pg_type where oid = $1
+const resolveTypeSQL = `with recursive b as (select oid, typbasetype, typelem, typtype, typcategory from pg_type where oid = $1
 	union all select t.oid, t.typbasetype, t.typelem, t.typtype, t.typcategory from b join pg_type t on b.typtype = 'd' and t.oid = b.typbasetype)
 	select oid, case when typcategory = 'A' then typelem else 0 end from b where typtype <> 'd'`
 
 // resolve returns the resolved form of a type. A type that has been dropped, which can happen when the stream lags,
 // resolves to itself.
-func (k kinds) of(ctx context.Context, sql session, oid uint32) (kind, error) {
-	if oid < firstOwnType {
-		return kind{base: oid}, nil
+func (k typeCache) resolve(ctx context.Context, sql session, oid uint32) (resolvedType, error) {
+	if oid < firstUserOID {
+		return resolvedType{base: oid}, nil
 	}
 	if known, ok := k[oid]; ok {
 		return known, nil
 	}
-	found := kind{base: oid}
-	all, err := sql.ask(ctx, askKind, strconv.FormatUint(uint64(oid), 10))
+	found := resolvedType{base: oid}
+	all, err := sql.query(ctx, resolveTypeSQL, strconv.FormatUint(uint64(oid), 10))
 	if err != nil {
 		return found, err
 	}
 	if len(all) == 1 {
-		found = kind{base: number(all[0][0]), element: number(all[0][1])}
-		if found.base >= firstOwnType && found.element != 0 {
-			inner, err := k.of(ctx, sql, found.element)
+		found = resolvedType{base: number(all[0][0]), element: number(all[0][1])}
+		if found.base >= firstUserOID && found.element != 0 {
+			inner, err := k.resolve(ctx, sql, found.element)
 			if err != nil {
 				return found, err
 			}
@@ -55,25 +55,25 @@ func number(s string) uint32 {
 
 // columnsSQL lists a table's columns and whether each is part of the row key, which is the primary key or the index of
 // REPLICA IDENTITY USING INDEX.
-const askColumns = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey), false), a.attgenerated, c.relreplident
+const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey), false), a.attgenerated, c.relreplident
 	from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end
 	where c.oid = $1 order by a.attnum`
 
 // complete adds the information that a Relation message lacks. It resolves the column types, and it looks up the key
 // columns if the replica identity is FULL or NOTHING or the primary key is deferrable.
-func (k kinds) complete(ctx context.Context, sql session, of *Relation) error {
-	for i := range of.Columns {
-		found, err := k.of(ctx, sql, of.Columns[i].Type)
+func (k typeCache) complete(ctx context.Context, sql session, rel *Relation) error {
+	for i := range rel.Columns {
+		found, err := k.resolve(ctx, sql, rel.Columns[i].Type)
 		if err != nil {
 			return err
 		}
-		of.Columns[i].Type, of.Columns[i].Element = found.base, found.element
+		rel.Columns[i].Type, rel.Columns[i].Element = found.base, found.element
 	}
-	if of.Identity != 'f' && slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Key }) {
+	if rel.Identity != 'f' && slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Key }) {
 		return nil
 	}
-	all, err := sql.ask(ctx, askColumns, strconv.FormatUint(uint64(of.ID), 10))
+	all, err := sql.query(ctx, columnsSQL, strconv.FormatUint(uint64(rel.ID), 10))
 	if err != nil {
 		return err
 	}
@@ -81,44 +81,44 @@ func (k kinds) complete(ctx context.Context, sql session, of *Relation) error {
 	for _, row := range all {
 		keys[row[0]] = row[2] == "t"
 	}
-	for i := range of.Columns {
-		of.Columns[i].Key = keys[of.Columns[i].Name]
+	for i := range rel.Columns {
+		rel.Columns[i].Key = keys[rel.Columns[i].Name]
 	}
 	return nil
 }
 
 // relation describes a table's current published columns. If published is empty, it includes all columns except
 // generated ones.
-func (k kinds) relation(ctx context.Context, sql session, t *table, published []string) (*Relation, error) {
-	all, err := sql.ask(ctx, askColumns, t.oid)
+func (k typeCache) relation(ctx context.Context, sql session, t *table, published []string) (*Relation, error) {
+	all, err := sql.query(ctx, columnsSQL, t.oid)
 	if err != nil {
 		return nil, err
 	}
-	of := &Relation{ID: number(t.oid), Schema: t.schema, Table: t.name}
+	rel := &Relation{ID: number(t.oid), Schema: t.schema, Table: t.name}
 	wanted := map[string]bool{}
 	for _, name := range published {
 		wanted[name] = true
 	}
 	for _, row := range all {
-		of.Identity = row[4][0]
+		rel.Identity = row[4][0]
 		if len(published) > 0 && !wanted[row[0]] || len(published) == 0 && row[3] != "" {
 			continue
 		}
-		found, err := k.of(ctx, sql, number(row[1]))
+		found, err := k.resolve(ctx, sql, number(row[1]))
 		if err != nil {
 			return nil, err
 		}
-		of.Columns = append(of.Columns, Column{Name: row[0], Type: found.base, Element: found.element, Key: row[2] == "t"})
+		rel.Columns = append(rel.Columns, Column{Name: row[0], Type: found.base, Element: found.element, Key: row[2] == "t"})
 	}
-	return of, nil
+	return rel, nil
 }
 
 // selectSQL returns the query that reads a table's rows, excluding those of inheriting tables. If keyOnly is true, all
 // non-key columns are NULL.
-func selects(of *Relation, t *table, where string, bare bool) string {
-	names := make([]string, len(of.Columns))
-	for i, c := range of.Columns {
-		if names[i] = quoted(c.Name); bare && !c.Key {
+func selectSQL(rel *Relation, t *table, where string, keyOnly bool) string {
+	names := make([]string, len(rel.Columns))
+	for i, c := range rel.Columns {
+		if names[i] = quoted(c.Name); keyOnly && !c.Key {
 			names[i] = "null"
 		}
 	}

@@ -83,53 +83,53 @@ func (d *decoder) decode(b []byte, m *message) error {
 }
 
 func (d *decoder) relation(r *reader, m *message) {
-	of := &Relation{ID: r.uint32(), Schema: string(r.text()), Table: string(r.text()), Identity: r.byte()}
-	if of.Schema == "" {
-		of.Schema = "pg_catalog"
+	rel := &Relation{ID: r.uint32(), Schema: string(r.text()), Table: string(r.text()), Identity: r.byte()}
+	if rel.Schema == "" {
+		rel.Schema = "pg_catalog"
 	}
 	count := int(r.uint16())
 	if count*10 > len(r.rest) { // each column takes at least ten bytes
 		r.err = errShort
 		return
 	}
-	of.Columns = make([]Column, count)
-	for i := range of.Columns {
+	rel.Columns = make([]Column, count)
+	for i := range rel.Columns {
 		key := r.byte()&1 != 0
-		of.Columns[i] = Column{Name: string(r.text()), Type: r.uint32(), Key: key}
+		rel.Columns[i] = Column{Name: string(r.text()), Type: r.uint32(), Key: key}
 		r.uint32() // type modifier
 	}
 	if r.err == nil {
 		if d.relations == nil {
 			d.relations = map[uint32]*Relation{}
 		}
-		d.relations[of.ID], m.relation = of, of
+		d.relations[rel.ID], m.relation = rel, rel
 	}
 }
 
 func (d *decoder) table(r *reader) *Relation {
 	id := r.uint32()
-	of := d.relations[id]
-	if of == nil && r.err == nil {
+	rel := d.relations[id]
+	if rel == nil && r.err == nil {
 		r.err = fmt.Errorf("no relation message was received for table %d", id)
 	}
-	return of
+	return rel
 }
 
 func (d *decoder) row(r *reader, m *message) {
-	of := d.table(r)
+	rel := d.table(r)
 	if r.err != nil {
 		return
 	}
 	defer func() {
 		if r.err != nil {
-			r.err = fmt.Errorf("table %s.%s: %w", of.Schema, of.Table, r.err)
+			r.err = fmt.Errorf("table %s.%s: %w", rel.Schema, rel.Table, r.err)
 		}
 	}()
-	m.change = Change{Op: m.kind, Relation: of}
+	m.change = Change{Op: m.kind, Relation: rel}
 	what := r.byte()
 	if m.kind != msgInsert && (what == 'K' || what == 'O') {
 		m.change.OldIsKey = what == 'K'
-		d.old = r.cells(d.old, of.Columns)
+		d.old = r.cells(d.old, rel.Columns)
 		m.change.Old = d.old
 		if m.kind == msgDelete {
 			return
@@ -140,7 +140,7 @@ func (d *decoder) row(r *reader, m *message) {
 		r.err = fmt.Errorf("unexpected tuple type %q", what)
 		return
 	}
-	d.new = r.cells(d.new, of.Columns)
+	d.new = r.cells(d.new, rel.Columns)
 	m.change.New = d.new
 }
 

@@ -76,7 +76,7 @@ func TestRecordedStreams(t *testing.T) {
 		j := &journal{t: t}
 		ts := recording(func(b source.Batch, _ LSN) error { j.commits = append(j.commits, b); return nil })
 		for _, m := range recorded(t, file) {
-			must(t, ts.take(m))
+			must(t, ts.handle(m))
 		}
 		if got := strings.Join(j.lines(), "\n"); got != scripted {
 			t.Errorf("%s gives\n%s", file, got)
@@ -84,8 +84,8 @@ func TestRecordedStreams(t *testing.T) {
 	}
 }
 
-func recording(to give) *transactions {
-	return &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 1000, Bytes: 1 << 20}, give: to}
+func recording(to emitFunc) *transactions {
+	return &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 1000, Bytes: 1 << 20}, emit: to}
 }
 
 func recorded(t testing.TB, file string) (messages [][]byte) {

@@ -6,17 +6,17 @@ import (
 )
 
 // drainInterval is how often Drain asks the server for its send position.
-const drainEvery = 50 * time.Millisecond
+const drainInterval = 50 * time.Millisecond
 
 // Drain implements source.Drainer. It reads the current end of the WAL and waits until the stream has passed it.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	end, err := f.origin.end(ctx)
+	end, err := f.connector.walEnd(ctx)
 	if err != nil {
-		return 0, f.origin.failure(err)
+		return 0, f.connector.classify(err)
 	}
 	f.draining.Add(1)
 	defer f.draining.Add(-1)
-	tick := time.NewTicker(drainEvery)
+	tick := time.NewTicker(drainInterval)
 	defer tick.Stop()
 	for {
 		passed := f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end
@@ -35,13 +35,13 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 }
 
 // walEnd returns the server's current WAL flush position.
-func (o *Origin) end(ctx context.Context) (end LSN, err error) {
+func (o *Origin) walEnd(ctx context.Context) (end LSN, err error) {
 	sql, err := connect(ctx, o.config, nil)
 	if err != nil {
 		return 0, err
 	}
-	defer sql.leave()
-	all, err := sql.ask(ctx, "select pg_current_wal_flush_lsn()")
+	defer sql.disconnect()
+	all, err := sql.query(ctx, "select pg_current_wal_flush_lsn()")
 	if err != nil {
 		return 0, err
 	}

@@ -28,14 +28,14 @@ type exclusions struct {
 func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 	e.feed, e.lineages = f, map[string]*lineage{}
 	for name, m := range before.Tables {
-		i := slices.IndexFunc(f.origin.tables, func(t tableName) bool { return t.String() == name })
+		i := slices.IndexFunc(f.connector.tables, func(t tableName) bool { return t.String() == name })
 		if i >= 0 && before.Lineages == nil && m.OID != "" {
-			e.seed(f.origin.tables[i], m)
+			e.seed(f.connector.tables[i], m)
 		}
 	}
 	for oid, l := range before.Lineages {
 		renamed := slices.ContainsFunc(f.tables, func(t *table) bool { return t.oid == oid })
-		if renamed || slices.Contains(f.origin.tables, l.Table) {
+		if renamed || slices.Contains(f.connector.tables, l.Table) {
 			e.lineages[oid] = l
 		}
 	}
@@ -54,7 +54,7 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 		}
 	}
 	if before.ConfirmExclusions {
-		f.noted["confirm_exclusions"] = nil
+		f.pending["confirm_exclusions"] = nil
 	}
 	changes := patch{}
 	for oid := range before.Lineages {
@@ -68,14 +68,14 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 		}
 	}
 	if len(changes) > 0 {
-		f.noted["lineages"] = changes
+		f.pending["lineages"] = changes
 	}
 	e.updateWarnings()
 	return nil
 }
 
 // seed derives a lineage from a table's stored state, for checkpoints that were written without lineages.
-func (e *exclusions) seed(name tableName, m *mark) {
+func (e *exclusions) seed(name tableName, m *tableState) {
 	l := &lineage{Table: name, Entries: m.Excluded}
 	entries := e.entries(name)
 	if m.To == "" { // sources that start from the end do not record Excluded
@@ -98,7 +98,7 @@ func (e *exclusions) seed(name tableName, m *mark) {
 }
 
 func (e *exclusions) entries(name tableName) []string {
-	return e.feed.origin.rows.ExcludedNames(name[0], name[1])
+	return e.feed.connector.rows.ExcludedNames(name[0], name[1])
 }
 
 // current returns the lineage of the table that last had a selected name, or nil.
@@ -134,7 +134,7 @@ func (e *exclusions) openTable(ctx context.Context, t *table, confirmed bool) er
 			return cdc.UncertainExclusion(t.String(), suspicion, l.names())
 		}
 	}
-	if l.release(entries, f.at.At) && !f.origin.fromEnd {
+	if l.release(entries, f.at.At) && !f.connector.fromEnd {
 		f.scheduleSnapshot(t.String())
 	}
 	if previous != nil {
@@ -154,11 +154,11 @@ func (f *feed) scheduleSnapshot(name string) {
 		return
 	}
 	m.Unread, m.After = true, nil
-	changes, _ := f.noted["tables"].(patch)
+	changes, _ := f.pending["tables"].(patch)
 	if changes == nil {
 		changes = patch{}
 	}
-	changes[name], f.noted["tables"] = m, changes
+	changes[name], f.pending["tables"] = m, changes
 }
 
 // updated returns a table's lineage with the catalog merged in, and a reason if excluded data may be in a column that
@@ -195,14 +195,14 @@ func (e *exclusions) updated(oid string, name tableName, catalog []attribute, no
 }
 
 // refresh returns the up-to-date lineage of a relation's table without storing it. The caller holds mu.
-func (e *exclusions) refresh(ctx context.Context, sql session, of *Relation) (*lineage, error) {
-	oid, name := oidOf(of), tableName{of.Schema, of.Table}
+func (e *exclusions) refresh(ctx context.Context, sql session, rel *Relation) (*lineage, error) {
+	oid, name := oidOf(rel), tableName{rel.Schema, rel.Table}
 	catalog, now, err := e.feed.attributes(ctx, sql, oid)
 	if err != nil {
 		return nil, err
 	}
 	if len(catalog) == 0 && e.lineages[oid] == nil { // the table was created and dropped while the stream was behind
-		for _, c := range of.Columns {
+		for _, c := range rel.Columns {
 			catalog = append(catalog, attribute{Name: c.Name, Sent: true})
 		}
 	}
@@ -227,60 +227,60 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 }
 
 // resolve flags the excluded columns of a relation that the stream described in the transaction at.
-func (e *exclusions) resolve(ctx context.Context, of *Relation, at place) (*Relation, error) {
-	name := tableName{of.Schema, of.Table}
-	if !e.applies(of) {
-		return of, nil
+func (e *exclusions) resolve(ctx context.Context, rel *Relation, at changePos) (*Relation, error) {
+	name := tableName{rel.Schema, rel.Table}
+	if !e.applies(rel) {
+		return rel, nil
 	}
-	if err := e.feed.awaitSeen(ctx, at.xid); err != nil { // the transaction itself may have altered the table
+	if err := e.feed.awaitVisible(ctx, at.xid); err != nil { // the transaction itself may have altered the table
 		return nil, err
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	l, err := e.refresh(ctx, e.feed.sql, of)
+	l, err := e.refresh(ctx, e.feed.sql, rel)
 	if err != nil {
 		return nil, err
 	}
-	candidates := l.identify(of.Columns, at.lsn)
+	candidates := l.identify(rel.Columns, at.lsn)
 	if candidates == nil {
 		return nil, stop("cannot tell which columns of %s held excluded data at %s, because columns were renamed, added "+
 			"and dropped while the source was behind. Resync the source to continue from the current table", name, at.lsn)
 	}
 	entries := e.entries(name)
 	for c, indexes := range candidates {
-		if column := of.Columns[c].Name; len(indexes) == 1 && slices.Contains(entries, column) {
+		if column := rel.Columns[c].Name; len(indexes) == 1 && slices.Contains(entries, column) {
 			l.Columns[indexes[0]].exclude(column)
 		}
 	}
-	flagged := of.WithExcluded(func(c int) bool { return l.Columns[candidates[c][0]].excluded() })
-	return flagged, e.store(ctx, oidOf(of), l)
+	flagged := rel.WithExcluded(func(c int) bool { return l.Columns[candidates[c][0]].excluded() })
+	return flagged, e.store(ctx, oidOf(rel), l)
 }
 
 // applies reports whether a relation's table has excluded columns.
-func (e *exclusions) applies(of *Relation) bool {
+func (e *exclusions) applies(rel *Relation) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.tracks(oidOf(of), tableName{of.Schema, of.Table})
+	return e.tracks(oidOf(rel), tableName{rel.Schema, rel.Table})
 }
 
 // flag flags the excluded columns of a relation that was read from the catalog, given their attribute numbers.
-func (e *exclusions) flag(ctx context.Context, of *Relation, numbers []int) (*Relation, error) {
+func (e *exclusions) flag(ctx context.Context, rel *Relation, numbers []int) (*Relation, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	l := e.lineages[oidOf(of)]
+	l := e.lineages[oidOf(rel)]
 	if l == nil {
-		return of, nil
+		return rel, nil
 	}
 	if len(numbers) > 0 && slices.Max(numbers) > len(l.Columns) {
 		var err error
-		if l, err = e.refresh(ctx, e.feed.sql, of); err == nil {
-			err = e.store(ctx, oidOf(of), l)
+		if l, err = e.refresh(ctx, e.feed.sql, rel); err == nil {
+			err = e.store(ctx, oidOf(rel), l)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return of.WithExcluded(func(c int) bool { return l.Columns[numbers[c]-1].excluded() }), nil
+	return rel.WithExcluded(func(c int) bool { return l.Columns[numbers[c]-1].excluded() }), nil
 }
 
 // warnings lists the columns that are excluded only because of an earlier name.
@@ -300,4 +300,4 @@ func (e *exclusions) updateWarnings() {
 	e.renamed.Store(&warnings)
 }
 
-func oidOf(of *Relation) string { return strconv.FormatUint(uint64(of.ID), 10) }
+func oidOf(rel *Relation) string { return strconv.FormatUint(uint64(rel.ID), 10) }

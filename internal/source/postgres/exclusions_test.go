@@ -50,7 +50,7 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 		p.ExcludeColumns = append(p.ExcludeColumns, r.otherExcluded...)
 		o, err := New(source.Place{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
 		must(t, err)
-		o.watchEvery, o.tablesEvery = 50*time.Millisecond, 0
+		o.watchInterval, o.tablesInterval = 50*time.Millisecond, 0
 		return o
 	}
 	r.exec(`create table users(id int primary key, gone int, name text, twice int generated always as (2) stored,

@@ -34,7 +34,7 @@ func TestFailover(t *testing.T) {
 	must(t, j.open())
 	j.beginning()
 	j.leave(sql)
-	sql.leave()
+	sql.disconnect()
 	primary.Halt()
 	standby, err := primary.Standby("wal_level=logical")
 	must(t, err)

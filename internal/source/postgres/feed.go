@@ -16,7 +16,7 @@ import (
 // feed captures the tables of one source. Background goroutines read the snapshot and the replication stream into a
 // queue, from which Next takes the batches.
 type feed struct {
-	origin      *Origin
+	connector   *Origin
 	sql         session
 	replication session
 	server      server
@@ -28,9 +28,9 @@ type feed struct {
 	layouts  map[string]*layout     // by table OID; used only by the stream
 	lost     atomic.Pointer[string] // a selected table whose changes arrived under another name and were skipped
 
-	kinds  kinds
-	noted  patch    // checkpoint changes made while opening that are not written yet
-	advice []string // warnings that apply for the lifetime of the feed
+	types    typeCache
+	pending  patch    // checkpoint changes made while opening that are not written yet
+	warnings []string // warnings that apply for the lifetime of the feed
 
 	queue  *cdc.Queue
 	stream atomic.Pointer[stream]
@@ -59,23 +59,23 @@ func (f *feed) begin(ctx context.Context) {
 		}
 		cancel(err)
 		if stopping(err) {
-			f.origin.stopped.Store(time.Now().UnixNano())
+			f.connector.stopped.Store(time.Now().UnixNano())
 		}
-		f.queue.End(f.origin.stuck.check(f.at.At, f.origin.failure(err), code(err)))
+		f.queue.End(f.connector.failures.check(f.at.At, f.connector.classify(err), sqlState(err)))
 	})
 }
 
 func (f *feed) run(ctx context.Context) (err error) {
 	snapshot := ""
 	if f.at.At == 0 {
-		snapshot, err = f.makeSlot(ctx)
-	} else if len(f.noted) > 0 {
-		_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: f.noted.Bytes()}, uint64(f.at.At))
+		snapshot, err = f.createSlot(ctx)
+	} else if len(f.pending) > 0 {
+		_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: f.pending.Bytes()}, uint64(f.at.At))
 	}
 	if err != nil {
 		return err
 	}
-	if err = f.read(ctx, snapshot); err != nil {
+	if err = f.readOutbox(ctx, snapshot); err != nil {
 		return err
 	}
 	return f.follow(ctx)
@@ -83,29 +83,29 @@ func (f *feed) run(ctx context.Context) (err error) {
 
 // createSlot creates the replication slot after its name is committed to the checkpoint. After a crash, a slot of that
 // name is therefore known to belong to this source.
-func (f *feed) makeSlot(ctx context.Context) (snapshot string, err error) {
-	if err = f.queue.Settle(ctx, source.Batch{Due: true, Moved: f.noted.Bytes()}); err != nil {
+func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
+	if err = f.queue.Settle(ctx, source.Batch{Due: true, Moved: f.pending.Bytes()}); err != nil {
 		return "", err
 	}
 	if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil {
 		return "", err
 	}
-	f.at.At, snapshot, err = makeSlot(ctx, f.sql, f.replication, f.at.Slot, f.server.version, f.origin.slotTimeout)
+	f.at.At, snapshot, err = createSlot(ctx, f.sql, f.replication, f.at.Slot, f.server.version, f.connector.slotTimeout)
 	if err != nil {
 		return "", err
 	}
-	_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: moved(f.at.At)}, uint64(f.at.At))
+	_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: positionPatch(f.at.At)}, uint64(f.at.At))
 	return snapshot, err
 }
 
 // follow reads the replication stream and runs the chunked snapshot alongside it.
 func (f *feed) follow(ctx context.Context) error {
 	f.state.Phase("streaming")
-	beside := newChunks(f, f.origin.translate())
-	if err := beside.begin(ctx); err != nil {
+	snapshots := newSnapshotter(f, f.connector.translate())
+	if err := snapshots.begin(ctx); err != nil {
 		return err
 	}
-	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.origin.publications.names())
+	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.connector.publications.names())
 	f.replication = session{}
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (f *feed) follow(ctx context.Context) error {
 	})
 	reporting.Go(func() {
 		defer errs.Contain(ctx)
-		if err := beside.run(ctx); err != nil {
+		if err := snapshots.run(ctx); err != nil {
 			cancel(err)
 			st.close()
 		}
@@ -129,24 +129,24 @@ func (f *feed) follow(ctx context.Context) error {
 	defer reporting.Wait()
 	defer cancel(nil)
 	selected := &selection{feed: f, decided: map[uint32]decision{}}
-	err = st.run(&listening{st, f, &transactions{
-		translator: beside, bounds: f.origin.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
-		give: func(b source.Batch, upTo LSN) error {
+	err = st.run(&streamListener{st, f, &transactions{
+		translator: snapshots, bounds: f.connector.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
+		emit: func(b source.Batch, upTo LSN) error {
 			_, err := f.queue.Put(ctx, b, uint64(upTo))
 			return err
 		},
-		describe: func(of *Relation) error {
-			if !f.origin.selects(of) {
+		describe: func(rel *Relation) error {
+			if !f.connector.selects(rel) {
 				return nil
 			}
-			return f.kinds.complete(ctx, f.sql, of)
+			return f.types.complete(ctx, f.sql, rel)
 		},
-		filter:   func(of *Relation, at place) (*Relation, string, error) { return selected.filter(ctx, of, at) },
-		complete: func(c *Change, at place) error { return f.complete(ctx, c, at) },
-		emptied: func(of *Relation, pending []source.Event, add func(*Change) error) error {
-			return beside.streams.Emptied(ctx, of, pending, add)
+		filter:   func(rel *Relation, at changePos) (*Relation, string, error) { return selected.filter(ctx, rel, at) },
+		complete: func(c *Change, at changePos) error { return f.complete(ctx, c, at) },
+		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
+			return snapshots.streams.Emptied(ctx, rel, pending, add)
 		},
-		marked: func(prefix, text []byte) error { return beside.came(ctx, prefix, text) },
+		onMessage: func(prefix, text []byte) error { return snapshots.onWatermark(ctx, prefix, text) },
 	}})
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -155,15 +155,15 @@ func (f *feed) follow(ctx context.Context) error {
 }
 
 // streamListener passes the messages of a stream to its transaction assembler.
-type listening struct {
+type streamListener struct {
 	stream *stream
 	feed   *feed
 	into   *transactions
 }
 
-func (l *listening) message(b []byte) error { return l.into.take(b) }
+func (l *streamListener) message(b []byte) error { return l.into.handle(b) }
 
-func (l *listening) idle(end LSN, asked bool) error {
+func (l *streamListener) idle(end LSN, asked bool) error {
 	if asked && l.into.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
 	}
@@ -180,7 +180,7 @@ func (l *listening) idle(end LSN, asked bool) error {
 
 // notice turns the warning about a missing publication into a gap. PostgreSQL 18 and later send this warning; earlier
 // versions end the stream instead.
-func (l *listening) notice(e *pgconn.PgError) error {
+func (l *streamListener) notice(e *pgconn.PgError) error {
 	if e.Code == "55000" {
 		return gap("changes are missing: %s", e.Message)
 	}
@@ -201,6 +201,6 @@ func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 func (f *feed) Close() {
 	f.cancel(nil)
 	f.ended.Wait()
-	f.replication.leave()
-	f.sql.leave()
+	f.replication.disconnect()
+	f.sql.disconnect()
 }

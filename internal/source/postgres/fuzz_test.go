@@ -32,9 +32,9 @@ func FuzzStream(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, stream []byte) {
 		for _, to := range []translator{newRowEvents(sourceConfig), &cdc.Outbox{Source: sourceConfig, Of: databaseOf(sourceConfig.Postgres)}} {
 			t := transactions{translator: to, bounds: cdc.Bounds{Events: 2, Bytes: 1 << 20},
-				give: func(source.Batch, LSN) error { return nil }}
+				emit: func(source.Batch, LSN) error { return nil }}
 			for m := range bytes.SplitSeq(stream, []byte(separator)) {
-				if t.take(m) != nil {
+				if t.handle(m) != nil {
 					break
 				}
 			}

@@ -106,7 +106,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 		run(t, sql, "insert into others values (1)")
 	}
 	j.close()
-	j.origin.oldestCatalog = 10
+	j.origin.maxCatalogAge = 10
 	must(t, j.open())
 	for err == nil {
 		_, err = j.next()
@@ -172,9 +172,9 @@ func TestAPlaceThatTheServerCannotPass(t *testing.T) {
 	j.beginning()
 	run(t, sql, "insert into items values (1, 'one')")
 	var held *source.Stop
-	for n := range mostFailures {
+	for n := range maxFailures {
 		err := j.fails()
-		if last := n == mostFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {
+		if last := n == maxFailures-1; errors.As(err, &held) != last || !strings.Contains(err.Error(), "cannot display a value") {
 			t.Fatalf("after %d: %v", n, err)
 		}
 		j.close()

@@ -115,9 +115,9 @@ func TestTruncate(t *testing.T) {
 
 // A row whose key is the empty text has its stream in common with what is said of the whole table.
 func TestTruncateWithAnEmptyKey(t *testing.T) {
-	of := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: 25, Key: true}}}
+	rel := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: 25, Key: true}}}
 	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
-	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: of, New: cells("")}, here))
+	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("")}, here))
 	go func() {
 		for b, err := queue.Take(t.Context()); err == nil; b, err = queue.Take(t.Context()) {
 			queue.Confirm(b.Number)
@@ -130,8 +130,8 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 			events = rows.Append(events, c, here)
 			return nil
 		}
-		must(t, streams.Emptied(t.Context(), of, nil, add))
-		must(t, add(&Change{Op: opTruncate, Relation: of}))
+		must(t, streams.Emptied(t.Context(), rel, nil, add))
+		must(t, add(&Change{Op: opTruncate, Relation: rel}))
 		log.take(events)
 		got := ""
 		for _, e := range events {
@@ -190,21 +190,21 @@ func TestRowsThatWentMeanwhile(t *testing.T) {
 
 // A deletion that is made of a stream's key has the data.key that the row's other events have, whatever the types of its columns.
 func TestKeysOfStreams(t *testing.T) {
-	of := &Relation{Schema: "public", Table: "t"}
+	rel := &Relation{Schema: "public", Table: "t"}
 	values := map[uint32][]string{16: {"t", "f"}, 23: {"-7"}, 25: {"a/b%2F", `"q"`, "[1]"}, 701: {"NaN", "1e+20"}, 1184: {"2026-01-31 12:00:00+00", "infinity"},
 		1007: {"{1,NULL}", "[3:4]={1,2}"}, 3802: {`{"a": 1}`, `"x"`}, 17: {`\x00`}}
 	for _, typ := range slices.Sorted(maps.Keys(values)) {
 		for _, value := range values[typ] {
 			for _, count := range []int{1, 2} {
-				of.Columns = nil
+				rel.Columns = nil
 				for i := range count {
-					of.Columns = append(of.Columns, Column{Name: fmt.Sprint("c", i), Type: typ, Key: true})
+					rel.Columns = append(rel.Columns, Column{Name: fmt.Sprint("c", i), Type: typ, Key: true})
 				}
 				r := newRowEvents(sourceOf("shop", "t", "u"))
 				row := cells(slices.Repeat([]string{value}, count)...)
-				want := r.Append(nil, &Change{Op: opDelete, Relation: of, Old: row, OldIsKey: true}, here)[0]
+				want := r.Append(nil, &Change{Op: opDelete, Relation: rel, Old: row, OldIsKey: true}, here)[0]
 				var got source.Event
-				must(t, r.Table(of).Gone(of, want.Key, func(c *Change) error {
+				must(t, r.Table(rel).Gone(rel, want.Key, func(c *Change) error {
 					got = r.Append(nil, c, here)[0]
 					return nil
 				}))
@@ -226,8 +226,8 @@ func TestKeysOfAnotherTime(t *testing.T) {
 		{23, "7", false}, {23, "items/7", true}, {1700, "NaN", false}, {25, "items/7", false},
 		{2950, "7", true}, {2950, "5b30857f-0bfa-48b5-ac0b-5c64e28078d1", false},
 	} {
-		of := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: c.typ, Key: true}}}
-		if got := newRowEvents(sourceOf("shop", "items")).Table(of).KeyTexts(c.key); (got == nil) != c.none {
+		rel := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: c.typ, Key: true}}}
+		if got := newRowEvents(sourceOf("shop", "items")).Table(rel).KeyTexts(c.key); (got == nil) != c.none {
 			t.Errorf("%s as a key of type %d: %q", c.key, c.typ, got)
 		}
 	}

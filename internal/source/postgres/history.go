@@ -16,7 +16,7 @@ func gap(format string, args ...any) error {
 
 // checkHistory returns an error unless the server has the checkpoint's history, at least up to the checkpoint's
 // position.
-func (s *server) follows(ctx context.Context, replication session, p position) error {
+func (s *server) checkHistory(ctx context.Context, replication session, p position) error {
 	switch {
 	case p.System != s.system:
 		return gap("the database system identifier changed (now %s, was %s): the database was upgraded, restored or reinstalled", s.system, p.System)

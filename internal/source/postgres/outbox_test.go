@@ -67,11 +67,11 @@ func TestOutboxRowsAreEventsOnce(t *testing.T) {
 }
 
 func TestOutboxLacksColumns(t *testing.T) {
-	of := &Relation{Schema: "public", Table: "outbox", Columns: []Column{{Name: "id"}, {Name: "aggregatetype"}, {Name: "aggregate_id"}, {Name: "type"}}}
-	if got := fmt.Sprint(cdc.OutboxLacks(of)); got != "[aggregateid payload]" {
+	rel := &Relation{Schema: "public", Table: "outbox", Columns: []Column{{Name: "id"}, {Name: "aggregatetype"}, {Name: "aggregate_id"}, {Name: "type"}}}
+	if got := fmt.Sprint(cdc.OutboxLacks(rel)); got != "[aggregateid payload]" {
 		t.Error(got)
 	}
-	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: of, New: cells("e-1", "Order", "7", "OrderPaid")}, here)[0]
+	e := outboxSource().Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("e-1", "Order", "7", "OrderPaid")}, here)[0]
 	if e.Type != cdc.TypeRefused || e.Topic != "outbox" {
 		t.Errorf("%+v", e)
 	}

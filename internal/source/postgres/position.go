@@ -50,7 +50,7 @@ type position struct {
 	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
 	// Tables holds the state of the captured tables, by name.
-	Tables map[string]*mark `json:"tables,omitempty"`
+	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
 	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
@@ -89,6 +89,6 @@ func readPosition(at []byte) (p position, err error) {
 }
 
 // positionPatch returns the checkpoint update for a position between two transactions.
-func moved(to LSN) json.RawMessage {
+func positionPatch(to LSN) json.RawMessage {
 	return append(to.append(append(make([]byte, 0, 32), `{"at":"`...)), `"}`...)
 }

@@ -97,11 +97,11 @@ func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
 	}
 	j.close()
 	j.origin.stopped.Store(time.Now().UnixNano()) // which need not be waited for
-	if j.origin.begunAnew(t.Context()) {
+	if j.origin.restarted(t.Context()) {
 		t.Fatal("the server is said to be there again")
 	}
 	must(t, url.Start())
-	if !j.origin.begunAnew(t.Context()) {
+	if !j.origin.restarted(t.Context()) {
 		t.Fatal("the server has begun anew")
 	}
 	run(t, sessionAt(t, url.URL), "insert into items values (5)")
@@ -192,8 +192,8 @@ func TestAServerCanStop(t *testing.T) {
 func TestAKeepaliveWithinATransactionMeansNothing(t *testing.T) {
 	var given []source.Batch
 	ts := &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 100, Bytes: 1 << 20}, at: 100, written: 100,
-		give: func(b source.Batch, upTo LSN) error { given = append(given, b); return nil }}
-	must(t, ts.take(begin(200)))
+		emit: func(b source.Batch, upTo LSN) error { given = append(given, b); return nil }}
+	must(t, ts.handle(begin(200)))
 	must(t, ts.idle(500+idleWAL, true))
 	if len(given) != 0 || ts.at != 100 {
 		t.Fatalf("it gave %+v and stands at %s", given, ts.at)
@@ -208,7 +208,7 @@ func begin(commit LSN) []byte {
 // A table that had partitions is another one now. The cursor forgets them, or it would be read again with each connection.
 func TestTheCursorForgetsPartitions(t *testing.T) {
 	cursor := map[string]any{}
-	for _, m := range []*mark{{OID: "1", Parts: []string{"2 2 made"}}, {OID: "3"}} {
+	for _, m := range []*tableState{{OID: "1", Parts: []string{"2 2 made"}}, {OID: "3"}} {
 		var moved map[string]any
 		must(t, json.Unmarshal(patch{"tables": patch{"public.days": m}}.Bytes(), &moved))
 		merge(cursor, moved)
@@ -217,7 +217,7 @@ func TestTheCursorForgetsPartitions(t *testing.T) {
 	must(t, err)
 	p, err := readPosition(at)
 	must(t, err)
-	if _, again := p.compare(map[string]*mark{"public.days": {OID: "3"}}, true, (*mark).changed); len(again) > 0 {
+	if _, again := p.compare(map[string]*tableState{"public.days": {OID: "3"}}, true, (*tableState).changed); len(again) > 0 {
 		t.Error(again)
 	}
 }

@@ -84,7 +84,7 @@ func sessionAt(t testing.TB, url string) session {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(s.leave)
+	t.Cleanup(s.disconnect)
 	return s
 }
 

@@ -37,9 +37,9 @@ func list(names []string) string {
 
 // ensure makes the publications contain exactly the given tables. A table that has gained a replica identity is moved
 // to the main publication only if resync is true, because its earlier updates are missing.
-func (p publications) ensure(ctx context.Context, sql session, tables []*table, anew bool) error {
+func (p publications) ensure(ctx context.Context, sql session, tables []*table, resync bool) error {
 	for _, name := range p.names() {
-		all, err := sql.ask(ctx, "select puballtables from pg_publication where pubname = $1", name)
+		all, err := sql.query(ctx, "select puballtables from pg_publication where pubname = $1", name)
 		if err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 		if p.foreign {
 			return stop("publication %s not found; create it (%s), or omit the publication field", name, p.statement(name, tables))
 		}
-		if _, err = sql.run(ctx, p.statement(name, tables)); code(err) == "42501" {
-			return p.refused(tables)
+		if _, err = sql.run(ctx, p.statement(name, tables)); sqlState(err) == "42501" {
+			return p.permissionError(tables)
 		} else if err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 	if p.foreign {
 		return p.covers(ctx, sql, tables)
 	}
-	return p.arrange(ctx, sql, tables, anew)
+	return p.arrange(ctx, sql, tables, resync)
 }
 
 // statement returns the SQL that creates one of the publications.
@@ -67,21 +67,21 @@ func (p publications) statement(name string, tables []*table) string {
 	if name == p.inserts() {
 		publish = "insert"
 	}
-	var of []string
+	var names []string
 	for _, t := range tables {
 		if t.identified == (name != p.inserts()) {
-			of = append(of, t.quoted())
+			names = append(names, t.quoted())
 		}
 	}
 	sql := "create publication " + quoted(name)
-	if len(of) > 0 {
-		sql += " for table only " + strings.Join(of, ", only ")
+	if len(names) > 0 {
+		sql += " for table only " + strings.Join(names, ", only ")
 	}
 	return sql + " with (publish = '" + publish + "', publish_via_partition_root = true)"
 }
 
 // permissionError returns an error with the statement that the tables' owner must run instead.
-func (p publications) refused(tables []*table) error {
+func (p publications) permissionError(tables []*table) error {
 	var without []string
 	for _, t := range tables {
 		if !t.identified {
@@ -103,7 +103,7 @@ func (p publications) covers(ctx context.Context, sql session, tables []*table) 
 	if err != nil {
 		return err
 	}
-	apart, err := sql.ask(ctx, "select from pg_publication where pubname = $1 and not pubviaroot", p.name)
+	apart, err := sql.query(ctx, "select from pg_publication where pubname = $1 and not pubviaroot", p.name)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (p publications) covers(ctx context.Context, sql session, tables []*table) 
 
 // brokenTablesSQL finds tables whose row filter uses a column outside the replica identity, or whose column list omits
 // part of it. PostgreSQL reports this only when a row is updated or deleted.
-const askBroken = `select n.nspname || '.' || t.relname from pg_publication p join pg_publication_rel r on r.prpubid = p.oid
+const brokenTablesSQL = `select n.nspname || '.' || t.relname from pg_publication p join pg_publication_rel r on r.prpubid = p.oid
 	join pg_class t on t.oid = r.prrelid join pg_namespace n on n.oid = t.relnamespace
 	left join pg_index i on i.indrelid = t.oid and case t.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end
 	where p.pubname = $1 and (p.pubupdate or p.pubdelete) and (
@@ -133,13 +133,13 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 	if !p.foreign {
 		return nil, nil
 	}
-	if warnings, err = p.leavesOut(ctx, sql, outbox); err != nil {
+	if warnings, err = p.omittedOperations(ctx, sql, outbox); err != nil {
 		return nil, err
 	}
 	if version < 150000 {
 		return warnings, nil
 	}
-	all, err := sql.ask(ctx, askBroken, p.name)
+	all, err := sql.query(ctx, brokenTablesSQL, p.name)
 	for _, row := range all {
 		warnings = append(warnings, "updates and deletes on "+row[0]+" fail upstream because publication "+p.name+" omits a key column or filters on a non-key column. Ask its owner to publish all key columns and filter only on them")
 	}
@@ -147,11 +147,11 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 }
 
 // omittedOperationsSQL lists the operations that a publication does not publish. An outbox needs only inserts.
-const askLeftOut = `select string_agg(kind, ' and ') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
+const omittedOperationsSQL = `select string_agg(kind, ' and ') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
 	('delete', pubdelete or $2::bool), ('truncate', pubtruncate or $2::bool)) k(kind, has) where pubname = $1 and not has having count(*) > 0`
 
-func (p publications) leavesOut(ctx context.Context, sql session, outbox bool) (warnings []string, err error) {
-	all, err := sql.ask(ctx, askLeftOut, p.name, strconv.FormatBool(outbox))
+func (p publications) omittedOperations(ctx context.Context, sql session, outbox bool) (warnings []string, err error) {
+	all, err := sql.query(ctx, omittedOperationsSQL, p.name, strconv.FormatBool(outbox))
 	for _, row := range all {
 		warnings = append(warnings, "publication "+p.name+" does not publish "+row[0]+" operations, so the events will diverge from the tables; run: alter publication "+
 			quoted(p.name)+" set (publish = 'insert, update, delete, truncate'), then resync the source")
@@ -161,7 +161,7 @@ func (p publications) leavesOut(ctx context.Context, sql session, outbox bool) (
 
 // members returns the publications that contain each published table.
 func (p publications) members(ctx context.Context, sql session) (map[tableName][]string, error) {
-	all, err := sql.ask(ctx, "select schemaname, tablename, pubname from pg_publication_tables where pubname = $1 or pubname = $2", p.name, p.inserts())
+	all, err := sql.query(ctx, "select schemaname, tablename, pubname from pg_publication_tables where pubname = $1 or pubname = $2", p.name, p.inserts())
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (p publications) members(ctx context.Context, sql session) (map[tableName][
 
 // arrange updates the source's own publications. Tables with a replica identity go into the main one, and all others
 // into the inserts-only one.
-func (p publications) arrange(ctx context.Context, sql session, tables []*table, anew bool) error {
+func (p publications) arrange(ctx context.Context, sql session, tables []*table, resync bool) error {
 	published, err := p.members(ctx, sql)
 	if err != nil {
 		return err
@@ -189,7 +189,7 @@ func (p publications) arrange(ctx context.Context, sql session, tables []*table,
 		name := tableName{t.schema, t.name}
 		has := strings.Join(published[name], ",")
 		delete(published, name)
-		if has == in || has == p.inserts() && !anew {
+		if has == in || has == p.inserts() && !resync {
 			continue
 		}
 		if has != "" && has != in {

@@ -51,7 +51,7 @@ func texts(t *testing.T, events []source.Event) string {
 	return strings.Join(lines, "\n")
 }
 
-var here = &place{lsn: 0x16B3748, time: time.Unix(1, 0)}
+var here = &changePos{lsn: 0x16B3748, time: time.Unix(1, 0)}
 
 func TestRows(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -13,12 +13,12 @@ import (
 func captured(t *testing.T, url string, names ...string) *journal {
 	t.Helper()
 	set := settings{url: url, fromEnd: true}
-	of := sourceOf("shop", names...)
+	rel := sourceOf("shop", names...)
 	for _, name := range names {
 		set.tables = append(set.tables, tableName{"public", name})
 	}
 	j := newJournal(t, set)
-	j.origin.translate = translatorOf(of)
+	j.origin.translate = translatorOf(rel)
 	must(t, j.open())
 	j.beginning()
 	return j
@@ -108,7 +108,7 @@ func TestMigrationsUnderLoad(t *testing.T) {
 	run(t, sql, "create table items(id int primary key, n int, name text); insert into items select n, 0, 'name ' || n from generate_series(1, 300) n")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
 	j.origin.translate = translatorOf(sourceOf("shop", "items"))
-	j.origin.watchEvery, j.origin.tablesEvery = 20*time.Millisecond, 0
+	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, 0
 	must(t, j.open())
 	done := make(chan error, 1)
 	load := sessionAt(t, url)
@@ -121,7 +121,7 @@ func TestMigrationsUnderLoad(t *testing.T) {
 			if n%20 == 0 {
 				_, err = load.run(t.Context(), migrations[rnd.IntN(len(migrations))])
 			}
-			if err != nil && code(err) != "42701" && code(err) != "42703" { // a column's name is taken, or it has another
+			if err != nil && sqlState(err) != "42701" && sqlState(err) != "42703" { // a column's name is taken, or it has another
 				done <- err
 				return
 			}

@@ -26,27 +26,27 @@ type decision struct {
 }
 
 // selects reports whether the source's configuration lists a table.
-func (s *settings) selects(of *Relation) bool {
-	return slices.Contains(s.tables, tableName{of.Schema, of.Table})
+func (s *settings) selects(rel *Relation) bool {
+	return slices.Contains(s.tables, tableName{rel.Schema, rel.Table})
 }
 
 // filter returns the relation to use for a change, or nil if the change must be skipped. If skipping it loses a row
 // of a selected table, filter also returns the name of that table.
-func (s *selection) filter(ctx context.Context, of *Relation, at place) (selected *Relation, lost string, err error) {
-	d := s.decided[of.ID]
-	if d.described != of {
-		d = decision{described: of}
-		if !s.feed.origin.selects(of) {
-			d.lost = s.owner(of.ID)
-		} else if d.selected, err = s.feed.excluded.resolve(ctx, of, at); err != nil {
+func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (selected *Relation, lost string, err error) {
+	d := s.decided[rel.ID]
+	if d.described != rel {
+		d = decision{described: rel}
+		if !s.feed.connector.selects(rel) {
+			d.lost = s.owner(rel.ID)
+		} else if d.selected, err = s.feed.excluded.resolve(ctx, rel, at); err != nil {
 			return nil, "", err
 		}
-		s.decided[of.ID] = d
+		s.decided[rel.ID] = d
 	}
 	if d.lost == "" {
 		return d.selected, "", nil
 	}
-	if m := s.feed.at.Tables[d.lost]; m.Unread && m.After == nil && at.lsn < s.feed.server.end && !s.feed.origin.outbox {
+	if m := s.feed.at.Tables[d.lost]; m.Unread && m.After == nil && at.lsn < s.feed.server.end && !s.feed.connector.outbox {
 		return nil, "", nil // this feed's snapshot includes the change
 	}
 	if !slices.Contains(s.feed.absent, d.lost) { // the watcher reconnects when an absent table returns

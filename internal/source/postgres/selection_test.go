@@ -52,15 +52,15 @@ func TestSkippedChangesKeepTheirPosition(t *testing.T) {
 	var batches []source.Batch
 	selected, skipped := orders(), orders()
 	tx := &transactions{translator: plain{}, part: &part{Commit: 10, Changes: 2, Number: 1}, commit: 10,
-		give: func(b source.Batch, _ LSN) error {
+		emit: func(b source.Batch, _ LSN) error {
 			batches = append(batches, b)
 			return nil
 		},
-		filter: func(of *Relation, _ place) (*Relation, string, error) {
-			return map[*Relation]*Relation{selected: selected}[of], "", nil
+		filter: func(rel *Relation, _ changePos) (*Relation, string, error) {
+			return map[*Relation]*Relation{selected: selected}[rel], "", nil
 		}}
-	for _, of := range []*Relation{skipped, selected, selected, skipped} {
-		must(t, tx.change(&Change{Op: opTruncate, Relation: of}))
+	for _, rel := range []*Relation{skipped, selected, selected, skipped} {
+		must(t, tx.change(&Change{Op: opTruncate, Relation: rel}))
 	}
 	must(t, tx.finish(&message{end: 20}))
 	if len(batches) != 1 || len(batches[0].Events) != 1 {

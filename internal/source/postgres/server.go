@@ -26,16 +26,16 @@ func stop(format string, args ...any) error {
 	return &source.Stop{Words: fmt.Sprintf(format, args...)}
 }
 
-const askBegan = "select extract(epoch from pg_postmaster_start_time())"
+const startTimeSQL = "select extract(epoch from pg_postmaster_start_time())"
 
-const askServer = `select current_setting('server_version_num'), current_setting('wal_level'), pg_is_in_recovery(),
+const serverSQL = `select current_setting('server_version_num'), current_setting('wal_level'), pg_is_in_recovery(),
 	exists(select from pg_roles where rolname = current_user and (rolreplication or rolsuper))
 		or exists(select from pg_roles where rolname = 'rds_replication' and pg_has_role(current_user, oid, 'member')),
 	current_database(), current_user, extract(epoch from pg_postmaster_start_time())`
 
 // inspectServer reads the server's properties and verifies that it supports logical replication.
-func meet(ctx context.Context, sql session) (s server, err error) {
-	all, err := sql.ask(ctx, askServer)
+func inspectServer(ctx context.Context, sql session) (s server, err error) {
+	all, err := sql.query(ctx, serverSQL)
 	if err != nil {
 		return s, err
 	}
@@ -62,7 +62,7 @@ func meet(ctx context.Context, sql session) (s server, err error) {
 func (s *server) identify(ctx context.Context, replication session) error {
 	all, err := replication.run(ctx, "IDENTIFY_SYSTEM")
 	switch {
-	case code(err) == "42601":
+	case sqlState(err) == "42601":
 		return errPooler
 	case err != nil:
 		return err

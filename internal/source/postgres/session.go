@@ -45,7 +45,7 @@ func connect(ctx context.Context, config *pgconn.Config, more map[string]string)
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
 		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
 		if _, err = s.run(ctx, "set client_encoding = 'SQL_ASCII'"); err != nil {
-			s.leave()
+			s.disconnect()
 			return session{}, err
 		}
 	}
@@ -53,7 +53,7 @@ func connect(ctx context.Context, config *pgconn.Config, more map[string]string)
 }
 
 // disconnect closes the session, waiting at most one second for the server.
-func (s session) leave() {
+func (s session) disconnect() {
 	if s.PgConn != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
@@ -75,7 +75,7 @@ func (s session) run(ctx context.Context, sql string) (rows, error) {
 }
 
 // query executes one statement with parameters, whose types the server infers.
-func (s session) ask(ctx context.Context, sql string, params ...string) (rows, error) {
+func (s session) query(ctx context.Context, sql string, params ...string) (rows, error) {
 	values := make([][]byte, len(params))
 	for i, p := range params {
 		values[i] = []byte(p)

@@ -24,7 +24,7 @@ func findSlot(ctx context.Context, sql session, name string, version int) (*slot
 	if version >= 170000 {
 		reason = "coalesce(invalidation_reason, '')"
 	}
-	all, err := sql.ask(ctx, `select coalesce(plugin, ''), coalesce(database, ''), coalesce(active_pid, 0), coalesce(confirmed_flush_lsn, '0/0'),
+	all, err := sql.query(ctx, `select coalesce(plugin, ''), coalesce(database, ''), coalesce(active_pid, 0), coalesce(confirmed_flush_lsn, '0/0'),
 		coalesce(wal_status, ''), `+reason+` from pg_replication_slots where slot_name = $1`, name)
 	if err != nil || len(all) == 0 {
 		return nil, err
@@ -38,7 +38,7 @@ func findSlot(ctx context.Context, sql session, name string, version int) (*slot
 }
 
 // invalidationReasons describes the reasons for which a server invalidates a slot.
-var losses = map[string]string{
+var invalidationReasons = map[string]string{
 	"wal_removed":            "it retained more WAL than max_slot_wal_keep_size allows",
 	"rows_removed":           "required catalog rows were removed",
 	"wal_level_insufficient": "wal_level was lowered",
@@ -49,7 +49,7 @@ var losses = map[string]string{
 func (s *slot) check(at LSN) error {
 	switch {
 	case s.lost != "":
-		why := losses[s.lost]
+		why := invalidationReasons[s.lost]
 		if why == "" {
 			why = s.lost
 		}
@@ -67,14 +67,14 @@ func (s *slot) free(ctx context.Context, sql session) error {
 	if s.pid == "0" {
 		return nil
 	}
-	if _, err := sql.ask(ctx, "select pg_terminate_backend($1)", s.pid); code(err) == "42501" {
+	if _, err := sql.query(ctx, "select pg_terminate_backend($1)", s.pid); sqlState(err) == "42501" {
 		return fmt.Errorf("replication slot %s is in use by session %s of another role, which the source cannot terminate. Stop "+
 			"that client, or run as its role: select pg_terminate_backend(%s)", s.name, s.pid, s.pid)
 	} else if err != nil {
 		return err
 	}
 	for range 100 {
-		all, err := sql.ask(ctx, "select pg_sleep(0.05) from pg_replication_slots where slot_name = $1 and active_pid = $2", s.name, s.pid)
+		all, err := sql.query(ctx, "select pg_sleep(0.05) from pg_replication_slots where slot_name = $1 and active_pid = $2", s.name, s.pid)
 		if err != nil || len(all) == 0 {
 			return err
 		}
@@ -91,13 +91,13 @@ func dropSlot(ctx context.Context, sql session, name string, version int) error 
 	if err = s.free(ctx, sql); err != nil {
 		return err
 	}
-	_, err = sql.ask(ctx, "select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = $1", name)
+	_, err = sql.query(ctx, "select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = $1", name)
 	return err
 }
 
 // createSlot creates a slot. The returned snapshot shows the tables as of the slot's start position and is valid until
 // the session's next command.
-func makeSlot(ctx context.Context, sql, replication session, name string, version int, timeout time.Duration) (begins LSN, snapshot string, err error) {
+func createSlot(ctx context.Context, sql, replication session, name string, version int, timeout time.Duration) (begins LSN, snapshot string, err error) {
 	options := "EXPORT_SNAPSHOT"
 	if version >= 170000 {
 		options = "(SNAPSHOT 'export', FAILOVER)"
@@ -107,8 +107,8 @@ func makeSlot(ctx context.Context, sql, replication session, name string, versio
 	}
 	all, err := replication.run(ctx, "CREATE_REPLICATION_SLOT "+quoted(name)+" LOGICAL pgoutput "+options)
 	switch {
-	case code(err) == "55P03":
-		return 0, "", waitsFor(ctx, sql)
+	case sqlState(err) == "55P03":
+		return 0, "", slotBlockedError(ctx, sql)
 	case err != nil:
 		return 0, "", err
 	case len(all) != 1 || len(all[0]) < 3:
@@ -118,7 +118,7 @@ func makeSlot(ctx context.Context, sql, replication session, name string, versio
 }
 
 // slotBlockedError returns an error that lists the transactions which block the creation of a slot.
-func waitsFor(ctx context.Context, sql session) error {
+func slotBlockedError(ctx context.Context, sql session) error {
 	names, err := openTransactions(ctx, sql)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func waitsFor(ctx context.Context, sql session) error {
 
 // openTransactions describes the open transactions that hold a transaction ID or snapshot, oldest first.
 func openTransactions(ctx context.Context, sql session) ([]string, error) {
-	all, err := sql.ask(ctx, `select kind || name || ', open for ' || date_trunc('second', now() - began) from (
+	all, err := sql.query(ctx, `select kind || name || ', open for ' || date_trunc('second', now() - began) from (
 		select 'session ' kind, pid::text name, xact_start began from pg_stat_activity
 			where (backend_xid is not null or backend_xmin is not null) and backend_type = 'client backend' and pid <> pg_backend_pid()
 		union all select 'prepared transaction ', gid, prepared from pg_prepared_xacts) o order by began limit 5`)

@@ -16,13 +16,13 @@ import (
 const (
 	// statusInterval is how often a status update is sent even without progress. The server ends a silent session after
 	// wal_sender_timeout.
-	statusEvery = 10 * time.Second
+	statusInterval = 10 * time.Second
 	// readTimeout ends a silent connection. The server can be silent for minutes while it decodes changes to other
 	// tables.
-	mostSilence = 10 * time.Minute
+	readTimeout = 10 * time.Minute
 	// confirmTimeout is how long a server that requests confirmation, usually to shut down, waits for its changes to be
 	// committed.
-	answerWithin = 5 * time.Second
+	confirmTimeout = 5 * time.Second
 	// senderTimeout is the session's wal_sender_timeout. With a shorter one, the server would request confirmations
 	// constantly.
 	senderTimeout = "60s"
@@ -53,7 +53,7 @@ func startStream(s session, slot string, from LSN, publications []string) (*stre
 	st.frontend.SendQuery(&pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', messages 'true', publication_names %s)",
 		quoted(slot), from, literal(list(publications)))})
 	if err = st.frontend.Flush(); err == nil {
-		err = st.begun()
+		err = st.awaitStart()
 	}
 	if err != nil {
 		st.close()
@@ -62,7 +62,7 @@ func startStream(s session, slot string, from LSN, publications []string) (*stre
 	return st, nil
 }
 
-func (s *stream) begun() error {
+func (s *stream) awaitStart() error {
 	for {
 		m, err := s.receive()
 		if err != nil {
@@ -76,7 +76,7 @@ func (s *stream) begun() error {
 
 // receive waits for the next message and converts a server error into a Go error.
 func (s *stream) receive() (pgproto3.BackendMessage, error) {
-	if err := s.conn.SetReadDeadline(time.Now().Add(mostSilence)); err != nil {
+	if err := s.conn.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
 		return nil, err
 	}
 	m, err := s.frontend.Receive()
@@ -167,7 +167,7 @@ func (s *stream) report(ctx context.Context) error {
 		case <-s.wake:
 		case <-tick.C:
 		}
-		alive := time.Since(last) >= statusEvery
+		alive := time.Since(last) >= statusInterval
 		if due, err := s.due(); err != nil {
 			return err
 		} else if !due && !alive {
@@ -189,7 +189,7 @@ func (s *stream) due() (bool, error) {
 	case s.confirmed >= s.awaited:
 		s.awaited = 0
 		return true, nil
-	case time.Since(s.since) > answerWithin:
+	case time.Since(s.since) > confirmTimeout:
 		return false, errors.New("the database is waiting for confirmation, possibly to shut down, but its changes have not been committed to the log")
 	}
 	return s.confirmed > s.reported, nil
@@ -215,7 +215,7 @@ func (s *stream) status(probe bool) error {
 func (s *stream) write(b []byte) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	if err := s.conn.SetWriteDeadline(time.Now().Add(statusEvery)); err != nil {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(statusInterval)); err != nil {
 		return err
 	}
 	_, err := s.conn.Write(b)

@@ -38,7 +38,7 @@ func TestASlowLogEndsNoSession(t *testing.T) {
 		began, last := time.Now(), time.Now()
 		go func() { must(t, st.report(ctx)) }()
 		for time.Since(began) < 80*time.Second {
-			if at := <-reported; at != 100 || time.Since(last) > statusEvery+time.Second {
+			if at := <-reported; at != 100 || time.Since(last) > statusInterval+time.Second {
 				t.Fatalf("after %s it heard %s", time.Since(last), at)
 			}
 			last = time.Now()
@@ -61,7 +61,7 @@ func TestAServerThatWaitsIsAnswered(t *testing.T) {
 			t.Fatalf("it heard %s after %s", at, time.Since(asked))
 		}
 		st.await(300)
-		if err := <-ended; err == nil || time.Since(asked) > answerWithin+2*time.Second {
+		if err := <-ended; err == nil || time.Since(asked) > confirmTimeout+2*time.Second {
 			t.Fatalf("after %s: %v", time.Since(asked), err)
 		}
 	})
@@ -72,7 +72,7 @@ func TestSilenceEndsASession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, _ := piped(t)
 		began := time.Now()
-		if _, err := st.receive(); err == nil || time.Since(began) != mostSilence {
+		if _, err := st.receive(); err == nil || time.Since(began) != readTimeout {
 			t.Fatalf("after %s: %v", time.Since(began), err)
 		}
 	})

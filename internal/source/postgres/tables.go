@@ -35,7 +35,7 @@ const keyed = `exists(select from pg_index i where i.indrelid = t.oid
 	and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)`
 
 // limitation describes which rows or changes of a table cannot be captured and why. It returns "" if there are none.
-func (t *table) lacks() string {
+func (t *table) limitation() string {
 	const hidden = " has no usable replica identity (it is set to nothing, or the primary key is deferrable): "
 	switch {
 	case t.identified && t.keyed:
@@ -51,7 +51,7 @@ func (t *table) lacks() string {
 
 // tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. The row estimate
 // of a partitioned table is the sum over its leaves.
-const askTables = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
+const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
 	has_table_privilege(t.oid, 'select'), row_security_active(t.oid),
 	` + allIdentified + `,
 	` + keyed + `,
@@ -67,7 +67,7 @@ func findTables(ctx context.Context, sql session, names []tableName) (tables []*
 	if err != nil {
 		return nil, nil, err
 	}
-	all, err := sql.ask(ctx, askTables, string(wanted))
+	all, err := sql.query(ctx, tablesSQL, string(wanted))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -75,7 +75,7 @@ func findTables(ctx context.Context, sql session, names []tableName) (tables []*
 	for _, row := range all {
 		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", identified: row[8] == "t", keyed: row[9] == "t"}
 		_ = json.Unmarshal([]byte(row[10]), &t.rows) // an estimate
-		if err := t.refuse(row, sql); err != nil {
+		if err := t.checkSupported(row, sql); err != nil {
 			return nil, nil, err
 		}
 		found[tableName{t.schema, t.name}] = t
@@ -91,14 +91,14 @@ func findTables(ctx context.Context, sql session, names []tableName) (tables []*
 }
 
 // requireTables returns an error if fewer than the given number of tables exist.
-func (f *feed) need(tables int) error {
+func (f *feed) requireTables(tables int) error {
 	if len(f.tables) >= tables {
 		return nil
 	}
 	return stop("table %s not found; create it, or remove it from the source", f.absent[0])
 }
 
-func (t *table) refuse(row []string, sql session) error {
+func (t *table) checkSupported(row []string, sql session) error {
 	switch {
 	case t.kind != "r" && t.kind != "p":
 		return stop("cannot capture %s: views and foreign tables are not supported; list the underlying tables instead", t)

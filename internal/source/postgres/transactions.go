@@ -9,7 +9,7 @@ import (
 const idleWAL = 16 << 20
 
 // emitFunc receives a batch and the position that may be confirmed once the batch is committed.
-type give func(b source.Batch, upTo LSN) error
+type emitFunc func(b source.Batch, upTo LSN) error
 
 // transactions assembles pgoutput messages into batches: one per transaction, or several if it is too large. It skips
 // changes that the checkpoint already covers. It performs no I/O itself, so it can be tested with recorded streams.
@@ -17,18 +17,18 @@ type transactions struct {
 	decoder
 	translator
 	bounds cdc.Bounds
-	give   give
+	emit   emitFunc
 	// describe adds catalog information to a Relation message.
 	describe func(*Relation) error
 	// filter selects tables and columns; see selection.filter.
-	filter func(*Relation, place) (selected *Relation, lost string, err error)
+	filter func(*Relation, changePos) (selected *Relation, lost string, err error)
 	// complete fetches the TOAST values that neither the stream nor the log has.
-	complete func(*Change, place) error
+	complete func(*Change, changePos) error
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
 	// that are not in the log yet.
-	emptied func(of *Relation, pending []source.Event, add func(*Change) error) error
+	truncated func(rel *Relation, pending []source.Event, add func(*Change) error) error
 	// onMessage handles a logical decoding message, such as a watermark.
-	marked func(prefix, text []byte) error
+	onMessage func(prefix, text []byte) error
 
 	at      LSN   // all transactions before this position have been captured
 	written LSN   // position of the last batch
@@ -37,7 +37,7 @@ type transactions struct {
 	open    bool // a transaction is in progress
 	covered bool // the current transaction is already in the log
 	commit  LSN
-	place   place
+	pos     changePos
 	changes uint64
 	events  []source.Event
 	bytes   int
@@ -46,7 +46,7 @@ type transactions struct {
 }
 
 // handle processes one pgoutput message.
-func (t *transactions) take(b []byte) error {
+func (t *transactions) handle(b []byte) error {
 	m := &t.message
 	if err := t.decode(b, m); err != nil {
 		return err
@@ -63,12 +63,12 @@ func (t *transactions) take(b []byte) error {
 	case msgInsert, msgUpdate, msgDelete:
 		return t.change(&m.change)
 	case msgText:
-		if t.marked != nil && !t.covered {
-			return t.marked(m.prefix, m.text)
+		if t.onMessage != nil && !t.covered {
+			return t.onMessage(m.prefix, m.text)
 		}
 	case msgTruncate:
-		for _, of := range m.tables {
-			if err := t.change(&Change{Op: opTruncate, Relation: of}); err != nil {
+		for _, rel := range m.tables {
+			if err := t.change(&Change{Op: opTruncate, Relation: rel}); err != nil {
 				return err
 			}
 		}
@@ -78,7 +78,7 @@ func (t *transactions) take(b []byte) error {
 
 func (t *transactions) begin(m *message) error {
 	t.open, t.commit, t.changes = true, m.commit, 0
-	t.place = place{lsn: m.commit, time: m.time, xid: m.xid}
+	t.pos = changePos{lsn: m.commit, time: m.time, xid: m.xid}
 	// t.at is the end of a record, and m.commit is the start of the commit record. The commit record therefore starts
 	// before t.at exactly if it also ends at or before it. Its end is not known until the Commit message.
 	t.covered = m.commit < t.at
@@ -99,7 +99,7 @@ func (t *transactions) change(c *Change) error {
 		return nil
 	}
 	if t.filter != nil { // skipped changes are counted too, so that stored positions stay valid
-		selected, lost, err := t.filter(c.Relation, t.place)
+		selected, lost, err := t.filter(c.Relation, t.pos)
 		if lost != "" && t.lost[lost] == nil {
 			if t.lost == nil {
 				t.lost = patch{}
@@ -112,12 +112,12 @@ func (t *transactions) change(c *Change) error {
 		c.Relation = selected
 	}
 	if t.complete != nil {
-		if err := t.complete(c, t.place); err != nil {
+		if err := t.complete(c, t.pos); err != nil {
 			return err
 		}
 	}
-	if c.Op == opTruncate && t.emptied != nil {
-		if err := t.emptied(c.Relation, t.events, t.add); err != nil {
+	if c.Op == opTruncate && t.truncated != nil {
+		if err := t.truncated(c.Relation, t.events, t.add); err != nil {
 			return err
 		}
 	}
@@ -127,13 +127,13 @@ func (t *transactions) change(c *Change) error {
 // add appends the events for a change and splits the transaction if it exceeds the commit limits.
 func (t *transactions) add(c *Change) error {
 	before := len(t.events)
-	t.events = t.Append(t.events, c, &t.place)
+	t.events = t.Append(t.events, c, &t.pos)
 	size := 0
 	for i := before; i < len(t.events); i++ {
 		size += cdc.SizeOf(&t.events[i])
 	}
 	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
-		if err := t.cut(before); err != nil {
+		if err := t.split(before); err != nil {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func (t *transactions) add(c *Change) error {
 }
 
 // split emits the first count events of an oversized transaction, which cover the changes before the current one.
-func (t *transactions) cut(count int) error {
+func (t *transactions) split(count int) error {
 	next := &part{Commit: t.commit, Changes: t.changes - 1, Number: 1}
 	if t.inParts() {
 		next.Number += t.part.Number
@@ -151,7 +151,7 @@ func (t *transactions) cut(count int) error {
 	events, rest := t.events[:count:count], t.events[count:]
 	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
 	cdc.MarkPart(events, t.commit.String(), next.Number, false)
-	return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
+	return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
 
 func (t *transactions) finish(m *message) error {
@@ -166,15 +166,15 @@ func (t *transactions) finish(m *message) error {
 	case t.inParts():
 		cdc.MarkPart(events, t.commit.String(), t.part.Number+1, true)
 		t.part, t.written = nil, t.at
-		return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
+		return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
 	case t.lost != nil:
 		t.written = t.at
-		return t.give(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
+		return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
 	case len(events) == 0:
-		return t.passed()
+		return t.flushIfIdle()
 	}
 	t.written = t.at
-	return t.give(source.Batch{Events: events, Moved: moved(t.at)}, t.at)
+	return t.emit(source.Batch{Events: events, Moved: positionPatch(t.at)}, t.at)
 }
 
 // withLost encodes a checkpoint update together with the pending marks of tables that lost changes.
@@ -192,21 +192,21 @@ func (t *transactions) idle(end LSN, asked bool) error {
 	}
 	t.at = max(t.at, end)
 	if asked {
-		return t.move()
+		return t.flush()
 	}
-	return t.passed()
+	return t.flushIfIdle()
 }
 
 // flushIfIdle writes the checkpoint after idleWAL bytes without events. Otherwise, the server would retain its WAL
 // indefinitely.
-func (t *transactions) passed() error {
+func (t *transactions) flushIfIdle() error {
 	if t.at < t.written+idleWAL {
 		return nil
 	}
-	return t.move()
+	return t.flush()
 }
 
-func (t *transactions) move() error {
+func (t *transactions) flush() error {
 	t.written = t.at
-	return t.give(source.Batch{Moved: moved(t.at), Due: true}, t.at)
+	return t.emit(source.Batch{Moved: positionPatch(t.at), Due: true}, t.at)
 }

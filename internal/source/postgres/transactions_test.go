@@ -21,9 +21,9 @@ func pgText(b []byte, values ...string) []byte {
 // BenchmarkTransactions makes batches of what a server sends for transactions of one row.
 func BenchmarkTransactions(b *testing.B) {
 	q := cdc.NewQueue()
-	f := &feed{origin: &Origin{}, queue: q}
-	c := newChunks(f, newRowEvents(sourceOf("shop", "public.orders")))
-	t := transactions{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, give: func(batch source.Batch, upTo LSN) error {
+	f := &feed{connector: &Origin{}, queue: q}
+	c := newSnapshotter(f, newRowEvents(sourceOf("shop", "public.orders")))
+	t := transactions{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, emit: func(batch source.Batch, upTo LSN) error {
 		_, err := q.Put(b.Context(), batch, uint64(upTo))
 		return err
 	}}
@@ -36,7 +36,7 @@ func BenchmarkTransactions(b *testing.B) {
 		relation = append(append(append(relation, key), name...), 0)
 		relation = binary.BigEndian.AppendUint64(relation, uint64([]uint32{20, 25, 1700, 1184, 25}[i])<<32)
 	}
-	if err := t.take(relation); err != nil {
+	if err := t.handle(relation); err != nil {
 		b.Fatal(err)
 	}
 	insert := pgText(append(binary.BigEndian.AppendUint32([]byte{'I'}, 1), 'N'), "1234567", "customer 12", "12.50", "2026-01-31 12:00:00.123456+00",
@@ -49,7 +49,7 @@ func BenchmarkTransactions(b *testing.B) {
 		binary.BigEndian.PutUint64(commit[2:], n*100)
 		binary.BigEndian.PutUint64(commit[10:], n*100+50)
 		for _, m := range [][]byte{begin, insert, commit} {
-			if err := t.take(m); err != nil {
+			if err := t.handle(m); err != nil {
 				b.Fatal(err)
 			}
 		}

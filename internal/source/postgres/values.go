@@ -48,10 +48,10 @@ var elements = map[uint32]uint32{
 
 // codec converts the text values of a column type to JSON.
 type codec struct {
-	typ     uint32
-	form    form
-	element form // form of an array's elements
-	between byte // delimiter between an array's elements
+	typ       uint32
+	form      form
+	element   form // form of an array's elements
+	delimiter byte // delimiter between an array's elements
 }
 
 func codecOf(c *Column) *codec {
@@ -63,9 +63,9 @@ func codecOf(c *Column) *codec {
 	case element == 0:
 		return &codec{typ: c.Type, form: forms[c.Type]}
 	case c.Type == boxes:
-		return &codec{typ: c.Type, form: asList, between: ';'}
+		return &codec{typ: c.Type, form: asList, delimiter: ';'}
 	}
-	return &codec{typ: c.Type, form: asList, element: forms[element], between: ','}
+	return &codec{typ: c.Type, form: asList, element: forms[element], delimiter: ','}
 }
 
 // Append implements cdc.Codec.

@@ -16,12 +16,12 @@ import (
 const (
 	// watchInterval is the watcher's polling interval. It bounds how long the application's updates can fail after a
 	// migration removes a table's key, because a published table without a replica identity rejects updates.
-	watchEvery = 2 * time.Second
+	watchInterval = 2 * time.Second
 	// tablesInterval is how often the tables are compared with their states in the checkpoint.
-	tablesEvery = time.Minute
+	tablesInterval = time.Minute
 	// maxCatalogAge is the number of transactions for which a slot may retain dead catalog rows. At two billion, the
 	// database stops accepting writes.
-	oldestCatalog = 500_000_000
+	maxCatalogAge = 500_000_000
 )
 
 // watcher monitors and protects the upstream database while a feed is running.
@@ -33,16 +33,16 @@ type watcher struct {
 
 // watch polls the database until ctx is done or the feed must end.
 func (f *feed) watch(ctx context.Context) error {
-	sql, err := connect(ctx, f.origin.config, nil)
+	sql, err := connect(ctx, f.connector.config, nil)
 	if err != nil {
 		return err
 	}
-	defer sql.leave()
+	defer sql.disconnect()
 	w := &watcher{feed: f, sql: sql, compared: time.Now()}
-	tick := time.NewTicker(f.origin.watchEvery)
+	tick := time.NewTicker(f.connector.watchInterval)
 	defer tick.Stop()
 	for {
-		if err := w.look(ctx); err != nil {
+		if err := w.poll(ctx); err != nil {
 			return err
 		}
 		select {
@@ -53,50 +53,50 @@ func (f *feed) watch(ctx context.Context) error {
 	}
 }
 
-func (w *watcher) look(ctx context.Context) error {
-	if w.queue.Stuck(w.origin.stuckAfter) {
-		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.origin.stuckAfter)
+func (w *watcher) poll(ctx context.Context) error {
+	if w.queue.Stuck(w.connector.stuckAfter) {
+		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.connector.stuckAfter)
 	}
-	warnings := slices.Concat(w.advice, w.excluded.warnings())
-	lost, err := w.identities(ctx)
+	warnings := slices.Concat(w.warnings, w.excluded.warnings())
+	lost, err := w.protectUpdates(ctx)
 	if err != nil {
 		return err
 	}
 	warnings = append(warnings, lost...)
-	held, err := w.held(ctx)
+	held, err := w.checkSlot(ctx)
 	if err != nil {
 		return err
 	}
 	warnings = append(warnings, held...)
 	w.state.Change(func(is *source.FeedStatus) { is.Warnings = warnings })
-	if time.Since(w.compared) < w.origin.tablesEvery {
+	if time.Since(w.compared) < w.connector.tablesInterval {
 		return nil
 	}
 	w.compared = time.Now()
 	return w.compare(ctx)
 }
 
-const askIdentities = `select n.nspname, t.relname, p.pubname = $2, ` + keyed + `, l.identified
+const identitiesSQL = `select n.nspname, t.relname, p.pubname = $2, ` + keyed + `, l.identified
 	from pg_publication p join pg_publication_rel r on r.prpubid = p.oid join pg_class t on t.oid = r.prrelid
 	join pg_namespace n on n.oid = t.relnamespace cross join lateral (select ` + allIdentified + ` as identified) l
 	where p.pubname = $2 or p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (l.identified and ` + keyed + `)`
 
 // protectUpdates keeps the application's updates from failing. It moves a table that has lost its replica identity to
 // the inserts-only publication.
-func (w *watcher) identities(ctx context.Context) (warnings []string, err error) {
-	p := w.origin.publications
-	all, err := w.sql.ask(ctx, askIdentities, p.name, p.inserts())
+func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err error) {
+	p := w.connector.publications
+	all, err := w.sql.query(ctx, identitiesSQL, p.name, p.inserts())
 	if err != nil {
 		return nil, err
 	}
-	if warnings, err = p.broken(ctx, w.sql, w.server.version, w.origin.outbox); err != nil {
+	if warnings, err = p.broken(ctx, w.sql, w.server.version, w.connector.outbox); err != nil {
 		return nil, err
 	}
 	for _, row := range all {
 		t := &table{schema: row[0], name: row[1], keyed: row[3] == "t", identified: row[4] == "t"}
 		if row[2] != "t" && t.identified {
-			if !w.origin.outbox {
-				warnings = append(warnings, t.lacks())
+			if !w.connector.outbox {
+				warnings = append(warnings, t.limitation())
 			}
 			continue
 		}
@@ -111,56 +111,56 @@ func (w *watcher) identities(ctx context.Context) (warnings []string, err error)
 			continue
 		}
 		switch {
-		case w.origin.outbox:
+		case w.connector.outbox:
 		case t.identified:
 			warnings = append(warnings, t.String()+" was published without updates and deletes because it had no key; resync the source")
 		default:
-			warnings = append(warnings, t.lacks())
+			warnings = append(warnings, t.limitation())
 		}
 	}
 	return warnings, nil
 }
 
-const askHeld = `select pg_current_wal_flush_lsn(), confirmed_flush_lsn, pg_wal_lsn_diff(pg_current_wal_flush_lsn(), restart_lsn)::bigint,
+const slotUsageSQL = `select pg_current_wal_flush_lsn(), confirmed_flush_lsn, pg_wal_lsn_diff(pg_current_wal_flush_lsn(), restart_lsn)::bigint,
 	age(catalog_xmin), (select sync_state from pg_stat_replication where pid = active_pid)
 	from pg_replication_slots where slot_name = $1 and confirmed_flush_lsn is not null`
 
 // slotUsage describes the data that the database retains for a source's slot.
-type kept struct {
+type slotUsage struct {
 	end, confirmed LSN
 	wal, age       uint64 // retained WAL in bytes, and the age of catalog_xmin in transactions
 	sync           string // sync_state, which shows whether commits wait for the source
 }
 
 // behind returns the number of WAL bytes that the source has not confirmed.
-func (k *kept) behind() uint64 { return uint64(max(k.end, k.confirmed) - k.confirmed) }
+func (k *slotUsage) behind() uint64 { return uint64(max(k.end, k.confirmed) - k.confirmed) }
 
 // slotUsage returns the slot's usage, or nil if there is no slot.
-func (w *watcher) kept(ctx context.Context) (*kept, error) {
-	all, err := w.sql.ask(ctx, askHeld, w.origin.name)
+func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
+	all, err := w.sql.query(ctx, slotUsageSQL, w.connector.name)
 	if err != nil {
 		return nil, err
 	}
 	if len(all) == 0 {
-		w.origin.kept.Store(0)
+		w.connector.retainedWAL.Store(0)
 		return nil, nil
 	}
-	row, k := all[0], &kept{}
+	row, k := all[0], &slotUsage{}
 	k.wal, _ = strconv.ParseUint(row[2], 10, 64)
 	k.age, _ = strconv.ParseUint(row[3], 10, 64)
 	k.sync = row[4]
-	w.origin.kept.Store(k.wal)
+	w.connector.retainedWAL.Store(k.wal)
 	return k, errors.Join(k.end.UnmarshalText([]byte(row[0])), k.confirmed.UnmarshalText([]byte(row[1])))
 }
 
 // exceedsLimits reports whether the slot retains more than is safe for the database.
-func (o *Origin) endangers(k *kept) bool {
-	return o.walLimit != 0 && k.wal > o.walLimit || k.age >= o.oldestCatalog
+func (o *Origin) exceedsLimits(k *slotUsage) bool {
+	return o.walLimit != 0 && k.wal > o.walLimit || k.age >= o.maxCatalogAge
 }
 
 // checkSlot monitors the data that the slot retains, and drops the slot before it endangers the database.
-func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
-	k, err := w.kept(ctx)
+func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) {
+	k, err := w.slotUsage(ctx)
 	if k == nil || err != nil {
 		return nil, err
 	}
@@ -169,26 +169,26 @@ func (w *watcher) held(ctx context.Context) (warnings []string, err error) {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
 			"(sync_state is %s); list the standbys by name instead of *, or remove gesta", k.sync)
 	}
-	if !w.origin.endangers(k) {
+	if !w.connector.exceedsLimits(k) {
 		return nil, nil
 	}
 	if k.behind() < k.wal/2 {
 		return []string{"the database retains " + size(k.wal) + " of WAL although the source is caught up, because " + w.oldest(ctx) +
 			" is still open. Commit it or roll it back"}, nil
 	}
-	return nil, w.giveUp(ctx, k)
+	return nil, w.abandonSlot(ctx, k)
 }
 
 // protectOnce runs the watcher's safeguards once when the feed cannot open, so that the application's updates keep
 // working and the disk does not fill up. If it drops the slot, it returns a suffix for the error message.
-func (f *feed) spare(ctx context.Context) (more string) {
+func (f *feed) protectOnce(ctx context.Context) (more string) {
 	if f.sql.PgConn == nil || f.server.version == 0 || f.server.standby || f.at.Slot == "" {
 		return "" // no object here is known to belong to this source
 	}
 	w := &watcher{feed: f, sql: f.sql}
-	_, _ = w.identities(ctx) // the next feed retries
-	k, err := w.kept(ctx)
-	if k == nil || err != nil || !f.origin.endangers(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.origin.name, f.server.version) != nil {
+	_, _ = w.protectUpdates(ctx) // the next feed retries
+	k, err := w.slotUsage(ctx)
+	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.connector.name, f.server.version) != nil {
 		return ""
 	}
 	return ". The replication slot was dropped because it retained " + size(k.wal) + " of WAL"
@@ -204,11 +204,11 @@ func (w *watcher) oldest(ctx context.Context) string {
 }
 
 // abandonSlot drops the slot. This causes a gap for the source but frees the database's disk.
-func (w *watcher) giveUp(ctx context.Context, k *kept) error {
+func (w *watcher) abandonSlot(ctx context.Context, k *slotUsage) error {
 	why := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
 		"retained %s of WAL and catalog rows for %d transactions. Resync the source", size(k.wal), k.age)
 	w.cancel(why) // end the slot's session first, so that this is the reported cause
-	return dropSlot(context.WithoutCancel(ctx), w.sql, w.origin.name, w.server.version)
+	return dropSlot(context.WithoutCancel(ctx), w.sql, w.connector.name, w.server.version)
 }
 
 // size formats a number of bytes with a binary unit.
@@ -223,18 +223,18 @@ func size(n uint64) string {
 
 // compare ends the feed if a table needs a new snapshot, which the next feed then takes.
 func (w *watcher) compare(ctx context.Context) error {
-	marks, err := w.origin.findMarks(ctx, w.sql)
+	states, err := w.connector.readTableStates(ctx, w.sql)
 	if err != nil {
 		return err
 	}
-	_, again := w.at.compare(marks, false, w.origin.changed)
+	_, again := w.at.compare(states, false, w.connector.changed)
 	for _, t := range w.tables {
-		if marks[t.String()] == nil {
+		if states[t.String()] == nil {
 			again = append(again, t.String()+" was dropped")
 		}
 	}
 	for _, name := range w.absent {
-		if marks[name] != nil {
+		if states[name] != nil {
 			again = append(again, name+" now exists")
 		}
 	}
@@ -250,10 +250,10 @@ func (w *watcher) compare(ctx context.Context) error {
 // checkPublished stops the source if an existing publication no longer contains a selected table. Table states do not
 // show that when the table was published through its schema or its partition root.
 func (w *watcher) checkPublished(ctx context.Context) error {
-	if !w.origin.publications.foreign {
+	if !w.connector.publications.foreign {
 		return nil
 	}
-	published, err := w.origin.publications.members(ctx, w.sql)
+	published, err := w.connector.publications.members(ctx, w.sql)
 	if err != nil {
 		return err
 	}
@@ -269,5 +269,5 @@ func (w *watcher) checkPublished(ctx context.Context) error {
 	if err = w.queue.Settle(ctx, source.Batch{Due: true, Moved: patch{"tables": lost}.Bytes()}); err != nil {
 		return err
 	}
-	return cmp.Or(w.origin.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))
+	return cmp.Or(w.connector.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))
 }

@@ -13,7 +13,7 @@ import (
 // watchful opens the feed again, with a watcher that looks at everything all the time.
 func watchful(j *journal) {
 	j.close()
-	j.origin.watchEvery, j.origin.tablesEvery = 20*time.Millisecond, 0
+	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, 0
 	must(j.t, j.open())
 }
 
@@ -157,13 +157,13 @@ func TestAKeyThatNamesNoRows(t *testing.T) {
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
 	must(t, j.open())
 	j.beginning()
-	said := func(words string) func() bool {
+	pgErr := func(words string) func() bool {
 		return func() bool { return strings.Count(strings.Join(j.feed.Status().Warnings, "\n"), words) == 2 }
 	}
-	eventually(t, "it is said", said("updates and deletes are not captured"))
+	eventually(t, "it is said", pgErr("updates and deletes are not captured"))
 	run(t, sql, "alter table hidden replica identity default; alter table later replica identity full")
 	watchful(j)
-	eventually(t, "it is said what to do", said("because it had no key; resync the source"))
+	eventually(t, "it is said what to do", pgErr("because it had no key; resync the source"))
 }
 
 // PostgreSQL's stream is silent about all of these.
@@ -279,8 +279,8 @@ func TestPartitions(t *testing.T) {
 	j.beginning()
 	run(t, sql, "insert into days values (1)")
 	j.until("I days >1")
-	marks := func() map[string]*mark {
-		m, err := j.origin.findMarks(t.Context(), sql)
+	states := func() map[string]*tableState {
+		m, err := j.origin.readTableStates(t.Context(), sql)
 		must(t, err)
 		return m
 	}
@@ -291,9 +291,9 @@ func TestPartitions(t *testing.T) {
 		{"truncate days1", "has a partition whose rows were replaced"},
 		{"alter table days detach partition days2", "had a partition detached or dropped"},
 	} {
-		was := marks()["public.days"]
+		was := states()["public.days"]
 		run(t, sql, c.do)
-		if got := was.changed(marks()["public.days"]); got != c.want {
+		if got := was.changed(states()["public.days"]); got != c.want {
 			t.Errorf("%s: %q, wanted %q", c.do, got, c.want)
 		}
 	}

@@ -108,7 +108,7 @@ type world struct {
 	disorder             bool // something newer came before something older, or the other way round
 
 	// The rest is forgotten in a crash.
-	*beside
+	*merger
 	*cdc.Events
 	markAt, beginAt, beginKnown int
 	found                       map[string]int // what the sweep has found, with revisions
@@ -129,10 +129,10 @@ func newWorld(seed uint64, without string) *world {
 }
 
 func (w *world) restart() {
-	w.beside, w.Events = &beside{}, newRowEvents(sourceOf("t", "public.t"))
+	w.merger, w.Events = &merger{}, newRowEvents(sourceOf("t", "public.t"))
 	w.markAt, w.beginAt, w.found = -1, -1, nil
 	if w.without == ruleAgain && w.reading {
-		w.past = true
+		w.fencePassed = true
 	}
 }
 
@@ -261,11 +261,11 @@ func (w *world) begin(known int) {
 	w.known, w.reading, w.last, w.beginAt, w.markAt = known, true, -1, -1, -1
 	w.age++
 	w.began, w.swept, w.found = w.age, true, nil
-	w.beside = &beside{past: w.without == ruleFence}
+	w.merger = &merger{fencePassed: w.without == ruleFence}
 }
 
 func (w *world) query() {
-	if w.fence == 0 && !w.past {
+	if w.fence == 0 && !w.fencePassed {
 		w.setFence(uint64(len(w.all)))
 		w.all = append(w.all, transaction{state: undone})
 	}
@@ -274,7 +274,7 @@ func (w *world) query() {
 		return
 	}
 	rows := w.table(len(w.wal), w.isVisible)
-	c := &chunk{seen: now, of: simulated}
+	c := &chunk{seen: now, rel: simulated}
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
 		if key > w.last && len(c.rows) < worldChunk {
 			c.rows, c.last = append(c.rows, cells(strconv.Itoa(key), rows[key].small, rows[key].large)), []string{strconv.Itoa(key)}
@@ -303,7 +303,7 @@ func (w *world) write() {
 			w.notes[i].lacks = []string{"large"}
 		}
 	}
-	c := w.merge(w.marks)
+	c := w.merge(w.watermarks)
 	if c == nil {
 		return
 	}
@@ -313,7 +313,7 @@ func (w *world) write() {
 		if is, there := now[key]; there && (string(row[2].Text) != is.large || row[1].Kind == cellText && string(row[1].Text) != is.small) {
 			w.disorder = true
 		}
-		w.fold(w.Events.Append(nil, &Change{Op: opRead, Relation: simulated, New: row}, &place{}))
+		w.fold(w.Events.Append(nil, &Change{Op: opRead, Relation: simulated, New: row}, &changePos{}))
 	}
 	if w.reading = c.last != nil; w.reading {
 		w.last, _ = strconv.Atoi(c.last[0])
@@ -335,7 +335,7 @@ func (w *world) deliver() {
 		if s.op == "move" && w.without != ruleAlone {
 			w.alone(xid, s.to, c)
 		}
-		w.fold(w.Events.Append(nil, c, &place{}))
+		w.fold(w.Events.Append(nil, c, &changePos{}))
 		w.note(uint32(xid), c)
 	}
 	w.at++

@@ -38,19 +38,19 @@ type settings struct {
 type Origin struct {
 	settings
 	config       *pgconn.Config
-	words        redact.Words
+	secrets      redact.Words
 	publications publications
 	translate    func() translator
 	written      source.Written         // nil if the log cannot be queried
-	kept         atomic.Uint64          // bytes of WAL that the slot retained at the last check
+	retainedWAL  atomic.Uint64          // bytes of WAL that the slot retained at the last check
 	stopped      atomic.Int64           // when the server last reported a shutdown, in Unix nanoseconds
-	met          atomic.Pointer[string] // start time of the server that was last connected
+	serverStart  atomic.Pointer[string] // start time of the server that was last connected
 
-	stuck sameFailure
+	failures repeatedFailure
 
 	// These are overridden only in tests.
-	slotTimeout, watchEvery, tablesEvery, stuckAfter time.Duration
-	oldestCatalog                                    uint64
+	slotTimeout, watchInterval, tablesInterval, stuckAfter time.Duration
+	maxCatalogAge                                          uint64
 }
 
 // New returns the connector for a source.
@@ -86,8 +86,8 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
-	o := &Origin{settings: set, config: config, words: words, publications: publications{name: set.name}, translate: translate,
-		slotTimeout: slotTimeout, watchEvery: watchEvery, tablesEvery: tablesEvery, stuckAfter: mostSilence, oldestCatalog: oldestCatalog}
+	o := &Origin{settings: set, config: config, secrets: words, publications: publications{name: set.name}, translate: translate,
+		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stuckAfter: readTimeout, maxCatalogAge: maxCatalogAge}
 	if set.publication != "" {
 		o.publications = publications{name: set.publication, foreign: true}
 	}
@@ -95,43 +95,43 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 }
 
 // Held implements source.Holder.
-func (o *Origin) Held() uint64 { return o.kept.Load() }
+func (o *Origin) Held() uint64 { return o.retainedWAL.Load() }
 
 // slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second
 
 // shutdownGrace is how long the source stays away from a server that is shutting down. Each new session would delay the
 // shutdown further.
-const afterStop = 10 * time.Second
+const shutdownGrace = 10 * time.Second
 
 // Open implements source.Connector.
 func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err == nil {
-		err = o.leaveAlone(ctx)
+		err = o.awaitShutdown(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{origin: o, at: p, kinds: kinds{}, queue: cdc.NewQueue()}
+	f := &feed{connector: o, at: p, types: typeCache{}, queue: cdc.NewQueue()}
 	if err = f.open(ctx); err != nil {
-		more := f.spare(ctx)
-		f.sql.leave()
-		f.replication.leave()
+		more := f.protectOnce(ctx)
+		f.sql.disconnect()
+		f.replication.disconnect()
 		if stopping(err) {
 			o.stopped.Store(time.Now().UnixNano())
 		}
-		return nil, adding(more, o.failure(err))
+		return nil, withSuffix(more, o.classify(err))
 	}
 	f.begin(ctx)
 	return f, nil
 }
 
 // awaitShutdown waits until a server that reported a shutdown has had time to complete it, or has restarted.
-func (o *Origin) leaveAlone(ctx context.Context) error {
+func (o *Origin) awaitShutdown(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for time.Since(time.Unix(0, o.stopped.Load())) < afterStop && !o.begunAnew(ctx) {
+	for time.Since(time.Unix(0, o.stopped.Load())) < shutdownGrace && !o.restarted(ctx) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -142,8 +142,8 @@ func (o *Origin) leaveAlone(ctx context.Context) error {
 }
 
 // restarted reports whether the server has restarted since the source last connected.
-func (o *Origin) begunAnew(ctx context.Context) bool {
-	met := o.met.Load()
+func (o *Origin) restarted(ctx context.Context) bool {
+	met := o.serverStart.Load()
 	if met == nil {
 		return false
 	}
@@ -151,23 +151,23 @@ func (o *Origin) begunAnew(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	defer sql.leave()
-	now, err := sql.ask(ctx, askBegan)
+	defer sql.disconnect()
+	now, err := sql.query(ctx, startTimeSQL)
 	return err == nil && now[0][0] != *met
 }
 
 // open connects and determines whether the feed can start or resume.
 func (f *feed) open(ctx context.Context) error {
-	if err := f.arrive(ctx); err != nil {
+	if err := f.connectAndInspect(ctx); err != nil {
 		return err
 	}
-	if err := f.need(1); err != nil {
+	if err := f.requireTables(1); err != nil {
 		return err
 	}
 	for _, name := range f.absent {
-		f.advice = append(f.advice, "table "+name+" not found. The other tables are captured, and this one will be once it exists; create it, or remove it from the source")
+		f.warnings = append(f.warnings, "table "+name+" not found. The other tables are captured, and this one will be once it exists; create it, or remove it from the source")
 	}
-	stored, open := f.at, f.openAgain
+	stored, open := f.at, f.openExisting
 	if f.at.At == 0 || f.at.Resume == resumeResync {
 		open = f.openNew
 	}
@@ -178,15 +178,15 @@ func (f *feed) open(ctx context.Context) error {
 }
 
 // connectAndInspect opens the sessions and verifies the server and the tables.
-func (f *feed) arrive(ctx context.Context) (err error) {
-	o := f.origin
+func (f *feed) connectAndInspect(ctx context.Context) (err error) {
+	o := f.connector
 	if f.sql, err = connect(ctx, o.config, nil); err != nil {
 		return err
 	}
-	if f.server, err = meet(ctx, f.sql); err != nil {
+	if f.server, err = inspectServer(ctx, f.sql); err != nil {
 		return err
 	}
-	o.met.Store(&f.server.began)
+	o.serverStart.Store(&f.server.began)
 	if f.replication, err = connect(ctx, o.config, map[string]string{"replication": "database", "wal_sender_timeout": senderTimeout}); err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (f *feed) arrive(ctx context.Context) (err error) {
 // openNew starts without a checkpoint, or for a resync. An existing slot that the checkpoint does not name belongs to
 // another client.
 func (f *feed) openNew(ctx context.Context) error {
-	o := f.origin
+	o := f.connector
 	if f.at.Slot == "" {
 		taken, err := findSlot(ctx, f.sql, o.name, f.server.version)
 		if err != nil {
@@ -224,67 +224,67 @@ func (f *feed) openNew(ctx context.Context) error {
 		unread = unread || m.Unread
 	}
 	f.at.Slot = o.name
-	return f.begins(ctx, unread)
+	return f.resetCheckpoint(ctx, unread)
 }
 
 // resetCheckpoint prepares a checkpoint without a position, so that a new slot is created. If unread is true, all
 // tables get a snapshot.
-func (f *feed) begins(ctx context.Context, unread bool) error {
-	marks, err := f.origin.findMarks(ctx, f.sql)
+func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
+	states, err := f.connector.readTableStates(ctx, f.sql)
 	if err != nil {
 		return err
 	}
 	old := f.at.Tables
 	f.at.Tables = nil
-	changes, _ := f.at.compare(marks, unread, (*mark).changed)
+	changes, _ := f.at.compare(states, unread, (*tableState).changed)
 	for name := range old {
-		if marks[name] == nil {
+		if states[name] == nil {
 			changes[name] = nil
 		}
 	}
-	f.at.System, f.at.Timeline, f.at.At, f.at.Part, f.at.Tables = f.server.system, f.server.timeline, 0, nil, marks
-	f.noted = patch{"slot": f.at.Slot, "system": f.at.System, "timeline": f.at.Timeline, "at": nil, "part": nil, "resume": nil, "tables": changes}
+	f.at.System, f.at.Timeline, f.at.At, f.at.Part, f.at.Tables = f.server.system, f.server.timeline, 0, nil, states
+	f.pending = patch{"slot": f.at.Slot, "system": f.at.System, "timeline": f.at.Timeline, "at": nil, "part": nil, "resume": nil, "tables": changes}
 	return nil
 }
 
 // openExisting resumes from the checkpoint if the server still has all later changes.
-func (f *feed) openAgain(ctx context.Context) error {
+func (f *feed) openExisting(ctx context.Context) error {
 	s, err := findSlot(ctx, f.sql, f.at.Slot, f.server.version)
 	if err != nil {
 		return err
 	}
 	accepted := f.at.Resume == resumeAccept
 	if accepted && (s == nil || s.lost != "") {
-		if err = f.origin.publications.ensure(ctx, f.sql, f.tables, false); err != nil {
+		if err = f.connector.publications.ensure(ctx, f.sql, f.tables, false); err != nil {
 			return err
 		}
-		return f.begins(ctx, false)
+		return f.resetCheckpoint(ctx, false)
 	}
-	f.noted = patch{}
+	f.pending = patch{}
 	if accepted {
-		f.noted["resume"] = nil
+		f.pending["resume"] = nil
 	}
-	if accepted && (isGap(s.check(f.at.At)) || isGap(f.server.follows(ctx, f.replication, f.at))) {
+	if accepted && (isGap(s.check(f.at.At)) || isGap(f.server.checkHistory(ctx, f.replication, f.at))) {
 		f.at.System, f.at.Timeline, f.at.At, f.at.Part = f.server.system, f.server.timeline, s.confirmed, nil
-		f.noted = patch{"system": f.at.System, "timeline": f.at.Timeline, "at": f.at.At, "part": nil, "resume": nil}
+		f.pending = patch{"system": f.at.System, "timeline": f.at.Timeline, "at": f.at.At, "part": nil, "resume": nil}
 	}
-	if err = f.goesOn(ctx, s); err != nil {
+	if err = f.claimSlot(ctx, s); err != nil {
 		return err
 	}
-	if err = f.origin.publications.ensure(ctx, f.sql, f.tables, false); err != nil {
+	if err = f.connector.publications.ensure(ctx, f.sql, f.tables, false); err != nil {
 		return err
 	}
 	return f.compare(ctx, accepted)
 }
 
 // claimSlot verifies that the stream can resume from the checkpoint, and terminates any session that holds the slot.
-func (f *feed) goesOn(ctx context.Context, s *slot) error {
-	if err := f.server.follows(ctx, f.replication, f.at); err != nil {
+func (f *feed) claimSlot(ctx context.Context, s *slot) error {
+	if err := f.server.checkHistory(ctx, f.replication, f.at); err != nil {
 		return err
 	}
 	if f.at.Timeline != f.server.timeline {
-		f.noted["timeline"] = f.server.timeline
-		f.advice = append(f.advice, "a standby was promoted. If the old primary restarts as a primary, run on it: select pg_drop_replication_slot("+
+		f.pending["timeline"] = f.server.timeline
+		f.warnings = append(f.warnings, "a standby was promoted. If the old primary restarts as a primary, run on it: select pg_drop_replication_slot("+
 			literal(f.at.Slot)+"), because its copy of the slot would retain WAL indefinitely")
 	}
 	if s == nil {
@@ -298,7 +298,7 @@ func (f *feed) goesOn(ctx context.Context, s *slot) error {
 }
 
 // changed returns why a table needs a new snapshot, or why events of an outbox may be missing.
-func (o *Origin) changed(was, now *mark) string {
+func (o *Origin) changed(was, now *tableState) string {
 	if o.outbox {
 		return was.missed(now)
 	}
@@ -308,32 +308,32 @@ func (o *Origin) changed(was, now *mark) string {
 // compare schedules a snapshot for each table that is new to the source or that changed in a way the stream does not
 // report. accepted means that an operator has confirmed that nothing is missing.
 func (f *feed) compare(ctx context.Context, accepted bool) error {
-	marks, err := f.origin.findMarks(ctx, f.sql)
+	states, err := f.connector.readTableStates(ctx, f.sql)
 	if err != nil {
 		return err
 	}
 	for _, name := range f.absent { // keep the old state, to compare with when the table returns
 		if was := f.at.Tables[name]; was != nil {
-			marks[name] = was
+			states[name] = was
 		}
 	}
-	changed := f.origin.changed
+	changed := f.connector.changed
 	if accepted {
-		changed = func(*mark, *mark) string { return "" }
+		changed = func(*tableState, *tableState) string { return "" }
 	}
-	changes, again := f.at.compare(marks, !f.origin.fromEnd, changed)
-	if f.origin.outbox && len(again) > 0 {
+	changes, again := f.at.compare(states, !f.connector.fromEnd, changed)
+	if f.connector.outbox && len(again) > 0 {
 		return gap("%s, so events written to it while it was not published may be missing", again[0])
 	}
 	if len(changes) > 0 {
-		f.noted["tables"] = changes
+		f.pending["tables"] = changes
 	}
-	for name, m := range marks {
+	for name, m := range states {
 		if changes[name] == nil {
 			m.Unread, m.After = f.at.Tables[name].Unread, f.at.Tables[name].After
 		}
 	}
-	f.at.Tables = marks
+	f.at.Tables = states
 	return nil
 }
 
@@ -345,17 +345,17 @@ func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
 	}
 	sql, err := connect(ctx, o.config, nil)
 	if err != nil {
-		return o.left(p, err)
+		return o.cleanupError(p, err)
 	}
-	defer sql.leave()
+	defer sql.disconnect()
 	if err = dropSlot(ctx, sql, p.Slot, 0); err == nil {
 		err = o.publications.drop(ctx, sql)
 	}
-	return o.left(p, err)
+	return o.cleanupError(p, err)
 }
 
 // cleanupError extends err with the statements that remove the remaining slot and publications manually.
-func (o *Origin) left(p position, err error) error {
+func (o *Origin) cleanupError(p position, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -363,5 +363,5 @@ func (o *Origin) left(p position, err error) error {
 	if !o.publications.foreign {
 		by += "; drop publication if exists " + list(o.publications.names())
 	}
-	return errors.New(failure(err, o.words).Error() + ". The database retains WAL for this source until you run: " + by)
+	return errors.New(classify(err, o.secrets).Error() + ". The database retains WAL for this source until you run: " + by)
 }

@@ -13,7 +13,7 @@ import (
 // tableState records a table's definition as of its snapshot. It is part of the checkpoint. The replication stream does
 // not report when a migration recreates a table, rewrites its rows or detaches a partition, so such changes are
 // detected by comparing states.
-type mark struct {
+type tableState struct {
 	OID string `json:"oid"`
 	// Published identifies the publication and the table's entry in it. A different value means that changes were not
 	// published in between.
@@ -38,7 +38,7 @@ type mark struct {
 // its rows are in the stream, whereas an attached table brings its own rows. The query tells them apart by xmin: the
 // pg_inherits and pg_type rows are written together when a partition is created, but attaching writes only the
 // pg_inherits row.
-const askMarks = `select n.nspname || '.' || t.relname, t.oid,
+const tableStatesSQL = `select n.nspname || '.' || t.relname, t.oid,
 	(select coalesce(max(concat(p.oid, ' ', r.oid, case when p.pubname = $3 then ' inserts' end)), '') from pg_publication p
 		left join pg_publication_rel r on r.prpubid = p.oid and r.prrelid = t.oid
 		where r.oid is not null and p.pubname in ($2, $3) or p.pubname = $2 and $3 = ''),
@@ -52,7 +52,7 @@ const askMarks = `select n.nspname || '.' || t.relname, t.oid,
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // readTableStates returns the current state of each existing selected table, by name.
-func (o *Origin) findMarks(ctx context.Context, sql session) (map[string]*mark, error) {
+func (o *Origin) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
 	wanted, err := json.Marshal(o.tables)
 	if err != nil {
 		return nil, err
@@ -61,52 +61,52 @@ func (o *Origin) findMarks(ctx context.Context, sql session) (map[string]*mark, 
 	if o.publications.foreign {
 		inserts = ""
 	}
-	all, err := sql.ask(ctx, askMarks, string(wanted), o.publications.name, inserts)
+	all, err := sql.query(ctx, tableStatesSQL, string(wanted), o.publications.name, inserts)
 	if err != nil {
 		return nil, err
 	}
-	marks := map[string]*mark{}
+	states := map[string]*tableState{}
 	for _, row := range all {
-		m := &mark{OID: row[1], Published: row[2], Key: row[5]}
+		m := &tableState{OID: row[1], Published: row[2], Key: row[5]}
 		if err := json.Unmarshal([]byte(row[3]), &m.Columns); err != nil {
 			return nil, err
 		}
 		if err := json.Unmarshal([]byte(row[4]), &m.Parts); err != nil {
 			return nil, err
 		}
-		marks[row[0]] = m
+		states[row[0]] = m
 	}
 	for _, t := range o.tables {
-		if m := marks[t[0]+"."+t[1]]; m != nil && o.declared != nil {
-			m.declare(o.declared, &Relation{Schema: t[0], Table: t[1]})
+		if m := states[t[0]+"."+t[1]]; m != nil && o.declared != nil {
+			m.setTarget(o.declared, &Relation{Schema: t[0], Table: t[1]})
 		}
 	}
-	return marks, nil
+	return states, nil
 }
 
 // setTarget records the table's target and excluded columns from the source's definition.
-func (m *mark) declare(s *resource.Source, of *Relation) {
+func (m *tableState) setTarget(s *resource.Source, rel *Relation) {
 	rows := databaseOf(s.Postgres)
-	m.To = cdc.TopicOf(s, of) + "/" + rows.KeyPrefix(s, of)
+	m.To = cdc.TopicOf(s, rel) + "/" + rows.KeyPrefix(s, rel)
 	for _, c := range m.Columns {
-		if name := column(c)[4]; rows.Excludes(of, name) {
+		if name := column(c)[4]; rows.Excludes(rel, name) {
 			m.Excluded = append(m.Excluded, name)
 		}
 	}
 }
 
 // insertsOnly is the suffix of tableState.Published for a table without a replica identity.
-const insertsAlone = " inserts"
+const insertsOnly = " inserts"
 
 // missed returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
 // count, because the source makes that move itself.
-func (m *mark) missed(now *mark) string {
+func (m *tableState) missed(now *tableState) string {
 	switch {
 	case m.OID != now.OID:
 		return "was recreated"
 	case m.Published == interrupted && now.Published != interrupted:
 		return "had changes that were not captured"
-	case m.Published == now.Published || strings.HasSuffix(now.Published, insertsAlone) && !strings.HasSuffix(m.Published, insertsAlone):
+	case m.Published == now.Published || strings.HasSuffix(now.Published, insertsOnly) && !strings.HasSuffix(m.Published, insertsOnly):
 		return ""
 	case now.Published == "":
 		return "was removed from the publication"
@@ -115,14 +115,14 @@ func (m *mark) missed(now *mark) string {
 }
 
 // changed returns why a table needs a new snapshot, or "".
-func (m *mark) changed(now *mark) string {
+func (m *tableState) changed(now *tableState) string {
 	if why := m.missed(now); why != "" {
 		return why
 	}
 	switch {
 	case m.Key != "" && now.Key != "" && m.Key != now.Key:
 		return "has a different primary key"
-	case m.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsAlone):
+	case m.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):
 		return "has a new primary key"
 	case m.To != "" && m.To != now.To:
 		return "has a different target topic or key prefix"
@@ -140,7 +140,7 @@ func (m *mark) changed(now *mark) string {
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func column(text string) []string { return strings.SplitN(text, " ", 5) }
 
-func (m *mark) changedColumn(now []string) string {
+func (m *tableState) changedColumn(now []string) string {
 	namesake := false
 	for _, c := range m.Columns {
 		was := column(c)
@@ -158,7 +158,7 @@ func (m *mark) changedColumn(now []string) string {
 	return ""
 }
 
-func (m *mark) changedParts(now []string) string {
+func (m *tableState) changedParts(now []string) string {
 	for _, was := range m.Parts {
 		oid, _, _ := strings.Cut(was, " ")
 		if !slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
@@ -177,7 +177,7 @@ func (m *mark) changedParts(now []string) string {
 }
 
 // same reports whether the stored state already matches the current one.
-func (m *mark) same(now *mark) bool {
+func (m *tableState) same(now *tableState) bool {
 	return m.Published == now.Published && m.Key == now.Key && m.To == now.To && slices.Equal(m.Columns, now.Columns) &&
 		slices.Equal(m.Parts, now.Parts) && slices.Equal(m.Excluded, now.Excluded)
 }
@@ -185,7 +185,7 @@ func (m *mark) same(now *mark) bool {
 // compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as
 // determined by changed, the reasons why known tables need a new snapshot. If read is true, tables that are new to the
 // source get a snapshot.
-func (p *position) compare(now map[string]*mark, read bool, changed func(was, now *mark) string) (changes patch, again []string) {
+func (p *position) compare(now map[string]*tableState, read bool, changed func(was, now *tableState) string) (changes patch, again []string) {
 	changes = patch{}
 	for name, m := range now {
 		was := p.Tables[name]

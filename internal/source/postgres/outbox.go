@@ -12,26 +12,26 @@ import (
 
 // readOutbox reads the existing rows of an outbox in a single snapshot, which is that of the new slot or a later one.
 // Each row becomes one event, in the configured order. Ordinary tables are read in chunks instead.
-func (f *feed) read(ctx context.Context, snapshot string) error {
-	if !f.origin.outbox || !f.at.Tables[f.tables[0].String()].Unread {
+func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
+	if !f.connector.outbox || !f.at.Tables[f.tables[0].String()].Unread {
 		return nil
 	}
 	t := f.tables[0]
 	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
-	if err := f.beginReading(ctx, snapshot); err != nil {
+	if err := f.beginSnapshot(ctx, snapshot); err != nil {
 		return err
 	}
-	if err := f.readTable(ctx, t, f.origin.translate()); err != nil {
+	if err := f.readTable(ctx, t, f.connector.translate()); err != nil {
 		return err
 	}
 	if _, err := f.sql.run(ctx, "commit"); err != nil {
 		return err
 	}
-	return f.isRead(ctx, t)
+	return f.markRead(ctx, t)
 }
 
 // markRead records in the checkpoint that a table's snapshot is complete.
-func (f *feed) isRead(ctx context.Context, t *table) error {
+func (f *feed) markRead(ctx context.Context, t *table) error {
 	done := patch{"tables": patch{t.String(): patch{"unread": false, "after": nil}}}
 	_, err := f.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
 	return err
@@ -39,20 +39,20 @@ func (f *feed) isRead(ctx context.Context, t *table) error {
 
 // beginSnapshot starts the snapshot transaction. A snapshot other than the slot's must see everything written before
 // the tables were published, so it first waits for the transactions that are open.
-func (f *feed) beginReading(ctx context.Context, snapshot string) error {
+func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 	begin := "begin isolation level repeatable read read only"
 	if snapshot != "" {
 		_, err := f.sql.run(ctx, begin+"; set transaction snapshot "+literal(snapshot))
 		return err
 	}
-	now, err := f.sql.ask(ctx, "select pg_snapshot_xmax(pg_current_snapshot())")
+	now, err := f.sql.query(ctx, "select pg_snapshot_xmax(pg_current_snapshot())")
 	if err != nil {
 		return err
 	}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		ended, err := f.sql.ask(ctx, "select pg_snapshot_xmin(pg_current_snapshot())::text::numeric >= $1::text::numeric", now[0][0])
+		ended, err := f.sql.query(ctx, "select pg_snapshot_xmin(pg_current_snapshot())::text::numeric >= $1::text::numeric", now[0][0])
 		if err != nil || ended[0][0] == "t" {
 			if err == nil {
 				_, err = f.sql.run(ctx, begin)
@@ -68,21 +68,21 @@ func (f *feed) beginReading(ctx context.Context, snapshot string) error {
 }
 
 func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
-	columns, where, err := f.origin.publications.parts(ctx, f.sql, t, f.server.version)
+	columns, where, err := f.connector.publications.parts(ctx, f.sql, t, f.server.version)
 	if err != nil {
 		return err
 	}
-	of, err := f.kinds.relation(ctx, f.sql, t, columns)
+	rel, err := f.types.relation(ctx, f.sql, t, columns)
 	if err != nil {
 		return err
 	}
-	query := selects(of, t, where, false)
-	if f.origin.orderBy != "" {
-		query += " order by " + quoted(f.origin.orderBy)
+	query := selectSQL(rel, t, where, false)
+	if f.connector.orderBy != "" {
+		query += " order by " + quoted(f.connector.orderBy)
 	}
 	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
 	b := source.Batch{}
-	size, at, change := 0, &place{lsn: f.at.At}, Change{Op: opRead, Relation: of, New: make([]Cell, len(of.Columns))}
+	size, at, change := 0, &changePos{lsn: f.at.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
 	give := func() error {
 		f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(b.Events)) })
 		_, err := f.queue.Put(ctx, b, 0)
@@ -132,7 +132,7 @@ func (p publications) lookUp(ctx context.Context, sql session, t *table, version
 	if !p.foreign || version < 150000 {
 		return nil, "", true, nil
 	}
-	all, err := sql.ask(ctx, "select to_json(attnames), coalesce(rowfilter, '') from pg_publication_tables where pubname = $1 and schemaname = $2 and tablename = $3",
+	all, err := sql.query(ctx, "select to_json(attnames), coalesce(rowfilter, '') from pg_publication_tables where pubname = $1 and schemaname = $2 and tablename = $3",
 		p.name, t.schema, t.name)
 	if err != nil || len(all) == 0 {
 		return nil, "", false, err

@@ -15,12 +15,12 @@ import "slices"
 //     fence have ended, which makes them visible.
 //
 // A merger performs no I/O and has no clock. The caller must call note for every streamed change.
-type beside struct {
-	notes []note
-	fence uint64 // ID of a transaction that began after recording started, or 0
-	past  bool   // all transactions older than the fence have ended
-	chunk *chunk // the chunk that is waiting for its watermark
-	marks int
+type merger struct {
+	notes       []note
+	fence       uint64 // ID of a transaction that began after recording started, or 0
+	fencePassed bool   // all transactions older than the fence have ended
+	chunk       *chunk // the chunk that is waiting for its watermark
+	watermarks  int
 }
 
 // note records the effect of one transaction on a row or on a whole table.
@@ -40,7 +40,7 @@ const maxNotes = 200_000
 type chunk struct {
 	mark    int
 	seen    snapshot
-	of      *Relation
+	rel     *Relation
 	numbers []int // the attribute numbers of the columns
 	rows    [][]Cell
 	keys    []int // indexes of the key columns, in sort order
@@ -50,7 +50,7 @@ type chunk struct {
 }
 
 // note records a streamed change.
-func (b *beside) note(xid uint32, c *Change) {
+func (b *merger) note(xid uint32, c *Change) {
 	n := note{xid: xid, table: c.Relation.ID}
 	switch {
 	case c.Op == opTruncate:
@@ -68,23 +68,23 @@ func (b *beside) note(xid uint32, c *Change) {
 		}
 	}
 	if len(b.notes) > maxNotes {
-		b.notes, b.fence, b.past, b.chunk = nil, 0, false, nil
+		b.notes, b.fence, b.fencePassed, b.chunk = nil, 0, false, nil
 	}
 }
 
 // setFence sets the fence to the ID of a transaction that has just begun.
-func (b *beside) setFence(xid uint64) { b.fence, b.past = xid, false }
+func (b *merger) setFence(xid uint64) { b.fence, b.fencePassed = xid, false }
 
 // ready reports whether queries may start, given a current transaction snapshot.
-func (b *beside) ready(now *snapshot) bool {
-	b.past = b.past || b.fence != 0 && now.xmin >= b.fence
-	return b.past
+func (b *merger) ready(now *snapshot) bool {
+	b.fencePassed = b.fencePassed || b.fence != 0 && now.xmin >= b.fence
+	return b.fencePassed
 }
 
 // read registers the result of a query. The caller must then emit a watermark with the returned number.
-func (b *beside) read(c *chunk) (mark int) {
-	b.marks++
-	c.mark = b.marks
+func (b *merger) read(c *chunk) (mark int) {
+	b.watermarks++
+	c.mark = b.watermarks
 	b.chunk = c
 	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.seen.sees(n.xid) })
 	return c.mark
@@ -92,7 +92,7 @@ func (b *beside) read(c *chunk) (mark int) {
 
 // merge returns the chunk for a watermark, reduced to the rows that must be written at this position. It returns nil if
 // the chunk was discarded, in which case the query must be repeated.
-func (b *beside) merge(mark int) *chunk {
+func (b *merger) merge(mark int) *chunk {
 	c := b.chunk
 	if c == nil || c.mark != mark {
 		return nil
@@ -100,7 +100,7 @@ func (b *beside) merge(mark int) *chunk {
 	b.chunk = nil
 	changed := map[string]note{}
 	for _, n := range b.notes {
-		if n.table != c.of.ID || c.seen.sees(n.xid) {
+		if n.table != c.rel.ID || c.seen.sees(n.xid) {
 			continue
 		}
 		if n.all {
@@ -114,20 +114,20 @@ func (b *beside) merge(mark int) *chunk {
 		changed[n.key] = n
 	}
 	c.rows = slices.DeleteFunc(c.rows, func(row []Cell) bool {
-		n, ok := changed[c.of.NameOf(row)]
-		return ok && !n.leave(c.of, row)
+		n, ok := changed[c.rel.NameOf(row)]
+		return ok && !n.keepOmitted(c.rel, row)
 	})
 	return c
 }
 
 // keepOmitted reduces a snapshot row to its key and the columns that the stream omitted. It reports whether the row is
 // still needed.
-func (n *note) leave(of *Relation, row []Cell) bool {
+func (n *note) keepOmitted(rel *Relation, row []Cell) bool {
 	if !n.updated || len(n.lacks) == 0 {
 		return false
 	}
 	for i := range row {
-		if !of.Columns[i].Key && !slices.Contains(n.lacks, of.Columns[i].Name) {
+		if !rel.Columns[i].Key && !slices.Contains(n.lacks, rel.Columns[i].Name) {
 			row[i] = Cell{Kind: cellUnchanged}
 		}
 	}

@@ -12,18 +12,18 @@ import (
 // not have either. That happens after a key change, and when the source started without a snapshot. The row is read
 // once the change is visible to other sessions. If the row has been updated or deleted since, the replication stream
 // delivers that change too.
-func (f *feed) complete(ctx context.Context, c *Change, at place) error {
+func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if c.Op != opUpdate {
 		return nil
 	}
-	if c.Complete(); !f.origin.fromEnd && !c.MovesKey() {
+	if c.Complete(); !f.connector.fromEnd && !c.MovesKey() {
 		return nil
 	}
 	missing := c.Lacks()
 	if len(missing) == 0 {
 		return nil
 	}
-	if err := f.awaitSeen(ctx, at.xid); err != nil {
+	if err := f.awaitVisible(ctx, at.xid); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(f.tables, func(t *table) bool { return t.oid == oidOf(c.Relation) })
@@ -31,7 +31,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 		return nil // the table was replaced, so a new snapshot follows
 	}
 	t := f.tables[i]
-	if !f.origin.publications.foreign && !f.excluded.applies(c.Relation) {
+	if !f.connector.publications.foreign && !f.excluded.applies(c.Relation) {
 		_, err := f.fetch(ctx, t, c, missing, nil)
 		return err
 	}
@@ -44,7 +44,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 	if err == nil {
 		_, err = f.fetchCaptured(ctx, t, c, missing, current)
 	}
-	if err != nil && code(err) != "42P01" {
+	if err != nil && sqlState(err) != "42P01" {
 		return err
 	}
 	_, err = f.sql.run(ctx, "rollback")
@@ -53,7 +53,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at place) error {
 
 // layout caches the published columns of a table.
 type layout struct {
-	of          *Relation
+	rel         *Relation
 	numbers     []int
 	fingerprint string // the value of fingerprintSQL when the columns were read
 }
@@ -73,7 +73,7 @@ func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	if _, err := f.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	of, numbers, _, err := f.readable(ctx, f.sql, t)
+	rel, numbers, _, err := f.readable(ctx, f.sql, t)
 	if err != nil {
 		return nil, err
 	}
@@ -84,19 +84,19 @@ func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	if f.layouts == nil {
 		f.layouts = map[string]*layout{}
 	}
-	f.layouts[t.oid] = &layout{of, numbers, found[0][0]}
+	f.layouts[t.oid] = &layout{rel, numbers, found[0][0]}
 	return f.layouts[t.oid], nil
 }
 
 // fetchCaptured fetches those of the missing columns that are captured according to a layout. The table can be ahead
 // of the stream, so a name may by now belong to a column that is excluded or not published.
 func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
-	of, err := f.excluded.flag(ctx, l.of, l.numbers)
+	rel, err := f.excluded.flag(ctx, l.rel, l.numbers)
 	if err != nil {
 		return false, err
 	}
 	captured := slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
-		return !slices.ContainsFunc(of.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
+		return !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
 	})
 	if len(captured) == 0 {
 		return false, nil
@@ -134,7 +134,7 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	}
 	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
 		strings.Join(where, " and "), values, nil, nil, nil).Read()
-	if code(result.Err) == "42703" || code(result.Err) == "42P01" {
+	if sqlState(result.Err) == "42703" || sqlState(result.Err) == "42P01" {
 		return false, nil // the stream is behind a change of the table, after which it is read again
 	}
 	if result.Err != nil || len(result.Rows) != 1 {
@@ -146,8 +146,8 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 
 // awaitVisible waits until a transaction's writes are visible to other sessions. The replication stream can deliver a
 // transaction before that.
-func (f *feed) awaitSeen(ctx context.Context, xid uint32) error {
-	tick := time.NewTicker(seenEvery)
+func (f *feed) awaitVisible(ctx context.Context, xid uint32) error {
+	tick := time.NewTicker(visibilityInterval)
 	defer tick.Stop()
 	for {
 		all, err := f.sql.run(ctx, "select pg_current_snapshot()")

@@ -14,10 +14,10 @@ import (
 var errPooler = stop("this address belongs to a connection pooler that does not support replication; connect to the database directly")
 
 // sqlState returns the SQLSTATE code of an error, or "".
-func code(err error) string {
-	var said *pgconn.PgError
-	if errors.As(err, &said) {
-		return said.Code
+func sqlState(err error) string {
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) {
+		return pgErr.Code
 	}
 	return ""
 }
@@ -29,10 +29,10 @@ func isGap(err error) bool {
 }
 
 // stopping reports whether err means that the server is shutting down or starting up.
-func stopping(err error) bool { return strings.HasPrefix(code(err), "57P0") }
+func stopping(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func failure(err error, words redact.Words) error {
+func classify(err error, words redact.Words) error {
 	var lost *source.Gap
 	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
@@ -43,35 +43,35 @@ func failure(err error, words redact.Words) error {
 		err = connecting.Unwrap()
 	}
 	text := words.Cut(strings.ReplaceAll(err.Error(), "\n", "; "))
-	var said *pgconn.PgError
-	if !errors.As(err, &said) {
+	var pgErr *pgconn.PgError
+	if !errors.As(err, &pgErr) {
 		return errors.New(text)
 	}
-	if text = words.Cut(said.Message); said.Hint != "" {
-		text += ". " + words.Cut(said.Hint)
+	if text = words.Cut(pgErr.Message); pgErr.Hint != "" {
+		text += ". " + words.Cut(pgErr.Hint)
 	}
-	switch class := said.Code[:min(2, len(said.Code))]; {
-	case removed(said), said.Code == "55000", said.Code == "42704":
-		return gap("the database cannot resume from the source position: %s (%s)", text, said.Code)
-	case said.Code == "08P01": // a connection option that every real server accepts was rejected
+	switch class := pgErr.Code[:min(2, len(pgErr.Code))]; {
+	case walRemoved(pgErr), pgErr.Code == "55000", pgErr.Code == "42704":
+		return gap("the database cannot resume from the source position: %s (%s)", text, pgErr.Code)
+	case pgErr.Code == "08P01": // a connection option that every real server accepts was rejected
 		return errPooler
-	case class == "28", class == "3D", said.Code == "42501", said.Code == "53400":
-		return stop("the database rejected the request: %s (%s)", text, said.Code)
+	case class == "28", class == "3D", pgErr.Code == "42501", pgErr.Code == "53400":
+		return stop("the database rejected the request: %s (%s)", text, pgErr.Code)
 	}
-	return errors.New(text + " (" + said.Code + ")")
+	return errors.New(text + " (" + pgErr.Code + ")")
 }
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
-func (o *Origin) failure(err error) error {
+func (o *Origin) classify(err error) error {
 	var lost *source.Gap
-	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
+	if err = classify(err, o.secrets); o.outbox && errors.As(err, &lost) {
 		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
 
 // withSuffix appends text to an error's message and preserves its classification.
-func adding(more string, err error) error {
+func withSuffix(more string, err error) error {
 	var lost *source.Gap
 	var held *source.Stop
 	switch {
@@ -86,10 +86,10 @@ func adding(more string, err error) error {
 }
 
 // maxFailures is how often a feed may fail identically at the same position before the source stops.
-const mostFailures = 3
+const maxFailures = 3
 
 // repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
-type sameFailure struct {
+type repeatedFailure struct {
 	at    LSN
 	text  string
 	times int
@@ -97,22 +97,22 @@ type sameFailure struct {
 
 // check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing at the same
 // position, for example on a value that it cannot encode or that is too large to send.
-func (s *sameFailure) check(at LSN, err error, code string) error {
+func (s *repeatedFailure) check(at LSN, err error, code string) error {
 	var lost *source.Gap
 	var held *source.Stop
 	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}
 	if s.at != at || s.text != err.Error() {
-		*s = sameFailure{at: at, text: err.Error()}
+		*s = repeatedFailure{at: at, text: err.Error()}
 	}
-	if s.times++; s.times < mostFailures {
+	if s.times++; s.times < maxFailures {
 		return err
 	}
 	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)
 }
 
 // walRemoved reports whether a required WAL segment has been removed. PostgreSQL has no specific SQLSTATE for that.
-func removed(e *pgconn.PgError) bool {
+func walRemoved(e *pgconn.PgError) bool {
 	return (e.Code == "58P01" || e.Code == "XX000") && strings.Contains(e.Message, "has already been removed")
 }
