@@ -52,11 +52,11 @@ func startMember(t *testing.T, known *book, id uint64, peers []uint64) *member {
 		}
 	}
 	m.wg.Go(m.run)
-	t.Cleanup(m.stop)
+	t.Cleanup(m.shutdown)
 	return m
 }
 
-func (m *member) stop() {
+func (m *member) shutdown() {
 	m.once.Do(func() { close(m.stop) })
 	m.wg.Wait()
 }
@@ -159,7 +159,7 @@ func TestAGroupLivesBesideBulk(t *testing.T) {
 	}
 	enough()
 	wg.Wait()
-	old.stop()
+	old.shutdown()
 	old.kill(t)
 	delete(members, old.id)
 	next := leader()
