@@ -13,25 +13,26 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// Call is a call of the admin API.
+// Call describes one method of the admin API.
 type Call struct {
-	RPC    string       // as gRPC names it: /gesta.v1.Cluster/ListShards
-	Needs  authz.Action // what the caller must be allowed
+	RPC    string       // full gRPC method name, such as /gesta.v1.Cluster/ListShards
+	Needs  authz.Action // permission that the caller needs
 	Method protoreflect.MethodDescriptor
 
-	// Where HTTP has it, empty if it does not, and the fields of the request that its path, its query and its body give.
+	// Verb and Path are the HTTP route, or empty if there is none. InPath, InQuery and InBody list the request fields
+	// that each part of an HTTP request provides.
 	Verb, Path              string
 	InPath, InQuery, InBody []protoreflect.FieldDescriptor
-	Created                 bool // the answer is 201
-	File                    bool // the body is what SetFile takes
+	Created                 bool // success is reported with status 201
+	File                    bool // the body is raw text, passed to SetFile
 
-	topic  protoreflect.FieldDescriptor // the topic that it is about; nil: none
-	fixed  proto.Message                // a request with the fields that the path stands for
+	topic  protoreflect.FieldDescriptor // request field that names the topic; nil if there is none
+	fixed  proto.Message                // request with the fields that the route implies
 	body   *shape
 	answer *shape
 }
 
-// Calls returns all calls of the admin API. A row that does not fit its .proto file panics: no such program passes a test.
+// Calls returns all calls of the admin API. It panics if a row does not match its .proto file, which tests catch.
 var Calls = sync.OnceValue(func() []*Call {
 	calls := make([]*Call, len(rows))
 	for i, r := range rows {
@@ -40,7 +41,8 @@ var Calls = sync.OnceValue(func() []*Call {
 	return calls
 })
 
-// CallOf returns the call of an rpc, and nil for one that is not of the admin API. Where HTTP has it twice, that is the first.
+// CallOf returns the Call for a gRPC method name, or nil if it is not an admin method. If the method has several HTTP
+// routes, CallOf returns the first.
 func CallOf(rpc string) *Call {
 	for _, c := range Calls() {
 		if c.RPC == rpc {
@@ -79,7 +81,7 @@ func newMessage(d protoreflect.MessageDescriptor) proto.Message {
 	return t.New().Interface()
 }
 
-// fix sets the fields that the path stands for, each name=value, and returns their names.
+// setFixedFields sets the fields that the route implies, each given as name=value, and returns their names.
 func (c *Call) fix(values []string) map[string]bool {
 	fixed := map[string]bool{}
 	for _, v := range values {
@@ -92,7 +94,7 @@ func (c *Call) fix(values []string) map[string]bool {
 	return fixed
 }
 
-// divide says where HTTP has each field of the request.
+// assignFields assigns each request field to the path, the query or the body.
 func (c *Call) divide(query []string, fixed map[string]bool) {
 	parameters := c.Parameters()
 	inQuery := c.Verb == "GET" || c.Verb == "DELETE"
@@ -105,7 +107,7 @@ func (c *Call) divide(query []string, fixed map[string]bool) {
 		case i < len(parameters):
 			c.InPath = append(c.InPath, f)
 		case fixed[name]:
-		case c.File && len(c.InBody) > 0: // one text says nothing else
+		case c.File && len(c.InBody) > 0: // a raw body provides only one field
 		case inQuery || named[name]:
 			c.InQuery = append(c.InQuery, f)
 		default:
@@ -127,7 +129,7 @@ func (c *Call) Parameters() (names []string) {
 // NewRequest returns an empty request.
 func (c *Call) NewRequest() proto.Message { return newMessage(c.Method.Input()) }
 
-// SetPath sets what the path says, by the values of its parameters.
+// SetPath sets the request fields that the route implies, and those given by its path parameters.
 func (c *Call) SetPath(request proto.Message, values []string) error {
 	proto.Merge(request, c.fixed)
 	for i, name := range c.Parameters() {
@@ -147,14 +149,14 @@ func (c *Call) SetPath(request proto.Message, values []string) error {
 	return nil
 }
 
-// SetFile gives a request the one file that it is about.
+// SetFile adds text to the request as its only file.
 func (c *Call) SetFile(request proto.Message, text []byte) {
 	files := request.ProtoReflect().Mutable(c.InBody[0]).List()
 	file := files.AppendMutable().Message()
 	file.Set(file.Descriptor().Fields().ByName("text"), protoreflect.ValueOfBytes(text))
 }
 
-// Topic returns the topic that a request is about; nil when it is about none.
+// Topic returns the topic that a request refers to, or nil if there is none.
 func (c *Call) Topic(request proto.Message) []byte {
 	if c.topic == nil {
 		return nil
@@ -162,7 +164,7 @@ func (c *Call) Topic(request proto.Message) []byte {
 	return []byte(request.ProtoReflect().Get(c.topic).String())
 }
 
-// fieldsOf returns the fields of a message in the order of the .proto file.
+// fieldsOf returns the fields of a message in declaration order.
 func fieldsOf(m protoreflect.MessageDescriptor) []protoreflect.FieldDescriptor {
 	list := make([]protoreflect.FieldDescriptor, m.Fields().Len())
 	for i := range list {

@@ -7,29 +7,29 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// Caller is who asks.
+// Caller describes the origin of a request.
 type Caller struct {
-	// Name is what was proved by a certificate or token; empty: nobody in particular.
+	// Name is the name authenticated by a certificate or token. It is empty for an anonymous caller.
 	Name string
-	// Addr is where the call comes from.
+	// Addr is the caller's network address.
 	Addr string
-	// Identity is who was found at the door; nil: nobody in particular.
+	// Identity is the result of authentication. Nil means anonymous.
 	Identity *authz.Identity
 
-	// What the doors say of callers of the admin API alone:
+	// Servers set the following fields for the admin API.
 
-	// Token is what the caller has shown, whoever it is of.
+	// Token is the bearer token that the caller presented. It has not been validated.
 	Token Token
-	// Forwarded: the call came by way of a proxy, so Addr is not the caller's.
+	// Forwarded is set if the call came through a proxy, so that Addr is not the caller's own address.
 	Forwarded bool
-	// Local: it is the program that has the node inside.
+	// Local is set for calls from a program that embeds the node.
 	Local bool
 }
 
-// Token is a secret that is not printed.
+// Token is a secret that is redacted when printed.
 type Token = authz.Token
 
-// Evidence adds what a call's headers say of its caller. Get returns the first value of a header.
+// ReadHeaders sets Token and Forwarded from the request headers. The get function returns the first value of a header.
 func (c *Caller) Evidence(get func(name string) string) {
 	if kind, token, _ := strings.Cut(get("Authorization"), " "); strings.EqualFold(kind, "Bearer") {
 		c.Token = Token(strings.TrimSpace(token))
@@ -39,12 +39,12 @@ func (c *Caller) Evidence(get func(name string) string) {
 
 type callerKey struct{}
 
-// WithCaller returns a context for the calls of who.
+// WithCaller returns a context that carries the caller.
 func WithCaller(ctx context.Context, who Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, who)
 }
 
-// CallerOf returns who asks, to whoever serves a call of the admin API.
+// CallerOf returns the caller of the admin API call that ctx belongs to.
 func CallerOf(ctx context.Context) Caller {
 	who, _ := ctx.Value(callerKey{}).(Caller)
 	return who

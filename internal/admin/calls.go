@@ -5,23 +5,27 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 )
 
-// row is a call of the admin API.
+// callSpec declares one call of the admin API.
 type row struct {
 	rpc string
-	// needs is what the caller must be allowed: for the topic or the subscription that the field topic of the request names, or for the cluster.
+	// needs is the required permission. It applies to the topic or subscription in the request field that topic names,
+	// or to the cluster if topic is empty.
 	needs authz.Action
 	topic string
-	// http is the method and the path. The parameters of the path are the request's first fields, in their order. The other fields are in the
-	// query for GET and DELETE, and otherwise in the body, except for those named behind a question mark. What follows the path are
-	// fields with the value that the path stands for. Empty: HTTP does not have the call, or its door has a handler for it.
+	// http is the route, in the form "METHOD /path?query&fields name=value". The path parameters map to the request's
+	// first fields, in order. For GET and DELETE, the other fields come from the query. For other methods they come
+	// from the body, except for those listed after the question mark. Any name=value pairs are field values that the
+	// route implies. If http is empty, the call has no HTTP route, or the HTTP server has a hand-written handler for
+	// it.
 	http string
-	// created: the answer is 201.
+	// created selects status 201 for success.
 	created bool
-	// file: the body is one text of any type, and not JSON. It stands in the first field, which is a list of files.
+	// file means that the body is raw text of any media type. It is stored in the first field, which is a list of
+	// files.
 	file bool
 }
 
-// rows is the admin API.
+// callSpecs lists every call of the admin API.
 var rows = []row{
 	{rpc: gestav1.Topics_ListTopics_FullMethodName, needs: authz.Find, http: "GET /v1/topics"},
 	{rpc: gestav1.Topics_GetTopic_FullMethodName, needs: authz.Describe, topic: "name", http: "GET /v1/topics/{topic}"},

@@ -11,7 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// comments are those of the .proto files, by the full names of what they stand before: generated code leaves them out.
+// comments returns the comments of the .proto files by the full name of their declaration. Generated code omits them.
 var comments = sync.OnceValue(func() map[protoreflect.FullName]string {
 	all := map[protoreflect.FullName]string{}
 	files, err := fs.Glob(gestav1.Source, "*.proto")
@@ -23,15 +23,16 @@ var comments = sync.OnceValue(func() map[protoreflect.FullName]string {
 		readComments(string(text), all)
 	}
 	if err != nil {
-		panic(err) // it was not built into the program
+		panic(err) // the file is not embedded in the binary
 	}
 	return all
 })
 
-// declared finds what a line declares: a block, an rpc, or a field or value with its number.
+// declarationRE matches a line that declares a block, an rpc, or a numbered field or enum value.
 var declared = regexp.MustCompile(`^(?:(message|service|enum|oneof) (\w+) \{(\})?|rpc (\w+)\(|.*?(\w+) = -?\d+(?: \[.*)?;)`)
 
-// readComments reads a file as buf formats it: a declaration begins a line, and so does the end of its block.
+// readComments extracts the comments of a .proto file. It relies on buf's formatting, in which declarations and closing
+// braces start a line.
 func readComments(text string, all map[protoreflect.FullName]string) {
 	scope := []protoreflect.FullName{"gesta.v1"}
 	var comment []string
@@ -55,7 +56,7 @@ func readComments(text string, all map[protoreflect.FullName]string) {
 			all[name] = strings.Join(comment, "\n")
 		}
 		if found[1] == "oneof" {
-			name = in // its fields are the message's
+			name = in // a oneof's fields belong to the enclosing message
 		}
 		if found[1] != "" && found[3] == "" {
 			scope = append(scope, name)
@@ -64,7 +65,7 @@ func readComments(text string, all map[protoreflect.FullName]string) {
 	}
 }
 
-// commentOf returns what the .proto file says of something, without the name that it begins with.
+// commentOf returns the .proto comment of a declaration, without the leading name.
 func commentOf(d protoreflect.Descriptor) string {
 	text := comments()[d.FullName()]
 	if rest, ok := strings.CutPrefix(text, string(d.Name())+" "); ok && rest != "" {

@@ -9,10 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Conn makes calls in the same process, for the generated clients: gestav1.NewNodeClient(conn). Their errors are those of errs.
+// Conn is an in-process connection for the generated clients, as in gestav1.NewNodeClient(conn). Its calls return
+// errors from package errs.
 type Conn func(ctx context.Context, c *Call, request proto.Message) (proto.Message, error)
 
-// Invoke is that of grpc.ClientConnInterface.
+// Invoke implements grpc.ClientConnInterface.
 func (do Conn) Invoke(ctx context.Context, rpc string, request, response any, _ ...grpc.CallOption) error {
 	c := CallOf(rpc)
 	if c == nil {
@@ -25,7 +26,7 @@ func (do Conn) Invoke(ctx context.Context, rpc string, request, response any, _ 
 	return err
 }
 
-// NewStream refuses: no call of the admin API is a stream.
+// NewStream always fails, because Conn supports only unary calls.
 func (do Conn) NewStream(_ context.Context, _ *grpc.StreamDesc, rpc string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, errs.New(errs.Unsupported, "%s is not an admin API method", rpc)
 }

@@ -16,7 +16,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Body returns what encoding/json is to read a request's body into; take then sets the request's fields.
+// Body returns a value into which encoding/json can decode the request body, and a function that then copies it to the
+// request.
 func (c *Call) Body(request proto.Message) (into any, take func() error) {
 	v := reflect.New(c.body.kind)
 	return v.Interface(), func() error {
@@ -76,7 +77,7 @@ func readField(m protoreflect.Message, from reflect.Value, f protoreflect.FieldD
 	return err
 }
 
-// readValue turns a Go value into a field's. Fresh returns an empty message of the field's kind.
+// readValue converts a Go value to a field value. The fresh function returns an empty message of the field's type.
 func readValue(fresh func() protoreflect.Value, from reflect.Value, f protoreflect.FieldDescriptor) (protoreflect.Value, error) {
 	switch f.Kind() {
 	case protoreflect.MessageKind:
@@ -114,7 +115,7 @@ func secondsOf(f protoreflect.FieldDescriptor, v float64) (proto.Message, error)
 	return durationpb.New(time.Duration(v * float64(time.Second))), nil
 }
 
-// SetText sets a field of a request to what a path or a query says.
+// SetText sets a request field from a path or query parameter.
 func SetText(request proto.Message, f protoreflect.FieldDescriptor, text string) error {
 	v, err := parseText(f, text)
 	if err == nil {
@@ -154,7 +155,7 @@ func parseBool(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 	return protoreflect.Value{}, refuse(Name(f), "%s must be true or false, got %.40q", Name(f), text)
 }
 
-// parseNumber takes 0 only where that is not the same as nothing.
+// parseNumber parses an unsigned integer. It accepts 0 only for fields that distinguish 0 from unset.
 func parseNumber(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
 	bits, least := 64, uint64(1)
 	if f.Kind() == protoreflect.Uint32Kind {
@@ -176,7 +177,7 @@ func parseNumber(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 	return protoreflect.ValueOfUint64(n), nil
 }
 
-// upTo names the most that a number may be, where that is no setting.
+// upperBoundHint returns the text that describes a field's fixed maximum in errors, or "" if it has none.
 func upTo(f protoreflect.FieldDescriptor) string {
 	if f.FullName() == "gesta.v1.CountsRequest.buckets" {
 		return " to 10000"
@@ -218,7 +219,7 @@ func parseMoment(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 	return protoreflect.ValueOfMessage(timestamppb.New(t).ProtoReflect()), nil
 }
 
-// refuse says what is wrong with a field.
+// invalidField returns an Invalid error about a field.
 func refuse(field, format string, args ...any) *errs.Error {
 	return errs.New(errs.Invalid, format, args...).With("field", field)
 }

@@ -1,14 +1,19 @@
-// Package admin describes the admin API: the calls that manage and inspect a server, beside those that write, read and decide.
+// Package admin defines the admin API: the calls that manage and inspect a server, as opposed to appends, reads and
+// commands.
 //
-// A call is three things: an rpc in a .proto file of api/gesta/v1, a method of the generated server interface, and a row of the
-// table in calls.go, which says what the caller must be allowed and where HTTP has the call. Everything else is made from these:
-// gRPC's service, HTTP's route, the JSON of requests and answers, and the OpenAPI description, in the words of the .proto file.
+// A call consists of an rpc in a .proto file of api/gesta/v1, a method of the generated server interface, and an entry
+// in calls.go that gives its required permission and HTTP route. Everything else is derived from these: the gRPC
+// service, the HTTP route, the JSON encoding of requests and responses, and the OpenAPI description, which uses the
+// comments of the .proto file. Start reading at calls.go.
 //
-// The JSON is what encoding/json makes of Go structs, so it is strict and stable as theirs is. The members have the fields' names
-// and their order in the .proto file. A duration is a number of seconds, and its name says so; a fixed64 is a drawn id, in
-// hexadecimal since it is too large for JavaScript's numbers; what has no value is null, or left out where the field is `optional`.
-// An answer that is one message alone is written as that message, one without fields is 204, and a list that says that there is
-// `more` has the address of the next page instead.
+// JSON is encoded by encoding/json from generated struct types, so it is equally strict and stable:
+//   - Members have the names and order of the fields in the .proto file.
+//   - A duration is a number of seconds, and its name ends in _seconds.
+//   - A fixed64 is a random ID. It is written in hexadecimal, because it is too large for a JavaScript number.
+//   - An unset field is null, or omitted if it is declared optional.
+//   - A response that wraps a single message is written as that message. A response without fields has status 204.
+//   - The "more" field of a list is replaced by the URL of the next page.
 //
-// The package knows neither who serves the calls nor who asks, and no protocol: the gateway serves, and the doors carry.
+// The package neither implements nor authorizes calls, and has no transport. The gateway authorizes and dispatches them
+// for the gRPC and HTTP servers.
 package admin

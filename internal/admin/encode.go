@@ -17,7 +17,8 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// Answer returns what encoding/json is to write of an answer, and nil for one without fields. Next is the address of the next page of a list.
+// Answer returns the value that encoding/json should write for a response, or nil if the response has no fields. For a
+// list, next is the URL of the next page.
 func (c *Call) Answer(answer proto.Message, next string) any {
 	m, whole := answer.ProtoReflect(), c.answer.whole
 	switch {
@@ -38,7 +39,7 @@ func (c *Call) Answer(answer proto.Message, next string) any {
 	return v.Interface()
 }
 
-// JSON returns what encoding/json is to write of a message.
+// JSON returns the value that encoding/json should write for a message.
 func JSON(m proto.Message) any {
 	fields := fieldsOf(m.ProtoReflect().Descriptor())
 	v := reflect.New(structOf(fields)).Elem()
@@ -46,7 +47,7 @@ func JSON(m proto.Message) any {
 	return v.Interface()
 }
 
-// Last returns the name of a list's last element, its first field, if there are more behind it.
+// Last returns the first field of a list's last element, if the list has more pages.
 func Last(answer proto.Message) (name string, more bool) {
 	m := answer.ProtoReflect()
 	f := m.Descriptor().Fields().ByName("more")
@@ -58,7 +59,7 @@ func Last(answer proto.Message) (name string, more bool) {
 	return last.Get(last.Descriptor().Fields().Get(0)).String(), true
 }
 
-// show sets the members of a struct to the fields of a message.
+// encodeFields copies the fields of a message to the members of a struct.
 func show(members reflect.Value, m protoreflect.Message, fields []protoreflect.FieldDescriptor) {
 	for i, f := range fields {
 		if !isMore(f) {
@@ -123,7 +124,7 @@ func showMessage(to reflect.Value, m protoreflect.Message) {
 	}
 }
 
-// cloudEvent writes an event as webhooks get it.
+// cloudEvent encodes an event as a CloudEvent, as webhooks receive it.
 func cloudEvent(m *gestav1.RecordedEvent) []byte {
 	var r eventwire.Recorded
 	b, err := proto.Marshal(m)
@@ -134,12 +135,12 @@ func cloudEvent(m *gestav1.RecordedEvent) []byte {
 		b, err = cloudevents.AppendJSON(nil, &r)
 	}
 	if err != nil {
-		return []byte("null") // no event of the log
+		return []byte("null") // does not happen for events from the log
 	}
 	return b
 }
 
-// entityStateJSON writes a state as GET /v1/entities does: JSON as it is, anything else in base64.
+// entityStateJSON encodes a state as GET /v1/entities does: JSON data unchanged, and other data in base64.
 func entityStateJSON(m *gestav1.EntityState) []byte {
 	state := struct {
 		Type        string          `json:"type,omitempty"`
@@ -160,17 +161,18 @@ func entityStateJSON(m *gestav1.EntityState) []byte {
 	}
 	b, err := json.Marshal(&state)
 	if err != nil {
-		return []byte("null") // data is JSON, so there is no error
+		return []byte("null") // unreachable: Data is valid JSON
 	}
 	return b
 }
 
-// enumName is a value's own name in small letters: paused for SUBSCRIPTION_STATE_PAUSED of the enum SubscriptionState.
+// enumName returns an enum value's name in lowercase and without its prefix, such as "paused" for
+// SUBSCRIPTION_STATE_PAUSED.
 func enumName(e protoreflect.EnumDescriptor, n protoreflect.EnumNumber) string {
 	v := e.Values().ByNumber(n)
 	if v == nil {
-		return strconv.Itoa(int(n)) // of a newer server
+		return strconv.Itoa(int(n)) // a value from a newer server
 	}
-	zero := string(e.Values().ByNumber(0).Name()) // …_UNSPECIFIED, by the rules of buf lint
+	zero := string(e.Values().ByNumber(0).Name()) // buf lint requires this name to end in _UNSPECIFIED
 	return strings.ToLower(strings.TrimPrefix(string(v.Name()), strings.TrimSuffix(zero, "UNSPECIFIED")))
 }

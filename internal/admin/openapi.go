@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Describe adds to an OpenAPI document, in the form that encoding/json reads, what it does not say of the admin API: calls, parameters and
-// members. What it says stays. It reports whether anything was added.
+// Describe adds the admin API calls, parameters and properties that are missing from an OpenAPI document, which is
+// given as decoded JSON. It leaves existing descriptions unchanged, and reports whether it added anything.
 func Describe(document map[string]any) (added bool) {
 	d := openAPI{document, false}
 	for _, c := range Calls() {
@@ -25,7 +25,7 @@ type openAPI struct {
 	added    bool
 }
 
-// child returns an object in another, and makes it if need be.
+// child returns the object at a key of o, creating it if necessary.
 func child(o object, name string) object {
 	if _, ok := o[name].(object); !ok {
 		o[name] = object{}
@@ -50,7 +50,7 @@ func (d *openAPI) call(c *Call) {
 	d.added = true
 }
 
-// tag describes the group of calls that a call is in. What has no tag in the document is not found there by people.
+// tag adds the tag of a call's service to the document. The documentation page shows only calls with a known tag.
 func (d *openAPI) tag(c *Call) {
 	name := tagOf(c)
 	tags, _ := d.document["tags"].([]any)
@@ -62,7 +62,7 @@ func (d *openAPI) tag(c *Call) {
 
 func tagOf(c *Call) string { return strings.ToLower(string(c.Method.Parent().Name())) }
 
-// complete adds what a call that is described has beyond its description.
+// complete adds the missing parameters and properties to a call that the document already describes.
 func (d *openAPI) complete(c *Call, described object) {
 	d.members(d.resolve(described["requestBody"]), object{"content": jsonContent(c.body.schema(false))})
 	for _, answer := range child(described, "responses") {
@@ -77,7 +77,7 @@ func (d *openAPI) complete(c *Call, described object) {
 	}
 }
 
-// members adds to the schema of an object, or to those in it, the properties that only the other has.
+// mergeProperties recursively adds the properties that only the generated schema has to the described one.
 func (d *openAPI) members(described, whole object) {
 	for name, of := range whole {
 		inner, ok := of.(object)
@@ -86,7 +86,7 @@ func (d *openAPI) members(described, whole object) {
 		}
 		at := d.resolve(described[name])
 		if at == nil {
-			continue // it is described in another way
+			continue // the document describes it differently
 		}
 		if name != "properties" {
 			d.members(at, inner)
@@ -190,7 +190,8 @@ func jsonContent(schema object) object {
 	return object{"application/json": object{"schema": schema}}
 }
 
-// nameOf is unique among the calls. One that HTTP has at several paths is called by the last word of each later one: pause, then resume.
+// operationID returns a unique ID for a call. If a method has several routes, the later ones are named after their last
+// path segment, for example resume after pause.
 func nameOf(c *Call) string {
 	name := string(c.Method.Name())
 	if CallOf(c.RPC) == c {

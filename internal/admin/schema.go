@@ -2,10 +2,10 @@ package admin
 
 import "google.golang.org/protobuf/reflect/protoreflect"
 
-// object is one of JSON.
+// object is a decoded JSON object.
 type object = map[string]any
 
-// schema describes the JSON of an answer, or of a request's body; nil is none.
+// schema returns the JSON Schema of a response or a request body, or nil if it is empty.
 func (s *shape) schema(answer bool) object {
 	switch {
 	case s.whole != nil && isJSON(s.whole):
@@ -16,8 +16,8 @@ func (s *shape) schema(answer bool) object {
 	return objectOf(s.fields, answer)
 }
 
-// objectOf describes an object. What an answer always has is required, and later versions may add to it; of a body everything may be left out, and
-// nothing else is taken.
+// objectOf returns the schema of an object. In a response, members that are always present are required, and later
+// versions may add members. In a request body, all members are optional and no others are allowed.
 func objectOf(fields []protoreflect.FieldDescriptor, answer bool) object {
 	properties, required := object{}, []any{}
 	for _, f := range fields {
@@ -55,7 +55,7 @@ func schemaOf(f protoreflect.FieldDescriptor, answer bool) object {
 	return s
 }
 
-// kinds are the types of JSON, by the kind of the field.
+// jsonTypes maps field kinds to JSON Schema types.
 var kinds = map[protoreflect.Kind]string{
 	protoreflect.BoolKind: "boolean", protoreflect.StringKind: "string", protoreflect.BytesKind: "string",
 	protoreflect.FloatKind: "number", protoreflect.DoubleKind: "number",

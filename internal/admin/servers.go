@@ -9,20 +9,20 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Servers are who serves the calls: what the generated functions gestav1.Register…Server register here. The zero value has none. All are
-// registered before the first call comes.
+// Servers holds the implementations of the admin API, registered through the generated gestav1.Register…Server
+// functions. The zero value is empty. Register all servers before the first call arrives.
 type Servers struct {
-	methods map[string]func(context.Context, proto.Message) (any, error) // by the names of the rpcs
+	methods map[string]func(context.Context, proto.Message) (any, error) // by full method name
 }
 
-// RegisterService is that of grpc.ServiceRegistrar.
+// RegisterService implements grpc.ServiceRegistrar.
 func (s *Servers) RegisterService(desc *grpc.ServiceDesc, server any) {
 	if s.methods == nil {
 		s.methods = map[string]func(context.Context, proto.Message) (any, error){}
 	}
 	for _, m := range desc.Methods {
 		s.methods["/"+desc.ServiceName+"/"+m.MethodName] = func(ctx context.Context, request proto.Message) (any, error) {
-			// The generated handler decodes a request of its own. It gives way to the one that is here already.
+			// The generated handler creates its own request. Use an interceptor to substitute the one already decoded.
 			instead := func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 				return handle(ctx, request)
 			}
@@ -31,10 +31,10 @@ func (s *Servers) RegisterService(desc *grpc.ServiceDesc, server any) {
 	}
 }
 
-// Has reports whether a call is served.
+// Has reports whether a server is registered for a call.
 func (s *Servers) Has(c *Call) bool { return s.methods[c.RPC] != nil }
 
-// Serve answers a call. Whether it is allowed was decided before.
+// Serve invokes the server of a call. The caller must already have authorized it.
 func (s *Servers) Serve(ctx context.Context, c *Call, request proto.Message) (proto.Message, error) {
 	serve := s.methods[c.RPC]
 	if serve == nil {

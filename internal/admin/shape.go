@@ -10,14 +10,14 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// shape is the Go struct that stands for some fields of a message in JSON: the one that would otherwise be written by hand.
+// shape is a struct type, built by reflection, that represents some fields of a message in JSON.
 type shape struct {
 	fields []protoreflect.FieldDescriptor
-	whole  protoreflect.FieldDescriptor // the field whose message, or text, is all there is in the JSON; nil: the fields are members
+	whole  protoreflect.FieldDescriptor // field whose value is the entire JSON body; nil if the fields are its members
 	kind   reflect.Type
 }
 
-// unwrapped returns the field whose message stands for all, and else nil, and the fields to show.
+// unwrapped returns the field whose value is the entire JSON body, or nil if there is none, and the fields to encode.
 func unwrapped(fields []protoreflect.FieldDescriptor) (whole protoreflect.FieldDescriptor, shown []protoreflect.FieldDescriptor) {
 	switch {
 	case len(fields) != 1 || fields[0].Cardinality() == protoreflect.Repeated:
@@ -37,7 +37,7 @@ func shapeOf(whole protoreflect.FieldDescriptor, fields []protoreflect.FieldDesc
 	return &shape{fields: fields, whole: whole, kind: structOf(fields)}
 }
 
-// structOf returns a struct with a member for each field. A message that contains itself has none.
+// structOf returns a struct type with a member for each field. Recursive messages are not supported.
 func structOf(fields []protoreflect.FieldDescriptor) reflect.Type {
 	members := make([]reflect.StructField, len(fields))
 	for i, f := range fields {
@@ -50,7 +50,7 @@ func structOf(fields []protoreflect.FieldDescriptor) reflect.Type {
 	return reflect.StructOf(members)
 }
 
-// Name is that of a field in JSON and in queries.
+// Name returns the name of a field in JSON and in query parameters.
 func Name(f protoreflect.FieldDescriptor) string {
 	switch {
 	case isDuration(f):
@@ -61,19 +61,20 @@ func Name(f protoreflect.FieldDescriptor) string {
 	return strings.TrimSuffix(string(f.Name()), jsonSuffix)
 }
 
-// jsonSuffix ends the name of a field whose bytes are JSON already.
+// jsonSuffix ends the name of a bytes field that already contains JSON.
 const jsonSuffix = "_json"
 
 func isJSON(f protoreflect.FieldDescriptor) bool {
 	return f.Kind() == protoreflect.BytesKind && strings.HasSuffix(string(f.Name()), jsonSuffix)
 }
 
-// isMore reports whether a field says that a list goes on.
+// isMore reports whether a field is the flag that a list has more pages.
 func isMore(f protoreflect.FieldDescriptor) bool {
 	return f.Name() == "more" && f.Kind() == protoreflect.BoolKind
 }
 
-// omitted reports whether a field without a value is left out: one that is `optional`, the next page, and some that answers of earlier releases do not have.
+// omitted reports whether a field is omitted when unset. That applies to optional and oneof fields, the next page, and
+// a few fields that responses of earlier releases did not have.
 func omitted(f protoreflect.FieldDescriptor) bool {
 	switch f.FullName() {
 	case "gesta.v1.ExpectedNode.added", "gesta.v1.ClusterReplica.stopped", "gesta.v1.Topic.keep":
@@ -97,15 +98,15 @@ func typeOf(f protoreflect.FieldDescriptor) reflect.Type {
 const (
 	timestamp = "google.protobuf.Timestamp"
 	duration  = "google.protobuf.Duration"
-	recorded  = "gesta.v1.RecordedEvent" // a CloudEvent in JSON
-	state     = "gesta.v1.EntityState"   // with its data as JSON, where it is
+	recorded  = "gesta.v1.RecordedEvent" // encoded as a CloudEvent
+	state     = "gesta.v1.EntityState"   // JSON data is embedded unchanged
 )
 
 func isDuration(f protoreflect.FieldDescriptor) bool {
 	return f.Message() != nil && f.Message().FullName() == duration
 }
 
-// wellKnown reports whether a field's message has a form of its own in JSON.
+// wellKnown reports whether a field's message type has a special JSON form.
 func wellKnown(f protoreflect.FieldDescriptor) bool {
 	switch f.Message().FullName() {
 	case timestamp, duration:
@@ -114,7 +115,7 @@ func wellKnown(f protoreflect.FieldDescriptor) bool {
 	return false
 }
 
-// scalars are the Go types of values, by the kind of their fields.
+// scalars maps field kinds to Go types.
 var scalars = map[protoreflect.Kind]reflect.Type{
 	protoreflect.BoolKind: reflect.TypeFor[bool](), protoreflect.StringKind: reflect.TypeFor[string](), protoreflect.BytesKind: reflect.TypeFor[[]byte](),
 	protoreflect.Int32Kind: reflect.TypeFor[int32](), protoreflect.Sint32Kind: reflect.TypeFor[int32](), protoreflect.Uint32Kind: reflect.TypeFor[uint32](),

@@ -1,17 +1,17 @@
-// Package discovery makes, of one setting, the way in which a node finds the addresses of its peers:
+// Package discovery finds the addresses of a node's peers, by the method that one setting selects:
 //
-//	static:a:7090,b:7090                                  these addresses
-//	dns:gesta-peers:7090                                  the A and AAAA records of a name, each with this port
-//	srv:gesta-peers                                       the SRV records of _gesta-peer._tcp.gesta-peers, which bring their ports
-//	kubernetes:app=gesta[,namespace=prod][,port=peer]     the pods with these labels, asked of the Kubernetes API
+//	static:a:7090,b:7090                               a fixed list
+//	dns:gesta-peers:7090                               the A and AAAA records of a name, with a fixed port
+//	srv:gesta-peers                                    the SRV records of _gesta-peer._tcp.gesta-peers
+//	kubernetes:app=gesta[,namespace=prod][,port=peer]  the pods with these labels, from the Kubernetes API
 //
-// It promises: an answer is never empty (where nothing is found, that is an error which says where it was looked for), each
-// address is HOST:PORT and stands there once, they are sorted, and there are at most 100. An answer is of the moment; who uses it
-// asks again.
+// A result is a sorted list of distinct HOST:PORT addresses. It is never empty: finding nothing is an error that states
+// what was queried. Results are not cached, so callers should query again, and nothing is queried before Seeds is
+// called.
 //
-// It does not know: who is a member (that is Raft's to say: these are only doors to knock at), which of the addresses is the
-// asking node's own, whether anybody listens there, and what was answered before. Nothing is asked before Seeds is called.
+// The addresses are only seeds to contact; Raft determines the membership. They may include the node's own address and
+// addresses on which nothing listens.
 //
-// Limits: 100 addresses, since a cluster has fewer nodes by far, and a name or a selector that gives more is a mistake. A call
-// ends after 5 s (dns, srv) or 10 s (kubernetes) at the latest, or when its context does.
+// A result has at most 100 addresses, because a name or selector that matches more is a mistake. A lookup ends with its
+// context, or after 5 seconds (dns, srv) or 10 seconds (kubernetes).
 package discovery

@@ -10,15 +10,16 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Finder finds peers: the addresses, HOST:PORT, sorted, at least one where there is no error. Errors carry their code and say
-// what to do; unavailable and not_found may go away by themselves.
+// Finder discovers peers. Seeds returns at least one HOST:PORT address, sorted, or a coded error that includes the
+// remedy. Unavailable and NotFound errors may be transient.
 type Finder interface {
 	Seeds(ctx context.Context) ([]string, error)
 }
 
 const forms = "use static:HOST:PORT,…, dns:NAME:PORT, srv:NAME, or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]"
 
-// Parse reads the setting, in one of the forms that the package names. The error is invalid. Nothing is asked of anybody yet.
+// Parse returns the Finder for a setting in one of the forms listed in the package documentation, or an Invalid error.
+// It performs no lookups.
 func Parse(setting string) (Finder, error) {
 	kind, rest, found := strings.Cut(setting, ":")
 	if !found || rest == "" {
@@ -37,7 +38,7 @@ func Parse(setting string) (Finder, error) {
 	return nil, errs.New(errs.Invalid, "unknown peer discovery method %q; %s", kind, forms)
 }
 
-// parsed keeps a nil pointer from becoming a Finder that is not nil.
+// asFinder avoids returning a non-nil Finder that holds a nil pointer.
 func parsed[F Finder](f F, err error) (Finder, error) {
 	if err != nil {
 		return nil, err

@@ -1,16 +1,15 @@
-// Package otlp pushes traces and metrics to an OpenTelemetry collector, by OTLP over gRPC. It is the only package that knows
-// OpenTelemetry.
+// Package otlp exports traces and metrics to an OpenTelemetry collector, using OTLP over gRPC. It is the only package
+// that depends on OpenTelemetry, and it implements gateway.Tracer.
 //
-// It promises:
-//   - Nothing is pushed, started or paid for unless OTEL_EXPORTER_OTLP_ENDPOINT, or that of one signal, is set.
-//   - The standard OTEL_* variables hold: what this package does not read itself (headers, TLS, time-outs, sampler, batches,
-//     interval, resource) the OpenTelemetry SDK does. What it cannot do (another protocol or exporter, a certificate that is not
-//     there) is left out, with a warning that names the variable: telemetry never decides whether a node starts.
-//   - A collector that is slow or gone costs spans, never calls: spans wait in a bounded queue and are dropped when it is full.
-//     It is logged at most once a minute.
-//   - Metrics are those of /metrics, under the same names.
+// It guarantees the following:
+//   - Nothing is started or exported unless OTEL_EXPORTER_OTLP_ENDPOINT or a per-signal endpoint is set.
+//   - The standard OTEL_* variables apply. The OpenTelemetry SDK reads those for headers, TLS, timeouts, sampling,
+//     batching, intervals and resource attributes. An unsupported setting, such as another protocol or a missing
+//     certificate, is skipped with a warning that names the variable. Telemetry never prevents a node from starting.
+//   - A slow or unreachable collector never delays calls. Spans wait in a bounded queue and are dropped when it is
+//     full.
+//     Export errors are logged at most once a minute.
+//   - The exported metrics are those of /metrics, with the same names.
 //
-// It does not know what calls there are: it makes spans of what the gateway's Tracer is told.
-//
-// OpenTelemetry has one handler of errors per process, so Start sets it for the whole process.
+// OpenTelemetry has one error handler per process, so [Start] sets it for the whole process.
 package otlp

@@ -20,22 +20,23 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Options says who pushes what.
+// Options configures a Pusher.
 type Options struct {
 	Settings Settings
 	Version  string
-	Node     string // the node's id
+	Node     string // node ID
 	Metrics  prometheus.Gatherer
 	Logger   *slog.Logger
 }
 
-// Pusher pushes until Close.
+// Pusher exports traces and metrics until Close is called.
 type Pusher struct {
 	traces  *trace.TracerProvider
 	metrics *metric.MeterProvider
 }
 
-// Start begins to push what the settings ask for. It does not wait for the collector. What cannot be pushed is logged, and left out.
+// Start starts the exporters that the settings enable, without waiting for the collector. An exporter that fails to
+// start is logged and skipped.
 func Start(ctx context.Context, o Options) *Pusher {
 	p := &Pusher{}
 	if !o.Settings.Any() {
@@ -61,7 +62,7 @@ func Start(ctx context.Context, o Options) *Pusher {
 	return p
 }
 
-// describe says what pushes; the environment wins, as far as it can be read.
+// newResource returns the resource attributes of this node. Valid attributes from the environment take precedence.
 func describe(ctx context.Context, o Options) *resource.Resource {
 	own := []resource.Option{
 		resource.WithTelemetrySDK(),
@@ -80,7 +81,7 @@ func describe(ctx context.Context, o Options) *resource.Resource {
 	return r
 }
 
-// Tracer makes spans; nil when traces are not pushed.
+// Tracer returns the tracer for the gateway, or nil if traces are not exported.
 func (p *Pusher) Tracer() gateway.Tracer {
 	if p.traces == nil {
 		return nil
@@ -88,10 +89,10 @@ func (p *Pusher) Tracer() gateway.Tracer {
 	return tracer{p.traces.Tracer("github.com/gesta-db/gesta")}
 }
 
-// longestClose bounds how long a stop waits for a collector that does not answer.
+// closeTimeout limits how long Close waits for an unresponsive collector.
 const longestClose = 3 * time.Second
 
-// Close pushes what is left, for at most three seconds, and ends. It may be called of a nil Pusher.
+// Close flushes pending data for at most three seconds and stops the exporters. It may be called on a nil Pusher.
 func (p *Pusher) Close(ctx context.Context) (err error) {
 	if p == nil {
 		return nil
@@ -107,15 +108,15 @@ func (p *Pusher) Close(ctx context.Context) (err error) {
 	return err
 }
 
-// complaints logs what goes wrong with pushing, but not each time.
+// errorLogger logs export errors, at most once a minute.
 type complaints struct {
 	log   *slog.Logger
-	until atomic.Int64 // seconds since 1970: silence
+	until atomic.Int64 // Unix time until which errors are suppressed
 }
 
-const silence = 60 // seconds
+const silence = 60 // one minute
 
-// Handle is otel.ErrorHandler's.
+// Handle implements otel.ErrorHandler.
 func (c *complaints) Handle(err error) {
 	now, until := time.Now().Unix(), c.until.Load()
 	if now >= until && c.until.CompareAndSwap(until, now+silence) {

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// Settings is what the environment asks for.
+// Settings holds the signals that the environment enables.
 type Settings struct {
 	Traces, Metrics bool
 }
 
-// Any tells whether anything is to be pushed.
+// Any reports whether any signal is enabled.
 func (s Settings) Any() bool { return s.Traces || s.Metrics }
 
 const prefix = "OTEL_EXPORTER_OTLP_"
 
-// FromEnv reads what is asked for. What cannot be done is left out, and said in a warning that names the variable: telemetry does not decide
-// whether a node starts.
+// FromEnv reads the settings from the environment. An unsupported setting is skipped with a warning that names the
+// variable, so that telemetry never prevents a node from starting.
 func FromEnv() (s Settings, warnings []string) {
 	if strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
 		return s, nil
@@ -31,7 +31,7 @@ func FromEnv() (s Settings, warnings []string) {
 
 type warning func(name, format string, args ...any)
 
-// wanted tells whether a signal is pushed.
+// signalEnabled reports whether a signal is exported.
 func wanted(signal string, warn warning) bool {
 	name, endpoint := lookup(signal, "ENDPOINT")
 	if endpoint == "" || !chosen(signal, warn) {
@@ -44,7 +44,7 @@ func wanted(signal string, warn warning) bool {
 	return possible(signal, warn)
 }
 
-// chosen tells whether the exporters that are named for a signal, otlp by default, have this one among them.
+// otlpSelected reports whether a signal's exporter list, which defaults to otlp, includes otlp.
 func chosen(signal string, warn warning) (own bool) {
 	name := "OTEL_" + signal + "_EXPORTER"
 	for exporter := range strings.SplitSeq(os.Getenv(name), ",") {
@@ -53,7 +53,7 @@ func chosen(signal string, warn warning) (own bool) {
 			own = true
 		case "none":
 			return false
-		case "prometheus": // scrapes /metrics, which is always there
+		case "prometheus": // /metrics is always available for scraping
 		default:
 			warn(name, "names unknown exporter %q; use otlp or none (metrics can also be scraped at /metrics)", exporter)
 		}
@@ -61,7 +61,7 @@ func chosen(signal string, warn warning) (own bool) {
 	return own
 }
 
-// possible tells whether a signal can be pushed as it is asked for.
+// configSupported reports whether a signal can be exported with the configured protocol and certificates.
 func possible(signal string, warn warning) bool {
 	if name, protocol := lookup(signal, "PROTOCOL"); protocol != "" && !strings.EqualFold(protocol, "grpc") {
 		warn(name, "has unsupported value %q, so export is disabled; unset it or set it to grpc, and use the collector's gRPC port (usually 4317)", protocol)
@@ -83,7 +83,7 @@ func possible(signal string, warn warning) bool {
 	return true
 }
 
-// lookup gives the variable of one signal, or else that of all.
+// lookup returns the signal-specific variable if it is set, and otherwise the general one.
 func lookup(signal, what string) (name, value string) {
 	name = prefix + signal + "_" + what
 	if value = strings.TrimSpace(os.Getenv(name)); value == "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// tracer is the gateway's Tracer.
+// tracer implements gateway.Tracer.
 type tracer struct{ from trace.Tracer }
 
 func (t tracer) Serve(ctx context.Context, name, traceparent string) (context.Context, gateway.Span) {
@@ -37,7 +37,8 @@ type span struct{ trace.Span }
 func (s span) Text(name, value string)         { s.SetAttributes(attribute.String(name, value)) }
 func (s span) Number(name string, value int64) { s.SetAttributes(attribute.Int64(name, value)) }
 
-// serverError is the least HTTP status of what is wrong with the server. A caller's own mistake, or a conflict, is an answer.
+// minServerErrorStatus is the lowest HTTP status that marks a span as failed. Client errors and conflicts are normal
+// results.
 const serverError = 500
 
 func (s span) End(err error) {

@@ -1,14 +1,14 @@
-// Package dns finds peers by a name: the A and AAAA records of a host, each with one port (Host), or the SRV records
-// _gesta-peer._tcp of a name, which bring host and port (Service).
+// Package dns discovers peers through DNS. [Host] uses the A and AAAA records of a name with a fixed port, and
+// [Service] uses the _gesta-peer._tcp SRV records of a name, which provide hosts and ports.
 //
-// It asks as the system is configured (hosts file, search domains, servers), anew each time: nothing is kept. It promises
-// addresses that are sorted and different. It does not know whether the records are complete: a name server that answers late, or
-// from memory, tells of yesterday's peers.
+// Each call uses the system's resolver configuration (hosts file, search domains and servers), and nothing is cached.
+// Results are sorted and distinct. They may be incomplete or stale if a name server lags or caches records.
 //
-// In Kubernetes the name is that of a headless service with publishNotReadyAddresses, else a node that is not ready yet finds
-// nobody, and never becomes ready.
+// In Kubernetes, use a headless service with publishNotReadyAddresses. Otherwise a node that is not ready yet finds no
+// peers, and never becomes ready.
 //
-// Limits: a call ends after 5 s, which is one timeout of the usual resolver; a name with over 100 records is refused.
+// A lookup ends after 5 seconds, which is one timeout of a typical resolver. A name with more than 100 records is
+// rejected.
 package dns
 
 import (
@@ -26,16 +26,16 @@ import (
 
 const (
 	patience = 5 * time.Second
-	most     = 100 // more than a cluster has nodes: the name is another one's
+	most     = 100 // exceeds any real cluster size, so more records mean a wrong name
 )
 
-// Host is a name with address records, and the port that all peers share.
+// Host is a name with address records, and the port that all peers use.
 type Host struct {
 	name, port string
-	resolver   *net.Resolver // nil: the system's
+	resolver   *net.Resolver // nil selects the system's resolver
 }
 
-// ParseHost reads NAME:PORT. The error is invalid.
+// ParseHost parses NAME:PORT. It returns an Invalid error for bad input.
 func ParseHost(text string) (*Host, error) {
 	name, port, err := net.SplitHostPort(text)
 	if err != nil {
@@ -47,7 +47,7 @@ func ParseHost(text string) (*Host, error) {
 	return &Host{name: name, port: port}, checkName(name)
 }
 
-// Seeds looks the name up.
+// Seeds resolves the name.
 func (h *Host) Seeds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -62,13 +62,13 @@ func (h *Host) Seeds(ctx context.Context) ([]string, error) {
 	return bounded(addrs, h.name)
 }
 
-// Service is a name whose SRV records tell of the peers.
+// Service is a name whose SRV records list the peers.
 type Service struct {
 	name     string
 	resolver *net.Resolver
 }
 
-// ParseService reads NAME; what is looked up is _gesta-peer._tcp.NAME. The error is invalid.
+// ParseService parses NAME, for a lookup of _gesta-peer._tcp.NAME. It returns an Invalid error for bad input.
 func ParseService(name string) (*Service, error) {
 	if strings.Contains(name, ":") {
 		return nil, errs.New(errs.Invalid, "srv:%s must not include a port, because SRV records provide it; use srv:NAME", name)
@@ -76,17 +76,18 @@ func ParseService(name string) (*Service, error) {
 	return &Service{name: name}, checkName(name)
 }
 
-// Seeds looks the records up. Priority and weight are not heeded, since every peer is asked.
+// Seeds resolves the SRV records. It ignores priority and weight, because every peer is contacted.
 func (s *Service) Seeds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	_, records, err := s.resolver.LookupSRV(ctx, "gesta-peer", "tcp", s.name)
-	if err != nil && len(records) == 0 { // with some, the error is about malformed ones that were left out
+	if err != nil && len(records) == 0 { // if there are records, the error only reports skipped malformed ones
 		return nil, explain(err, "_gesta-peer._tcp."+s.name, "SRV")
 	}
 	var addrs []string
 	for _, r := range records {
-		if host := strings.TrimSuffix(r.Target, "."); host != "" && r.Port != 0 { // a target "." says: not offered here
+		// the target "." means that the service is not offered
+		if host := strings.TrimSuffix(r.Target, "."); host != "" && r.Port != 0 {
 			addrs = append(addrs, net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
 		}
 	}
@@ -96,7 +97,7 @@ func (s *Service) Seeds(ctx context.Context) ([]string, error) {
 	return bounded(addrs, s.name)
 }
 
-// labels is what a name is made of; underscores are no host's, but some services' names have them.
+// nameRE matches a DNS name. It allows underscores, which are invalid in host names but occur in service names.
 var labels = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$`)
 
 func checkName(name string) error {
@@ -114,7 +115,7 @@ func bounded(addrs []string, name string) ([]string, error) {
 	return addrs, nil
 }
 
-// explain tells a name that is not there from a name server that does not answer.
+// lookupError distinguishes a name that does not exist from an unresponsive name server.
 func explain(err error, name, records string) error {
 	var failed *net.DNSError
 	if errors.As(err, &failed) && failed.IsNotFound {

@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount" // where Kubernetes mounts the files
-	patience       = 10 * time.Second                                // the API may be busy, and the node asks again
-	most           = 100                                             // more than a cluster has nodes
-	mostBytes      = 16 << 20                                        // 100 pods with all that is told of them
+	serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount" // mount point of the service account
+	patience       = 10 * time.Second                                // the API may be slow; the node retries
+	most           = 100                                             // exceeds any real cluster size
+	mostBytes      = 16 << 20                                        // fits the full descriptions of 100 pods
 )
 
-// access is what one question needs.
+// apiAccess holds the address and credentials for one API request.
 type access struct {
 	host      string // HOST:PORT of the API
 	token     string
@@ -34,7 +34,7 @@ type access struct {
 	roots     *x509.CertPool
 }
 
-// access reads what Kubernetes gives every pod.
+// loadAccess reads the environment variables and service account files that Kubernetes provides to every pod.
 func (p *Pods) access() (a access, err error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	if host == "" || port == "" {
@@ -70,7 +70,7 @@ func (p *Pods) file(name string) (string, error) {
 	return "", errs.New(errs.Unavailable, "service account file %s at %s is empty; Kubernetes may be rotating it", name, path)
 }
 
-// list gets the pods with these labels, as the API writes them.
+// list fetches the pods that match the selector, and returns the raw response body.
 func (a access) list(ctx context.Context, selector string) ([]byte, error) {
 	query := url.Values{"labelSelector": {selector}, "limit": {strconv.Itoa(most)}}
 	target := url.URL{Scheme: "https", Host: a.host, Path: "/api/v1/namespaces/" + a.namespace + "/pods", RawQuery: query.Encode()}
@@ -97,7 +97,7 @@ func (a access) list(ctx context.Context, selector string) ([]byte, error) {
 	return body, nil
 }
 
-// client is for one question: questions are rare, and the authority may be another at the next.
+// client returns a single-use HTTP client. Requests are rare, and the CA may rotate between them.
 func (a access) client() *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
@@ -117,7 +117,7 @@ func (a access) unreachable(err error) error {
 	return errs.New(errs.Unavailable, "Kubernetes API at %s is unreachable; check KUBERNETES_SERVICE_HOST and the network policies of namespace %s: %w", a.host, a.namespace, err)
 }
 
-// refused says of an answer that is no list what to do about it.
+// statusError converts a response other than 200 to an error that includes the remedy.
 func (a access) refused(answer *http.Response, body []byte) error {
 	var said struct{ Message string }
 	if json.Unmarshal(body, &said) != nil || said.Message == "" {

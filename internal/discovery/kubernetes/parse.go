@@ -14,8 +14,8 @@ var (
 	dnsLabel   = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 )
 
-// Parse reads LABEL=VALUE[,LABEL=VALUE…][,namespace=NAMESPACE][,port=NAME]. Without a namespace it is the pod's own; without a port
-// it is the one named peer; a port may also be a number. The error is invalid.
+// Parse parses LABEL=VALUE[,LABEL=VALUE…][,namespace=NAMESPACE][,port=NAME]. The namespace defaults to the pod's own.
+// The port is a name or a number, and defaults to "peer". Parse returns an Invalid error for bad input.
 func Parse(text string) (*Pods, error) {
 	p := &Pods{port: "peer", folder: serviceAccount}
 	var labels []string

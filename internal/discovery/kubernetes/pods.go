@@ -1,17 +1,18 @@
-// Package kubernetes finds peers by asking the Kubernetes API for the pods with some labels.
+// Package kubernetes discovers peers by listing the pods with given labels through the Kubernetes API.
 //
-// It promises: every pod that runs and has an address is given, ready or not (a node that waits for its peers is not ready, and must
-// be found by them); each as the pod's address and the port that its containers give the name, sorted. The service account's token,
-// the API's certificate authority and the namespace are read anew at each call, since Kubernetes replaces the first two while the pod
-// runs. The token goes nowhere but to the host in KUBERNETES_SERVICE_HOST, under TLS verified by that authority: no proxy is asked and
-// no redirect followed.
+// The result includes every running pod that has an IP address, whether or not it is ready, because a node that is
+// waiting for its peers is not ready and they must still find it. Each address is the pod's IP with the named container
+// port, and the list is sorted.
 //
-// It does not know: whether a pod is a member, what the pods are called in DNS (where certificates carry names instead of addresses,
-// find the peers by dns or srv), nor the API's other ways to authenticate.
+// The service account token, the CA and the namespace are reread on every call, because Kubernetes rotates the first
+// two. The token is sent only to KUBERNETES_SERVICE_HOST, over TLS verified with that CA, without proxies or redirects.
+// No other authentication method is supported. The service account needs only permission to list pods in the namespace.
 //
-// The service account needs one right: to list pods in the namespace.
+// The package does not know the pods' DNS names. If certificates contain names instead of IP addresses, use dns or srv
+// discovery.
 //
-// Limits: a call ends after 10 s; an answer of over 100 pods or 16 MiB is refused, since the labels then choose more than a cluster.
+// A call ends after 10 seconds. A response with more than 100 pods or 16 MiB is rejected, because the labels then match
+// more than one cluster.
 package kubernetes
 
 import (
@@ -24,15 +25,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Pods are those with some labels, in a namespace.
+// Pods selects the pods with given labels in a namespace.
 type Pods struct {
 	selector  string // LABEL=VALUE,…
-	namespace string // "" is the one that this pod is in
+	namespace string // "" selects this pod's namespace
 	port      string // a container port's name, or a number
-	folder    string // where the service account's files are
+	folder    string // directory of the service account files
 }
 
-// Seeds asks the API.
+// Seeds lists the pods and returns their addresses.
 func (p *Pods) Seeds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -51,7 +52,7 @@ func (p *Pods) Seeds(ctx context.Context) ([]string, error) {
 	return p.addresses(pods, a.namespace)
 }
 
-// podList is what is read of the API's answer.
+// podList holds the parts of the API response that are used.
 type podList struct {
 	Kind     string
 	Metadata struct{ Continue string }
@@ -62,7 +63,7 @@ type pod struct {
 	Metadata struct{ Name string }
 	Spec     struct {
 		Containers     []container
-		InitContainers []container // those that stay beside the others may listen, too
+		InitContainers []container // sidecar init containers can also listen
 	}
 	Status struct{ Phase, PodIP string }
 }
@@ -82,7 +83,7 @@ func (p *Pods) addresses(pods podList, namespace string) ([]string, error) {
 	unnamed := ""
 	for _, one := range pods.Items {
 		if one.Status.PodIP == "" || one.Status.Phase == "Succeeded" || one.Status.Phase == "Failed" {
-			continue // it has no address yet, or has given it back
+			continue // the pod has no address yet, or has released it
 		}
 		port := one.port(p.port)
 		if port == "" {
@@ -101,7 +102,7 @@ func (p *Pods) addresses(pods podList, namespace string) ([]string, error) {
 	return slices.Compact(addrs), nil
 }
 
-// port is the number of the port with this name, or "".
+// port returns the number of the named port, or "" if the pod has no such port.
 func (o pod) port(name string) string {
 	if _, err := strconv.ParseUint(name, 10, 16); err == nil {
 		return name

@@ -1,5 +1,5 @@
-// Package static finds peers in a list that was written down. The list is checked when it is read: afterwards it cannot fail.
-// It does not look the hosts up, and does not know whether anybody listens there. A list has at most 100 addresses.
+// Package static discovers peers from a fixed list of at most 100 addresses. The list is validated when it is parsed,
+// so Seeds cannot fail. The package does not resolve or contact the hosts.
 package static
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// most is more than a cluster has nodes: a longer list is a mistake.
+// maxAddresses exceeds any real cluster size, so a longer list is a mistake.
 const most = 100
 
 // Addresses is a list of peers.
@@ -20,7 +20,8 @@ type Addresses struct {
 	list []string
 }
 
-// Parse reads addresses, HOST:PORT, with commas between them. An IPv6 address stands in brackets. The error is invalid.
+// Parse parses a comma-separated list of HOST:PORT addresses, with IPv6 addresses in brackets. It returns an Invalid
+// error for a bad list.
 func Parse(list string) (*Addresses, error) {
 	addrs := strings.Split(list, ",")
 	if len(addrs) > most {
@@ -53,5 +54,5 @@ func check(addr string) error {
 	return nil
 }
 
-// Seeds gives the list, sorted.
+// Seeds returns the sorted list.
 func (a *Addresses) Seeds(context.Context) ([]string, error) { return slices.Clone(a.list), nil }

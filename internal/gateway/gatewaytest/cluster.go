@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Cluster is one of nodes that do not exist. The first is the one that answers.
+// Cluster is a fake gateway.Cluster. Its first node is the local one.
 type Cluster struct {
 	gestav1.UnimplementedClusterServer
 	mu       sync.Mutex
@@ -30,7 +30,7 @@ type Cluster struct {
 
 func second(n int64) *timestamppb.Timestamp { return timestamppb.New(time.Unix(n, 0)) }
 
-// NewCluster returns one of the named nodes; the first leads shard 1.
+// NewCluster returns a cluster of the named nodes, in which the first leads shard 1.
 func NewCluster(names ...string) *Cluster {
 	first := &gestav1.Shard{Shard: 1, Factor: 3, Leader: names[0], PreferredLeader: names[0], NodeIds: names, Created: second(1)}
 	c := &Cluster{self: names[0], shards: []*gestav1.Shard{first}}
@@ -50,21 +50,21 @@ func NewCluster(names ...string) *Cluster {
 	return c
 }
 
-// NotReady makes this node not ready for these reasons.
+// NotReady makes the local node report that it is not ready, for the given reasons.
 func (c *Cluster) NotReady(why ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.why = why
 }
 
-// Ready is what NotReady left.
+// Ready returns the state set by NotReady.
 func (c *Cluster) Ready() (bool, []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.why) == 0, c.why
 }
 
-// Status describes it: every replica votes, and all is well.
+// Status describes a healthy cluster in which every replica is a voter.
 func (c *Cluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,7 +93,7 @@ func (c *Cluster) findShard(number uint32) (*gestav1.Shard, error) {
 	return c.shards[i], nil
 }
 
-// GetNode describes one.
+// GetNode returns one node.
 func (c *Cluster) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*gestav1.GetNodeResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,7 +104,7 @@ func (c *Cluster) GetNode(_ context.Context, q *gestav1.GetNodeRequest) (*gestav
 	return proto.CloneOf(&gestav1.GetNodeResponse{Node: c.nodes[i]}), nil
 }
 
-// Add expects a node.
+// Add records a node as expected to join.
 func (c *Cluster) Add(_ context.Context, q *gestav1.ClusterAddRequest) (*gestav1.ClusterAddResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +115,7 @@ func (c *Cluster) Add(_ context.Context, q *gestav1.ClusterAddRequest) (*gestav1
 	return &gestav1.ClusterAddResponse{}, nil
 }
 
-// MoveShard changes the places of a shard.
+// MoveShard moves a shard's replica to another node.
 func (c *Cluster) MoveShard(_ context.Context, q *gestav1.MoveShardRequest) (*gestav1.MoveShardResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,7 +138,8 @@ func (c *Cluster) MoveShard(_ context.Context, q *gestav1.MoveShardRequest) (*ge
 	return &gestav1.MoveShardResponse{}, nil
 }
 
-// ReplicateShard has the first nodes hold a shard. With fewer of them than replicas, it is refused from then on as if they were changing.
+// ReplicateShard places a shard on the first nodes. If there are fewer nodes than replicas, later calls fail as if a
+// membership change were in progress.
 func (c *Cluster) ReplicateShard(_ context.Context, q *gestav1.ReplicateShardRequest) (*gestav1.ReplicateShardResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -153,7 +154,7 @@ func (c *Cluster) ReplicateShard(_ context.Context, q *gestav1.ReplicateShardReq
 	return proto.CloneOf(&gestav1.ReplicateShardResponse{Shard: s}), nil
 }
 
-// first names up to so many nodes.
+// firstNodes returns the IDs of up to n nodes.
 func (c *Cluster) first(n uint32) (names []string) {
 	for _, one := range c.nodes[:min(int(n), len(c.nodes))] {
 		names = append(names, one.NodeId)
@@ -161,7 +162,7 @@ func (c *Cluster) first(n uint32) (names []string) {
 	return names
 }
 
-// Remove takes a node out, except the last.
+// Remove removes a node, unless it is the only one.
 func (c *Cluster) Remove(_ context.Context, q *gestav1.ClusterRemoveRequest) (*gestav1.ClusterRemoveResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -176,7 +177,7 @@ func (c *Cluster) Remove(_ context.Context, q *gestav1.ClusterRemoveRequest) (*g
 	return &gestav1.ClusterRemoveResponse{}, nil
 }
 
-// Drain changes a node's state.
+// Drain sets or clears a node's draining state.
 func (c *Cluster) Drain(_ context.Context, q *gestav1.ClusterDrainRequest) (*gestav1.ClusterDrainResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,7 +192,7 @@ func (c *Cluster) Drain(_ context.Context, q *gestav1.ClusterDrainRequest) (*ges
 	return &gestav1.ClusterDrainResponse{}, nil
 }
 
-// Transfer lets a node lead a shard.
+// Transfer makes a node the leader of a shard.
 func (c *Cluster) Transfer(_ context.Context, q *gestav1.ClusterTransferRequest) (*gestav1.ClusterTransferResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,14 +207,14 @@ func (c *Cluster) Transfer(_ context.Context, q *gestav1.ClusterTransferRequest)
 	return &gestav1.ClusterTransferResponse{}, nil
 }
 
-// ListShards lists them.
+// ListShards returns all shards.
 func (c *Cluster) ListShards(context.Context, *gestav1.ListShardsRequest) (*gestav1.ListShardsResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return proto.CloneOf(&gestav1.ListShardsResponse{Shards: c.shards}), nil
 }
 
-// AddShard makes one on the first nodes.
+// AddShard creates a shard on the first nodes.
 func (c *Cluster) AddShard(_ context.Context, q *gestav1.AddShardRequest) (*gestav1.AddShardResponse, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

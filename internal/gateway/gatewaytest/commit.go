@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Commit is a commit of one event without data for each stream; a stream is "topic/key".
+// Commit returns a commit with one event, without data, for each stream. A stream is a topic and a key.
 func Commit(expect event.Expect, streams ...[2]string) *event.Commit {
 	spec := event.CommitSpec{}
 	for _, s := range streams {

@@ -17,10 +17,10 @@ import (
 
 func nextID() string { return rand.Text() }
 
-// patience is how long a contract waits for what must come.
+// contractTimeout is how long a contract test waits for an expected result.
 const patience = 10 * time.Second
 
-// ShardContract holds an empty first shard to what the gateway relies on.
+// ShardContract tests that an empty first shard behaves as the gateway requires.
 func ShardContract(t *testing.T, log *router.Router) {
 	s, err := log.Shard(router.FirstShard)
 	if err != nil {
@@ -39,7 +39,7 @@ func ShardContract(t *testing.T, log *router.Router) {
 	}
 }
 
-// submit gives the calls to the shard together and waits for all.
+// submit submits the commits together and waits for all of them.
 func submit(t *testing.T, s *router.Shard, commits ...*event.Commit) []*event.Call {
 	t.Helper()
 	done := make(chan *event.Call, 2*len(commits))
@@ -61,7 +61,7 @@ func submit(t *testing.T, s *router.Shard, commits ...*event.Commit) []*event.Ca
 	return calls
 }
 
-// shardOrder writes revisions 1 to 3 of a/k: calls submitted together are judged in their order.
+// shardOrder checks that calls submitted together are validated in order. It writes revisions 1 to 3 of a/k.
 func shardOrder(t *testing.T, s *router.Shard) {
 	t.Helper()
 	exact := func(n uint64) *event.Commit {
@@ -160,7 +160,7 @@ func equal(a, b []uint64) bool {
 	return true
 }
 
-// shardEnd reads to the end, is told where that is, and is done.
+// shardEnd checks that a read reports its end position and then returns io.EOF.
 func shardEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	for _, topic := range []string{"a", "none"} {
@@ -181,7 +181,8 @@ func shardEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	}
 }
 
-// shardFollow reads what there is, is told that it is live, gets what comes (offset 4), and stops when its context ends.
+// shardFollow checks that a follow returns the existing events, signals that it is live, receives a new event at offset
+// 4, and stops when its context ends.
 func shardFollow(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)
@@ -228,7 +229,7 @@ func shardLists(t *testing.T, s *router.Shard) {
 	}
 }
 
-// TopicsContract holds empty topics to what the gateway relies on.
+// TopicsContract tests that an empty topic catalog behaves as the gateway requires.
 func TopicsContract(t *testing.T, topics gateway.Topics) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

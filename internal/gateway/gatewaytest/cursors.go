@@ -12,27 +12,27 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Cursor is the gateway's, for tests that may know this package alone.
+// Cursor is an alias for tests that may not import package gateway.
 type Cursor = gateway.Cursor
 
-// Cursors are kept in memory.
+// Cursors is an in-memory gateway.Cursors.
 type Cursors struct {
 	mu   sync.Mutex
 	all  map[string]Cursor
 	fail error
 }
 
-// NewCursors gives none.
+// NewCursors returns an empty set of cursors.
 func NewCursors() *Cursors { return &Cursors{all: map[string]Cursor{}} }
 
-// Fail makes every change fail with err until Fail(nil).
+// Fail makes every change fail with err until Fail(nil) is called.
 func (c *Cursors) Fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.fail = err
 }
 
-// Cursor looks one up.
+// Cursor implements gateway.Cursors.
 func (c *Cursors) Cursor(name string) (Cursor, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,7 +40,7 @@ func (c *Cursors) Cursor(name string) (Cursor, bool) {
 	return found, ok
 }
 
-// Cursors lists them.
+// Cursors implements gateway.Cursors.
 func (c *Cursors) Cursors(prefix, after string, limit int) (list []Cursor, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *Cursors) Cursors(prefix, after string, limit int) (list []Cursor, more 
 	return list[:min(len(list), limit)], len(list) > limit
 }
 
-// SetCursor makes or moves one.
+// SetCursor implements gateway.Cursors.
 func (c *Cursors) SetCursor(_ context.Context, name, position string, expect *string) (Cursor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,7 +66,7 @@ func (c *Cursors) SetCursor(_ context.Context, name, position string, expect *st
 	return c.all[name], nil
 }
 
-// DeleteCursor forgets one.
+// DeleteCursor implements gateway.Cursors.
 func (c *Cursors) DeleteCursor(_ context.Context, name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

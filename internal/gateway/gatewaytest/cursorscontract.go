@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// CursorsContract holds empty cursors to what the gateway relies on.
+// CursorsContract tests that an empty cursor store behaves as the gateway requires.
 func CursorsContract(t *testing.T, c gateway.Cursors) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -19,7 +19,7 @@ func CursorsContract(t *testing.T, c gateway.Cursors) {
 	cursorsShared(ctx, t, c)
 }
 
-// cursorsMoved leaves a at p2.
+// cursorsMoved checks conditional and unconditional updates. It leaves cursor a at p2.
 func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	nowhere, p1, p2 := "", "p1", "p2"
@@ -27,7 +27,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		t.Fatalf("cursor a exists before it is set: %+v", found)
 	}
 	for _, step := range []struct {
-		to, at string // where it is to be, and where it is after that
+		to, at string // requested position, and the expected position afterward
 		expect *string
 		code   errs.Code
 	}{
@@ -53,7 +53,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	}
 }
 
-// cursorsListed adds b and ab.
+// cursorsListed checks listing. It adds the cursors b and ab.
 func cursorsListed(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	for _, name := range []string{"b", "ab"} {
@@ -101,7 +101,7 @@ func cursorsDeleted(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	}
 }
 
-// cursorsShared has readers who move b from the same place: one of them does.
+// cursorsShared checks that exactly one of several concurrent conditional updates of b succeeds.
 func cursorsShared(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	from := "p1"

@@ -1,3 +1,4 @@
-// Package gatewaytest is for tests: a shard, topics and cursors in memory, which can be held back and made to fail, and the contracts
-// that every router.Shard, gateway.Topics and gateway.Cursors keeps. The contracts run on what is here and on the real ones.
+// Package gatewaytest provides in-memory fakes of the gateway's dependencies, which tests can block or make fail. It
+// also provides contract tests for router.Shard, gateway.Topics and gateway.Cursors, which run against both the fakes
+// and the real implementations.
 package gatewaytest

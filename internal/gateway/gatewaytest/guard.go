@@ -8,22 +8,22 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Guard is a gateway's Authorizer and Authenticator for tests: the token NAME is that of the subject token:NAME.
+// Guard is a gateway Authorizer and Authenticator for tests. The token NAME authenticates as the subject token:NAME.
 type Guard struct{ authz.Judge }
 
-// Closed returns one of a closed cluster, with these rules.
+// Closed returns a Guard in enforced mode with the given rules.
 func Closed(rules ...authz.Rule) *Guard {
 	g := &Guard{}
 	g.Declare(rules...)
 	return g
 }
 
-// Declare has these rules hold, and no others.
+// Declare replaces all rules.
 func (g *Guard) Declare(rules ...authz.Rule) {
 	g.Set(authz.NewPolicy(authz.Facts{Closed: true, Rules: rules}))
 }
 
-// Identify is that of authz.Authenticator.
+// Identify implements authz.Authenticator.
 func (g *Guard) Identify(_ context.Context, c authz.Credential) (*authz.Identity, error) {
 	switch {
 	case c.Scheme != "":
@@ -36,17 +36,17 @@ func (g *Guard) Identify(_ context.Context, c authz.Credential) (*authz.Identity
 	return &authz.Identity{Addr: c.Addr}, nil
 }
 
-// Authorize is that of gateway.Authorizer.
+// Authorize implements gateway.Authorizer.
 func (g *Guard) Authorize(who gateway.Caller, a gateway.Action, topic []byte) error {
 	return g.Allow(who.Identity, a, topic)
 }
 
-// Sees is that of gateway.Authorizer.
+// Sees implements gateway.Authorizer.
 func (g *Guard) Sees(who gateway.Caller, a gateway.Action, topic []byte) bool {
 	return g.May(who.Identity, a, topic)
 }
 
-// Grant is that of gateway.Authorizer.
+// Grant implements gateway.Authorizer.
 func (g *Guard) Grant(who gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
 	return g.Judge.Grant(who.Identity, a, topic)
 }

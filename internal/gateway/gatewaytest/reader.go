@@ -14,7 +14,8 @@ import (
 // batchEvents is small, so that tests see several batches.
 const batchEvents = 3
 
-// Read begins a read. Of the starting points it knows start, end, numbers, positions and, forwards, ids.
+// Read starts a read. It supports starting at the start, the end, a number, a position or, reading forward, an event
+// ID.
 func (s *Shard) Read(_ context.Context, spec event.ReadSpec) (event.Reader, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,7 +66,7 @@ type reader struct {
 	err      error
 }
 
-// Next gives the next batch.
+// Next implements event.Reader.
 func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	for {
 		b, grown, ended := r.gather()
@@ -147,7 +148,7 @@ func (r *reader) tagged(e recorded) bool {
 	return true
 }
 
-// true holds the event against the condition; a failure ends the read.
+// matchesWhere evaluates the read's where filter for an event. An error ends the read.
 func (r *reader) true(e recorded) (matches bool) {
 	if r.spec.Where == nil {
 		return true

@@ -17,10 +17,10 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// History is the fake shard's.
+// History is the history ID of a fake shard.
 const History = 0x1234
 
-// Log is a router over replicas in memory: those of the shards 1, 2 and so on, of a cluster of one node.
+// Log returns a router for a single-node cluster whose shards 1, 2 and so on are the given replicas.
 func Log(topics router.Topics, replicas ...Replica) *router.Router {
 	for i, r := range replicas {
 		if s, ok := r.(*Shard); ok {
@@ -31,13 +31,13 @@ func Log(topics router.Topics, replicas ...Replica) *router.Router {
 	return router.New(router.Options{Cluster: alone(replicas), Topics: topics, Limits: &l})
 }
 
-// Replica is what takes the place of a shard's replica.
+// Replica is a stand-in for a shard's replica.
 type Replica interface {
 	router.Replica
 	Status() *gestav1.ShardStatus
 }
 
-// alone is a cluster of one node, by its replicas.
+// singleNode is a single-node cluster, represented by its replicas.
 type alone []Replica
 
 func (alone) Alone() bool { return true }
@@ -54,7 +54,7 @@ func (alone) Leader(uint32) uint64                       { return 0 }
 func (alone) OthersOf(uint32) []uint64                   { return nil }
 func (a alone) Status(shard uint32) *gestav1.ShardStatus { return a[shard-1].Status() }
 
-// Shard is a log in memory. It knows no ids.
+// Shard is an in-memory log. It does not deduplicate by ID.
 type Shard struct {
 	number uint32
 	mu     sync.Mutex
@@ -71,24 +71,24 @@ type recorded struct {
 	bytes            []byte
 }
 
-// NewShard gives an empty one.
+// NewShard returns an empty shard.
 func NewShard() *Shard { return &Shard{number: router.FirstShard, grown: make(chan struct{})} }
 
-// Hold keeps calls without an outcome until Release.
+// Hold leaves submitted calls pending until Release is called.
 func (s *Shard) Hold() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hold = true
 }
 
-// Held tells how many calls wait.
+// Held returns the number of pending calls.
 func (s *Shard) Held() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.held)
 }
 
-// Release judges what was held, and what comes from now on at once.
+// Release processes the pending calls and stops holding new ones.
 func (s *Shard) Release() {
 	s.mu.Lock()
 	held := s.held
@@ -97,14 +97,14 @@ func (s *Shard) Release() {
 	s.Submit(held)
 }
 
-// Fail makes every call fail with err, until Fail(nil).
+// Fail makes every call fail with err until Fail(nil) is called.
 func (s *Shard) Fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fail = err
 }
 
-// Submit judges the calls at once.
+// Submit processes the calls synchronously, unless the shard is on hold.
 func (s *Shard) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		if s.judge(c) {
@@ -166,14 +166,14 @@ func (s *Shard) head(topic, key string) (h event.Head) {
 	return h
 }
 
-// Head tells where a stream ends.
+// Head returns the end of a stream.
 func (s *Shard) Head(_ context.Context, topic, key []byte) (event.Head, position.Position, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.head(string(topic), string(key)), s.position(uint64(len(s.events))), s.fail
 }
 
-// Streams lists streams.
+// Streams lists a topic's streams.
 func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,7 +192,7 @@ func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 	return list[:min(len(list), limit)], more, nil
 }
 
-// TopicEvents counts events.
+// TopicEvents returns the number of events in a topic.
 func (s *Shard) TopicEvents(topic []byte) (n uint64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +204,7 @@ func (s *Shard) TopicEvents(topic []byte) (n uint64, err error) {
 	return n, nil
 }
 
-// Counts counts events, which were recorded at as many nanoseconds after 1970 as their offset is.
+// Counts returns a histogram of a topic's events. An event's recorded time is its offset in Unix nanoseconds.
 func (s *Shard) Counts(_ context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -217,25 +217,25 @@ func (s *Shard) Counts(_ context.Context, topic []byte, from, to time.Time, buck
 	return counts, s.fail
 }
 
-// Status is that of a leader of one.
+// Status reports the shard as the leader of a single-node group.
 func (s *Shard) Status() *gestav1.ShardStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return &gestav1.ShardStatus{Shard: s.number, History: History, Role: "leader", Leader: "n1", LastOffset: uint64(len(s.events))}
 }
 
-// Running is always so.
+// Running always returns true.
 func (*Shard) Running() bool { return true }
 
-// Load knows no entities.
+// Load always fails, because the fake does not support entities.
 func (*Shard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{}, errs.New(errs.Unsupported, "in-memory shard does not support entities")
 }
 
-// Look knows no commands.
+// Look finds no commands.
 func (*Shard) Look(context.Context, []*event.Look) error { return nil }
 
-// Command knows none.
+// Command finds no command.
 func (*Shard) Command(_, _, _ []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	return o, digest, false, nil
 }

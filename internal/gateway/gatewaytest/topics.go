@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Topics are kept in memory.
+// Topics is an in-memory gateway.Topics.
 type Topics struct {
 	mu   sync.Mutex
 	all  map[string]gateway.Topic
@@ -20,7 +20,7 @@ type Topics struct {
 	gate chan struct{} // when set, EnsureTopic waits until it is closed
 }
 
-// NewTopics gives some.
+// NewTopics returns a catalog with the named topics.
 func NewTopics(names ...string) *Topics {
 	t := &Topics{all: map[string]gateway.Topic{}}
 	for _, n := range names {
@@ -29,7 +29,7 @@ func NewTopics(names ...string) *Topics {
 	return t
 }
 
-// Hold makes EnsureTopic wait until the function it gives is called.
+// Hold makes EnsureTopic block until the returned function is called.
 func (t *Topics) Hold() (release func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -37,14 +37,14 @@ func (t *Topics) Hold() (release func()) {
 	return sync.OnceFunc(func() { close(t.gate) })
 }
 
-// Made tells how many topics were created.
+// Made returns the number of topics that EnsureTopic has created.
 func (t *Topics) Made() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.made
 }
 
-// Topic looks one up.
+// Topic implements gateway.Topics.
 func (t *Topics) Topic(name []byte) (gateway.Topic, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,10 +52,10 @@ func (t *Topics) Topic(name []byte) (gateway.Topic, bool) {
 	return found, ok
 }
 
-// Refresh has nothing to wait for.
+// Refresh returns immediately.
 func (t *Topics) Refresh(context.Context) error { return nil }
 
-// EnsureTopic makes one.
+// EnsureTopic implements gateway.Topics.
 func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout) (bool, error) {
 	t.mu.Lock()
 	gate := t.gate
@@ -81,7 +81,7 @@ func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout)
 	return true, nil
 }
 
-// lay chooses the first shards where the number alone is given.
+// applyLayout assigns a topic's shards. If the layout gives only a partition count, it uses the lowest-numbered shards.
 func (t *Topics) lay(topic gateway.Topic, l gateway.Layout) (gateway.Topic, error) {
 	shards := l.Shards
 	switch other, ok := t.all[l.Colocate]; {
@@ -100,7 +100,7 @@ func (t *Topics) lay(topic gateway.Topic, l gateway.Layout) (gateway.Topic, erro
 	return topic, nil
 }
 
-// DeleteTopic forgets one.
+// DeleteTopic implements gateway.Topics.
 func (t *Topics) DeleteTopic(_ context.Context, name string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,7 +111,7 @@ func (t *Topics) DeleteTopic(_ context.Context, name string) error {
 	return nil
 }
 
-// Topics lists them.
+// Topics implements gateway.Topics.
 func (t *Topics) Topics(prefix, after string, limit int) (list []gateway.Topic, more bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,7 +123,7 @@ func (t *Topics) Topics(prefix, after string, limit int) (list []gateway.Topic, 
 	return list[:min(len(list), limit)], len(list) > limit
 }
 
-// Count tells how many there are.
+// Count implements gateway.Topics.
 func (t *Topics) Count() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
