@@ -34,8 +34,8 @@ type Call struct {
 
 // Calls returns all calls of the admin API. It panics if a row does not match its .proto file, which tests catch.
 var Calls = sync.OnceValue(func() []*Call {
-	calls := make([]*Call, len(rows))
-	for i, r := range rows {
+	calls := make([]*Call, len(callSpecs))
+	for i, r := range callSpecs {
 		calls[i] = r.call()
 	}
 	return calls
@@ -52,7 +52,7 @@ func CallOf(rpc string) *Call {
 	return nil
 }
 
-func (r row) call() *Call {
+func (r callSpec) call() *Call {
 	d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(r.rpc[1:], "/", ".")))
 	if err != nil {
 		panic(fmt.Sprintf("admin: %s: %v", r.rpc, err))
@@ -67,7 +67,7 @@ func (r row) call() *Call {
 	c.Verb = words[0]
 	path, query, _ := strings.Cut(words[1], "?")
 	c.Path = path
-	c.divide(strings.Split(query, "&"), c.fix(words[2:]))
+	c.assignFields(strings.Split(query, "&"), c.setFixedFields(words[2:]))
 	c.body = shapeOf(unwrapped(c.InBody))
 	c.answer = shapeOf(unwrapped(fieldsOf(m.Output())))
 	return c
@@ -82,7 +82,7 @@ func newMessage(d protoreflect.MessageDescriptor) proto.Message {
 }
 
 // setFixedFields sets the fields that the route implies, each given as name=value, and returns their names.
-func (c *Call) fix(values []string) map[string]bool {
+func (c *Call) setFixedFields(values []string) map[string]bool {
 	fixed := map[string]bool{}
 	for _, v := range values {
 		name, value, _ := strings.Cut(v, "=")
@@ -95,7 +95,7 @@ func (c *Call) fix(values []string) map[string]bool {
 }
 
 // assignFields assigns each request field to the path, the query or the body.
-func (c *Call) divide(query []string, fixed map[string]bool) {
+func (c *Call) assignFields(query []string, fixed map[string]bool) {
 	parameters := c.Parameters()
 	inQuery := c.Verb == "GET" || c.Verb == "DELETE"
 	named := map[string]bool{}
@@ -142,7 +142,7 @@ func (c *Call) SetPath(request proto.Message, values []string) error {
 		}
 		n, err := strconv.ParseUint(values[i], 10, 32)
 		if err != nil {
-			return refuse(name, "%.80q is not a valid %s number", values[i], name)
+			return invalidField(name, "%.80q is not a valid %s number", values[i], name)
 		}
 		request.ProtoReflect().Set(f, protoreflect.ValueOfUint32(uint32(n)))
 	}

@@ -40,12 +40,12 @@ func (c *Caller) Evidence(get func(name string) string) {
 type callerKey struct{}
 
 // WithCaller returns a context that carries the caller.
-func WithCaller(ctx context.Context, who Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, who)
+func WithCaller(ctx context.Context, caller Caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, caller)
 }
 
 // CallerOf returns the caller of the admin API call that ctx belongs to.
 func CallerOf(ctx context.Context) Caller {
-	who, _ := ctx.Value(callerKey{}).(Caller)
-	return who
+	caller, _ := ctx.Value(callerKey{}).(Caller)
+	return caller
 }

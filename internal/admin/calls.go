@@ -6,7 +6,7 @@ import (
 )
 
 // callSpec declares one call of the admin API.
-type row struct {
+type callSpec struct {
 	rpc string
 	// needs is the required permission. It applies to the topic or subscription in the request field that topic names,
 	// or to the cluster if topic is empty.
@@ -26,7 +26,7 @@ type row struct {
 }
 
 // callSpecs lists every call of the admin API.
-var rows = []row{
+var callSpecs = []callSpec{
 	{rpc: gestav1.Topics_ListTopics_FullMethodName, needs: authz.Find, http: "GET /v1/topics"},
 	{rpc: gestav1.Topics_GetTopic_FullMethodName, needs: authz.Describe, topic: "name", http: "GET /v1/topics/{topic}"},
 	{rpc: gestav1.Topics_CreateTopic_FullMethodName, needs: authz.Append, topic: "name", http: "PUT /v1/topics/{topic}", created: true},

@@ -16,8 +16,8 @@ var comments = sync.OnceValue(func() map[protoreflect.FullName]string {
 	all := map[protoreflect.FullName]string{}
 	files, err := fs.Glob(gestav1.Source, "*.proto")
 	for _, name := range files {
-		text, wrong := gestav1.Source.ReadFile(name)
-		if err = wrong; err != nil {
+		text, readErr := gestav1.Source.ReadFile(name)
+		if err = readErr; err != nil {
 			break
 		}
 		readComments(string(text), all)
@@ -29,7 +29,7 @@ var comments = sync.OnceValue(func() map[protoreflect.FullName]string {
 })
 
 // declarationRE matches a line that declares a block, an rpc, or a numbered field or enum value.
-var declared = regexp.MustCompile(`^(?:(message|service|enum|oneof) (\w+) \{(\})?|rpc (\w+)\(|.*?(\w+) = -?\d+(?: \[.*)?;)`)
+var declarationRE = regexp.MustCompile(`^(?:(message|service|enum|oneof) (\w+) \{(\})?|rpc (\w+)\(|.*?(\w+) = -?\d+(?: \[.*)?;)`)
 
 // readComments extracts the comments of a .proto file. It relies on buf's formatting, in which declarations and closing
 // braces start a line.
@@ -42,7 +42,7 @@ func readComments(text string, all map[protoreflect.FullName]string) {
 			comment = append(comment, strings.TrimSpace(words))
 			continue
 		}
-		found := declared.FindStringSubmatch(line)
+		found := declarationRE.FindStringSubmatch(line)
 		if found == nil {
 			if line == "}" && len(scope) > 1 {
 				scope = scope[:len(scope)-1]

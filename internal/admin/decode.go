@@ -18,8 +18,8 @@ import (
 
 // Body returns a value into which encoding/json can decode the request body, and a function that then copies it to the
 // request.
-func (c *Call) Body(request proto.Message) (into any, take func() error) {
-	v := reflect.New(c.body.kind)
+func (c *Call) Body(request proto.Message) (into any, apply func() error) {
+	v := reflect.New(c.body.goType)
 	return v.Interface(), func() error {
 		m, whole := request.ProtoReflect(), c.body.whole
 		switch {
@@ -46,7 +46,7 @@ func readMembers(m protoreflect.Message, members reflect.Value, fields []protore
 
 func readField(m protoreflect.Message, from reflect.Value, f protoreflect.FieldDescriptor) error {
 	if one := f.ContainingOneof(); one != nil && m.WhichOneof(one) != nil {
-		return refuse(Name(f), "%s and %s are mutually exclusive", Name(m.WhichOneof(one)), Name(f))
+		return invalidField(Name(f), "%s and %s are mutually exclusive", Name(m.WhichOneof(one)), Name(f))
 	}
 	switch {
 	case f.IsMap():
@@ -110,7 +110,7 @@ func readMessage(fresh func() protoreflect.Value, from reflect.Value, f protoref
 
 func secondsOf(f protoreflect.FieldDescriptor, v float64) (proto.Message, error) {
 	if math.Abs(v) >= math.MaxInt64/float64(time.Second) || math.IsNaN(v) {
-		return nil, refuse(Name(f), "%s is out of range: %v seconds", Name(f), v)
+		return nil, invalidField(Name(f), "%s is out of range: %v seconds", Name(f), v)
 	}
 	return durationpb.New(time.Duration(v * float64(time.Second))), nil
 }
@@ -136,13 +136,13 @@ func parseText(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 		if n, err := strconv.ParseUint(text, 16, 64); err == nil {
 			return protoreflect.ValueOfUint64(n), nil
 		}
-		return protoreflect.Value{}, refuse(Name(f), "%s must be a hexadecimal number, got %.40q", Name(f), text)
+		return protoreflect.Value{}, invalidField(Name(f), "%s must be a hexadecimal number, got %.40q", Name(f), text)
 	case protoreflect.EnumKind:
 		return parseEnum(f, text)
 	case protoreflect.MessageKind:
-		return parseMoment(f, text)
+		return parseTimeOrDuration(f, text)
 	}
-	return protoreflect.Value{}, refuse(Name(f), "%s must be set in the request body", Name(f))
+	return protoreflect.Value{}, invalidField(Name(f), "%s must be set in the request body", Name(f))
 }
 
 func parseBool(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
@@ -152,25 +152,25 @@ func parseBool(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 	case "false":
 		return protoreflect.ValueOfBool(false), nil
 	}
-	return protoreflect.Value{}, refuse(Name(f), "%s must be true or false, got %.40q", Name(f), text)
+	return protoreflect.Value{}, invalidField(Name(f), "%s must be true or false, got %.40q", Name(f), text)
 }
 
 // parseNumber parses an unsigned integer. It accepts 0 only for fields that distinguish 0 from unset.
 func parseNumber(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
-	bits, least := 64, uint64(1)
+	bits, minValue := 64, uint64(1)
 	if f.Kind() == protoreflect.Uint32Kind {
 		bits = 32
 	}
 	if f.HasPresence() {
-		least = 0
+		minValue = 0
 	}
 	n, err := strconv.ParseUint(text, 10, bits)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return protoreflect.Value{}, errs.New(errs.TooLarge, "%s is out of range (%.40s): must be an integer from %d%s", Name(f), text, least, upTo(f)).
+		return protoreflect.Value{}, errs.New(errs.TooLarge, "%s is out of range (%.40s): must be an integer from %d%s", Name(f), text, minValue, upperBoundHint(f)).
 			With("field", Name(f))
-	case err != nil || n < least:
-		return protoreflect.Value{}, refuse(Name(f), "invalid %s %.40q: must be an integer from %d%s", Name(f), text, least, upTo(f))
+	case err != nil || n < minValue:
+		return protoreflect.Value{}, invalidField(Name(f), "invalid %s %.40q: must be an integer from %d%s", Name(f), text, minValue, upperBoundHint(f))
 	case bits == 32:
 		return protoreflect.ValueOfUint32(uint32(n)), nil
 	}
@@ -178,7 +178,7 @@ func parseNumber(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 }
 
 // upperBoundHint returns the text that describes a field's fixed maximum in errors, or "" if it has none.
-func upTo(f protoreflect.FieldDescriptor) string {
+func upperBoundHint(f protoreflect.FieldDescriptor) string {
 	if f.FullName() == "gesta.v1.CountsRequest.buckets" {
 		return " to 10000"
 	}
@@ -197,14 +197,14 @@ func parseEnum(f protoreflect.FieldDescriptor, text string) (protoreflect.Value,
 			names = append(names, name)
 		}
 	}
-	return protoreflect.Value{}, refuse(Name(f), "invalid %s %.40q: must be one of %s", Name(f), text, strings.Join(names, ", "))
+	return protoreflect.Value{}, invalidField(Name(f), "invalid %s %.40q: must be one of %s", Name(f), text, strings.Join(names, ", "))
 }
 
-func parseMoment(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
+func parseTimeOrDuration(f protoreflect.FieldDescriptor, text string) (protoreflect.Value, error) {
 	if isDuration(f) {
 		seconds, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return protoreflect.Value{}, refuse(Name(f), "%s must be a number of seconds, got %.40q", Name(f), text)
+			return protoreflect.Value{}, invalidField(Name(f), "%s must be a number of seconds, got %.40q", Name(f), text)
 		}
 		m, err := secondsOf(f, seconds)
 		if err != nil {
@@ -214,12 +214,12 @@ func parseMoment(f protoreflect.FieldDescriptor, text string) (protoreflect.Valu
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || f.Message().FullName() != timestamp {
-		return protoreflect.Value{}, refuse(Name(f), "%s must be a time such as 2006-01-02T15:04:05Z, got %.40q", Name(f), text)
+		return protoreflect.Value{}, invalidField(Name(f), "%s must be a time such as 2006-01-02T15:04:05Z, got %.40q", Name(f), text)
 	}
 	return protoreflect.ValueOfMessage(timestamppb.New(t).ProtoReflect()), nil
 }
 
 // invalidField returns an Invalid error about a field.
-func refuse(field, format string, args ...any) *errs.Error {
+func invalidField(field, format string, args ...any) *errs.Error {
 	return errs.New(errs.Invalid, format, args...).With("field", field)
 }

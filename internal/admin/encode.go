@@ -29,8 +29,8 @@ func (c *Call) Answer(answer proto.Message, next string) any {
 	case len(c.answer.fields) == 0:
 		return nil
 	}
-	v := reflect.New(c.answer.kind).Elem()
-	show(v, m, c.answer.fields)
+	v := reflect.New(c.answer.goType).Elem()
+	encodeFields(v, m, c.answer.fields)
 	for i, f := range c.answer.fields {
 		if isMore(f) {
 			v.Field(i).SetString(next)
@@ -43,7 +43,7 @@ func (c *Call) Answer(answer proto.Message, next string) any {
 func JSON(m proto.Message) any {
 	fields := fieldsOf(m.ProtoReflect().Descriptor())
 	v := reflect.New(structOf(fields)).Elem()
-	show(v, m.ProtoReflect(), fields)
+	encodeFields(v, m.ProtoReflect(), fields)
 	return v.Interface()
 }
 
@@ -60,22 +60,22 @@ func Last(answer proto.Message) (name string, more bool) {
 }
 
 // encodeFields copies the fields of a message to the members of a struct.
-func show(members reflect.Value, m protoreflect.Message, fields []protoreflect.FieldDescriptor) {
+func encodeFields(members reflect.Value, m protoreflect.Message, fields []protoreflect.FieldDescriptor) {
 	for i, f := range fields {
 		if !isMore(f) {
-			showField(members.Field(i), m, f)
+			encodeField(members.Field(i), m, f)
 		}
 	}
 }
 
-func showField(to reflect.Value, m protoreflect.Message, f protoreflect.FieldDescriptor) {
+func encodeField(to reflect.Value, m protoreflect.Message, f protoreflect.FieldDescriptor) {
 	v := m.Get(f)
 	switch {
 	case f.IsMap():
 		to.Set(reflect.MakeMap(to.Type()))
 		v.Map().Range(func(key protoreflect.MapKey, v protoreflect.Value) bool {
 			one := reflect.New(to.Type().Elem()).Elem()
-			showValue(one, v, f.MapValue())
+			encodeValue(one, v, f.MapValue())
 			to.SetMapIndex(reflect.ValueOf(key.Interface()), one)
 			return true
 		})
@@ -83,21 +83,21 @@ func showField(to reflect.Value, m protoreflect.Message, f protoreflect.FieldDes
 		list := v.List()
 		to.Set(reflect.MakeSlice(to.Type(), list.Len(), list.Len()))
 		for i := range list.Len() {
-			showValue(to.Index(i), list.Get(i), f)
+			encodeValue(to.Index(i), list.Get(i), f)
 		}
 	case f.HasPresence() && !m.Has(f):
 	case to.Kind() == reflect.Pointer:
 		to.Set(reflect.New(to.Type().Elem()))
-		showValue(to.Elem(), v, f)
+		encodeValue(to.Elem(), v, f)
 	default:
-		showValue(to, v, f)
+		encodeValue(to, v, f)
 	}
 }
 
-func showValue(to reflect.Value, v protoreflect.Value, f protoreflect.FieldDescriptor) {
+func encodeValue(to reflect.Value, v protoreflect.Value, f protoreflect.FieldDescriptor) {
 	switch f.Kind() {
 	case protoreflect.MessageKind:
-		showMessage(to, v.Message())
+		encodeMessage(to, v.Message())
 	case protoreflect.EnumKind:
 		to.SetString(enumName(f.Enum(), v.Enum()))
 	case protoreflect.Fixed64Kind:
@@ -109,7 +109,7 @@ func showValue(to reflect.Value, v protoreflect.Value, f protoreflect.FieldDescr
 	}
 }
 
-func showMessage(to reflect.Value, m protoreflect.Message) {
+func encodeMessage(to reflect.Value, m protoreflect.Message) {
 	switch m := m.Interface().(type) {
 	case *timestamppb.Timestamp:
 		to.Set(reflect.ValueOf(m.AsTime()))
@@ -120,7 +120,7 @@ func showMessage(to reflect.Value, m protoreflect.Message) {
 	case *gestav1.EntityState:
 		to.SetBytes(entityStateJSON(m))
 	default:
-		show(to, m.ProtoReflect(), fieldsOf(m.ProtoReflect().Descriptor()))
+		encodeFields(to, m.ProtoReflect(), fieldsOf(m.ProtoReflect().Descriptor()))
 	}
 }
 

@@ -42,7 +42,7 @@ func (d *openAPI) call(c *Call) {
 		d.complete(c, described)
 		return
 	}
-	item[verb] = operation(c, nameOf(c))
+	item[verb] = operation(c, operationID(c))
 	d.tag(c)
 	if c.Verb == "GET" {
 		item["head"] = operation(c, "head"+string(c.Method.Name()))
@@ -64,9 +64,9 @@ func tagOf(c *Call) string { return strings.ToLower(string(c.Method.Parent().Nam
 
 // complete adds the missing parameters and properties to a call that the document already describes.
 func (d *openAPI) complete(c *Call, described object) {
-	d.members(d.resolve(described["requestBody"]), object{"content": jsonContent(c.body.schema(false))})
+	d.mergeProperties(d.resolve(described["requestBody"]), object{"content": jsonContent(c.body.schema(false))})
 	for _, answer := range child(described, "responses") {
-		d.members(d.resolve(answer), object{"content": jsonContent(c.answer.schema(true))})
+		d.mergeProperties(d.resolve(answer), object{"content": jsonContent(c.answer.schema(true))})
 	}
 	for _, p := range queryParameters(c) {
 		list, _ := described["parameters"].([]any)
@@ -78,9 +78,9 @@ func (d *openAPI) complete(c *Call, described object) {
 }
 
 // mergeProperties recursively adds the properties that only the generated schema has to the described one.
-func (d *openAPI) members(described, whole object) {
-	for name, of := range whole {
-		inner, ok := of.(object)
+func (d *openAPI) mergeProperties(described, generated object) {
+	for name, value := range generated {
+		inner, ok := value.(object)
 		if !ok {
 			continue
 		}
@@ -89,16 +89,16 @@ func (d *openAPI) members(described, whole object) {
 			continue // the document describes it differently
 		}
 		if name != "properties" {
-			d.members(at, inner)
+			d.mergeProperties(at, inner)
 			continue
 		}
 		for member, schema := range inner {
 			if known := d.resolve(at[member]); known != nil {
-				d.members(known, schema.(object))
+				d.mergeProperties(known, schema.(object))
 				continue
 			}
 			at[member], d.added = schema, true
-			if required, _ := whole["required"].([]any); slices.Contains(required, any(member)) {
+			if required, _ := generated["required"].([]any); slices.Contains(required, any(member)) {
 				list, _ := described["required"].([]any)
 				described["required"] = append(list, member)
 			}
@@ -192,13 +192,13 @@ func jsonContent(schema object) object {
 
 // operationID returns a unique ID for a call. If a method has several routes, the later ones are named after their last
 // path segment, for example resume after pause.
-func nameOf(c *Call) string {
+func operationID(c *Call) string {
 	name := string(c.Method.Name())
 	if CallOf(c.RPC) == c {
 		return lower(name)
 	}
-	thing := strings.TrimLeftFunc(name[1:], unicode.IsLower)
-	return c.Path[strings.LastIndex(c.Path, "/")+1:] + thing
+	noun := strings.TrimLeftFunc(name[1:], unicode.IsLower)
+	return c.Path[strings.LastIndex(c.Path, "/")+1:] + noun
 }
 
 func lower(name string) string { return strings.ToLower(name[:1]) + name[1:] }

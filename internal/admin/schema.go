@@ -56,7 +56,7 @@ func schemaOf(f protoreflect.FieldDescriptor, answer bool) object {
 }
 
 // jsonTypes maps field kinds to JSON Schema types.
-var kinds = map[protoreflect.Kind]string{
+var jsonTypes = map[protoreflect.Kind]string{
 	protoreflect.BoolKind: "boolean", protoreflect.StringKind: "string", protoreflect.BytesKind: "string",
 	protoreflect.FloatKind: "number", protoreflect.DoubleKind: "number",
 	protoreflect.Int32Kind: "integer", protoreflect.Sint32Kind: "integer", protoreflect.Int64Kind: "integer", protoreflect.Sint64Kind: "integer",
@@ -85,7 +85,7 @@ func valueOf(f protoreflect.FieldDescriptor, answer bool) object {
 	case f.Kind() == protoreflect.Fixed64Kind:
 		return object{"type": "string", "pattern": "^[0-9a-f]+$"}
 	}
-	return object{"type": kinds[f.Kind()]}
+	return object{"type": jsonTypes[f.Kind()]}
 }
 
 func enumNames(e protoreflect.EnumDescriptor) []any {

@@ -23,10 +23,10 @@ func (s *Servers) RegisterService(desc *grpc.ServiceDesc, server any) {
 	for _, m := range desc.Methods {
 		s.methods["/"+desc.ServiceName+"/"+m.MethodName] = func(ctx context.Context, request proto.Message) (any, error) {
 			// The generated handler creates its own request. Use an interceptor to substitute the one already decoded.
-			instead := func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+			substitute := func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 				return handle(ctx, request)
 			}
-			return m.Handler(server, ctx, func(any) error { return nil }, instead)
+			return m.Handler(server, ctx, func(any) error { return nil }, substitute)
 		}
 	}
 }

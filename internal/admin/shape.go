@@ -14,11 +14,11 @@ import (
 type shape struct {
 	fields []protoreflect.FieldDescriptor
 	whole  protoreflect.FieldDescriptor // field whose value is the entire JSON body; nil if the fields are its members
-	kind   reflect.Type
+	goType reflect.Type
 }
 
 // unwrapped returns the field whose value is the entire JSON body, or nil if there is none, and the fields to encode.
-func unwrapped(fields []protoreflect.FieldDescriptor) (whole protoreflect.FieldDescriptor, shown []protoreflect.FieldDescriptor) {
+func unwrapped(fields []protoreflect.FieldDescriptor) (whole protoreflect.FieldDescriptor, encoded []protoreflect.FieldDescriptor) {
 	switch {
 	case len(fields) != 1 || fields[0].Cardinality() == protoreflect.Repeated:
 		return nil, fields
@@ -32,9 +32,9 @@ func unwrapped(fields []protoreflect.FieldDescriptor) (whole protoreflect.FieldD
 
 func shapeOf(whole protoreflect.FieldDescriptor, fields []protoreflect.FieldDescriptor) *shape {
 	if whole != nil && isJSON(whole) {
-		return &shape{whole: whole, kind: reflect.TypeFor[json.RawMessage]()}
+		return &shape{whole: whole, goType: reflect.TypeFor[json.RawMessage]()}
 	}
-	return &shape{fields: fields, whole: whole, kind: structOf(fields)}
+	return &shape{fields: fields, whole: whole, goType: structOf(fields)}
 }
 
 // structOf returns a struct type with a member for each field. Recursive messages are not supported.

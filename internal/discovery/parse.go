@@ -16,30 +16,30 @@ type Finder interface {
 	Seeds(ctx context.Context) ([]string, error)
 }
 
-const forms = "use static:HOST:PORT,…, dns:NAME:PORT, srv:NAME, or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]"
+const usageHint = "use static:HOST:PORT,…, dns:NAME:PORT, srv:NAME, or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]"
 
 // Parse returns the Finder for a setting in one of the forms listed in the package documentation, or an Invalid error.
 // It performs no lookups.
 func Parse(setting string) (Finder, error) {
 	kind, rest, found := strings.Cut(setting, ":")
 	if !found || rest == "" {
-		return nil, errs.New(errs.Invalid, "invalid peer discovery setting %q; %s", setting, forms)
+		return nil, errs.New(errs.Invalid, "invalid peer discovery setting %q; %s", setting, usageHint)
 	}
 	switch kind {
 	case "static":
-		return parsed(static.Parse(rest))
+		return asFinder(static.Parse(rest))
 	case "dns":
-		return parsed(dns.ParseHost(rest))
+		return asFinder(dns.ParseHost(rest))
 	case "srv":
-		return parsed(dns.ParseService(rest))
+		return asFinder(dns.ParseService(rest))
 	case "kubernetes":
-		return parsed(kubernetes.Parse(rest))
+		return asFinder(kubernetes.Parse(rest))
 	}
-	return nil, errs.New(errs.Invalid, "unknown peer discovery method %q; %s", kind, forms)
+	return nil, errs.New(errs.Invalid, "unknown peer discovery method %q; %s", kind, usageHint)
 }
 
 // asFinder avoids returning a non-nil Finder that holds a nil pointer.
-func parsed[F Finder](f F, err error) (Finder, error) {
+func asFinder[F Finder](f F, err error) (Finder, error) {
 	if err != nil {
 		return nil, err
 	}

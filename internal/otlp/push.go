@@ -42,13 +42,13 @@ func Start(ctx context.Context, o Options) *Pusher {
 	if !o.Settings.Any() {
 		return p
 	}
-	otel.SetErrorHandler(&complaints{log: o.Logger})
-	about := describe(ctx, o)
+	otel.SetErrorHandler(&errorLogger{log: o.Logger})
+	res := newResource(ctx, o)
 	if o.Settings.Traces {
 		if exporter, err := otlptracegrpc.New(ctx); err != nil {
 			o.Logger.Warn("failed to start the trace exporter", "error", err)
 		} else {
-			p.traces = trace.NewTracerProvider(trace.WithResource(about), trace.WithBatcher(exporter))
+			p.traces = trace.NewTracerProvider(trace.WithResource(res), trace.WithBatcher(exporter))
 		}
 	}
 	if o.Settings.Metrics {
@@ -56,25 +56,25 @@ func Start(ctx context.Context, o Options) *Pusher {
 			o.Logger.Warn("failed to start the metrics exporter", "error", err)
 		} else {
 			from := bridge.NewMetricProducer(bridge.WithGatherer(o.Metrics))
-			p.metrics = metric.NewMeterProvider(metric.WithResource(about), metric.WithReader(metric.NewPeriodicReader(exporter, metric.WithProducer(from))))
+			p.metrics = metric.NewMeterProvider(metric.WithResource(res), metric.WithReader(metric.NewPeriodicReader(exporter, metric.WithProducer(from))))
 		}
 	}
 	return p
 }
 
 // newResource returns the resource attributes of this node. Valid attributes from the environment take precedence.
-func describe(ctx context.Context, o Options) *resource.Resource {
-	own := []resource.Option{
+func newResource(ctx context.Context, o Options) *resource.Resource {
+	defaults := []resource.Option{
 		resource.WithTelemetrySDK(),
 		resource.WithHost(),
 		resource.WithAttributes(attribute.String("service.name", "gesta"), attribute.String("service.version", o.Version), attribute.String("service.instance.id", o.Node)),
 	}
-	r, err := resource.New(ctx, append(own, resource.WithFromEnv())...)
+	r, err := resource.New(ctx, append(defaults, resource.WithFromEnv())...)
 	if err == nil {
 		return r
 	}
 	o.Logger.Warn("ignoring invalid OTEL_RESOURCE_ATTRIBUTES; expected name=value,…", "error", err)
-	r, err = resource.New(ctx, own...)
+	r, err = resource.New(ctx, defaults...)
 	if err != nil {
 		return resource.Empty()
 	}
@@ -90,14 +90,14 @@ func (p *Pusher) Tracer() gateway.Tracer {
 }
 
 // closeTimeout limits how long Close waits for an unresponsive collector.
-const longestClose = 3 * time.Second
+const closeTimeout = 3 * time.Second
 
 // Close flushes pending data for at most three seconds and stops the exporters. It may be called on a nil Pusher.
 func (p *Pusher) Close(ctx context.Context) (err error) {
 	if p == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, longestClose)
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	if p.traces != nil {
 		err = p.traces.Shutdown(ctx)
@@ -109,17 +109,17 @@ func (p *Pusher) Close(ctx context.Context) (err error) {
 }
 
 // errorLogger logs export errors, at most once a minute.
-type complaints struct {
+type errorLogger struct {
 	log   *slog.Logger
 	until atomic.Int64 // Unix time until which errors are suppressed
 }
 
-const silence = 60 // one minute
+const suppressSeconds = 60 // one minute
 
 // Handle implements otel.ErrorHandler.
-func (c *complaints) Handle(err error) {
+func (c *errorLogger) Handle(err error) {
 	now, until := time.Now().Unix(), c.until.Load()
-	if now >= until && c.until.CompareAndSwap(until, now+silence) {
+	if now >= until && c.until.CompareAndSwap(until, now+suppressSeconds) {
 		c.log.Warn("failed to export traces or metrics; suppressing further errors for one minute", "error", err)
 	}
 }

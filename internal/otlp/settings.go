@@ -26,31 +26,31 @@ func FromEnv() (s Settings, warnings []string) {
 	warn := func(name, format string, args ...any) {
 		warnings = append(warnings, "environment variable "+name+" "+fmt.Sprintf(format, args...))
 	}
-	return Settings{Traces: wanted("TRACES", warn), Metrics: wanted("METRICS", warn)}, warnings
+	return Settings{Traces: signalEnabled("TRACES", warn), Metrics: signalEnabled("METRICS", warn)}, warnings
 }
 
 type warning func(name, format string, args ...any)
 
 // signalEnabled reports whether a signal is exported.
-func wanted(signal string, warn warning) bool {
+func signalEnabled(signal string, warn warning) bool {
 	name, endpoint := lookup(signal, "ENDPOINT")
-	if endpoint == "" || !chosen(signal, warn) {
+	if endpoint == "" || !otlpSelected(signal, warn) {
 		return false
 	}
 	if u, err := url.Parse(endpoint); err != nil || u.Scheme == "" {
 		warn(name, "has invalid value %q, so export is disabled; use a URL such as http://127.0.0.1:4317, or https for TLS", endpoint)
 		return false
 	}
-	return possible(signal, warn)
+	return configSupported(signal, warn)
 }
 
 // otlpSelected reports whether a signal's exporter list, which defaults to otlp, includes otlp.
-func chosen(signal string, warn warning) (own bool) {
+func otlpSelected(signal string, warn warning) (selected bool) {
 	name := "OTEL_" + signal + "_EXPORTER"
 	for exporter := range strings.SplitSeq(os.Getenv(name), ",") {
 		switch exporter = strings.ToLower(strings.TrimSpace(exporter)); exporter {
 		case "", "otlp":
-			own = true
+			selected = true
 		case "none":
 			return false
 		case "prometheus": // /metrics is always available for scraping
@@ -58,11 +58,11 @@ func chosen(signal string, warn warning) (own bool) {
 			warn(name, "names unknown exporter %q; use otlp or none (metrics can also be scraped at /metrics)", exporter)
 		}
 	}
-	return own
+	return selected
 }
 
 // configSupported reports whether a signal can be exported with the configured protocol and certificates.
-func possible(signal string, warn warning) bool {
+func configSupported(signal string, warn warning) bool {
 	if name, protocol := lookup(signal, "PROTOCOL"); protocol != "" && !strings.EqualFold(protocol, "grpc") {
 		warn(name, "has unsupported value %q, so export is disabled; unset it or set it to grpc, and use the collector's gRPC port (usually 4317)", protocol)
 		return false
@@ -70,8 +70,8 @@ func possible(signal string, warn warning) bool {
 	if name, compression := lookup(signal, "COMPRESSION"); compression != "" && compression != "none" && compression != "gzip" {
 		warn(name, "has unsupported value %q and is ignored; use none or gzip", compression)
 	}
-	for _, what := range []string{"CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"} {
-		name, file := lookup(signal, what)
+	for _, suffix := range []string{"CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"} {
+		name, file := lookup(signal, suffix)
 		if file == "" {
 			continue
 		}
@@ -84,10 +84,10 @@ func possible(signal string, warn warning) bool {
 }
 
 // lookup returns the signal-specific variable if it is set, and otherwise the general one.
-func lookup(signal, what string) (name, value string) {
-	name = prefix + signal + "_" + what
+func lookup(signal, suffix string) (name, value string) {
+	name = prefix + signal + "_" + suffix
 	if value = strings.TrimSpace(os.Getenv(name)); value == "" {
-		name = prefix + what
+		name = prefix + suffix
 		value = strings.TrimSpace(os.Getenv(name))
 	}
 	return name, value

@@ -79,7 +79,7 @@ func TestWhatCannotBeDoneIsLeftOut(t *testing.T) {
 func TestBrokenAttributesAreNotHeeded(t *testing.T) {
 	only(t, map[string]string{"OTEL_RESOURCE_ATTRIBUTES": "no equals sign"})
 	var out strings.Builder
-	r := describe(t.Context(), Options{Version: "v1", Logger: slog.New(slog.NewTextHandler(&out, nil))})
+	r := newResource(t.Context(), Options{Version: "v1", Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	if !strings.Contains(r.String(), "service.name=gesta") || !strings.Contains(out.String(), "OTEL_RESOURCE_ATTRIBUTES") {
 		t.Errorf("%v, %s", r, out.String())
 	}
@@ -87,7 +87,7 @@ func TestBrokenAttributesAreNotHeeded(t *testing.T) {
 
 func TestFailuresAreLoggedOnceAMinute(t *testing.T) {
 	var out strings.Builder
-	c := complaints{log: slog.New(slog.NewTextHandler(&out, nil))}
+	c := errorLogger{log: slog.New(slog.NewTextHandler(&out, nil))}
 	for range 5 {
 		c.Handle(errors.New("no collector"))
 	}

@@ -39,13 +39,13 @@ func (s span) Number(name string, value int64) { s.SetAttributes(attribute.Int64
 
 // minServerErrorStatus is the lowest HTTP status that marks a span as failed. Client errors and conflicts are normal
 // results.
-const serverError = 500
+const minServerErrorStatus = 500
 
 func (s span) End(err error) {
 	if err != nil {
 		code := errs.CodeOf(err)
 		s.SetAttributes(attribute.String("error.type", string(code)))
-		if errs.RowOf(code).HTTP >= serverError {
+		if errs.RowOf(code).HTTP >= minServerErrorStatus {
 			s.SetStatus(codes.Error, err.Error())
 		}
 	}

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	patience = 5 * time.Second
-	most     = 100 // exceeds any real cluster size, so more records mean a wrong name
+	lookupTimeout = 5 * time.Second
+	maxAddresses  = 100 // exceeds any real cluster size, so more records mean a wrong name
 )
 
 // Host is a name with address records, and the port that all peers use.
@@ -49,17 +49,17 @@ func ParseHost(text string) (*Host, error) {
 
 // Seeds resolves the name.
 func (h *Host) Seeds(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	ips, err := h.resolver.LookupNetIP(ctx, "ip", h.name)
 	if err != nil {
-		return nil, explain(err, h.name, "address")
+		return nil, lookupError(err, h.name, "address")
 	}
 	addrs := make([]string, len(ips))
 	for i, ip := range ips {
 		addrs[i] = net.JoinHostPort(ip.Unmap().String(), h.port)
 	}
-	return bounded(addrs, h.name)
+	return sortAndLimit(addrs, h.name)
 }
 
 // Service is a name whose SRV records list the peers.
@@ -78,11 +78,11 @@ func ParseService(name string) (*Service, error) {
 
 // Seeds resolves the SRV records. It ignores priority and weight, because every peer is contacted.
 func (s *Service) Seeds(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	_, records, err := s.resolver.LookupSRV(ctx, "gesta-peer", "tcp", s.name)
 	if err != nil && len(records) == 0 { // if there are records, the error only reports skipped malformed ones
-		return nil, explain(err, "_gesta-peer._tcp."+s.name, "SRV")
+		return nil, lookupError(err, "_gesta-peer._tcp."+s.name, "SRV")
 	}
 	var addrs []string
 	for _, r := range records {
@@ -94,29 +94,29 @@ func (s *Service) Seeds(ctx context.Context) ([]string, error) {
 	if len(addrs) == 0 {
 		return nil, errs.New(errs.NotFound, "SRV records of _gesta-peer._tcp.%s list no peers; each needs a target and a port", s.name)
 	}
-	return bounded(addrs, s.name)
+	return sortAndLimit(addrs, s.name)
 }
 
 // nameRE matches a DNS name. It allows underscores, which are invalid in host names but occur in service names.
-var labels = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$`)
+var nameRE = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$`)
 
 func checkName(name string) error {
-	if len(name) > 253 || !labels.MatchString(name) {
+	if len(name) > 253 || !nameRE.MatchString(name) {
 		return errs.New(errs.Invalid, "invalid DNS name %q; use letters, digits, hyphens and dots", name)
 	}
 	return nil
 }
 
-func bounded(addrs []string, name string) ([]string, error) {
+func sortAndLimit(addrs []string, name string) ([]string, error) {
 	slices.Sort(addrs)
-	if addrs = slices.Compact(addrs); len(addrs) > most {
-		return nil, errs.New(errs.Invalid, "%s resolves to %d addresses, exceeding the limit of %d; use a name that resolves only to the cluster's nodes", name, len(addrs), most)
+	if addrs = slices.Compact(addrs); len(addrs) > maxAddresses {
+		return nil, errs.New(errs.Invalid, "%s resolves to %d addresses, exceeding the limit of %d; use a name that resolves only to the cluster's nodes", name, len(addrs), maxAddresses)
 	}
 	return addrs, nil
 }
 
 // lookupError distinguishes a name that does not exist from an unresponsive name server.
-func explain(err error, name, records string) error {
+func lookupError(err error, name, records string) error {
 	var failed *net.DNSError
 	if errors.As(err, &failed) && failed.IsNotFound {
 		return errs.New(errs.NotFound, "%s has no %s records; check the name. In Kubernetes, the service must be headless with "+

@@ -70,11 +70,11 @@ func TestService(t *testing.T) {
 // What cannot be found says what was looked for, and what may be wrong.
 func TestErrors(t *testing.T) {
 	many := func(context.Context) ([]string, error) { // by hand: one packet could not hold them
-		addrs := make([]string, most+1)
+		addrs := make([]string, maxAddresses+1)
 		for i := range addrs {
 			addrs[i] = net.JoinHostPort("10.0.0."+strconv.Itoa(i), "7090")
 		}
-		return bounded(addrs, "peers.test.")
+		return sortAndLimit(addrs, "peers.test.")
 	}
 	silent := &Host{name: "peers.test.", port: "7090", resolver: &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Err: context.DeadlineExceeded}

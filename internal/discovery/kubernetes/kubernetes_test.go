@@ -23,15 +23,15 @@ import (
 type api struct {
 	t      *testing.T
 	server *httptest.Server
-	folder string
+	dir    string
 	token  string
-	answer http.HandlerFunc // for those who show the token
+	resp   http.HandlerFunc // for those who show the token
 	asked  []*url.URL
 }
 
-func newAPI(t *testing.T, answer http.HandlerFunc) *api {
+func newAPI(t *testing.T, resp http.HandlerFunc) *api {
 	t.Helper()
-	a := &api{t: t, folder: t.TempDir(), token: "first", answer: answer}
+	a := &api{t: t, dir: t.TempDir(), token: "first", resp: resp}
 	a.server = httptest.NewUnstartedServer(http.HandlerFunc(a.serve))
 	a.server.Config.ErrorLog = log.New(t.Output(), "", 0)
 	a.server.StartTLS()
@@ -47,7 +47,7 @@ func newAPI(t *testing.T, answer http.HandlerFunc) *api {
 
 func (a *api) write(name, text string) {
 	a.t.Helper()
-	if err := os.WriteFile(filepath.Join(a.folder, name), []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(a.dir, name), []byte(text), 0o600); err != nil {
 		a.t.Fatal(err)
 	}
 }
@@ -58,7 +58,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request) {
 		status(http.StatusUnauthorized, "Unauthorized")(w, r)
 		return
 	}
-	a.answer(w, r)
+	a.resp(w, r)
 }
 
 // status answers as the API does when it refuses.
@@ -89,7 +89,7 @@ func (a *api) pods(text string) *Pods {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	p.folder = a.folder
+	p.dir = a.dir
 	return p
 }
 
@@ -145,11 +145,11 @@ func TestTokenIsReadAgain(t *testing.T) {
 
 // What the API refuses says what to do about it.
 func TestRefusals(t *testing.T) {
-	crowd := slices.Repeat([]string{described("p", "10.1.0.1", "Running", "True")}, most+1)
+	crowd := slices.Repeat([]string{described("p", "10.1.0.1", "Running", "True")}, maxPods+1)
 	for _, c := range []struct {
 		name    string
 		setting string
-		answer  http.HandlerFunc
+		resp    http.HandlerFunc
 		code    errs.Code
 		says    []string
 	}{
@@ -166,10 +166,10 @@ func TestRefusals(t *testing.T) {
 		{"cut short", "", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"kind":"PodList","metadata":{"continue":"abc"},"items":[]}`)
 		}, errs.Invalid, []string{"more than 100"}},
-		{"a flood", "", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, mostBytes+2)) }, errs.Invalid, []string{"16777216 bytes"}},
+		{"a flood", "", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxResponseBytes+2)) }, errs.Invalid, []string{"16777216 bytes"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := newAPI(t, c.answer)
+			a := newAPI(t, c.resp)
 			refusal(t, a.pods("app=gesta"+c.setting), c.code, c.says...)
 		})
 	}
@@ -215,7 +215,7 @@ func TestSurroundings(t *testing.T) {
 }
 
 func (a *api) remove(name string) {
-	if err := os.Remove(filepath.Join(a.folder, name)); err != nil {
+	if err := os.Remove(filepath.Join(a.dir, name)); err != nil {
 		a.t.Fatal(err)
 	}
 }

@@ -17,7 +17,7 @@ var (
 // Parse parses LABEL=VALUE[,LABEL=VALUE…][,namespace=NAMESPACE][,port=NAME]. The namespace defaults to the pod's own.
 // The port is a name or a number, and defaults to "peer". Parse returns an Invalid error for bad input.
 func Parse(text string) (*Pods, error) {
-	p := &Pods{port: "peer", folder: serviceAccount}
+	p := &Pods{port: "peer", dir: serviceAccount}
 	var labels []string
 	seen := map[string]bool{}
 	for pair := range strings.SplitSeq(text, ",") {

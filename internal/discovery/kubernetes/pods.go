@@ -30,14 +30,14 @@ type Pods struct {
 	selector  string // LABEL=VALUE,…
 	namespace string // "" selects this pod's namespace
 	port      string // a container port's name, or a number
-	folder    string // directory of the service account files
+	dir       string // directory of the service account files
 }
 
 // Seeds lists the pods and returns their addresses.
 func (p *Pods) Seeds(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	a, err := p.access()
+	a, err := p.loadAccess()
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +76,8 @@ type container struct {
 }
 
 func (p *Pods) addresses(pods podList, namespace string) ([]string, error) {
-	if pods.Metadata.Continue != "" || len(pods.Items) > most {
-		return nil, errs.New(errs.Invalid, "more than %d pods in namespace %s match labels %s; use labels that match only one cluster's nodes", most, namespace, p.selector)
+	if pods.Metadata.Continue != "" || len(pods.Items) > maxPods {
+		return nil, errs.New(errs.Invalid, "more than %d pods in namespace %s match labels %s; use labels that match only one cluster's nodes", maxPods, namespace, p.selector)
 	}
 	var addrs []string
 	unnamed := ""

@@ -13,7 +13,7 @@ import (
 )
 
 // maxAddresses exceeds any real cluster size, so a longer list is a mistake.
-const most = 100
+const maxAddresses = 100
 
 // Addresses is a list of peers.
 type Addresses struct {
@@ -24,8 +24,8 @@ type Addresses struct {
 // error for a bad list.
 func Parse(list string) (*Addresses, error) {
 	addrs := strings.Split(list, ",")
-	if len(addrs) > most {
-		return nil, errs.New(errs.Invalid, "%d peer addresses exceed the limit of %d", len(addrs), most)
+	if len(addrs) > maxAddresses {
+		return nil, errs.New(errs.Invalid, "%d peer addresses exceed the limit of %d", len(addrs), maxAddresses)
 	}
 	for i, addr := range addrs {
 		addrs[i] = strings.TrimSpace(addr)

@@ -23,7 +23,7 @@ func TestSeeds(t *testing.T) {
 }
 
 func TestTooMany(t *testing.T) {
-	_, err := Parse(strings.Repeat("a:1,", most) + "a:1")
+	_, err := Parse(strings.Repeat("a:1,", maxAddresses) + "a:1")
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "limit of 100") {
 		t.Error(err)
 	}

@@ -25,14 +25,14 @@ type Cluster struct {
 	nodes    []*gestav1.ClusterNode
 	shards   []*gestav1.Shard
 	expected []*gestav1.ExpectedNode
-	why      []string
+	notReady []string
 }
 
-func second(n int64) *timestamppb.Timestamp { return timestamppb.New(time.Unix(n, 0)) }
+func unixSecond(n int64) *timestamppb.Timestamp { return timestamppb.New(time.Unix(n, 0)) }
 
 // NewCluster returns a cluster of the named nodes, in which the first leads shard 1.
 func NewCluster(names ...string) *Cluster {
-	first := &gestav1.Shard{Shard: 1, Factor: 3, Leader: names[0], PreferredLeader: names[0], NodeIds: names, Created: second(1)}
+	first := &gestav1.Shard{Shard: 1, Factor: 3, Leader: names[0], PreferredLeader: names[0], NodeIds: names, Created: unixSecond(1)}
 	c := &Cluster{self: names[0], shards: []*gestav1.Shard{first}}
 	for i, name := range names {
 		role := "follower"
@@ -41,7 +41,7 @@ func NewCluster(names ...string) *Cluster {
 		}
 		c.nodes = append(c.nodes, &gestav1.ClusterNode{
 			NodeId: name, Zone: "z" + name, Version: "v1.2.3", GrpcAddress: name + ":7070", HttpAddress: name + ":7080", PeerAddress: name + ":7090",
-			State: gateway.NodeReady, Joined: second(1), Started: second(2), Heard: second(3), Connected: true,
+			State: gateway.NodeReady, Joined: unixSecond(1), Started: unixSecond(2), Heard: unixSecond(3), Connected: true,
 			RoundTrip: durationpb.New(time.Millisecond), ClockOffset: durationpb.New(-time.Microsecond), DiskFreeBytes: 100, DiskFloorBytes: 10,
 			MemoryBytes: 5, AppendsPerSecond: 7, Processors: 0.5, Feature: 1,
 			Replicas: []*gestav1.ClusterReplica{{Shard: 1, Role: role, Term: 2, AppliedIndex: 9, LagEntries: uint64(i)}},
@@ -54,14 +54,14 @@ func NewCluster(names ...string) *Cluster {
 func (c *Cluster) NotReady(why ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.why = why
+	c.notReady = why
 }
 
 // Ready returns the state set by NotReady.
 func (c *Cluster) Ready() (bool, []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.why) == 0, c.why
+	return len(c.notReady) == 0, c.notReady
 }
 
 // Status describes a healthy cluster in which every replica is a voter.
@@ -111,7 +111,7 @@ func (c *Cluster) Add(_ context.Context, q *gestav1.ClusterAddRequest) (*gestav1
 	if _, err := c.find(q.GetNodeId()); err == nil {
 		return nil, errs.New(errs.Exists, "node %s is already a member of the cluster", q.GetNodeId()).With("node", q.GetNodeId())
 	}
-	c.expected = append(c.expected, &gestav1.ExpectedNode{NodeId: q.GetNodeId(), PeerAddress: q.GetPeerAddress(), Added: second(5)})
+	c.expected = append(c.expected, &gestav1.ExpectedNode{NodeId: q.GetNodeId(), PeerAddress: q.GetPeerAddress(), Added: unixSecond(5)})
 	return &gestav1.ClusterAddResponse{}, nil
 }
 
@@ -150,12 +150,12 @@ func (c *Cluster) ReplicateShard(_ context.Context, q *gestav1.ReplicateShardReq
 	if uint32(len(s.NodeIds)) < s.Factor {
 		return nil, errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry", s.Shard)
 	}
-	s.Factor, s.NodeIds = q.GetFactor(), c.first(q.GetFactor())
+	s.Factor, s.NodeIds = q.GetFactor(), c.firstNodes(q.GetFactor())
 	return proto.CloneOf(&gestav1.ReplicateShardResponse{Shard: s}), nil
 }
 
 // firstNodes returns the IDs of up to n nodes.
-func (c *Cluster) first(n uint32) (names []string) {
+func (c *Cluster) firstNodes(n uint32) (names []string) {
 	for _, one := range c.nodes[:min(int(n), len(c.nodes))] {
 		names = append(names, one.NodeId)
 	}
@@ -219,7 +219,7 @@ func (c *Cluster) AddShard(_ context.Context, q *gestav1.AddShardRequest) (*gest
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	factor := cmp.Or(q.GetFactor(), 3)
-	s := &gestav1.Shard{Shard: uint32(len(c.shards) + 1), Factor: factor, NodeIds: c.first(factor), Created: second(4)}
+	s := &gestav1.Shard{Shard: uint32(len(c.shards) + 1), Factor: factor, NodeIds: c.firstNodes(factor), Created: unixSecond(4)}
 	c.shards = append(c.shards, s)
 	return proto.CloneOf(&gestav1.AddShardResponse{Shard: s}), nil
 }

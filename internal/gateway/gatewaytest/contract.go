@@ -18,7 +18,7 @@ import (
 func nextID() string { return rand.Text() }
 
 // contractTimeout is how long a contract test waits for an expected result.
-const patience = 10 * time.Second
+const contractTimeout = 10 * time.Second
 
 // ShardContract tests that an empty first shard behaves as the gateway requires.
 func ShardContract(t *testing.T, log *router.Router) {
@@ -26,7 +26,7 @@ func ShardContract(t *testing.T, log *router.Router) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), contractTimeout)
 	defer cancel()
 	shardOrder(t, s)
 	shardHead(ctx, t, s)
@@ -45,13 +45,13 @@ func submit(t *testing.T, s *router.Shard, commits ...*event.Commit) []*event.Ca
 	done := make(chan *event.Call, 2*len(commits))
 	calls := make([]*event.Call, len(commits))
 	for i, c := range commits {
-		calls[i] = &event.Call{Commit: c, Deadline: time.Now().Add(patience), Done: func(c *event.Call) { done <- c }}
+		calls[i] = &event.Call{Commit: c, Deadline: time.Now().Add(contractTimeout), Done: func(c *event.Call) { done <- c }}
 	}
 	s.Submit(calls)
 	for range calls {
 		select {
 		case <-done:
-		case <-time.After(patience):
+		case <-time.After(contractTimeout):
 			t.Fatal("timed out waiting for a call to complete")
 		}
 	}
@@ -231,7 +231,7 @@ func shardLists(t *testing.T, s *router.Shard) {
 
 // TopicsContract tests that an empty topic catalog behaves as the gateway requires.
 func TopicsContract(t *testing.T, topics gateway.Topics) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), contractTimeout)
 	defer cancel()
 	for _, name := range []string{"b", "a", "ab"} {
 		if created, err := topics.EnsureTopic(ctx, name, gateway.Layout{}); !created || err != nil {

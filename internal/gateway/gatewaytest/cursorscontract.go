@@ -11,7 +11,7 @@ import (
 
 // CursorsContract tests that an empty cursor store behaves as the gateway requires.
 func CursorsContract(t *testing.T, c gateway.Cursors) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), contractTimeout)
 	defer cancel()
 	cursorsMoved(ctx, t, c)
 	cursorsListed(ctx, t, c)

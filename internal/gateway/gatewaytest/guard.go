@@ -37,16 +37,16 @@ func (g *Guard) Identify(_ context.Context, c authz.Credential) (*authz.Identity
 }
 
 // Authorize implements gateway.Authorizer.
-func (g *Guard) Authorize(who gateway.Caller, a gateway.Action, topic []byte) error {
-	return g.Allow(who.Identity, a, topic)
+func (g *Guard) Authorize(caller gateway.Caller, a gateway.Action, topic []byte) error {
+	return g.Allow(caller.Identity, a, topic)
 }
 
 // Sees implements gateway.Authorizer.
-func (g *Guard) Sees(who gateway.Caller, a gateway.Action, topic []byte) bool {
-	return g.May(who.Identity, a, topic)
+func (g *Guard) Sees(caller gateway.Caller, a gateway.Action, topic []byte) bool {
+	return g.May(caller.Identity, a, topic)
 }
 
 // Grant implements gateway.Authorizer.
-func (g *Guard) Grant(who gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
-	return g.Judge.Grant(who.Identity, a, topic)
+func (g *Guard) Grant(caller gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
+	return g.Judge.Grant(caller.Identity, a, topic)
 }

@@ -45,7 +45,7 @@ func (s *Shard) Read(_ context.Context, spec event.ReadSpec) (event.Reader, erro
 		r.next = uint64(i) + 1
 	default:
 		r.next = max(1, spec.From.Number)
-		if r.over = spec.Backwards && spec.From.Number == 0; r.over {
+		if r.done = spec.Backwards && spec.From.Number == 0; r.done {
 			return r, nil
 		}
 		if spec.Scope == event.ScopeStream {
@@ -62,14 +62,14 @@ type reader struct {
 	revision uint64
 	left     uint64
 	live     bool
-	over     bool
+	done     bool
 	err      error
 }
 
 // Next implements event.Reader.
 func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	for {
-		b, grown, ended := r.gather()
+		b, grown, ended := r.collect()
 		switch {
 		case len(b.Events) > 0 || b.Live:
 			return b, nil
@@ -86,13 +86,13 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	}
 }
 
-func (r *reader) gather() (b event.Batch, grown <-chan struct{}, ended bool) {
+func (r *reader) collect() (b event.Batch, grown <-chan struct{}, ended bool) {
 	r.shard.mu.Lock()
 	defer r.shard.mu.Unlock()
-	for !r.over && r.inside() && len(b.Events) < batchEvents {
+	for !r.done && r.inside() && len(b.Events) < batchEvents {
 		r.take(&b)
 	}
-	caughtUp := !r.over && len(b.Events) == 0
+	caughtUp := !r.done && len(b.Events) == 0
 	if caughtUp && (r.spec.Follow || r.spec.TellEnd) && !r.live {
 		r.live, b.Live = true, true
 	}
@@ -100,7 +100,7 @@ func (r *reader) gather() (b event.Batch, grown <-chan struct{}, ended bool) {
 	if r.spec.Backwards {
 		b.Position.Offset = r.next
 	}
-	return b, r.shard.grown, r.over || caughtUp && !r.spec.Follow
+	return b, r.shard.grown, r.done || caughtUp && !r.spec.Follow
 }
 
 func (r *reader) inside() bool { return r.next >= 1 && r.next <= uint64(len(r.shard.events)) }
@@ -118,7 +118,7 @@ func (r *reader) take(b *event.Batch) {
 	b.Events = append(b.Events, e.bytes)
 	if r.left > 0 {
 		r.left--
-		r.over = r.left == 0
+		r.done = r.left == 0
 	}
 }
 
@@ -132,7 +132,7 @@ func (r *reader) wants(e recorded) bool {
 	if len(r.spec.Types) > 0 && !slices.ContainsFunc(r.spec.Types, func(t []byte) bool { return string(t) == e.kind }) {
 		return false
 	}
-	return r.tagged(e) && r.true(e)
+	return r.tagged(e) && r.matchesWhere(e)
 }
 
 func (r *reader) tagged(e recorded) bool {
@@ -149,7 +149,7 @@ func (r *reader) tagged(e recorded) bool {
 }
 
 // matchesWhere evaluates the read's where filter for an event. An error ends the read.
-func (r *reader) true(e recorded) (matches bool) {
+func (r *reader) matchesWhere(e recorded) (matches bool) {
 	if r.spec.Where == nil {
 		return true
 	}
@@ -157,7 +157,7 @@ func (r *reader) true(e recorded) (matches bool) {
 	if r.err = eventwire.ViewRecorded(e.bytes, &v); r.err == nil {
 		matches, r.err = r.spec.Where.Match(e.bytes, &v)
 	}
-	r.over = r.over || r.err != nil
+	r.done = r.done || r.err != nil
 	return matches
 }
 

@@ -28,7 +28,7 @@ func Log(topics router.Topics, replicas ...Replica) *router.Router {
 		}
 	}
 	l := limits.Default()
-	return router.New(router.Options{Cluster: alone(replicas), Topics: topics, Limits: &l})
+	return router.New(router.Options{Cluster: singleNode(replicas), Topics: topics, Limits: &l})
 }
 
 // Replica is a stand-in for a shard's replica.
@@ -38,21 +38,21 @@ type Replica interface {
 }
 
 // singleNode is a single-node cluster, represented by its replicas.
-type alone []Replica
+type singleNode []Replica
 
-func (alone) Alone() bool { return true }
+func (singleNode) Alone() bool { return true }
 
-func (a alone) Shards() (numbers []uint32) {
+func (a singleNode) Shards() (numbers []uint32) {
 	for i := range a {
 		numbers = append(numbers, uint32(i+1))
 	}
 	return numbers
 }
 
-func (a alone) Replica(shard uint32) router.Replica      { return a[shard-1] }
-func (alone) Leader(uint32) uint64                       { return 0 }
-func (alone) OthersOf(uint32) []uint64                   { return nil }
-func (a alone) Status(shard uint32) *gestav1.ShardStatus { return a[shard-1].Status() }
+func (a singleNode) Replica(shard uint32) router.Replica      { return a[shard-1] }
+func (singleNode) Leader(uint32) uint64                       { return 0 }
+func (singleNode) OthersOf(uint32) []uint64                   { return nil }
+func (a singleNode) Status(shard uint32) *gestav1.ShardStatus { return a[shard-1].Status() }
 
 // Shard is an in-memory log. It does not deduplicate by ID.
 type Shard struct {
@@ -107,13 +107,13 @@ func (s *Shard) Fail(err error) {
 // Submit processes the calls synchronously, unless the shard is on hold.
 func (s *Shard) Submit(calls []*event.Call) {
 	for _, c := range calls {
-		if s.judge(c) {
+		if s.process(c) {
 			c.Done(c)
 		}
 	}
 }
 
-func (s *Shard) judge(c *event.Call) (done bool) {
+func (s *Shard) process(c *event.Call) (done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hold {

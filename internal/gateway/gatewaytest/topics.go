@@ -72,7 +72,7 @@ func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout)
 	if _, ok := t.all[name]; ok {
 		return false, nil
 	}
-	made, err := t.lay(gateway.Topic{Name: name, Created: time.Unix(1, 0)}, l)
+	made, err := t.applyLayout(gateway.Topic{Name: name, Created: time.Unix(1, 0)}, l)
 	if err != nil {
 		return false, err
 	}
@@ -82,7 +82,7 @@ func (t *Topics) EnsureTopic(ctx context.Context, name string, l gateway.Layout)
 }
 
 // applyLayout assigns a topic's shards. If the layout gives only a partition count, it uses the lowest-numbered shards.
-func (t *Topics) lay(topic gateway.Topic, l gateway.Layout) (gateway.Topic, error) {
+func (t *Topics) applyLayout(topic gateway.Topic, l gateway.Layout) (gateway.Topic, error) {
 	shards := l.Shards
 	switch other, ok := t.all[l.Colocate]; {
 	case ok:
