@@ -209,8 +209,8 @@ func TestNewTakesDecisions(t *testing.T) {
 		"a large state": {func(s *CommitSpec) {
 			s.State.Data = make([]byte, lim.StateBytes+1)
 		}, errs.TooLarge, "state", "state_bytes"},
-		"a reply to nobody": {func(s *CommitSpec) { s.CommandID = "" }, errs.Invalid, "reply", ""},
-		"an event anywhere": {func(s *CommitSpec) { s.Streams[0].Expect = Expect{} }, errs.Invalid, "rests_on", ""},
+		"a reply without a command ID":       {func(s *CommitSpec) { s.CommandID = "" }, errs.Invalid, "reply", ""},
+		"rests_on without an exact revision": {func(s *CommitSpec) { s.Streams[0].Expect = Expect{} }, errs.Invalid, "rests_on", ""},
 	} {
 		_, err := New(spec(r.change), lim, nil)
 		mustRefuse(t, name, err, r.code, r.field, r.limit)

@@ -189,7 +189,7 @@ func BenchmarkActiveHeadAbsent(b *testing.B) {
 	f := sharedIndex(b, benchStreams)
 	for i := range b.N {
 		if _, ok := f.ix.ActiveHead(benchTopic, streamKey(benchStreams+i)); ok {
-			b.Fatal("found what is not there")
+			b.Fatal("found an absent value")
 		}
 	}
 }

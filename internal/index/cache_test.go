@@ -16,18 +16,18 @@ func TestHeadsBudget(t *testing.T) {
 	const budget = 2 << 20
 	h := newHeadCache(budget)
 	random := rand.New(rand.NewPCG(1, 1))
-	truth := map[string]Head{}
+	want := map[string]Head{}
 	hits := 0
 	hot := []byte("hot")
 	for i := range 100_000 {
 		key := streamKey(random.IntN(80_000))
 		hash := streamHash(benchTopic, key)
 		got, found := h.get(hash, benchTopic, key)
-		if found && got != truth[string(key)] {
-			t.Fatalf("%s: %+v, want %+v", key, got, truth[string(key)])
+		if found && got != want[string(key)] {
+			t.Fatalf("%s: %+v, want %+v", key, got, want[string(key)])
 		}
-		head := Head{Revision: truth[string(key)].Revision + 1, Offset: uint64(i)}
-		truth[string(key)] = head
+		head := Head{Revision: want[string(key)].Revision + 1, Offset: uint64(i)}
+		want[string(key)] = head
 		h.put(hash, benchTopic, key, head, 0)
 		h.put(hash, benchTopic, key, Head{}, 0)                          // older
 		h.put(hash, benchTopic, key, Head{Revision: 9e9, Offset: 1}, 44) // from another generation

@@ -350,7 +350,7 @@ func (s *small) damage(t *testing.T, origin *vfs.MemFS, name string, good []byte
 			return
 		}
 	}
-	t.Fatalf("%s: byte %d: still damaged after a new start", name, at)
+	t.Fatalf("%s: byte %d: still corrupt after reopening", name, at)
 }
 
 // readable reports whether all reads succeed.

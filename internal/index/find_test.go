@@ -70,7 +70,7 @@ func (m *model) checkFind(t *rapid.T) {
 			for _, p := range scratch[:n] {
 				i, ok := slices.BinarySearchFunc(m.events, p.Offset, func(e Event, at uint64) int { return compare(e.Offset, at) })
 				if !ok || m.events[i].Loc != p.Loc || !backwards && p.Offset < at || backwards && p.Offset > at {
-					t.Fatalf("%s: found %+v behind %d", what, p, at)
+					t.Fatalf("%s: found %+v after %d", what, p, at)
 				}
 				if found[p.Offset] = true; backwards {
 					at = p.Offset - 1

@@ -5,14 +5,14 @@ package index
 // forward Iter can be called again after it has reached the end. It is unaffected by the ingestion of its current
 // segment.
 type Iter struct {
-	ix      *Index
-	q       streamQuery
-	stream  bool
-	from    uint64 // the lowest (backward: highest) revision or offset still to return
-	segment uint64 // the current segment
-	in      locator
-	sought  bool
-	ended   bool // only for backward iteration
+	ix         *Index
+	q          streamQuery
+	stream     bool
+	from       uint64 // the lowest (backward: highest) revision or offset still to return
+	segment    uint64 // the current segment
+	in         locator
+	positioned bool
+	ended      bool // only for backward iteration
 }
 
 // streamQuery identifies a stream, or a topic if it has no key.
@@ -46,11 +46,11 @@ func (it *Iter) Next(dst []Posting) (int, error) {
 		return 0, nil
 	}
 	v := it.ix.view.Load()
-	if !it.sought {
+	if !it.positioned {
 		if err := it.seek(v); err != nil {
 			return 0, err
 		}
-		it.sought = true
+		it.positioned = true
 	}
 	if it.q.backwards {
 		return it.nextBackward(v, dst)
@@ -165,7 +165,7 @@ func (it *Iter) seekOffset(v *view) {
 // seekRevision searches backward from the newest segment for the one with the revision, because most reads start near
 // the end.
 func (it *Iter) seekRevision(v *view) error {
-	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), sought: true, in: it.in.fresh()}
+	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), positioned: true, in: it.in.fresh()}
 	back.q.backwards = true
 	var one [1]Posting
 	n, err := back.Next(one[:])

@@ -124,7 +124,7 @@ func (c *locationChunk) find(offset uint64) (location, bool) {
 	return p, ok && p.offset == offset
 }
 
-// column gives random access to an encoded column; see appendColumn.
+// column provides random access to an encoded column; see appendColumn.
 type column struct {
 	lowest uint64
 	width  uint64

@@ -33,7 +33,7 @@ func TestManySegments(t *testing.T) {
 	}
 	check("opening")
 	if got := ix.Ingested(); !slices.Equal(got, want) || len(got) != segments {
-		t.Errorf("%d segments are in after a start, or others", len(got))
+		t.Errorf("got %d segments, or different ones, after reopening", len(got))
 	}
 	for _, backwards := range []bool{false, true} {
 		from := uint64(0)
@@ -45,7 +45,7 @@ func TestManySegments(t *testing.T) {
 		if ok(t, err); n > 0 {
 			t.Errorf("found %+v", one)
 		}
-		check("a topic that is nowhere")
+		check("an absent topic")
 	}
 	end := want[segments-1].LastOffset
 	if newest, err := ix.NewestBut([]string{"nowhere"}, end); err != nil || newest != end {
@@ -91,7 +91,7 @@ func TestIDWindowOfManySegments(t *testing.T) {
 		t.Helper()
 		for i, id := range ids {
 			if all := w.candidates(id, nil); !slices.Contains(all, in[i]) || len(all) > highest {
-				t.Fatalf("id %d is looked for in %d segments, or not in its own", i, len(all))
+				t.Fatalf("ID %d has %d candidate segments, or its own is missing", i, len(all))
 			}
 		}
 	}

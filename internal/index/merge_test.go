@@ -72,13 +72,13 @@ func TestCostStaysSmall(t *testing.T) {
 		g := grow(t, segments, true)
 		v := g.ix.view.Load()
 		if n := len(v.merged) + len(v.sealed) - v.covered; n > 12 {
-			t.Errorf("%d segments: a stream is looked for in %d tables", segments, n)
+			t.Errorf("%d segments: a stream lookup checks %d tables", segments, n)
 		}
 		reads, opens := g.cost(func() {
 			for i := range asked {
 				_, found, err := g.ix.SealedHead(benchTopic, fmt.Appendf(nil, "new-%d", i))
 				if ok(t, err); found {
-					t.Fatal("found what is not there")
+					t.Fatal("found an absent value")
 				}
 			}
 		})
@@ -99,7 +99,7 @@ func TestCostStaysSmall(t *testing.T) {
 			ok(t, err)
 		})
 		if opens > 4 {
-			t.Errorf("%d segments: reading what is not there, a time and a total opened %d files", segments, opens)
+			t.Errorf("%d segments: looking up an absent stream, a time and a total opened %d files", segments, opens)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestMergeOnDisk(t *testing.T) {
 			continue
 		}
 		if found, err := m.find(identify(e.Topic, e.Key), new(mergedStream)); !found || err != nil {
-			t.Fatalf("a table that was replaced says %v, %v", found, err)
+			t.Fatalf("a replaced table returned %v, %v", found, err)
 		}
 	}
 	ok(t, ix.Close())
@@ -146,7 +146,7 @@ func TestMergeOnDisk(t *testing.T) {
 			}
 			write(t, vfs.Default, path, bad)
 			if err := VerifyTable(nil, path); errs.CodeOf(err) != errs.Corrupt {
-				t.Fatalf("a damaged table: %v", err)
+				t.Fatalf("a corrupt table: %v", err)
 			}
 		}
 	}
@@ -154,13 +154,13 @@ func TestMergeOnDisk(t *testing.T) {
 	ok(t, err)
 	e := s.batches[0][0][0]
 	if _, found, err := ix.SealedHead(e.Topic, e.Key); err == nil {
-		t.Fatalf("a damaged table says %v", found)
+		t.Fatalf("a corrupt table returned %v", found)
 	}
 	ok(t, ix.Close())
 	ix, err = Open(o)
 	ok(t, err)
 	if n := len(ix.Ingested()); n != 0 {
-		t.Fatalf("%d segments are left in a damaged index", n)
+		t.Fatalf("%d segments remain in a corrupt index", n)
 	}
 	ok(t, ix.Close())
 }

@@ -366,7 +366,7 @@ func (m *model) checkIDs(t *rapid.T) {
 	none, err := m.ix.SealedIDs(hash+1, nil)
 	m.no(err)
 	if none = m.ix.ActiveIDs(hash+1, none); len(m.offsetsOf(hash+1)) == 0 && len(m.ix.view.Load().sealed) == 0 && len(none) > 0 {
-		t.Fatalf("an id that never was is at %v", none)
+		t.Fatalf("an unknown ID was found at %v", none)
 	}
 }
 

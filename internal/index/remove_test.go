@@ -163,7 +163,7 @@ func TestCompactedUnderMerged(t *testing.T) {
 			ok(t, ix.Exchange(r))
 			all -= 199
 			if v := ix.view.Load(); len(v.merged) != 2 || v.outdated[1] != i+1 {
-				t.Fatalf("%d merged tables, worn: %v", len(v.merged), v.outdated)
+				t.Fatalf("%d merged tables, outdated: %v", len(v.merged), v.outdated)
 			}
 		}
 		for range 2 {

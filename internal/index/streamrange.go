@@ -4,13 +4,13 @@ package index
 // not search later segments.
 func (ix *Index) StreamBefore(segment uint64, topic, key []byte, revision uint64) *Iter {
 	it := ix.Stream(topic, key, revision, true)
-	it.segment, it.sought = segment, true
+	it.segment, it.positioned = segment, true
 	return it
 }
 
 // StreamBehind iterates over a stream from its first event in the given segment or a later one.
 func (ix *Index) StreamBehind(segment uint64, topic, key []byte) *Iter {
 	it := ix.Stream(topic, key, 1, false)
-	it.segment, it.sought = segment, true
+	it.segment, it.positioned = segment, true
 	return it
 }

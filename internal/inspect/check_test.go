@@ -228,7 +228,7 @@ func TestFlips(t *testing.T) {
 			// repaired by the next start
 			healed := slices.Contains([]string{"hardstate", "openings"}, filepath.Base(name))
 			if filepath.Dir(name) == filepath.Join(dir, MetaDir) && !healed && !r.Sound() && !strings.Contains(r.Findings[0].Message, "so restore its directory") {
-				t.Errorf("%s, byte %d: it is not said what to do: %+v", filepath.Base(name), at, r.Findings)
+				t.Errorf("%s, byte %d: the finding has no remedy: %+v", filepath.Base(name), at, r.Findings)
 			}
 		}
 	}
@@ -350,7 +350,7 @@ func TestIndexCorruption(t *testing.T) {
 		return filepath.Ext(name) != ".idx" && filepath.Ext(name) != ".sst"
 	})
 	if len(names) < 4 {
-		t.Fatalf("only %v to harm", names)
+		t.Fatalf("only %v to corrupt", names)
 	}
 	n := 0
 	for _, name := range names {
@@ -375,7 +375,7 @@ func TestIndexCorruption(t *testing.T) {
 		}
 	}
 	if r := check(t, vfs.OS(), dir); !r.Sound() {
-		t.Fatalf("mended: %+v", r.Findings)
+		t.Fatalf("after the repair: %+v", r.Findings)
 	}
 	t.Logf("%d flips in %d files", n, len(names))
 }
@@ -421,6 +421,6 @@ func TestUnusableDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r, err := Check(Options{FS: disk, Dir: "data"}); err != nil || r.Sound() {
-		t.Fatalf("a folder without a shard: %+v, %v", r, err)
+		t.Fatalf("a directory without a shard: %+v, %v", r, err)
 	}
 }

@@ -118,5 +118,5 @@ func finds(t *testing.T, dir, what string) {
 			return
 		}
 	}
-	t.Fatalf("it is not found: %s\n%+v", what, r)
+	t.Fatalf("missing finding: %s\n%+v", what, r)
 }

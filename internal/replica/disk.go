@@ -60,7 +60,7 @@ func hasPeers(fsys vfs.FS, dir string) bool {
 	return err == nil && c.Several()
 }
 
-// Remedy tells an operator how to recover a replica that has lost its durable state. A copy of the directory also lacks
+// Remedy explains how to recover a replica that has lost its durable state. A copy of the directory also lacks
 // the acknowledgements and votes since it was made. On a single node that loses those events. In a cluster it can make
 // the group lose entries that it counts as stored here.
 const Remedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +

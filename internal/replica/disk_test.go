@@ -65,7 +65,7 @@ func TestPumpWaitsForSpace(t *testing.T) {
 		n += len(<-stored)
 	}
 	if err := <-full; err != nil {
-		t.Fatalf("space returned, and the owner is told %v", err)
+		t.Fatalf("space is available again, but Full was called with %v", err)
 	}
 	p.Close()
 	<-done
@@ -87,7 +87,7 @@ func TestPumpStopsAtAFailure(t *testing.T) {
 	d := openDisk(t, faults)
 	failed := make(chan error, 100)
 	p := NewPump(d, func(_ []*Write, err error) { failed <- err })
-	no := errors.New("the disk says no")
+	no := errors.New("injected disk error")
 	faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Err: no})
 	p.Add([]*Write{write(1, 1, 10)})
 	p.Run() // returns without Close
@@ -227,7 +227,7 @@ func TestNoSalvageInASoleHalf(t *testing.T) {
 	}
 	_, err := OpenDisk(seglog.Options{FS: one.fs, Dir: "log", Shard: 1, SegmentBytes: 4 << 10, Salvage: true}, []uint64{1})
 	if errs.CodeOf(err) != errs.Corrupt {
-		t.Fatalf("it opens: %v", err)
+		t.Fatalf("open returned %v, want an error", err)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestSalvageNeedsPeers(t *testing.T) {
 		d, err = OpenDisk(o, voters)
 		if len(voters) == 1 {
 			if errs.CodeOf(err) != errs.Corrupt {
-				t.Fatalf("alone: %v", err)
+				t.Fatalf("sole voter: %v", err)
 			}
 			continue
 		}
@@ -288,13 +288,13 @@ func TestDoubtIsRecordedAtNextOpen(t *testing.T) {
 	}
 	l, rec, err := seglog.Open(seglog.Options{FS: m.fs, Dir: "log", Shard: 1, SegmentBytes: 4 << 10})
 	if err != nil || rec.Cut == nil {
-		t.Fatalf("nothing was cut: %+v, %v", rec, err)
+		t.Fatalf("nothing was truncated: %+v, %v", rec, err)
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	m.open()
 	if d := m.r.Doubt(); m.disk.Log.Last() != 2 || d.UpTo != 1000 {
-		t.Fatalf("it has entries up to %d of 3, and doubts %+v", m.disk.Log.Last(), d)
+		t.Fatalf("log has entries up to %d of 3, with doubt %+v", m.disk.Log.Last(), d)
 	}
 }

@@ -21,25 +21,25 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 		return d.mayAccept(m, logEnd{3, 7})
 	}
 	if ask(pb.MsgPreVote, 2, 3, 9) {
-		t.Fatal("a log that ends at 9 may miss what was acknowledged up to 10, and voter 3 has not been heard")
+		t.Fatal("accepted a log that ends at 9, although the doubt is 10 and voter 3 has not reported")
 	}
 	if ask(pb.MsgVote, 2, 2, 10) {
-		t.Fatal("a log of an older term has other entries at these indexes")
+		t.Fatal("accepted a log of an older term, which has other entries at these indexes")
 	}
 	if !ask(pb.MsgVote, 2, 3, 10) {
-		t.Fatal("a log that reaches the doubt holds whatever was acknowledged")
+		t.Fatal("rejected a log that reaches the doubt")
 	}
 	if d.maySend(vote(pb.MsgVote, 1, 3, 7), logEnd{3, 7}) {
-		t.Fatal("a doubtful replica asked for a vote with the shortest log")
+		t.Fatal("a replica in doubt requested a vote with the shortest log")
 	}
 	if !d.maySend(vote(pb.MsgPreVote, 1, 3, 7), logEnd{3, 7}) {
-		t.Fatal("a pre-vote only announces, and must go out")
+		t.Fatal("a pre-vote was withheld")
 	}
 	if ask(pb.MsgVote, 3, 3, 9) {
-		t.Fatal("voter 2 has announced 10: a log that ends at 9 is not the newest")
+		t.Fatal("accepted a log that ends at 9, although voter 2 reported 10")
 	}
 	if !ask(pb.MsgVote, 2, 3, 10) {
-		t.Fatal("all voters are heard and 10 is the newest")
+		t.Fatal("all voters have reported and 10 is the newest log")
 	}
 }
 
@@ -75,7 +75,7 @@ func TestDoubtAsksBothHalves(t *testing.T) {
 		d.recordReport(vote(pb.MsgPreVote, from, 3, 7))
 	}
 	if d.mayAccept(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) {
-		t.Fatal("voter 2, who may have what was lost, has not been heard")
+		t.Fatal("voter 2, which may have the lost entries, has not reported")
 	}
 	d.recordReport(vote(pb.MsgPreVote, 2, 3, 9))
 	if d.mayAccept(vote(pb.MsgVote, 3, 3, 7), logEnd{3, 5}) || !d.mayAccept(vote(pb.MsgVote, 2, 3, 9), logEnd{3, 5}) {
@@ -92,19 +92,19 @@ func TestTransferTargetRotates(t *testing.T) {
 	for range 4 {
 		m := d.requestTransfer(beat)
 		if m == nil || d.requestTransfer(beat) != nil {
-			t.Fatal("it is asked once, and then left alone for a while")
+			t.Fatal("want one transfer request, followed by a pause")
 		}
 		if d.transferTicks < transferRetryTicks*len(d.voters) {
-			t.Fatalf("it is asked again after %d ticks: all voters together would keep it from missing its quorum", d.transferTicks)
+			t.Fatalf("transfer requested again after %d ticks, often enough to hide a lost quorum from the leader", d.transferTicks)
 		}
 		d.transferTicks = 0
 		if m.GetType() == pb.MsgAppResp && m.GetTerm() != 4 {
-			t.Fatal("that is no newer term")
+			t.Fatal("the message does not have a newer term")
 		}
 		asked = append(asked, m.GetFrom())
 	}
 	if want := []uint64{3, 4, 1, 3}; !slices.Equal(asked, want) {
-		t.Fatalf("asked in favour of %v, want %v", asked, want)
+		t.Fatalf("transfer targets are %v, want %v", asked, want)
 	}
 }
 
@@ -132,20 +132,20 @@ func TestLogQueries(t *testing.T) {
 		two.r.Step(question)
 		ms := two.ready()
 		if len(ms) != 1 || ms[0].GetTo() != 1 || ms[0].GetIndex() != two.r.Status().Last {
-			t.Fatalf("it tells %v", ms)
+			t.Fatalf("unexpected log report %v", ms)
 		}
 		return ms[0]
 	}
 	stale := tell(open())
 	fresh := tell(open())
 	if one.r.Step(stale); len(one.r.Doubt().Unheard) != 1 {
-		t.Fatal("an answer to a question of another life counts")
+		t.Fatal("a response to a request from before the restart was accepted")
 	}
 	if one.r.Step(fresh); len(one.r.Doubt().Unheard) != 0 {
-		t.Fatal("an answer does not count")
+		t.Fatal("a valid response was ignored")
 	}
 	if two.r.Step(fresh); len(two.ready()) != 0 {
-		t.Fatal("an answer is answered")
+		t.Fatal("a response triggered another message")
 	}
 }
 
@@ -171,13 +171,13 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 		}
 	}
 	if grant(); one.r.Status().Term != 0 {
-		t.Fatalf("it went on to term %d", one.r.Status().Term)
+		t.Fatalf("replica advanced to term %d", one.r.Status().Term)
 	}
 	for _, from := range []uint64{2, 3} {
 		one.r.doubt.recordReport(vote(pb.MsgPreVote, from, 0, 0))
 	}
 	if grant(); one.r.Status().Term == 0 {
-		t.Fatal("nobody has more than it, and it does not ask for votes")
+		t.Fatal("replica has the newest log but does not request votes")
 	}
 }
 
@@ -201,7 +201,7 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	question := one.r.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
 	two.r.Step(question)
 	if last := tells(two.ready()); last != 0 {
-		t.Fatalf("it tells a log up to %d, and has sent up to %d", last, two.r.Status().Last)
+		t.Fatalf("leader reported a log up to %d, but has sent up to %d", last, two.r.Status().Last)
 	}
 	writing := two.writes
 	two.writes = nil
@@ -210,11 +210,11 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	two.r.Step(question)
 	two.writes, writing = writing, two.writes
 	if last := tells(two.store()); last != two.r.Status().Last-1 {
-		t.Fatalf("it tells a log up to %d when that is durable which it had at the question", last)
+		t.Fatalf("leader reported a log up to %d after the entries at the time of the request became durable", last)
 	}
 	two.writes = writing
 	if last := tells(two.store()); last != 0 {
-		t.Fatalf("it answers twice: %d", last)
+		t.Fatalf("duplicate response: %d", last)
 	}
 }
 
@@ -228,14 +228,14 @@ func TestDoubtEndsInALaterTerm(t *testing.T) {
 	settle(one, two, three)
 	two.reopen(func(h *HardState) { h.addDoubt(h.Doubt+1000, two.disk.end()) })
 	if d := two.r.Doubt(); d.UpTo != 1000 || len(d.Unheard) != 2 {
-		t.Fatalf("it has lost something, and doubts %+v", d)
+		t.Fatalf("replica lost entries, but its doubt is %+v", d)
 	}
 	one.r.Transfer(3)
 	settle(one, two, three)
 	three.propose()
 	settle(two, three)
 	if d := two.r.Doubt(); three.r.Status().Role != Leader || d.UpTo != 0 {
-		t.Fatalf("it has all that a later leader has, and doubts %+v", d)
+		t.Fatalf("replica has caught up with a later leader, but its doubt is %+v", d)
 	}
 	two.reopen(func(*HardState) {})
 	for range 100 {
@@ -244,7 +244,7 @@ func TestDoubtEndsInALaterTerm(t *testing.T) {
 		settle(one, two)
 	}
 	if two.r.Status().Role != Leader {
-		t.Fatalf("nobody leads: %+v, %+v; it doubts %+v", one.r.Status(), two.r.Status(), two.r.Doubt())
+		t.Fatalf("no leader: %+v, %+v; doubt %+v", one.r.Status(), two.r.Status(), two.r.Doubt())
 	}
 }
 

@@ -123,11 +123,11 @@ func TestVoteRequestsWaitForDurableTerm(t *testing.T) {
 		a.r.Tick()
 		out := a.ready()
 		if asks(out) != 0 {
-			t.Fatal("a vote was asked for in a term that is not durable")
+			t.Fatal("a vote was requested in a term that is not durable")
 		}
 		if term := asks(a.store()); term != 0 {
 			if got := a.disk.State.Load(); got.Term != term || got.Vote != 1 {
-				t.Errorf("votes for term %d are asked for, and %+v is durable", term, got)
+				t.Errorf("votes were requested for term %d, but the durable state is %+v", term, got)
 			}
 			return
 		}
@@ -145,7 +145,7 @@ func TestVoteRequestsWaitForDurableTerm(t *testing.T) {
 			}
 		}
 	}
-	t.Fatal("no vote was asked for")
+	t.Fatal("no vote was requested")
 }
 
 func (m *member) change(cs ...ConfChange) {
@@ -179,10 +179,10 @@ func TestSoleVoterSendsOnlyDurableEntries(t *testing.T) {
 	settle(one, two)
 	one.propose()
 	if n := entries(one.ready()); n > 0 {
-		t.Fatalf("%d entries leave before they are durable", n)
+		t.Fatalf("%d entries were sent before they were durable", n)
 	}
 	if n := entries(one.store()); n != 1 {
-		t.Fatalf("%d entries leave when one is durable", n)
+		t.Fatalf("%d entries were sent after one became durable", n)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestSeveralVotersSendAtOnce(t *testing.T) {
 	one.elect(one, two)
 	one.propose()
 	if n := entries(one.ready()); n != 1 {
-		t.Fatalf("%d entries leave beside the write of one", n)
+		t.Fatalf("%d entries were sent during the write of one", n)
 	}
 	_ = one.store()
 }
@@ -211,7 +211,7 @@ func TestEntriesCorruptedInTransit(t *testing.T) {
 	}
 	last := one.r.Status().Last
 	if settle(two); two.r.Status().Last != last-1 {
-		t.Fatal("a damaged entry was taken")
+		t.Fatal("a corrupt entry was accepted")
 	}
 	for range 10 {
 		one.r.Tick()
@@ -272,7 +272,7 @@ func TestConfirmFromBeforeRestart(t *testing.T) {
 	two.r.Step(late)
 	settle(two)
 	if len(two.confirmed) > 0 {
-		t.Fatal("the answer to a question of another life confirmed a new one")
+		t.Fatal("a response from before the restart confirmed a new request")
 	}
 }
 
@@ -293,19 +293,19 @@ func TestSoleVoterDelaysReadIndex(t *testing.T) {
 		return answers
 	}
 	if ask() != 1 {
-		t.Fatal("a leader that knows does not answer")
+		t.Fatal("an established leader did not respond")
 	}
 	_ = one.disk.Close()
 	one.crash()
 	for range 5 {
 		if ask() != 0 {
-			t.Fatal("it answers before an entry of its term is committed")
+			t.Fatal("leader responded before committing an entry of its term")
 		}
 	}
 	one.elect(one)
 	settle(one)
 	if ask() != 1 {
-		t.Fatal("it does not answer when it knows again")
+		t.Fatal("leader did not respond after committing an entry of its term")
 	}
 }
 
@@ -331,7 +331,7 @@ func TestDoubtWithOneKnownVoter(t *testing.T) {
 	}
 	two.open()
 	if d := two.r.Doubt(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unheard) != 1 {
-		t.Fatalf("it ends at %d of %d and doubts %+v", two.disk.Log.Last(), last, d)
+		t.Fatalf("log ends at %d of %d, with doubt %+v", two.disk.Log.Last(), last, d)
 	}
 }
 
@@ -344,7 +344,7 @@ func TestNewVoterIsJoint(t *testing.T) {
 	one.change(ConfChange{AddVoter, 2})
 	settle(one)
 	if c := one.r.Conf(); len(c.Voters) != 2 || len(c.VotersOutgoing) != 1 {
-		t.Fatalf("before the new voter has a say the group is %+v", c)
+		t.Fatalf("before the new voter responded, the configuration is %+v", c)
 	}
 }
 
@@ -375,12 +375,12 @@ func TestARemovedLearnerLearnsOfIt(t *testing.T) {
 	one.change(ConfChange{AddLearner, 3})
 	settle(one, two, three)
 	if !slices.Contains(three.r.Conf().Learners, 3) {
-		t.Fatal("3 does not learn")
+		t.Fatal("replica 3 is not a learner")
 	}
 	one.r.Follows(true)
 	one.change(ConfChange{Remove, 3})
 	settle(one, two, three)
 	if c := three.r.Conf(); slices.Contains(c.Learners, 3) {
-		t.Errorf("3 still counts itself in: %+v", c)
+		t.Errorf("replica 3 still considers itself a member: %+v", c)
 	}
 }

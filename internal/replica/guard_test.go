@@ -19,7 +19,7 @@ func TestRaftPanicStopsReplica(t *testing.T) {
 	one.r.Step(&pb.Message{Type: pb.MsgStorageApplyResp.Enum(), From: new(raft.LocalApplyThread), To: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(100))}}})
 	for _, w := range one.writes {
 		if out := one.r.Wrote(w); len(out) > 0 {
-			t.Errorf("it sends %v", out)
+			t.Errorf("stopped replica sent %v", out)
 		}
 	}
 	one.r.Tick()
@@ -28,6 +28,6 @@ func TestRaftPanicStopsReplica(t *testing.T) {
 		t.Fatalf("%+v, more %v", out, more)
 	}
 	if _, _, err := one.r.Propose(nil); err == nil {
-		t.Error("it takes proposals")
+		t.Error("stopped replica accepts proposals")
 	}
 }

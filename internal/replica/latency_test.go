@@ -22,7 +22,7 @@ func TestWriteLatency(t *testing.T) {
 	write(time.Millisecond, 20)
 	write(300*time.Millisecond, 1)
 	if got := p.now(now); got > 100*time.Millisecond {
-		t.Errorf("after one hiccup: %v", got)
+		t.Errorf("after one slow write: %v", got)
 	}
 	write(300*time.Millisecond, 10)
 	if got := p.now(now); got < 250*time.Millisecond {
@@ -31,7 +31,7 @@ func TestWriteLatency(t *testing.T) {
 	write(time.Millisecond, 20)
 	p.begin(now)
 	if got := p.now(now.Add(stallThreshold)); got > 10*time.Millisecond {
-		t.Errorf("a write under way: %v", got)
+		t.Errorf("during a write: %v", got)
 	}
 	if got := p.now(now.Add(5 * time.Second)); got != 5*time.Second {
 		t.Errorf("a write that hangs: %v", got)

@@ -20,7 +20,7 @@ func TestNoRoomForAnOpening(t *testing.T) {
 			}
 			settle(all...)
 			if a.r.forgotten > 0 || a.r.stopped() {
-				t.Fatalf("the folder is taken for an older copy: %v", a.r.store.failed)
+				t.Fatalf("the directory was mistaken for a stale copy: %v", a.r.store.failed)
 			}
 		}
 	}

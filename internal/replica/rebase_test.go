@@ -15,7 +15,7 @@ func TestJoinRecoveredGroup(t *testing.T) {
 	one.change(ConfChange{Remove, 3})
 	settle(one, three)
 	if len(one.r.Conf().VotersOutgoing) == 0 {
-		t.Fatal("the group is not between two sets of voters")
+		t.Fatal("the group is not in a joint configuration")
 	}
 	if err := one.disk.Close(); err != nil {
 		t.Fatal(err)

@@ -47,11 +47,11 @@ func TestCorruptionStopsReplica(t *testing.T) {
 				t.Fatal(out.Damage)
 			}
 			if _, _, err := r.Propose([]byte{}); err == nil {
-				t.Fatal("a damaged replica takes proposals")
+				t.Fatal("a corrupt replica accepts proposals")
 			}
 			r.Tick()
 			if out, more := r.Ready(); out.Damage == nil || more {
-				t.Fatal("it forgets its damage")
+				t.Fatal("the corruption error was not sticky")
 			}
 			_ = d.Close()
 			return
@@ -66,7 +66,7 @@ func TestCorruptionStopsReplica(t *testing.T) {
 			r.Tick()
 		}
 	}
-	t.Fatal("the damage was not met")
+	t.Fatal("the corruption was not detected")
 }
 
 // TestUnneededOffer offers a snapshot whose entry the replica has. No offer must be returned, and the leader must get
@@ -117,7 +117,7 @@ func TestUnneededOffer(t *testing.T) {
 		t.Fatalf("%d offers, %v, applied %d", len(got), peerStamp, m.applied)
 	}
 	if got, peerStamp := offer(1, 3); len(got) != 0 || peerStamp.GetIndex() != 4 {
-		t.Fatalf("what is committed already: %d offers, %v", len(got), peerStamp)
+		t.Fatalf("already committed entry: %d offers, %v", len(got), peerStamp)
 	}
 	for _, end := range [][2]uint64{{2, 5}, {3, 9}} { // a conflicting entry, and one beyond the end
 		got, peerStamp := offer(end[0], end[1])
@@ -126,7 +126,7 @@ func TestUnneededOffer(t *testing.T) {
 		}
 	}
 	if s := r.Status(); s.Last != 5 || s.Commit != 4 {
-		t.Fatalf("its log was touched: %+v", s)
+		t.Fatalf("the log was modified: %+v", s)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestAnOfferIsAnswered(t *testing.T) {
 			b.r.Step(m)
 		}
 	}
-	t.Fatal("it does not say that it has everything")
+	t.Fatal("follower did not acknowledge the whole snapshot")
 }
 
 // TestReplicationResumesAfterInstall checks that once a follower has installed a snapshot and reopened, the leader
@@ -192,6 +192,6 @@ func TestReplicationResumesAfterInstall(t *testing.T) {
 		settle(a, b, c)
 	}
 	if got, want := b.r.Status().Last, a.r.Status().Last; got != want {
-		t.Fatalf("it has entries up to %d, its leader up to %d", got, want)
+		t.Fatalf("follower has entries up to %d, leader up to %d", got, want)
 	}
 }

@@ -15,14 +15,14 @@ func TestStaleCopyVotesInALaterTerm(t *testing.T) {
 		return &pb.Message{Type: kind.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(uint64(2)), Index: new(uint64(9))}
 	}
 	if d.mayAccept(log(pb.MsgVote, 2, 9), logEnd{3, 5}) {
-		t.Error("it votes before it has heard of all logs")
+		t.Error("replica voted before all voters reported their logs")
 	}
 	d.recordReport(log(pb.MsgPreVote, 2, 5)) // a report carries the next term, so this voter is in term 4
 	d.recordReport(log(pb.MsgPreVote, 3, 4))
 	if d.mayAccept(log(pb.MsgVote, 2, 4), logEnd{3, 5}) {
-		t.Error("it votes in a term that another voter has been in")
+		t.Error("replica voted in a term that another voter has reached")
 	}
 	if !d.mayAccept(log(pb.MsgVote, 2, 5), logEnd{3, 5}) {
-		t.Error("it does not vote in a later one")
+		t.Error("replica did not vote in a later term")
 	}
 }

@@ -80,7 +80,7 @@ func saveAndFail(t *testing.T, seed uint64, fails, stop int) {
 	}
 	faults.Fail(faultfs.Rule{After: fails, Times: 1, Short: int(seed%2) * 700})
 	if err := save(s, after); err != nil && save(s, before) == nil {
-		t.Fatal("it is saved to after a failure")
+		t.Fatal("Update succeeded after a failure")
 	}
 	disk = disk.CrashKeepAll()
 	if seed%3 > 0 {
@@ -95,7 +95,7 @@ func saveAndFail(t *testing.T, seed uint64, fails, stop int) {
 	}
 	now := found.Load()
 	if err == nil && !same(now, shown.Load()) || !same(now, before) && !same(now, after) {
-		t.Fatalf("seed %d, operation %d, then %d: term %d is found, which was not shown, or never saved", seed, fails, stop, now.Term)
+		t.Fatalf("seed %d, operation %d, then %d: found term %d, which open did not return or was never saved", seed, fails, stop, now.Term)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestStateOneCopyIsEnough(t *testing.T) {
 		}
 	}
 	if _, err := openState(disk, "hardstate", false, nil); errs.CodeOf(err) != errs.Corrupt {
-		t.Fatalf("two damaged copies: %v, want corrupt", err)
+		t.Fatalf("two corrupt copies: %v, want corrupt", err)
 	}
 }
 
@@ -195,7 +195,7 @@ func TestPastConfigurations(t *testing.T) {
 		}
 	}
 	if _, _, ok := h.ConfAt(19); ok {
-		t.Fatal("what is below the newest sealed segment is not kept")
+		t.Fatal("want no configuration from before the newest sealed segment")
 	}
 	for i := range uint64(100) {
 		h.change(Conf{Voters: make([]uint64, 60)}, 100+i, 0)
@@ -215,7 +215,7 @@ func TestManyChangesInOneSegment(t *testing.T) {
 		h.change(voters(i), i, sealed)
 		for at := uint64(sealed); at <= i; at++ {
 			if c, index, ok := h.ConfAt(at); ok && (index != at || !cmp.Equal(c, voters(at))) {
-				t.Fatalf("after the change at %d, the configuration at %d is told as %v of %d", i, at, c, index)
+				t.Fatalf("after the change at %d, the configuration at %d is reported as %v from %d", i, at, c, index)
 			}
 		}
 		if _, _, ok := h.ConfAt(sealed); i > sealed && !ok || len(h.Past) > maxPast {

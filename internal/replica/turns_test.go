@@ -40,11 +40,11 @@ func TestTurns(t *testing.T) {
 		}
 		for range n {
 			if !turns.acquire() {
-				t.Fatal("a free turn is not given")
+				t.Fatal("a free turn was not granted")
 			}
 		}
 		if !turns.Shared() {
-			t.Error("several store at once, and nobody knows")
+			t.Error("concurrent writes were not reported as shared")
 		}
 		began := time.Now()
 		late := turns.acquire()
@@ -54,14 +54,14 @@ func TestTurns(t *testing.T) {
 		turns.release(late)
 		time.AfterFunc(turnWait/2, func() { turns.release(true) })
 		if !turns.acquire() {
-			t.Error("a turn that was given back is not taken")
+			t.Error("a released turn was not granted")
 		}
 		for range n {
 			turns.release(true)
 		}
 		<-time.After(sharedFor)
 		if turns.Shared() {
-			t.Error("nobody stores any more, and the disk still counts as shared")
+			t.Error("the disk still counts as shared after all writes ended")
 		}
 	})
 }

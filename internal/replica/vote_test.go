@@ -43,6 +43,6 @@ func TestVoteSurvivesConfChange(t *testing.T) {
 	}
 	one.ready()
 	if st := one.disk.State.Load(); st.Term != 77 || st.Vote != 3 || len(st.Conf.Learners) != 1 {
-		t.Fatalf("of the vote for 3 in term 77 and the learner, durable is %+v", st)
+		t.Fatalf("want the vote for 3 in term 77 and the learner to be durable, got %+v", st)
 	}
 }

@@ -131,7 +131,7 @@ func TestAssembleRefusesGaps(t *testing.T) {
 	}
 	a.Segments = append(a.Segments, a.Index+1)
 	if err := Assemble(testOptions(made.Clone()), a); err == nil {
-		t.Error("a segment is assembled that is nowhere")
+		t.Error("assembled a segment that does not exist")
 	}
 }
 
@@ -165,7 +165,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := VerifySealed(testOptions(made), second.First, second.Name, nil); errs.CodeOf(err) != errs.Corrupt {
-		t.Fatalf("damage is not found: %v", err)
+		t.Fatalf("corruption was not detected: %v", err)
 	}
 	for n := 1; ; n++ {
 		disk := made.Clone()
@@ -179,7 +179,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 		failed := l.Replace(second.First, incoming)
 		if failed == nil {
 			if _, err := held.file.read(make([]byte, 10), 0); err != nil {
-				t.Fatalf("a read that had begun: %v", err)
+				t.Fatalf("read in progress: %v", err)
 			}
 			checkHolds(t, l, all)
 		}
@@ -247,7 +247,7 @@ func TestSoundPrefixOfEveryLength(t *testing.T) {
 		before = got
 	}
 	if before != s.Bytes {
-		t.Fatalf("the whole file is whole up to %d, want %d", before, s.Bytes)
+		t.Fatalf("the intact file has a sound prefix of %d, want %d", before, s.Bytes)
 	}
 }
 

@@ -47,12 +47,12 @@ func TestCompact(t *testing.T) {
 		t.Fatal(err)
 	}
 	if made.Last != first.Last || made.Bytes >= first.Bytes*2/3 || made.Generation != 99 {
-		t.Errorf("%+v was made of %+v", made, first)
+		t.Errorf("got %+v from compacting %+v", made, first)
 	}
 	in := o
 	in.Dir = "data/compact"
 	if found, err := VerifySealed(in, 1, made.Name, nil); err != nil || found.Digest != made.Digest {
-		t.Errorf("what was made is %+v: %v", found, err)
+		t.Errorf("the compacted file is %+v: %v", found, err)
 	}
 	before := make([]Entry, first.Last+1)
 	for i := uint64(1); i <= first.Last; i++ {
@@ -68,7 +68,7 @@ func TestCompact(t *testing.T) {
 	check := func(l *Log) {
 		t.Helper()
 		if l.Compacted() != first.Last {
-			t.Errorf("it is compacted up to %d", l.Compacted())
+			t.Errorf("Compacted() = %d", l.Compacted())
 		}
 		r := l.NewReader(1 << 10)
 		all, err := l.Entries(1, first.Last+1, 1<<30)
@@ -148,12 +148,12 @@ func TestCompactedSparseFooter(t *testing.T) {
 			}
 			left := append(slices.DeleteFunc(slices.Clone(kept), func(k uint64) bool { return k < i }), last+1)
 			if next, err := l.NextLeft(i); err != nil || next != left[0] {
-				t.Fatalf("%v: behind entry %d, entry %d is left, want %d: %v", kept, i, next, left[0], err)
+				t.Fatalf("%v: after entry %d, the next retained entry is %d, want %d: %v", kept, i, next, left[0], err)
 			}
 		}
 	}
 	file, err := fs.Bytes("data/0001/" + segmentName(1))
 	if most := pageBytes + runBytes + trailerBytes; err != nil || len(file) > most {
-		t.Errorf("nothing is left of the segment, and its file has %d bytes, want %d: %v", len(file), most, err)
+		t.Errorf("the fully compacted segment has %d bytes, want %d: %v", len(file), most, err)
 	}
 }

@@ -119,7 +119,7 @@ func readSome(l *Log, r *Reader, rng *rand.Rand, i, last uint64) error {
 	}
 	for _, e := range got {
 		if !sameEntry(e, entryFor(e.Index, e.Term)) {
-			return fmt.Errorf("entry %d of term %d is not what was written: %v", e.Index, e.Term, e)
+			return fmt.Errorf("entry %d of term %d differs from the written entry: %v", e.Index, e.Term, e)
 		}
 	}
 	return readFirstRecord(l, got[0])
@@ -138,7 +138,7 @@ func readFirstRecord(l *Log, e Entry) error {
 	}
 	if err == nil && string(payload) != string(w.Payload()) {
 		if now, terr := l.Term(e.Index); terr == nil && now == e.Term {
-			return errors.New("a record is not what was written")
+			return errors.New("a record differs from the written record")
 		}
 	}
 	return err

@@ -54,7 +54,7 @@ func openCorrupt(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 				wantCode(t, err, errs.Corrupt)
 				out.corrupt = errs.As(err)
 			} else if !sameEntry(e, want[i]) {
-				t.Fatalf("a damaged log serves entry %v as %v", want[i], e)
+				t.Fatalf("a corrupt log returned entry %v as %v", want[i], e)
 			}
 		}
 	}
@@ -62,7 +62,7 @@ func openCorrupt(t *testing.T, disk *crashfs.FS, want []Entry) outcome {
 		t.Fatalf("the cut %+v may have lost up to %d", rec.Cut, len(want))
 	}
 	if rec.Cut == nil && l.Last() != uint64(len(want)) {
-		t.Fatalf("entries %d to %d are lost in silence", l.Last()+1, len(want))
+		t.Fatalf("entries %d to %d were lost silently", l.Last()+1, len(want))
 	}
 	return out
 }
@@ -121,7 +121,7 @@ func TestFlipOfEveryByte(t *testing.T) {
 			if out.cut != nil {
 				cuts++
 				if i < 2 || at < lastBatch {
-					t.Fatalf("a flip at %d of %s is cut: %+v", at, s.Name, out.cut)
+					t.Fatalf("a flip at %d of %s caused a truncation: %+v", at, s.Name, out.cut)
 				}
 			}
 			if out.cut == nil && out.corrupt == nil && i > 0 {
@@ -272,7 +272,7 @@ func TestDoubtIsDurable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, rec = mustOpen(t, o); rec.Doubt != 0 {
-		t.Fatalf("doubt %d has come back", rec.Doubt)
+		t.Fatalf("doubt %d has reappeared", rec.Doubt)
 	}
 }
 

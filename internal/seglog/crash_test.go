@@ -111,7 +111,7 @@ func (x *expectation) check(l *Log) error {
 		return fmt.Errorf("the log ends with %d, want %d to %d", n, x.min, len(x.have))
 	}
 	if l.First() > max(x.trim, 1) {
-		return fmt.Errorf("the log begins with %d, trimmed was below %d", l.First(), x.trim)
+		return fmt.Errorf("the log starts at %d, but was trimmed only below %d", l.First(), x.trim)
 	}
 	return holds(l, x.have[min(int(l.First()-1), n):n])
 }
@@ -158,7 +158,7 @@ func survives(t *testing.T, disk *crashfs.FS, x *expectation) {
 	mustVerify(t, o, l.Last())
 	l, rec = mustOpen(t, o)
 	if rec.Cut != nil {
-		t.Fatalf("a cut of what was acknowledged: %v", rec.Cut)
+		t.Fatalf("acknowledged entries were truncated: %v", rec.Cut)
 	}
 	checkHolds(t, l, want)
 }
@@ -249,7 +249,7 @@ func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed 
 			func() error { return l.Seal(1) },
 		} {
 			if err := call(); !errors.Is(err, poison) {
-				t.Fatalf("a poisoned log answers %v, not %v", err, poison)
+				t.Fatalf("a poisoned log returned %v, want %v", err, poison)
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func TestOpenedLogIsDurable(t *testing.T) {
 				shown := l.Segments()
 				again, recAgain := mustOpen(t, testOptions(after.Clone().CrashKeepSynced()))
 				if !slices.Equal(again.Segments(), shown) || recAgain.Cut != nil || recAgain.Doubt != rec.Doubt {
-					t.Fatalf("shown:\n%+v\n%+v\nfound again:\n%+v\n%+v, %+v", shown, rec, again.Segments(), recAgain, recAgain.Cut)
+					t.Fatalf("first open:\n%+v\n%+v\nafter the power failure:\n%+v\n%+v, %+v", shown, rec, again.Segments(), recAgain, recAgain.Cut)
 				}
 				survives(t, after, &x)
 			})
@@ -108,6 +108,6 @@ func TestOpenOnAFullDisk(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	if l, _ = mustOpen(t, testOptions(disk)); l.Last() != 3 {
-		t.Fatalf("then it ends with %d", l.Last())
+		t.Fatalf("the log then ends at %d", l.Last())
 	}
 }

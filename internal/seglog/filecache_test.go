@@ -29,7 +29,7 @@ func TestMissingFileIsCorrupt(t *testing.T) {
 	}
 	_, err := l.Entries(1, 2, 1)
 	if wantCode(t, err, errs.Corrupt); errs.As(err).Details["file"] != path {
-		t.Errorf("it does not name the file: %v", err)
+		t.Errorf("the error does not name the file: %v", err)
 	}
 	if _, err := l.Entries(segments[1].First, segments[1].First+1, 1); err != nil {
 		t.Errorf("the next segment: %v", err)

@@ -26,7 +26,7 @@ func FuzzRecords(f *testing.F) {
 			t.Fatal("broken framing is verified")
 		}
 		if n > 0 && VerifyRecords(data, testShard, 3) == nil && VerifyRecords(data, testShard, 4) == nil {
-			t.Fatal("records are good for two entries")
+			t.Fatal("records verify under two different indexes")
 		}
 	})
 }
@@ -106,11 +106,11 @@ func FuzzDamagedFiles(f *testing.F) {
 			return
 		}
 		if rec.Cut == nil && l.Last() != uint64(len(want)) && !isZero(with) {
-			t.Fatalf("the log ends with %d in silence", l.Last())
+			t.Fatalf("the log silently ends at %d", l.Last())
 		}
 		for i := range min(l.Last(), uint64(len(want))) {
 			if es, err := l.Entries(i+1, i+2, 0); err == nil && !sameEntry(es[0], want[i]) {
-				t.Fatalf("entry %d is served false", i+1)
+				t.Fatalf("entry %d has wrong data", i+1)
 			}
 		}
 	})

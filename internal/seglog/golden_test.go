@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-var update = flag.Bool("update", false, "write the golden files of the format anew: only before its first release")
+var update = flag.Bool("update", false, "rewrite the golden files; use only before the format's first release")
 
 // goldenLog creates a log that uses every feature of the format.
 func goldenLog(t *testing.T) (*crashfs.FS, *Log, []Entry) {
@@ -54,8 +54,8 @@ func entries(t *testing.T, l *Log) []Entry {
 // Format 1 is written byte for byte as in the golden files, and those files open.
 func TestGoldenFormat1(t *testing.T) {
 	disk, l, want := goldenLog(t)
-	folder := filepath.Join(t.TempDir(), "log")
-	if err := os.Mkdir(folder, 0o750); err != nil {
+	dirName := filepath.Join(t.TempDir(), "log")
+	if err := os.Mkdir(dirName, 0o750); err != nil {
 		t.Fatal(err)
 	}
 	for _, s := range l.Segments() {
@@ -71,12 +71,12 @@ func TestGoldenFormat1(t *testing.T) {
 		if !bytes.Equal(now, golden) {
 			t.Errorf("%s is written differently from format 1: a new format needs a new version", s.Name)
 		}
-		if err := os.WriteFile(filepath.Join(folder, s.Name), golden, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dirName, s.Name), golden, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	o := testOptions(vfs.OS())
-	o.Dir = folder
+	o.Dir = dirName
 	opened, rec := mustOpen(t, o)
 	checkHolds(t, opened, want)
 	if rec.Doubt == 0 || rec.Commit != 40 {
@@ -174,8 +174,8 @@ func goldenCompacted(t *testing.T, disk *crashfs.FS, l *Log, want []Entry, forma
 	if !bytes.Equal(now, golden) || le.Uint32(golden[8:]) != format {
 		t.Errorf("%s is written differently from format %d: a new format needs a new version", made.Name, format)
 	}
-	folder := filepath.Join(t.TempDir(), "log")
-	if err := os.Mkdir(folder, 0o750); err != nil {
+	dirName := filepath.Join(t.TempDir(), "log")
+	if err := os.Mkdir(dirName, 0o750); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Close(); err != nil {
@@ -187,12 +187,12 @@ func goldenCompacted(t *testing.T, disk *crashfs.FS, l *Log, want []Entry, forma
 				t.Fatal(err)
 			}
 		}
-		if err := os.WriteFile(filepath.Join(folder, s.Name), golden, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dirName, s.Name), golden, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	o := testOptions(vfs.OS())
-	o.Dir = folder
+	o.Dir = dirName
 	opened, _ := mustOpen(t, o)
 	for i := range want[:made.Last] {
 		if want[i].Data, err = keep(want[i]); err != nil {

@@ -298,7 +298,7 @@ func TestTruncateRejectsCommittedEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := l.Truncate(152); err != nil {
-		t.Fatal("truncating what is not there:", err)
+		t.Fatal("truncating beyond the end:", err)
 	}
 }
 

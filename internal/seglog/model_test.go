@@ -52,7 +52,7 @@ func (m *model) open(t *rapid.T) {
 	l, rec, err := Open(testOptions(m.disk))
 	m.ok(t, err)
 	if rec.Cut != nil || rec.Doubt != 0 {
-		t.Fatalf("a cut of what is durable: %+v", rec.Cut)
+		t.Fatalf("durable entries were truncated: %+v", rec.Cut)
 	}
 	if rec.Commit > l.Last() {
 		t.Fatalf("commit %d of %d", rec.Commit, l.Last())

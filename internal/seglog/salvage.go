@@ -69,7 +69,7 @@ func (s *scan) minWrittenEnd() int64 {
 	return s.tail.head.durableEnd
 }
 
-// Highest returns the highest index that a log which does not open can have held, judging by its files. It cannot
+// Highest returns the highest index that a log which does not open can have held, based on its files. It cannot
 // detect that the last file is missing entirely. It returns errs.Corrupt if there are no files.
 func Highest(o Options) (uint64, error) {
 	if err := o.normalize(); err != nil {

@@ -56,11 +56,11 @@ func TestSalvage(t *testing.T) {
 			sure++
 		}
 		if cut == nil {
-			t.Fatalf("byte %d: it was not opened, or nothing was said", at)
+			t.Fatalf("byte %d: the log did not open, or no truncation was reported", at)
 		}
 	}
 	if sure < 10 {
-		t.Fatalf("%d places of damage that no torn write can be", sure)
+		t.Fatalf("%d corrupt offsets that cannot be a torn write", sure)
 	}
 	for size := int64(HeaderBytes); size < active.Bytes; size += 61 {
 		disk := made.Clone()
@@ -76,7 +76,7 @@ func TestSalvage(t *testing.T) {
 		}
 		_ = f.Close()
 		if cut := salvaged(t, disk, want); cut == nil {
-			t.Fatalf("size %d: it was not opened, or nothing was said", size)
+			t.Fatalf("size %d: the log did not open, or no truncation was reported", size)
 		}
 	}
 }

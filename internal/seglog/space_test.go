@@ -88,7 +88,7 @@ func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 		t.Fatal("a failed sync does not poison:", told)
 	}
 	if l.Last() != 2 {
-		t.Fatal("readers see what is not known to be durable")
+		t.Fatal("readers see entries that may not be durable")
 	}
 	checkHolds(t, l, entriesFor(0, 2, 1))
 }

@@ -9,7 +9,7 @@ func TestCopies(t *testing.T) {
 	runAll(t, count, council3, RunCopies, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.PutBack == 0 || total.Lacked == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -27,7 +27,7 @@ func TestHistories(t *testing.T) {
 	runAll(t, count, council3, RunHistories, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Recognised == 0 || total.Split == 0 || total.After == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 

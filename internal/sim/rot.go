@@ -48,7 +48,7 @@ func (w *world) elsewhere(n *node, first uint64) bool {
 	return false
 }
 
-// peers gives a node's scrubber access to the nodes that it can reach.
+// peers connects a node's scrubber to the nodes that it can reach.
 type peers struct {
 	w *world
 	n *node

@@ -18,8 +18,8 @@ import (
 var (
 	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 1000, or a tenth with -short)")
 	first     = flag.Uint64("seed", 1, "the first seed")
-	soak      = flag.Duration("soak", 0, "how long TestSoak plays all worlds, from ever new seeds")
-	steps     = flag.Int("steps", 8000, "how many actions the hostile part of a run has")
+	soak      = flag.Duration("soak", 0, "how long TestSoak runs all scenarios with new seeds")
+	steps     = flag.Int("steps", 8000, "number of actions in the fault phase of a run")
 )
 
 // The scenarios, as functions of the seed.
@@ -45,7 +45,7 @@ func TestSeeds(t *testing.T) {
 	runAll(t, seeds(), three, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.Mended == 0 || total.Salvaged == 0 || total.Changes == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestMembers(t *testing.T) {
 	runAll(t, seeds(), members, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Elections < seeds() || total.Removed == 0 || total.Lost == 0 || total.Transfers == 0 || total.Installed == 0 || total.Cuts == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestRemovals(t *testing.T) {
 	runAll(t, count, removing, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestSchemas(t *testing.T) {
 	runAll(t, count, checking, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Entered < count/2 || total.Misfit < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestMeta(t *testing.T) {
 	runAll(t, seeds(), council3, RunMeta, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Refused == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.AnswersLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.Whole < seeds()/2) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestOneNode(t *testing.T) {
 	runAll(t, count, alone, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Cuts == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
@@ -139,7 +139,7 @@ func runAll[S any](t *testing.T, count int, world func(uint64) Config, run func(
 // TestSoak runs all scenarios for the requested duration.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
-		t.Skip("it is played by make soak")
+		t.Skip("run by make soak")
 	}
 	from, began := *first, time.Now()
 	if from == 1 {
@@ -156,7 +156,7 @@ func TestSoak(t *testing.T) {
 			replay(t, council3(seed), err, playMeta)
 		}
 	}
-	t.Logf("seeds %d to %d, each in six worlds: nothing found", from, seed-1)
+	t.Logf("seeds %d to %d, each in six scenarios: nothing found", from, seed-1)
 }
 
 func run(cfg Config) error {
@@ -242,11 +242,11 @@ func (s *MetaStats) add(o MetaStats) {
 // TestFailedSeeds runs the seeds that have found bugs, as regression tests.
 func TestFailedSeeds(t *testing.T) {
 	for seed, found := range map[uint64]string{
-		2:     "a leader counted on entries that a follower had cut, and sent it a commit beyond its log",
-		10463: "two doubtful followers asked their leader so often to hand over that it never missed its quorum",
-		124:   "a doubtful voter elected a log that was long enough and of an older term than what it had lost",
-		46598: "a leader that came back proposed at an index where it had proposed before, and was told the old proposal's fate",
-		22955: "a conflict was answered that had been judged on an entry which the group then refused",
+		2:     "a leader counted entries that a follower had truncated, and sent it a commit index beyond its log",
+		10463: "two followers in doubt requested leadership transfers so often that the leader never noticed its lost quorum",
+		124:   "a voter in doubt elected a log that was long enough but had an older term than the lost entries",
+		46598: "a reelected leader proposed at the index of an earlier proposal and got that proposal's result",
+		22955: "a conflict was returned based on an entry that the group then discarded",
 	} {
 		if _, err := Run(Config{Seed: seed, Nodes: 3, Steps: 8000}); err != nil {
 			t.Errorf("%s: %v", found, err)
@@ -257,16 +257,16 @@ func TestFailedSeeds(t *testing.T) {
 // TestFailedMembers is like TestFailedSeeds for the membership scenario.
 func TestFailedMembers(t *testing.T) {
 	for seed, found := range map[uint64]string{
-		76:  "a learner that knew of one voter had no doubt of what it had lost, and its leader sent it a commit beyond its log",
-		280: "the only voter came back and answered a learner's question before it knew what was committed",
-		556: "after eight changes in one segment nobody who was far behind could be offered anything",
+		76:  "a learner that knew one voter had no doubt after a loss, and its leader sent it a commit index beyond its log",
+		280: "a restarted sole voter answered a learner's ReadIndex request before it knew the commit index",
+		556: "after eight membership changes in one segment, no snapshot could be offered to a lagging replica",
 	} {
 		if err := run(Config{Seed: seed, Nodes: 3, Steps: 8000, Members: true}); err != nil {
 			t.Errorf("%s: %v", found, err)
 		}
 	}
 	if err := playMeta(Config{Seed: 26, Nodes: 3, Steps: 8000}); err != nil {
-		t.Errorf("a replica whose snapshot was ahead of its log said that it had applied less than its state held: %v", err)
+		t.Errorf("a replica whose snapshot was ahead of its log reported a lower applied index than its state had: %v", err)
 	}
 }
 

@@ -40,27 +40,27 @@ var conformance = []struct {
 	run  func(t *testing.T, d vfs.FS, dir string)
 }{
 	{"bytes are read where they were written", readBack},
-	{"what the system forgot is read from the disk", uncaches},
+	{"uncached data is read from the disk", uncaches},
 	{"a gap reads as zeros", gap},
 	{"reading past the end is EOF", pastEnd},
 	{"truncate cuts, and extends with zeros", truncates},
 	{"create refuses an existing name", createExisting},
-	{"open refuses a missing name and a folder", openMissing},
+	{"open rejects a missing name and a directory", openMissing},
 	{"rename replaces", renames},
-	{"rename moves between folders", renamesAcross},
-	{"rename takes and replaces open files", renamesOpen},
+	{"rename moves between directories", renamesAcross},
+	{"rename moves and replaces open files", renamesOpen},
 	{"link shares bytes", links},
 	{"remove keeps open files readable", removes},
-	{"remove refuses a folder in use", removeFull},
-	{"removeall takes a tree, and nothing in peace", removeAll},
-	{"mkdirall makes what is missing", mkdirs},
+	{"remove rejects a nonempty directory", removeFull},
+	{"removeall removes a tree and ignores a missing one", removeAll},
+	{"mkdirall creates missing directories", mkdirs},
 	{"list is sorted", lists},
-	{"stat tells size and kind", stats},
+	{"stat reports size and type", stats},
 	{"lock is exclusive until closed", locks},
-	{"free tells bytes", frees},
-	{"a closed file refuses", closed},
-	{"syncdir wants a folder", syncDirs},
-	{"readers run beside a writer", concurrent},
+	{"free reports bytes", frees},
+	{"a closed file fails", closed},
+	{"syncdir requires a directory", syncDirs},
+	{"readers run concurrently with a writer", concurrent},
 }
 
 func must(t testing.TB, err error) {
@@ -201,7 +201,7 @@ func openMissing(t *testing.T, d vfs.FS, dir string) {
 	_, err := d.Open(filepath.Join(dir, "none"))
 	wantErr(t, err, fs.ErrNotExist)
 	if _, err := d.Open(dir); err == nil {
-		t.Fatal("opened a folder as a file")
+		t.Fatal("opened a directory as a file")
 	}
 }
 
@@ -229,7 +229,7 @@ func renamesAcross(t *testing.T, d vfs.FS, dir string) {
 	}
 	must(t, d.Rename(sub, filepath.Join(dir, "other")))
 	if got := read(t, d, filepath.Join(dir, "other", "b")); got != "moved" {
-		t.Fatalf("after the folder's rename: %q", got)
+		t.Fatalf("after renaming the directory: %q", got)
 	}
 }
 
@@ -283,7 +283,7 @@ func removes(t *testing.T, d vfs.FS, dir string) {
 func removeFull(t *testing.T, d vfs.FS, dir string) {
 	write(t, d, filepath.Join(dir, "a"), "x")
 	if err := d.Remove(dir); err == nil {
-		t.Fatal("removed a folder with a file in it")
+		t.Fatal("removed a nonempty directory")
 	}
 	must(t, d.Remove(filepath.Join(dir, "a")))
 	must(t, d.Remove(dir))
@@ -306,7 +306,7 @@ func mkdirs(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.MkdirAll(deep))
 	write(t, d, filepath.Join(deep, "a"), "x")
 	if err := d.MkdirAll(filepath.Join(deep, "a", "b")); err == nil {
-		t.Fatal("made a folder under a file")
+		t.Fatal("created a directory under a file")
 	}
 }
 
@@ -332,7 +332,7 @@ func stats(t *testing.T, d vfs.FS, dir string) {
 		t.Fatalf("got %v %d %v", info.Name(), info.Size(), info.IsDir())
 	}
 	if info, err = d.Stat(dir); err != nil || !info.IsDir() {
-		t.Fatalf("the folder: %v, %v", info, err)
+		t.Fatalf("the directory: %v, %v", info, err)
 	}
 	_, err = d.Stat(filepath.Join(dir, "none"))
 	wantErr(t, err, fs.ErrNotExist)

@@ -31,7 +31,7 @@ func TestWaitsForAFileDescriptor(t *testing.T) {
 			}
 			return err
 		},
-		"sync a folder": func() error { return OS().SyncDir(dir) },
+		"sync a directory": func() error { return OS().SyncDir(dir) },
 	} {
 		var taken []*os.File
 		for {

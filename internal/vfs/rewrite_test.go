@@ -38,7 +38,7 @@ func TestRewriteBeyondTheEnd(t *testing.T) {
 	f, err := d.Open("a")
 	must(t, err)
 	if err := vfs.Rewrite(f, 2, 9); err == nil {
-		t.Fatal("bytes that are not there were written again")
+		t.Fatal("Rewrite succeeded beyond the end of the file")
 	}
 	must(t, vfs.Rewrite(f, 5, 5))
 	if got := read(t, d, "a"); got != "short" {

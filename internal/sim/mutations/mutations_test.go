@@ -19,9 +19,9 @@ import (
 )
 
 var (
-	mutate = flag.Bool("mutate", false, "apply the mutations and play the worlds")
+	mutate = flag.Bool("mutate", false, "apply the mutations and run the simulations")
 	only   = flag.String("only", "", "a regular expression: the rules whose mutations are applied")
-	budget = flag.Duration("budget", 90*time.Second, "how long the worlds are played for one mutation")
+	budget = flag.Duration("budget", 90*time.Second, "how long the simulations run for each mutation")
 )
 
 const root = "../../.."
@@ -34,10 +34,10 @@ func TestListFollowsTheSource(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n := strings.Count(string(b), m.Old); n != 1 {
-			t.Errorf("%s: what it changes is in %s %d times", m.Rule, m.File, n)
+			t.Errorf("%s: its excerpt occurs in %s %d times", m.Rule, m.File, n)
 		}
 		if (m.Test == "") != (m.Why == "") {
-			t.Errorf("%s: a test of its own and the reason for it come together", m.Rule)
+			t.Errorf("%s: Test and Why must be set together", m.Rule)
 		}
 	}
 }

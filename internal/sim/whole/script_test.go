@@ -39,7 +39,7 @@ func script(t *testing.T, do func(*world)) {
 // has.
 func TestPowerCutWhileForming(t *testing.T) {
 	script(t, func(w *world) {
-		w.until(time.Second, "the nodes have founded their cluster", func() bool {
+		w.until(time.Second, "the cluster has bootstrapped", func() bool {
 			return w.machines[0].up() && w.machines[1].up() && w.machines[2].up()
 		})
 		for _, m := range w.machines {
@@ -148,14 +148,14 @@ func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
 		decides := w.fourth()
 		w.newMachine("n5", true).start()
 		w.until(20*time.Second, "five nodes serve", w.allReady)
-		w.until(20*time.Second, "n4 decides who is a member", func() bool {
+		w.until(20*time.Second, "n4 leads the meta group", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_ = transfer(ctx, w.machines[0].running().gateway(), 0, decides.name)
 			return decides.leadsMeta()
 		})
 		leads := 0
-		w.until(10*time.Second, "a founder leads the shard", func() bool {
+		w.until(10*time.Second, "an initial node leads the shard", func() bool {
 			shards, err := shardsOf(context.Background(), decides.running().gateway())
 			leads = slices.IndexFunc(w.machines[:3], func(m *machine) bool { return err == nil && m.name == shards[0].Leader })
 			return leads >= 0
@@ -171,7 +171,7 @@ func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
 		torn.crash(false, w.rng)
 		torn.doubt(t, "/data/shards/0001")
 		torn.start()
-		w.until(20*time.Second, "it is there again", torn.up)
+		w.until(20*time.Second, "the node is ready again", torn.up)
 		w.sleep(3 * time.Second)
 		if err := w.remove(decides, goes); errs.CodeOf(err) != errs.Conflict {
 			w.fail("remove %s, which %s waits for: %v", goes.name, torn.name, err)
@@ -207,7 +207,7 @@ func TestRemoveNodeDuringShardMove(t *testing.T) {
 			return
 		}
 		var from, to *machine
-		w.until(10*time.Second, "the shard has a place", func() bool {
+		w.until(10*time.Second, "the shard is placed", func() bool {
 			shards, _ := shardsOf(ctx, gw)
 			for _, m := range w.machines {
 				if len(shards) == 2 && len(shards[1].NodeIds) == 1 && shards[1].NodeIds[0] == m.name {
@@ -246,14 +246,14 @@ func TestSpaceOfAMovedShard(t *testing.T) {
 		before := old.segments(dir)
 		moves := func(from, to string) {
 			w.until(20*time.Second, "the shard moves to "+to, func() bool { return move(ctx, gw, 1, from, to) == nil })
-			w.until(20*time.Second, "it is there", func() bool {
+			w.until(20*time.Second, "the shard has moved", func() bool {
 				groups, err := clusterOf(gw).Status(ctx, &gestav1.ClusterStatusRequest{})
 				return err == nil && groups.Groups[1].Settled && slices.Contains(groups.Groups[1].Voters, to)
 			})
 		}
 		moves(old.name, n4.name)
 		if now := old.segments(dir); now < before {
-			w.fail("the log went at once, from %d segments to %d", before, now)
+			w.fail("the log was deleted immediately, from %d segments to %d", before, now)
 		}
 		w.until(2*time.Minute, "the space is free", func() bool { return old.segments(dir) == 1 })
 		old.crash(true, w.rng)
@@ -319,7 +319,7 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 		}
 		n4.removed.Store(true)
 		w.net.Heal()
-		w.until(15*time.Second, "it stops", func() bool { return !n4.up() })
+		w.until(15*time.Second, "the node stops", func() bool { return !n4.up() })
 	})
 }
 
@@ -332,16 +332,16 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 			w.net.SlowDown(simnet.Way{From: m.name, To: n4.name}, 200*time.Millisecond)
 		}
 		n4.start()
-		w.until(10*time.Second, "it is taken in", n4.up)
+		w.until(10*time.Second, "the node is admitted", n4.up)
 		n4.crash(true, w.rng)
 		w.net.Heal()
-		w.until(20*time.Second, "it is removed", func() bool {
+		w.until(20*time.Second, "the node is removed", func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			return remove(ctx, w.machines[0].running().gateway(), n4.name) == nil
 		})
 		n4.start()
-		w.until(15*time.Second, "it stops", func() bool { return !n4.up() && n4.removed.Load() })
+		w.until(15*time.Second, "the node stops", func() bool { return !n4.up() && n4.removed.Load() })
 	})
 }
 

@@ -17,8 +17,8 @@ import (
 var (
 	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 8, or a tenth with -short)")
 	first     = flag.Uint64("seed", 1, "the first seed")
-	soak      = flag.Duration("soak", 0, "how long TestSoak plays, from ever new seeds")
-	lasts     = flag.Duration("lasts", 40*time.Second, "how long, in virtual time, the hostile part of a run is")
+	soak      = flag.Duration("soak", 0, "how long TestSoak runs with new seeds")
+	lasts     = flag.Duration("lasts", 40*time.Second, "duration of a run's fault phase, in virtual time")
 )
 
 // TestWhole simulates complete clusters.
@@ -30,14 +30,14 @@ func TestWhole(t *testing.T) {
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
 		total.PowerCuts == 0 || total.Restarts == 0 || total.Cuts == 0 || total.Resets == 0 || total.Transfers == 0 || total.Shards == 0 || total.Joined == 0 || total.Removed == 0) {
-		t.Fatalf("the runs did not meet what they are about: %+v", total)
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
 // TestSoak runs seeds for the requested duration.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
-		t.Skip("it is played by make soak")
+		t.Skip("run by make soak")
 	}
 	from, began := uint64(time.Now().UnixMicro()), time.Now()
 	seed := from
@@ -59,7 +59,7 @@ func runSeed(t *testing.T, seed uint64) (stats Stats) {
 	}
 	name := filepath.Join(os.TempDir(), fmt.Sprintf("whole-%d.trace", seed))
 	_ = os.WriteFile(name, trace.Bytes(), 0o600)
-	t.Fatalf("%v\nthe whole trace is in %s; play it again, some times if need be: go test ./internal/sim/whole -run TestWhole -seed %d -seeds 1", err, name, seed)
+	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./internal/sim/whole -run TestWhole -seed %d -seeds 1", err, name, seed)
 	return stats
 }
 

@@ -59,7 +59,7 @@ func TestRuleOverTheWholePath(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := d.Rename("b", filepath.Join("x", "b")); err != nil {
-		t.Fatalf("a create rule met a rename: %v", err)
+		t.Fatalf("a create rule matched a rename: %v", err)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestFailNthAndAllAfter(t *testing.T) {
 		}
 	}
 	if _, err := f.ReadAt(make([]byte, 2), 0); err != io.EOF {
-		t.Fatalf("reads go on: %v", err)
+		t.Fatalf("reads should still work: %v", err)
 	}
 	if inner.Counts().Syncs != 0 {
 		t.Fatal("a failed sync reached the disk")
@@ -152,7 +152,7 @@ func TestAFailedSyncLeavesCleanPages(t *testing.T) {
 		}
 	}
 	if lost == 0 {
-		t.Fatal("a second sync has written what the first one had failed to")
+		t.Fatal("a second sync wrote the data of the failed one")
 	}
 }
 
