@@ -152,9 +152,9 @@ const quickChecks = 36
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	told := false
-	flag.Visit(func(f *flag.Flag) { told = told || f.Name == "rapid.checks" })
-	if !told {
+	isSet := false
+	flag.Visit(func(f *flag.Flag) { isSet = isSet || f.Name == "rapid.checks" })
+	if !isSet {
 		_ = flag.Set("rapid.checks", fmt.Sprint(quickChecks/underRace))
 	}
 	code := m.Run()

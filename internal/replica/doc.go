@@ -42,8 +42,8 @@
 //   - It neither votes for a log that is older than the doubt (by term, then index) nor requests real votes. The
 //     exception is when every other voter has reported its log, on request, since the restart, and the candidate's log
 //     is at least as new as all of them. Then no voter has the lost entries.
-//   - Under the same condition it ignores granted pre-votes. Otherwise it would vote for itself in ever higher terms
-//     and reject the candidate that can win.
+//   - Unless that exception applies, it ignores granted pre-votes. Otherwise it would vote for itself in ever higher
+//     terms and reject the candidate that can win.
 //   - It ignores a leader that was elected before the restart. That leader may count the truncated entries as stored
 //     here, and Raft never lowers a match index. The replica asks the leader to transfer leadership to another voter.
 //     Failing that, its silence costs the leader its quorum. A leader with no other voter to transfer to is sent a

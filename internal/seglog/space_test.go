@@ -76,16 +76,16 @@ func TestNoSpaceAtAnyWrite(t *testing.T) {
 
 func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 	faulty := faultfs.New(crashfs.New(1))
-	var told error
+	var poisoned error
 	o := testOptions(faulty)
-	o.Listener = &Listener{Poisoned: func(err error) { told = err }}
+	o.Listener = &Listener{Poisoned: func(err error) { poisoned = err }}
 	l, _ := mustOpen(t, o)
 	mustAppend(t, l, 2, 1)
 	faulty.Fail(faultfs.Rule{Op: faultfs.SyncData, Times: 1, Err: syscall.ENOSPC})
 	err := l.Append(entriesFor(2, 1, 1), 0)
 	wantCode(t, err, errs.NoSpace)
-	if told == nil || l.Mark(0) != told || l.Append(entriesFor(2, 1, 1), 0) != told {
-		t.Fatal("a failed sync does not poison:", told)
+	if poisoned == nil || l.Mark(0) != poisoned || l.Append(entriesFor(2, 1, 1), 0) != poisoned {
+		t.Fatal("a failed sync does not poison:", poisoned)
 	}
 	if l.Last() != 2 {
 		t.Fatal("readers see entries that may not be durable")
