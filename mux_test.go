@@ -9,7 +9,7 @@ import (
 )
 
 // An embedded node registers none of its diagnostic endpoints on http.DefaultServeMux.
-func TestThePagesOfAProgramStayItsOwn(t *testing.T) {
+func TestDefaultServeMuxIsUntouched(t *testing.T) {
 	for _, path := range []string{"/", "/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/cmdline", "/debug/pprof/profile", "/debug/pprof/symbol", "/debug/pprof/trace", "/metrics", "/health"} {
 		_, pattern := http.DefaultServeMux.Handler(httptest.NewRequest(http.MethodGet, path, nil))
 		if pattern != "" {

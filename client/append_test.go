@@ -18,7 +18,7 @@ import (
 
 func one(id string) []Event { return []Event{{ID: id, Type: "T", Data: []byte("{}")}} }
 
-func TestAppendTellsWhereItIs(t *testing.T) {
+func TestAppendReturnsPosition(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	res, err := c.Append(t.Context(), Append{Topic: "orders", Key: "1", Expect: None(), Events: []Event{{Type: "A"}, {Type: "B"}}})
@@ -40,7 +40,7 @@ func TestAppendTellsWhereItIs(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreNotRetried(t *testing.T) {
+func TestPermanentErrorsAreNotRetried(t *testing.T) {
 	for _, code := range []Code{CodeInvalid, CodeConflict, CodeNotFound, CodeTooLarge, CodeNoSpace, CodeRejected, CodeForbidden, CodeCorrupt, CodeInternal} {
 		f := newFake(t)
 		f.script = func(int, *gestav1.AppendCall) action { return action{refuse: string(code)} }
@@ -61,7 +61,7 @@ func TestConflictCarriesTheActualRevision(t *testing.T) {
 	}
 }
 
-func TestPassingFailuresAreRetriedWithTheSameID(t *testing.T) {
+func TestTransientErrorsAreRetriedWithSameID(t *testing.T) {
 	for _, code := range []Code{CodeBusy, CodeNoLeader, CodeUnavailable, CodeUnknownOutcome} {
 		f := newFake(t)
 		f.script = func(n int, _ *gestav1.AppendCall) action {
@@ -118,7 +118,7 @@ func TestNextAddressIsTried(t *testing.T) {
 }
 
 // The client fails over from an unresponsive node, and resends the unanswered calls with the same IDs.
-func TestASilentNodeIsLeft(t *testing.T) {
+func TestFailoverFromUnresponsiveNode(t *testing.T) {
 	frozen, healthy := newFake(t), newFake(t)
 	frozen.script = func(int, *gestav1.AppendCall) action { return action{skip: true} }
 	c := newClient(t, Options{}, frozen, healthy)
@@ -140,7 +140,7 @@ func TestASilentNodeIsLeft(t *testing.T) {
 }
 
 // The client keeps waiting for the last reachable node, because only that node can confirm that nothing was written.
-func TestTheLastNodeIsNotLeft(t *testing.T) {
+func TestNoFailoverFromLastNode(t *testing.T) {
 	alone, dead := newFake(t), newFake(t)
 	dead.server.Stop()
 	alone.script = func(_ int, call *gestav1.AppendCall) action {
@@ -156,7 +156,7 @@ func TestTheLastNodeIsNotLeft(t *testing.T) {
 	}
 }
 
-func TestGivingUp(t *testing.T) {
+func TestAppendTimeout(t *testing.T) {
 	silent := func(int, *gestav1.AppendCall) action { return action{silent: true} }
 	refuse := func(code string) func(int, *gestav1.AppendCall) action {
 		return func(int, *gestav1.AppendCall) action { return action{refuse: code} }
@@ -207,7 +207,7 @@ func TestGivingUp(t *testing.T) {
 	}
 }
 
-func TestCancelledBeforeItIsSent(t *testing.T) {
+func TestCanceledBeforeSend(t *testing.T) {
 	c := newClient(t, Options{}, newFake(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -220,7 +220,7 @@ func TestCancelledBeforeItIsSent(t *testing.T) {
 	}
 }
 
-func TestCancelledWhileUnderway(t *testing.T) {
+func TestCanceledInFlight(t *testing.T) {
 	f := newFake(t)
 	arrived := make(chan struct{}, 1)
 	f.script = func(n int, _ *gestav1.AppendCall) action {
@@ -245,7 +245,7 @@ func TestCancelledWhileUnderway(t *testing.T) {
 	}
 }
 
-func TestTheServerLearnsTheTimeout(t *testing.T) {
+func TestTimeoutIsSentToServer(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{Timeout: 3 * time.Second}, f)
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
@@ -288,7 +288,7 @@ func TestManyCallers(t *testing.T) {
 	}
 }
 
-func TestBytesUnderwayAreBounded(t *testing.T) {
+func TestInFlightBytesAreBounded(t *testing.T) {
 	f := newFake(t)
 	f.script = func(int, *gestav1.AppendCall) action { return action{silent: true} }
 	c := newClient(t, Options{}, f)
@@ -324,7 +324,7 @@ func TestTooLargeIsNotSent(t *testing.T) {
 	}
 }
 
-func TestCloseEndsWhatIsUnderway(t *testing.T) {
+func TestCloseFailsCallsInFlight(t *testing.T) {
 	f := newFake(t)
 	arrived := make(chan struct{}, 2)
 	f.script = func(int, *gestav1.AppendCall) action { arrived <- struct{}{}; return action{silent: true} }
@@ -352,7 +352,7 @@ func TestCloseEndsWhatIsUnderway(t *testing.T) {
 	}
 }
 
-func TestErrorsOfTheStreamItself(t *testing.T) {
+func TestStreamErrors(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	f.server.Stop()

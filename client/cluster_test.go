@@ -122,7 +122,7 @@ func (w *writers) count() (n int) {
 }
 
 // Given one address, the client discovers the other nodes and sends appends to the leader.
-func TestTheClientLearnsTheLeader(t *testing.T) {
+func TestLeaderDiscovery(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
@@ -170,7 +170,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 }
 
 // When the leader crashes, calls finish within their deadline and report accurate outcomes.
-func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
+func TestLeaderCrashReportsAccurateOutcomes(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})
@@ -188,7 +188,7 @@ func TestLostLeaderEndsCallsTruthfully(t *testing.T) {
 }
 
 // A client that knows only one node can remove that node and continue with the others.
-func TestTheClientGoesOnWithoutTheNodeThatItRemoved(t *testing.T) {
+func TestRemoveOnlyKnownNode(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})

@@ -71,14 +71,14 @@ func TestProxy(t *testing.T) {
 	}
 }
 
-func TestAProxyInTheWayIsNamed(t *testing.T) {
+func TestProxyErrorNamesProxy(t *testing.T) {
 	stranger := startProxy(t)
 	unreachable := &url.URL{Scheme: "http", Host: unusedAddr(t)}
 	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": unreachable} {
 		_, err := dialVia(t.Context(), proxy, "db.example.org:7070")
-		said := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
-		if !strings.Contains(said, "through proxy "+proxy.Host) || !strings.Contains(said, want) || !strings.Contains(said, "NO_PROXY") {
-			t.Error(said)
+		message := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
+		if !strings.Contains(message, "through proxy "+proxy.Host) || !strings.Contains(message, want) || !strings.Contains(message, "NO_PROXY") {
+			t.Error(message)
 		}
 		if proxy == unreachable && !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("%v has lost its cause", err)
@@ -98,7 +98,7 @@ func unusedAddr(t *testing.T) string {
 }
 
 // A custom dialer receives the address exactly as it was configured.
-func TestDialOfTheProgram(t *testing.T) {
+func TestCustomDialer(t *testing.T) {
 	asked := make(chan string, 64)
 	c, err := New(Options{Addrs: []string{"far.invalid:7070"}, Dial: func(_ context.Context, addr string) (net.Conn, error) {
 		select {

@@ -7,7 +7,7 @@ import (
 )
 
 // runtime.Goexit in a handler fails only its own command, as a panic does.
-func TestServeContainsExits(t *testing.T) { inBothWays(t, containsExits) }
+func TestServeIsolatesGoexit(t *testing.T) { inBothWays(t, containsExits) }
 
 func containsExits(t *testing.T, play player) {
 	k := counting(nil)

@@ -96,7 +96,7 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 // within is a generous limit for detecting a frozen node on a busy machine.
 const within = 8 * time.Second
 
-func TestAFollowingReaderLeavesAFrozenNode(t *testing.T) {
+func TestFollowerFailsOverFromFrozenNode(t *testing.T) {
 	t.Parallel()
 	first, second := newFake(t), newFake(t)
 	r := newRelay(t, first)
@@ -123,7 +123,7 @@ func TestAFollowingReaderLeavesAFrozenNode(t *testing.T) {
 	}
 }
 
-func TestAnIdleReaderStaysAtANodeThatAnswers(t *testing.T) {
+func TestIdleReaderStaysOnHealthyNode(t *testing.T) {
 	t.Parallel()
 	f := newFake(t)
 	f.put(t, "a")
@@ -152,7 +152,7 @@ func TestAnIdleReaderStaysAtANodeThatAnswers(t *testing.T) {
 	<-ended
 }
 
-func TestAQuestionIsAskedElsewhereWhenANodeIsFrozen(t *testing.T) {
+func TestReadCallIsHedged(t *testing.T) {
 	t.Parallel()
 	first, second := newFake(t), newFake(t)
 	second.topics = []string{"orders"}
@@ -177,7 +177,7 @@ func TestAQuestionIsAskedElsewhereWhenANodeIsFrozen(t *testing.T) {
 	}
 }
 
-func TestWhatChangesSomethingIsNotAskedTwice(t *testing.T) {
+func TestWriteCallIsNotHedged(t *testing.T) {
 	t.Parallel()
 	first, second := newFake(t), newFake(t)
 	r := newRelay(t, first)
@@ -227,7 +227,7 @@ func (a *fakeRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, ge
 	return err
 }
 
-func TestAHandlerLeavesAFrozenNode(t *testing.T) {
+func TestHandlerFailsOverFromFrozenNode(t *testing.T) {
 	t.Parallel()
 	came := make(chan string, 8)
 	serve := func(name string) func(*grpc.Server) {
@@ -259,7 +259,7 @@ func TestAHandlerLeavesAFrozenNode(t *testing.T) {
 
 // Calls are queued during a migration until the old node has answered everything. They must be sent even if that node's
 // session breaks instead.
-func TestWhatWaitsForAMoveIsSentWhenTheOldSessionBreaks(t *testing.T) {
+func TestQueuedCallsSurviveBrokenMigration(t *testing.T) {
 	first, second := newFake(t), newFake(t)
 	arrived := make(chan struct{})
 	first.script = func(int, *gestav1.AppendCall) action { close(arrived); return action{skip: true} }

@@ -62,7 +62,7 @@ func (c *testCluster) spreadTopic(cl *Client, name string) (leaderOf func(key st
 
 // Appends to a partitioned topic go directly to each partition's leader and follow leader changes, while started
 // appends keep their order.
-func TestEachPartitionHasItsLeader(t *testing.T) {
+func TestAppendsAreRoutedToPartitionLeaders(t *testing.T) {
 	t.Parallel()
 	c := startTestCluster(t)
 	cl := newClient(t, Options{Addrs: []string{c.nodes["n1"].addr}, Timeout: longEnough})

@@ -7,7 +7,7 @@ import (
 )
 
 // An evicted multipart task leaks nothing, whether or not its parts were executed before the eviction.
-func TestLoadGivenUp(t *testing.T) {
+func TestEvictedMultipartTaskLeaksNothing(t *testing.T) {
 	for _, doneFirst := range []bool{true, false} {
 		w, err := newWorker([]Kind{counting(nil)}, 1<<30)
 		if err != nil {

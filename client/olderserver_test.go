@@ -20,7 +20,7 @@ func (upgraded) ListResources(context.Context, *gestav1.ListResourcesRequest) (*
 
 // During a rolling upgrade, the client finds a node that implements the call. If there is none, the error says to
 // upgrade.
-func TestACallThatSomeNodesDoNotKnow(t *testing.T) {
+func TestUnimplementedCallTriesOtherNodes(t *testing.T) {
 	newer := newFakeWith(t, func(s *grpc.Server) { gestav1.RegisterResourcesServer(s, upgraded{}) })
 	c := newClient(t, Options{}, newFake(t), newFake(t), newer)
 	if _, change, err := c.Resources(t.Context(), ""); err != nil || change != 7 {

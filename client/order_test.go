@@ -69,7 +69,7 @@ func TestTheQueueDoesNotOvertake(t *testing.T) {
 }
 
 // A rejected append is not retried after a later one has been accepted, unless it has an exact expected revision.
-func TestOvertakenIsNotSlippedIn(t *testing.T) {
+func TestOvertakenAppendIsNotRetried(t *testing.T) {
 	for _, refusal := range []action{{refuse: "busy", before: true}, {refuse: "busy", after: true}} {
 		f := newFake(t)
 		f.script = func(n int, call *gestav1.AppendCall) action {
@@ -107,7 +107,7 @@ func TestOvertakenIsNotSlippedIn(t *testing.T) {
 }
 
 // A rejected append is also not retried if a later one has an unknown outcome.
-func TestPerhapsOvertaken(t *testing.T) {
+func TestPossiblyOvertakenAppendIsNotRetried(t *testing.T) {
 	f := newFake(t)
 	f.script = func(n int, call *gestav1.AppendCall) action {
 		switch n {

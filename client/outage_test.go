@@ -167,7 +167,7 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 	}
 }
 
-func TestAReaderIsClosedByAnother(t *testing.T) {
+func TestConcurrentReaderClose(t *testing.T) {
 	f := newFake(t)
 	f.fill("t", "a", 3)
 	c := newClient(t, Options{}, f)
@@ -191,7 +191,7 @@ func TestAReaderIsClosedByAnother(t *testing.T) {
 	}
 }
 
-func TestAClosedClientSaysSo(t *testing.T) {
+func TestClosedClientErrors(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{}, f)
 	f.put(t, "a")

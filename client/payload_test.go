@@ -7,7 +7,7 @@ import (
 )
 
 // JSON is decoded regardless of its encoding and JSON media type.
-func TestJSONIsReadAsItWasStored(t *testing.T) {
+func TestJSONEncodingsAndMediaTypes(t *testing.T) {
 	for contentType, data := range map[string]string{
 		"":                                 "{\"A\":7}\n",
 		"text/json":                        `{"A":7}`,
@@ -27,7 +27,7 @@ func TestJSONIsReadAsItWasStored(t *testing.T) {
 }
 
 // A Protobuf message in JSON, as subscriptions deliver states, is decoded even if it has an unknown field.
-func TestJSONOfANewerMessage(t *testing.T) {
+func TestJSONWithUnknownProtobufField(t *testing.T) {
 	var v apipb.Method
 	err := EntityState{ContentType: "application/json", Data: []byte(`{"name":"a","added":{"later":1}}`)}.Into(&v)
 	if err != nil || v.GetName() != "a" {

@@ -45,7 +45,7 @@ func expectRun(t *testing.T, got []uint64, from, to uint64) {
 	}
 }
 
-func TestReadEverythingBothWays(t *testing.T) {
+func TestReadForwardAndBackward(t *testing.T) {
 	f := newFake(t)
 	f.fill("t", "a", 21)
 	c := newClient(t, Options{}, f)
@@ -79,7 +79,7 @@ func TestFilterIsSent(t *testing.T) {
 	}
 }
 
-func TestEventsAreTheCallersToKeep(t *testing.T) {
+func TestCallerCanRetainEvents(t *testing.T) {
 	f := newFake(t)
 	f.frames = 50
 	f.fill("t", "k", 200)
@@ -111,7 +111,7 @@ func TestEventsAreTheCallersToKeep(t *testing.T) {
 	}
 }
 
-func TestReadResumesWhereItBroke(t *testing.T) {
+func TestReadResumesAfterDisconnect(t *testing.T) {
 	for _, backwards := range []bool{false, true} {
 		for _, limit := range []uint64{0, 17} {
 			f := newFake(t)
@@ -193,7 +193,7 @@ func TestFollow(t *testing.T) {
 }
 
 // A read from the end must not lose events that are written while it is disconnected.
-func TestFollowFromTheEndOverABreak(t *testing.T) {
+func TestFollowFromEndAcrossDisconnect(t *testing.T) {
 	f := newFake(t)
 	f.fill("t", "a", 3)
 	c := newClient(t, Options{}, f)
@@ -282,7 +282,7 @@ func TestReadGivesUpWithoutContact(t *testing.T) {
 	}
 }
 
-func TestReadWaitsForTheFirstAnswerNoLongerThanTheTimeout(t *testing.T) {
+func TestReadTimesOutBeforeFirstFrame(t *testing.T) {
 	f := newFake(t)
 	c := newClient(t, Options{Timeout: 50 * time.Millisecond}, f)
 	f.mu.Lock() // block all responses

@@ -3,7 +3,7 @@ package client
 import "testing"
 
 // An unknown outcome of the first attempt persists, unless the second attempt is rejected definitively.
-func TestVerdictKeepsDoubt(t *testing.T) {
+func TestFinalErrorKeepsUnknownOutcome(t *testing.T) {
 	for _, c := range []struct{ first, second, want Code }{
 		{CodeUnknownOutcome, CodeNoSpace, CodeUnknownOutcome},
 		{CodeUnknownOutcome, CodeForbidden, CodeUnknownOutcome},

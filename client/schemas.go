@@ -41,7 +41,7 @@ type SchemaViolation struct {
 // CheckSchema validates stored events against a schema for a few seconds. Pass an empty from to begin at the start, or
 // the next position of the previous call to continue. It returns the number of events checked and their violations.
 // next is empty when all events have been checked. Errors: CodeNotFound.
-func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, misfits []SchemaViolation,
+func (c *Client) CheckSchema(ctx context.Context, name, from string) (events uint64, violations []SchemaViolation,
 	next string, err error) {
 	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.CheckSchemaResponse, error) {
 		return gestav1.NewSchemasClient(conn).CheckSchema(ctx, &gestav1.CheckSchemaRequest{Name: name, From: from})

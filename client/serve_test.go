@@ -113,7 +113,7 @@ func adds(id int, key string, numbers ...int) string {
 	return fmt.Sprintf(`{"id":%d,"kind":"counter","key":%q,"session":%d,"base":"TASK_BASE_COLD","commands":[%s]}`, id, key, id, strings.Join(commands, ","))
 }
 
-func TestServeContainsPanics(t *testing.T) { inBothWays(t, containsPanics) }
+func TestServeIsolatesPanics(t *testing.T) { inBothWays(t, containsPanics) }
 
 func containsPanics(t *testing.T, play player) {
 	log := play(t, Service{Kinds: []Kind{counting(nil)}}, `
@@ -268,7 +268,7 @@ func serveRefusing(t *testing.T, refused ...error) (*refusing, *Client) {
 }
 
 // Serve retries until a server accepts it, and sends Drain and Goodbye when its context is done.
-func TestServeAgainAndDrain(t *testing.T) {
+func TestServeRetriesAndDrains(t *testing.T) {
 	r, c := serveRefusing(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
 	ctx, stop := context.WithCancel(t.Context())
 	var node string

@@ -109,7 +109,7 @@ func writeToken(t *testing.T, file, token string) {
 }
 
 // Every kind of call continues after its token expires if the file has a newer one.
-func TestTokenIsReadAgain(t *testing.T) {
+func TestExpiredTokenIsRefreshed(t *testing.T) {
 	g, f := newGuarded(t, "first")
 	file := filepath.Join(t.TempDir(), "token")
 	writeToken(t, file, "first")
@@ -192,7 +192,7 @@ func TestTokenSourceThatFails(t *testing.T) {
 }
 
 // The token is refreshed periodically, before the server rejects it.
-func TestTokenIsAskedForEachMinute(t *testing.T) {
+func TestTokenIsRefreshedPeriodically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		p := newTokenCache(Options{Timeout: time.Second, Logger: slog.New(slog.DiscardHandler), TokenSource: func(context.Context) (string, error) {
@@ -216,7 +216,7 @@ func TestTokenIsAskedForEachMinute(t *testing.T) {
 }
 
 // The local admin token is sent only to loopback addresses.
-func TestLocalTokenStaysHere(t *testing.T) {
+func TestLocalTokenIsSentOnlyToLoopback(t *testing.T) {
 	p := newTokenCache(Options{LocalTokenSource: func(context.Context) (string, error) { return "admin", nil }})
 	for host, want := range map[string]bool{"127.0.0.1": true, "localhost": true, "::1": true, "10.0.0.1": false, "example.org": false} {
 		if sent, may := p.sentTo(host, false); sent != want || !may {
@@ -227,7 +227,7 @@ func TestLocalTokenStaysHere(t *testing.T) {
 
 // The client does not switch to a discovered node at which its local admin token is invalid, even if that node is the
 // leader.
-func TestLocalTokenStaysAtItsNode(t *testing.T) {
+func TestLocalTokenIsValidOnlyAtItsNode(t *testing.T) {
 	closed, open := &gestav1.StatusResponse{NodeId: "n2"}, &gestav1.StatusResponse{NodeId: "n2", Uptime: durationpb.New(time.Second)}
 	give := func(token string) TokenSource {
 		return func(context.Context) (string, error) { return token, nil }

@@ -47,7 +47,7 @@ func TestEventsKeepTheTraceparent(t *testing.T) {
 }
 
 // This checks only that the traceparent is sent. A node test checks that the server's spans join the trace.
-func TestCallsTellTheTraceparent(t *testing.T) {
+func TestCallsSendTraceparent(t *testing.T) {
 	ctx := withTraceMetadata(WithTraceparent(t.Context(), someTrace))
 	if m, _ := metadata.FromOutgoingContext(ctx); len(m["traceparent"]) != 1 || m["traceparent"][0] != someTrace {
 		t.Error(m)

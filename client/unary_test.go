@@ -187,7 +187,7 @@ func everyCall(t *testing.T, name string, o Options, substring string) {
 
 // An error that arrives just before the deadline is returned as is. Another attempt could only time out or have an
 // unknown outcome.
-func TestTheLastWordStands(t *testing.T) {
+func TestErrorNearDeadlineIsReturned(t *testing.T) {
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"a change":   func(ctx context.Context, c *Client) error { _, err := c.CreateTopic(ctx, "a"); return err },
 		"a question": func(ctx context.Context, c *Client) error { _, err := c.Head(ctx, "t", "k"); return err },

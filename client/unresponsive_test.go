@@ -23,7 +23,7 @@ func (s fakeCluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*ge
 
 // The client leaves a node that is waiting for a leader only if a leader is known. Otherwise it waits for the node to
 // confirm that nothing was written.
-func TestANodeIsNotLeftForWantOfALeader(t *testing.T) {
+func TestNoFailoverWhileLeaderless(t *testing.T) {
 	for _, c := range []struct {
 		name, here, there string
 		want              Code

@@ -98,7 +98,7 @@ func takeIDs(t *rapid.T, got, want *gestav1.AppendRequest) {
 }
 
 // A retry with the same command ID encodes the same request, even if the events have no IDs.
-func TestARepeatWithTheCommandIDIsTheSameRequest(t *testing.T) {
+func TestRetryWithCommandIDIsIdentical(t *testing.T) {
 	streams := []Append{{Topic: "t", Key: "k", Events: []Event{{Type: "A"}, {Type: "B"}}}}
 	requestOf := func(opts ...AppendOption) string {
 		k := new(callPool).get()

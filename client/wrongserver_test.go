@@ -82,7 +82,7 @@ func startStatusServer(t *testing.T, config *tls.Config, code int) string {
 }
 
 // A wrong address or TLS configuration fails immediately, with a diagnosis and without an unknown outcome.
-func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
+func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 	tomorrow := time.Now().Add(24 * time.Hour)
 	good, trusted := selfSigned(t, "127.0.0.1", tomorrow)
 	other, otherRoots := selfSigned(t, "db.example.org", tomorrow)
@@ -145,7 +145,7 @@ func TestWhatIsWrongWithAnAddressIsNamed(t *testing.T) {
 }
 
 // A proxy's response is not mistaken for a wrong server. It is either an authorization failure or an unknown outcome.
-func TestAnswersOfProxies(t *testing.T) {
+func TestProxyStatusCodes(t *testing.T) {
 	mine, roots := selfSigned(t, "127.0.0.1", time.Now().Add(time.Hour))
 	for code, want := range map[int]Code{
 		http.StatusUnauthorized:   CodeUnauthenticated,

@@ -12,7 +12,7 @@ func TestLengthsAndSizes(t *testing.T) {
 }
 
 // A buffer that has grown is reused only for sizes that it can hold.
-func TestPutNeverGivesTooLittle(t *testing.T) {
+func TestReusedBuffersAreLargeEnough(t *testing.T) {
 	p := New(10, 100)
 	for _, size := range []int{0, 5, 10, 50, 99, 100, 150, 1000} {
 		b := make([]byte, size)

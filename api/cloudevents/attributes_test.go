@@ -12,7 +12,7 @@ import (
 )
 
 // Binary mode has the same attributes as structured mode, in the same order.
-func TestAttributesAreThoseOfTheLine(t *testing.T) {
+func TestAttributesMatchStructuredMode(t *testing.T) {
 	texts := rapid.SampledFrom([]string{"", "a", "12", "true", "a\"b\n", "\xff\xfeé", "007", "1.50", "x y"})
 	names := rapid.SampledFrom([]string{"actor", "sampledrate", "correlation_id", "correlationid", "X-Y", "n", "id", "deprecated", eventwire.AttributeTypes})
 	times := rapid.SampledFrom([]time.Time{{}, time.Unix(1, 5), time.Date(2024, 1, 2, 3, 4, 5, 60_000_000, time.FixedZone("", 3600))})
@@ -48,7 +48,7 @@ func TestAttributesAreThoseOfTheLine(t *testing.T) {
 	})
 }
 
-func TestAttributesComeBack(t *testing.T) {
+func TestAttributesRoundTrip(t *testing.T) {
 	r := eventwire.Recorded{
 		Event: eventwire.Event{
 			ID: "1", Type: "Placed", SchemaVersion: 2, ContentType: "application/json", Data: []byte(`{"total": 12}`),

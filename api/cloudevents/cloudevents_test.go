@@ -80,7 +80,7 @@ func TestParse(t *testing.T) {
 
 func TestParseRefuses(t *testing.T) {
 	const head = `{"specversion":"1.0","source":"s","type":"T"`
-	for line, says := range map[string]string{
+	for line, message := range map[string]string{
 		"":                                     "empty",
 		"  \n":                                 "empty",
 		"[]":                                   "not a JSON object",
@@ -110,13 +110,13 @@ func TestParseRefuses(t *testing.T) {
 		head + ",\"subject\":\"\xff\"}":                  "UTF-8",
 	} {
 		_, _, err := ParseJSON([]byte(line))
-		if !errors.Is(err, ErrMalformed) || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: %v, want %q", line, err, says)
+		if !errors.Is(err, ErrMalformed) || !strings.Contains(err.Error(), message) {
+			t.Errorf("%s: %v, want %q", line, err, message)
 		}
 	}
 }
 
-func TestMarshalIsWhatReadersSee(t *testing.T) {
+func TestMarshalJSON(t *testing.T) {
 	r := eventwire.Recorded{
 		Event: eventwire.Event{
 			ID: "1", Type: "Placed", SchemaVersion: 2, ContentType: "application/json", Data: []byte(`{"total": 12}`),
@@ -166,7 +166,7 @@ func TestDataForms(t *testing.T) {
 }
 
 // A CloudEvents Integer has 32 bits, and the official SDKs reject larger ones.
-func TestIntegersOfCloudEvents(t *testing.T) {
+func TestLargeIntegersAreStrings(t *testing.T) {
 	for offset, want := range map[uint64]string{1<<31 - 1: `"gestaoffset":2147483647}`, 1 << 31: `"gestaoffset":"2147483648"}`, 1<<64 - 1: `"gestaoffset":"18446744073709551615"}`} {
 		r := eventwire.Recorded{Event: eventwire.Event{ID: "1", Type: "T", SchemaVersion: 1<<32 - 1}, Offset: offset, Revision: 7, Topic: "t"}
 		line := string(mustMarshal(t, &r))
@@ -200,7 +200,7 @@ func TestExtensionsKeepTheirTypes(t *testing.T) {
 }
 
 // An attribute_types entry that did not come from a CloudEvent round-trips like any other metadata.
-func TestOwnAttributeTypes(t *testing.T) {
+func TestUserDefinedAttributeTypes(t *testing.T) {
 	for _, own := range []string{"", "n", "n m", "m n", "x y", "n n"} {
 		r := eventwire.Recorded{Event: eventwire.Event{ID: "1", Type: "T", Metadata: map[string]string{"attribute_types": own, "n": "-5", "m": "text"}}}
 		line := mustMarshal(t, &r)
@@ -216,14 +216,14 @@ func TestSourceAndIDAreUnique(t *testing.T) {
 	for _, stream := range [][2]string{{"orders", "o-1"}, {"orders", "o/1"}, {"orders", "o%2F1"}, {"orders", ""}, {"orders2", "o-1"}, {"orders", "é \x00"}} {
 		r := eventwire.Recorded{Event: eventwire.Event{ID: "1", Type: "T"}, Topic: stream[0], Key: stream[1], Offset: 1}
 		line := mustMarshal(t, &r)
-		var said struct{ Source string }
-		if err := json.Unmarshal(line, &said); err != nil {
+		var parsed struct{ Source string }
+		if err := json.Unmarshal(line, &parsed); err != nil {
 			t.Fatal(err)
 		}
-		if u, err := url.Parse(said.Source); err != nil || u.Scheme != "urn" || sources[said.Source] != "" {
-			t.Errorf("%q has the source %q: %v", stream, said.Source, err)
+		if u, err := url.Parse(parsed.Source); err != nil || u.Scheme != "urn" || sources[parsed.Source] != "" {
+			t.Errorf("%q has the source %q: %v", stream, parsed.Source, err)
 		}
-		sources[said.Source] = stream[1] + "."
+		sources[parsed.Source] = stream[1] + "."
 		if _, e, err := ParseJSON(line); err != nil || e.Source != "" {
 			t.Errorf("%q came back with the source %q, %v", stream, e.Source, err)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // The fields needed to import a history round-trip.
-func TestHistoryComesBack(t *testing.T) {
+func TestHistoryRoundTrip(t *testing.T) {
 	for _, revision := range []uint64{57, math.MaxInt32 + 1} {
 		r := eventwire.Recorded{
 			Event: eventwire.Event{ID: "1", Type: "T", Source: "/s"}, Topic: "t", Key: "a", Offset: 5, Revision: revision, Begins: true,

@@ -45,7 +45,7 @@ func TestDecodingCopies(t *testing.T) {
 	}
 }
 
-func TestEveryCutIsMalformed(t *testing.T) {
+func TestTruncatedInputIsMalformed(t *testing.T) {
 	e := samples()[2]
 	event := AppendEvent(nil, &e)
 	b := AppendRecorded(nil, event, 300, 7, []byte("orders"), []byte("o7"), 123456789)
@@ -66,7 +66,7 @@ func TestEveryCutIsMalformed(t *testing.T) {
 	}
 }
 
-func TestViewRefusesWhatDoesNotAscend(t *testing.T) {
+func TestViewRejectsUnorderedFields(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"twice":     {0x10, 1, 0x10, 2},
 		"backwards": {0x18, 1, 0x10, 2},

@@ -4,7 +4,7 @@
 // UTF-8 without a mark, and is otherwise not reformatted. Bytes that are invalid in their encoding are rejected, never
 // replaced.
 //
-// Error texts such as "is not valid UTF-8: …" are meant to follow a subject, for example "the data" or a file name.
+// Error messages such as "is not valid UTF-8: …" are meant to follow a subject, for example "the data" or a file name.
 //
 // The package does not enforce size limits.
 package jsondata

@@ -44,7 +44,7 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-func TestItTakesNoMemory(t *testing.T) {
+func TestOfDoesNotAllocate(t *testing.T) {
 	key := []byte("customer-42")
 	if n := testing.AllocsPerRun(100, func() { Of(key, 8) }); n > 0 {
 		t.Errorf("%v allocations", n)

@@ -92,7 +92,7 @@ func mustRefuseList(t *testing.T, token string) {
 }
 
 // A list has exactly one token, with ascending shards and minimal varints.
-func TestOneTokenForEachList(t *testing.T) {
+func TestNonCanonicalListToken(t *testing.T) {
 	one, two := Position{Shard: 1, History: 7, Offset: 3}, Position{Shard: 2, History: 8, Offset: 4}
 	place := func(p Position) []byte { return p.appendEntry(nil) }
 	for name, body := range map[string][]byte{
@@ -121,7 +121,7 @@ func TestTheLongestListIsRead(t *testing.T) {
 	}
 }
 
-func TestOneShardTakesLittleMemory(t *testing.T) {
+func TestSingleShardAllocations(t *testing.T) {
 	token := Position{Shard: 1, History: 0x0123456789abcdef, Offset: 123456789}.String()
 	dst := make([]byte, 0, 128)
 	if n := testing.AllocsPerRun(100, func() {

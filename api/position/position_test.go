@@ -67,7 +67,7 @@ func mustRefuse(t *testing.T, token string) {
 	}
 }
 
-func TestNewerTokensAreToldApart(t *testing.T) {
+func TestNewerTokenVersion(t *testing.T) {
 	for _, b := range [][]byte{{2, 1, 0}, {3, 2, 0, 1}} {
 		b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 		if _, err := Parse(encoding.EncodeToString(b)); !errors.Is(err, ErrVersion) {
@@ -77,7 +77,7 @@ func TestNewerTokensAreToldApart(t *testing.T) {
 }
 
 // A token with a non-minimal varint for its shard or offset is rejected.
-func TestOneTokenEach(t *testing.T) {
+func TestNonCanonicalToken(t *testing.T) {
 	b := []byte{version, 1, 0x81, 0x00, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	if _, err := Parse(encoding.EncodeToString(b)); !errors.Is(err, ErrMalformed) {

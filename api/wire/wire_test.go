@@ -75,7 +75,7 @@ func serverFrame() *gestav1.ServerFrame {
 }
 
 // Frames written by the generated code are decoded and encoded again to identical bytes.
-func TestFramesAreThoseOfTheProtocol(t *testing.T) {
+func TestFramesMatchGeneratedCode(t *testing.T) {
 	var h HandlerFrame
 	want := encode(t, handlerFrame())
 	if err := h.Read(want, Options{}); err != nil || !bytes.Equal(h.Append(nil), want) {

@@ -32,7 +32,7 @@ func TestBadScripts(t *testing.T) {
 	}
 }
 
-func TestLike(t *testing.T) {
+func TestMatch(t *testing.T) {
 	got := map[string]any{"n": "5", "list": []any{"a"}, "object": map[string]any{"x": 1.0}, "zero": "0"}
 	for _, c := range []struct {
 		want  map[string]any

@@ -50,7 +50,7 @@ func validDecide(b *bag, c put, _ *client.About) (client.Decision[was], error) {
 	return client.Decision[was]{Events: []was{{Name: c.Name}}, Reply: b.Items[c.Name]}, nil
 }
 
-func TestSound(t *testing.T) {
+func TestValidEntity(t *testing.T) {
 	c := For(t, entity(validDecide)).Given(was{Name: "a"})
 	c.When(put{Name: "a"}).Then(was{Name: "a"}).Replies(1).State(&bag{Items: map[string]int{"a": 2, "noted": 0}, hidden: 2}).
 		And().When(put{Name: "a"}).Replies(2)
@@ -61,7 +61,7 @@ func TestSound(t *testing.T) {
 }
 
 // A deleted entity is rejected or, with NewLife, recreated with an empty state and continuing revisions.
-func TestLives(t *testing.T) {
+func TestDeletedEntity(t *testing.T) {
 	revision := uint64(0)
 	e := entity(func(b *bag, c put, about *client.About) (client.Decision[was], error) {
 		revision = about.Revision
@@ -122,7 +122,7 @@ func (f *failing) Fatal(values ...any) {
 	panic(f)
 }
 
-func TestUnsound(t *testing.T) {
+func TestInvalidEntity(t *testing.T) {
 	calls := 0
 	accept := func(events ...was) (client.Decision[was], error) { return client.Decision[was]{Events: events}, nil }
 	for want, decide := range map[string]func(*bag, put, *client.About) (client.Decision[was], error){

@@ -56,7 +56,7 @@ func TestFoldsOnce(t *testing.T) {
 }
 
 // A past-state query for a FoldsOnce handler is answered with the stored state.
-func TestFoldsOnceIsGivenNoHistory(t *testing.T) {
+func TestFoldsOnceUsesStoredState(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.att.bindings[0].foldsOnce = true
 	s.events = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
@@ -85,7 +85,7 @@ func TestOneByOne(t *testing.T) {
 }
 
 // A canceled command is dropped, unless it has already been sent to the handler.
-func TestWhoHasLeft(t *testing.T) {
+func TestCanceledCommand(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	first, second, third := s.send("a"), s.send("a"), s.send("a")
 	first.Leave()
@@ -103,7 +103,7 @@ func TestWhoHasLeft(t *testing.T) {
 }
 
 // An entity is loaded only once for a stateless handler, even if its commands write nothing.
-func TestALoadedStateIsKept(t *testing.T) {
+func TestLoadedStateIsCachedForStatelessHandler(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.att.bindings[0].stateless = true
 	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}

@@ -9,7 +9,7 @@ import (
 )
 
 // A handler is rejected if it cannot load entities from a compacted topic, and the error names the topic.
-func TestLoadable(t *testing.T) {
+func TestCheckCompaction(t *testing.T) {
 	k := &KindConfig{Name: "orders", States: event.States{Type: "order", Versions: []uint32{4, 3}}}
 	for _, c := range []struct {
 		kept    Kept

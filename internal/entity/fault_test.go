@@ -69,7 +69,7 @@ func TestLargeState(t *testing.T) {
 }
 
 // A snapshot that does not fit in a commit is postponed to a later one.
-func TestStateWithoutRoom(t *testing.T) {
+func TestSnapshotThatDoesNotFit(t *testing.T) {
 	s := newStage(t, everyEvent())
 	s.core.cfg.Limits.CommitBytes = 1000
 	for _, n := range []int{990, 100} {
@@ -81,7 +81,7 @@ func TestStateWithoutRoom(t *testing.T) {
 }
 
 // A handler that returns undeclared state types is notified once, and every occurrence is counted.
-func TestMisnamedState(t *testing.T) {
+func TestUndeclaredStateType(t *testing.T) {
 	s := newStage(t, everyEvent())
 	for range 3 {
 		if c, w := s.decides(&event.State{Version: 1, Payload: event.Payload{Type: "T"}}, func(*Call) {}); c.Err != nil || w == nil || w.Commit.State != nil {
@@ -94,7 +94,7 @@ func TestMisnamedState(t *testing.T) {
 }
 
 // Fault messages are rate-limited, and the number of suppressed messages is logged.
-func TestFaultsInTheLog(t *testing.T) {
+func TestFaultLogIsRateLimited(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	for i := range 100 {
 		s.send(fmt.Sprint(i))

@@ -73,7 +73,7 @@ func (s *stage) makes(state *event.State) {
 }
 
 // If a snapshot does not match the current fold, a past-state query folds all events, or fails with check_replay.
-func TestStateIsOfOneFold(t *testing.T) {
+func TestStaleSnapshotIsNotUsed(t *testing.T) {
 	for _, strict := range []bool{false, true} {
 		s := newStage(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
 		s.events = older(t).events

@@ -75,7 +75,7 @@ func formatVersions(versions []version) string {
 	return joinTruncated(texts)
 }
 
-// joinTruncated joins the first 32 texts and appends the number of the rest.
+// joinTruncated joins the first 32 strings and appends the number of the rest.
 func joinTruncated(texts []string) string {
 	const limit = 32
 	if more := len(texts) - limit; more > 0 {

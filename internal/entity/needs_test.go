@@ -36,7 +36,7 @@ func (s *stage) served(key, command string, by *Attachment) {
 
 // A command goes to a build that supports it, both while a newer attachment without it is present and after that one
 // has left.
-func TestCommandsOfBuilds(t *testing.T) {
+func TestRoutingByCommand(t *testing.T) {
 	s := newStage(t, taking("Deposit", "Gift"))
 	fresh := s.att
 	for range 2 {
@@ -66,7 +66,7 @@ func TestManyCommands(t *testing.T) {
 }
 
 // An entity moves between builds as its commands require, preserving their order.
-func TestCommandsTakeTurns(t *testing.T) {
+func TestEntityMovesBetweenBuilds(t *testing.T) {
 	s := newStage(t, taking("New"))
 	fresh, old := s.att, s.attach(taking("Old"))
 	for range 3 {
@@ -85,7 +85,7 @@ func TestCommandsTakeTurns(t *testing.T) {
 }
 
 // A command that was waiting for a handler is rejected once the attached handler turns out not to support it.
-func TestCommandOfNobody(t *testing.T) {
+func TestUnsupportedWaitingCommand(t *testing.T) {
 	s := newStage(t, taking("Old"))
 	s.core.Detach(s.att, "left")
 	c := s.command("a", "New")
@@ -98,7 +98,7 @@ func TestCommandOfNobody(t *testing.T) {
 
 // An entity with a new event version is served only by the build that reads it. Without that build, callers wait and
 // then get an explanation.
-func TestVersionsOfBuilds(t *testing.T) {
+func TestRoutingByEventVersion(t *testing.T) {
 	s := newStage(t, reading(0))
 	old, fresh := s.att, s.attach(reading(0, 1))
 	event := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E", SchemaVersion: 1})

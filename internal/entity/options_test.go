@@ -190,7 +190,7 @@ func TestPoisonedEntity(t *testing.T) {
 }
 
 // A success resets the failure count.
-func TestBreakerCountsInARow(t *testing.T) {
+func TestBreakerCountsConsecutiveFailures(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	for i := range 4 * breakerThreshold {
 		s.send(fmt.Sprint(i))

@@ -281,7 +281,7 @@ func (k *kind) protectsLastProcess(now time.Time) bool {
 	return len(k.bindings) == 1 && k.crashed >= maxCrashes && now.Sub(k.crashedAt) < protectLastProcess
 }
 
-// nextTrial resumes waiting suspects until one of them goes on trial.
+// nextTrial resumes waiting suspects until the next trial starts.
 func (c *Core) nextTrial(k *kind) {
 	for len(k.suspects) > 0 && !k.trialActive(c.now) {
 		e := k.suspects[0]

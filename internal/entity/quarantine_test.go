@@ -68,7 +68,7 @@ func (s *service) isServed(key string) {
 }
 
 // A poison command crashes exactly two processes. The other commands in flight are still decided.
-func TestPoisonEndsTwoProcesses(t *testing.T) {
+func TestPoisonCrashesTwoProcesses(t *testing.T) {
 	s := newService(t, 4)
 	var others []*Call
 	for i := range 50 {
@@ -98,7 +98,7 @@ func TestPoisonEndsTwoProcesses(t *testing.T) {
 }
 
 // A quarantined command is retried after a while, at the cost of one process. A new build gets it immediately.
-func TestPoisonIsTriedAgain(t *testing.T) {
+func TestQuarantineExpires(t *testing.T) {
 	s := newService(t, 4)
 	try := func() { s.ask("a", "poison", "id"); s.settle(); s.work() }
 	try()
@@ -128,7 +128,7 @@ func TestPoisonIsTriedAgain(t *testing.T) {
 }
 
 // Several concurrent poison commands do not crash the last process.
-func TestPoisonsSpareTheLastProcess(t *testing.T) {
+func TestLastProcessIsProtected(t *testing.T) {
 	for _, processes := range []int{4, 5, 8} {
 		s := newService(t, processes)
 		var poisons []*Call

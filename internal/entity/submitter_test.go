@@ -65,7 +65,7 @@ func within[T any](t *testing.T, what string, c <-chan T) (v T) {
 }
 
 // Other entities are served while a Submit is blocked.
-func TestSlowLookUpsHoldUpNobody(t *testing.T) {
+func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 	looking, found := make(chan struct{}, 2), make(chan struct{})
 	find := sync.OnceFunc(func() { close(found) })
 	log := &slowLog{submit: func(calls []*event.Call, done func(*event.Call)) {

@@ -12,7 +12,7 @@ import (
 
 // When a handler detaches, its concurrency slots go to the entities that are waiting at other handlers, even if its own
 // commands have expired.
-func TestRoomIsPassedOn(t *testing.T) {
+func TestDetachFreesConcurrencySlots(t *testing.T) {
 	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "x"})
 	now := time.Unix(1_700_000_000, 0)
 	c.At(now)

@@ -75,7 +75,7 @@ func TestResultsAreRead(t *testing.T) {
 }
 
 // Invalid frames return the expected errors, which end the attachment.
-func TestWhatFramesAreRefusedFor(t *testing.T) {
+func TestInvalidFrames(t *testing.T) {
 	many := make([]byte, 0, 2*65_537)
 	for range 65_537 {
 		many = append(many, 2<<3|2, 0)

@@ -71,7 +71,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 }
 
 // The webhook's address appears in the log, but not in errors for callers.
-func TestAWebhookThatIsDownIsAway(t *testing.T) {
+func TestUnreachableWebhook(t *testing.T) {
 	var log strings.Builder
 	r := hookAt(t, "http://127.0.0.1:1/decide?key=s3cret", &log).post(&entity.Task{}, &request{})
 	if !r.Failed || !r.Away || strings.Contains(r.Failure, "127.0.0.1") {
@@ -111,7 +111,7 @@ func TestBrokenConnections(t *testing.T) {
 }
 
 // An invalid configuration is rejected when it is parsed, and the error names the field.
-func TestSettingsAreCheckedAtOnce(t *testing.T) {
+func TestParseValidatesConfig(t *testing.T) {
 	lim := limits.Default()
 	const good = `"url":"http://h","service":"s","kinds":[{"name":"k"}]`
 	for text, field := range map[string]string{
@@ -190,7 +190,7 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 type embedded struct{ http.RoundTripper }
 
 // A webhook works even if the embedding program has replaced http.DefaultTransport.
-func TestTransportOfTheProgram(t *testing.T) {
+func TestReplacedDefaultTransport(t *testing.T) {
 	usual := http.DefaultTransport
 	t.Cleanup(func() { http.DefaultTransport = usual })
 	http.DefaultTransport = embedded{usual}
