@@ -153,7 +153,7 @@ func TestNodeUnderLoad(t *testing.T) {
 
 func TestOpenRefuses(t *testing.T) {
 	for name, o := range map[string]gesta.Options{
-		"no folder":       {},
+		"no directory":    {},
 		"unknown setting": {Data: t.TempDir(), Settings: map[string]string{"limits.nothing": "1"}},
 		"bad value":       {Data: t.TempDir(), Settings: map[string]string{"limits.commit_bytes": "many"}},
 		"bad address":     {Data: t.TempDir(), GRPC: "nowhere"},
@@ -264,17 +264,17 @@ func TestErrorsKeepTheirCauses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := gesta.Open(t.Context(), gesta.Options{Data: filepath.Join(file, "data")}); !errors.Is(err, syscall.ENOTDIR) {
-		t.Errorf("a folder in a file: %v", err)
+		t.Errorf("a directory inside a file: %v", err)
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := gesta.Open(gone, gesta.Options{Data: t.TempDir()}); !errors.Is(err, context.Canceled) {
-		t.Errorf("a context that has ended: %v", err)
+		t.Errorf("a canceled context: %v", err)
 	}
 	if err := n.Handle(gone, client.Service{Name: "counters", Kinds: []client.Kind{counters(nil)}}); err != nil && !errors.Is(err, context.Canceled) {
-		t.Errorf("a service without time: %v", err)
+		t.Errorf("Handle with a canceled context: %v", err)
 	}
 	if _, err := n.Client().Append(gone, client.Append{Topic: "a", Events: []client.Event{{Type: "T"}}}); !errors.Is(err, context.Canceled) {
-		t.Errorf("an append without time: %v", err)
+		t.Errorf("Append with a canceled context: %v", err)
 	}
 }

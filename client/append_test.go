@@ -128,7 +128,7 @@ func TestFailoverFromUnresponsiveNode(t *testing.T) {
 		t.Fatalf("%+v %v", res, err)
 	}
 	if took := time.Since(began); took < appendRPC.silence || took > 4*appendRPC.silence {
-		t.Errorf("it took %v", took)
+		t.Errorf("took %v", took)
 	}
 	frozen.mu.Lock()
 	defer frozen.mu.Unlock()
@@ -257,7 +257,7 @@ func TestTimeoutIsSentToServer(t *testing.T) {
 	}
 	a, b := f.timeouts[0].AsDuration(), f.timeouts[1].AsDuration()
 	if a > 3*time.Second || a < 2*time.Second || b > 90*time.Second || b < 89*time.Second {
-		t.Errorf("told %v and %v", a, b)
+		t.Errorf("server received timeouts %v and %v", a, b)
 	}
 }
 
@@ -301,14 +301,14 @@ func TestInFlightBytesAreBounded(t *testing.T) {
 	defer done()
 	_, err := c.Append(short, Append{Topic: "t", Key: "more", Events: []Event{{Type: "T", Data: make([]byte, maxInFlightBytes/2)}}})
 	if CodeOf(err) != CodeUnavailable || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a call over the bound: %v", err)
+		t.Errorf("call over the in-flight limit: %v", err)
 	}
 	cancel()
 	f.mu.Lock()
 	f.script = nil
 	f.mu.Unlock()
 	if _, err := c.Append(t.Context(), Append{Topic: "t", Key: "last", Events: big}); err != nil {
-		t.Errorf("after room was made: %v", err)
+		t.Errorf("after capacity was released: %v", err)
 	}
 }
 
@@ -357,7 +357,7 @@ func TestStreamErrors(t *testing.T) {
 	c := newClient(t, Options{}, f)
 	f.server.Stop()
 	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeUnavailable {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("no server: %v", err)
 	}
 	for code, want := range map[codes.Code]Code{
 		codes.Unimplemented: CodeUnsupported, codes.Unauthenticated: CodeUnauthenticated, codes.PermissionDenied: CodeForbidden,

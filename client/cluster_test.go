@@ -16,7 +16,7 @@ import (
 // leader waits until all nodes are ready, and returns the leader of shard 1 as reported through cl.
 func (c *testCluster) leader(cl *Client) (name string) {
 	c.t.Helper()
-	testkit.Eventually(c.t, "three nodes that are ready, and a leader", func() bool {
+	testkit.Eventually(c.t, "three ready nodes and a leader", func() bool {
 		s, err := cl.Cluster(c.t.Context())
 		if err != nil || len(s.Nodes) != 3 {
 			return false
@@ -97,13 +97,13 @@ func (w *writers) verify(t *testing.T, c *Client) (events int) {
 		}
 		for _, id := range acked {
 			if !is[id] {
-				t.Errorf("%s was acknowledged and is not there", id)
+				t.Errorf("%s was acknowledged but is missing", id)
 			}
 			delete(is, id)
 		}
 		for id := range is {
 			if !w.open[id] {
-				t.Errorf("%s was refused, and is there", id)
+				t.Errorf("%s was rejected but is stored", id)
 			}
 		}
 		events += len(found)
@@ -154,10 +154,10 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 	w.start(cl, 8, longEnough)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		before := w.count()
-		testkit.Eventually(t, "appends go on", func() bool { return w.count() > before+20 })
+		testkit.Eventually(t, "appends continue", func() bool { return w.count() > before+20 })
 		c.drainAndStop(name)
 		before = w.count()
-		testkit.Eventually(t, "appends go on without "+name, func() bool { return w.count() > before+20 })
+		testkit.Eventually(t, "appends continue without "+name, func() bool { return w.count() > before+20 })
 		c.start(name)
 		c.leader(cl)
 	}
@@ -180,8 +180,8 @@ func TestLeaderCrashReportsAccurateOutcomes(t *testing.T) {
 	testkit.Eventually(t, "appends", func() bool { return w.count() > 50 })
 	c.kill(was)
 	began, before := time.Now(), w.count()
-	testkit.Eventually(t, "appends go on", func() bool { return w.count() > before+50 })
-	t.Logf("appends went on after %v", time.Since(began))
+	testkit.Eventually(t, "appends continue", func() bool { return w.count() > before+50 })
+	t.Logf("appends resumed after %v", time.Since(began))
 	w.stop.Store(true)
 	w.run.Wait()
 	t.Logf("%d events, %d calls failed: %v", w.verify(t, cl), len(w.failed), w.failed)

@@ -40,11 +40,11 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s, err := cl.Status(t.Context()); err != nil || s.NodeID == "n3" {
-			t.Fatalf("%s answers a client of the other cluster: %v", s.NodeID, err)
+			t.Fatalf("%s answered a client of the other cluster: %v", s.NodeID, err)
 		}
 	}
 	if after, err := alone.Status(t.Context()); err != nil || after.Shards[0].LastOffset != before.Shards[0].LastOffset {
-		t.Fatalf("the recovered node took %d events of the other cluster's client, %v", after.Shards[0].LastOffset-before.Shards[0].LastOffset, err)
+		t.Fatalf("the recovered node accepted %d events from the other cluster's client, %v", after.Shards[0].LastOffset-before.Shards[0].LastOffset, err)
 	}
 
 	c.kill("n1")
@@ -58,12 +58,12 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 		select {
 		case <-s.ended:
 		case <-time.After(longEnough):
-			t.Fatal("the client works with the other cluster, and no call has failed")
+			t.Fatal("the client switched clusters without failing a call")
 		}
 	}
 	began := time.Now()
 	if err := put(); CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "has switched") {
-		t.Fatalf("the client's cluster is gone: %v", err)
+		t.Fatalf("got %v, want an error that reports the cluster switch", err)
 	}
 	t.Logf("after %v", time.Since(began))
 	if err := put(); err != nil {

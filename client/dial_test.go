@@ -81,7 +81,7 @@ func TestProxyErrorNamesProxy(t *testing.T) {
 			t.Error(message)
 		}
 		if proxy == unreachable && !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("%v has lost its cause", err)
+			t.Errorf("%v does not wrap its cause", err)
 		}
 	}
 }
@@ -115,6 +115,6 @@ func TestCustomDialer(t *testing.T) {
 	defer cancel()
 	go func() { _, _ = c.Append(ctx, Append{Topic: "orders", Events: []Event{{Type: "Happened"}}}) }()
 	if addr := <-asked; addr != "far.invalid:7070" {
-		t.Fatalf("it is asked for %s", addr)
+		t.Fatalf("dialer was called with %s", addr)
 	}
 }

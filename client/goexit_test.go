@@ -32,7 +32,7 @@ func containsExits(t *testing.T, play player) {
 < {"task_id":3,"kept":false,"decisions":[{"failure":{"message":"*"}}]}
 > {"tasks":[{"id":4,"kind":"counter","key":"d","session":9,"revision":1,"base":"TASK_BASE_COLD","events":[{"revision":1,"event":{"type":"Added","data":{"N":14}}}],"commands":[{"name":"Add"}]}]}
 < {"task_id":4,"failure":{"message":"*"}}
-# in the midst of a long history, and at its end
+# in the middle and at the end of a multipart task
 > {"tasks":[{"id":5,"kind":"counter","key":"e","session":10,"revision":2,"base":"TASK_BASE_COLD","more":true,"events":[{"revision":1,"event":{"type":"Added","data":{"N":14}}}]}]}
 > {"tasks":[{"id":5,"events":[{"revision":2,"event":{"type":"Added","data":{"N":1}}}]}]}
 < {"task_id":5,"failure":{"message":"*"}}

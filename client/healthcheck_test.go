@@ -119,7 +119,7 @@ func TestFollowerFailsOverFromFrozenNode(t *testing.T) {
 	second.put(t, "c")
 	next("c")
 	if took := time.Since(began); took > within {
-		t.Errorf("it was at the frozen node for %v", took)
+		t.Errorf("failover from the frozen node took %v", took)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestIdleReaderStaysOnHealthyNode(t *testing.T) {
 	<-live
 	select {
 	case <-live:
-		t.Error("the reader began anew")
+		t.Error("the reader reconnected")
 	case err := <-ended:
 		t.Error(err)
 	case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two health checks
@@ -190,7 +190,7 @@ func TestWriteCallIsNotHedged(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if len(second.topics) > 0 {
-		t.Error("it was done twice")
+		t.Error("the write was also sent to the second node")
 	}
 }
 

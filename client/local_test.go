@@ -99,7 +99,7 @@ func (l *wireLink) Results(rs []*handling.Result, credit int) {
 func (l *wireLink) send(raw []byte) {
 	var m gestav1.HandlerFrame
 	if err := proto.Unmarshal(raw, &m); err != nil {
-		panic(fmt.Sprintf("what is written is no HandlerFrame: %v", err))
+		panic(fmt.Sprintf("output is not a valid HandlerFrame: %v", err))
 	}
 	l.sendFrame(&m, false)
 }

@@ -27,7 +27,7 @@ func TestEvictedMultipartTaskLeaksNothing(t *testing.T) {
 			w.do(&d, &part, 0)
 		}
 		if kept := w.kinds["counter"].(*boundEntity[counter, add, added]).copies; len(w.multiparts) != 0 || len(kept) != 0 {
-			t.Errorf("%d loads and %d copies are left, done first: %v", len(w.multiparts), len(kept), doneFirst)
+			t.Errorf("%d multipart tasks and %d copies leaked, executed first: %v", len(w.multiparts), len(kept), doneFirst)
 		}
 	}
 }

@@ -182,7 +182,7 @@ func orderUnderFailures(t *testing.T, r *rand.Rand) {
 		for _, st := range s.streams {
 			in := slices.Contains(a.stream("t/"+st.Key), fmt.Sprintf("%04d", s.n))
 			if err == nil && !in || err != nil && CodeOf(err) != CodeUnknownOutcome && in {
-				t.Errorf("append %d to %s: in the log %v, but told %v", s.n, st.Key, in, err)
+				t.Errorf("append %d to %s: stored: %v, but returned %v", s.n, st.Key, in, err)
 			}
 		}
 	}

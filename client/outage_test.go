@@ -56,7 +56,7 @@ func TestAFollowerOutlivesItsServer(t *testing.T) {
 	f.server.Stop()
 	select {
 	case err := <-next:
-		t.Fatalf("without a server it ended: %v", err)
+		t.Fatalf("the read ended during the outage: %v", err)
 	case <-time.After(10 * c.opts.Timeout):
 	}
 	f.fill("t", "a", 1)
@@ -88,7 +88,7 @@ func TestAFollowerWaitsForItsTopic(t *testing.T) {
 		}
 		r.Close()
 		if got := f.reads[2].GetFrom(); got != want {
-			t.Errorf("a read from %q goes on from %q, want %q", from, got, want)
+			t.Errorf("a read from %q resumed from %q, want %q", from, got, want)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			if took := time.Since(began); took > within {
-				t.Errorf("it took %v", took)
+				t.Errorf("took %v", took)
 			}
 		})
 	}

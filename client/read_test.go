@@ -53,10 +53,10 @@ func TestReadForwardAndBackward(t *testing.T) {
 	expectRun(t, offsets(t, c.Read(t.Context(), TopicScope("t"), ReadOptions{Backwards: true})), 21, 1)
 	expectRun(t, offsets(t, c.Read(t.Context(), StreamScope("t", "a"), ReadOptions{Limit: 5})), 1, 5)
 	if got := offsets(t, c.Read(t.Context(), StreamScope("t", "b"), ReadOptions{})); len(got) != 0 {
-		t.Errorf("another stream gave %v", got)
+		t.Errorf("another stream returned %v", got)
 	}
 	if got := offsets(t, c.Read(t.Context(), ShardScope(1), ReadOptions{KeyPrefix: "a", Types: []string{"other"}})); len(got) != 0 {
-		t.Errorf("another type gave %v", got)
+		t.Errorf("another type returned %v", got)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestFollow(t *testing.T) {
 		}
 	}
 	if lives < 2 {
-		t.Errorf("told %d times that it is live, over a break", lives)
+		t.Errorf("OnLive was called %d times across a reconnect", lives)
 	}
 }
 
@@ -236,7 +236,7 @@ func TestReadErrors(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if _, again := r.Next(); again != err {
-		t.Errorf("asked again it says %v", again)
+		t.Errorf("the second Next returned %v", again)
 	}
 	f.refuseRead = []error{failure(codes.OutOfRange, "trimmed", "gone", map[string]string{"first": "7"})}
 	if _, err := c.Read(t.Context(), ShardScope(1), ReadOptions{}).Next(); CodeOf(err) != CodeTrimmed {
@@ -247,7 +247,7 @@ func TestReadErrors(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := r.Next(); err == nil {
-		t.Error("a closed reader reads")
+		t.Error("Next succeeded on a closed reader")
 	}
 }
 

@@ -24,7 +24,7 @@ func TestFinalErrorKeepsUnknownOutcome(t *testing.T) {
 			t.Errorf("%s, then %s: %s, want %s", c.first, c.second, got.Code, c.want)
 		}
 		if got := tried.finalError(last.with("lasting", "true")); c.second == CodeConflict && got.Code != CodeConflict {
-			t.Errorf("%s, then a conflict for ever: %s", c.first, got.Code)
+			t.Errorf("%s, then a permanent conflict: %s", c.first, got.Code)
 		}
 	}
 }

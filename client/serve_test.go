@@ -117,13 +117,13 @@ func TestServeIsolatesPanics(t *testing.T) { inBothWays(t, containsPanics) }
 
 func containsPanics(t *testing.T, play player) {
 	log := play(t, Service{Kinds: []Kind{counting(nil)}}, `
-# a panic of Decide is that command's alone
+# a panic in Decide fails only that command
 > {"tasks":[`+adds(1, "a", 1, -1, -2, -3, 2)+`]}
 < {"task_id":1,"kept":true,"revision":2,"decisions":[{"acceptance":{"events":["*"]}},{"failure":{"message":"*"}},{"failure":{"message":"a fault"}},{"retry":{"after":"1.500s","message":"soon"}},{"acceptance":{"events":["*"],"reply":{"data":3}}}]}
-# after one of Fold there is no state to go on with
+# a panic in Fold invalidates the state
 > {"tasks":[`+adds(2, "b", 1, 13, 2)+`]}
 < {"task_id":2,"kept":false,"decisions":[{"acceptance":{"events":["*"]}},{"failure":{"message":"*"}},{"retry":{"after":"0.001s"}}]}
-# a deletion: the server says what becomes of those behind it
+# after a deletion, the remaining commands return to the server
 > {"tasks":[`+adds(3, "c", -5, 2)+`]}
 < {"task_id":3,"kept":false,"decisions":[{"acceptance":{"delete":true}},{"retry":{"after":"0.001s"}}]}
 > {"tasks":[{"id":4,"kind":"counter","key":"d","session":9,"revision":1,"base":"TASK_BASE_COLD","events":[{"revision":1,"event":{"type":"Added","data":{"N":13}}}],"commands":[{"name":"Add"}]}]}

@@ -184,7 +184,7 @@ func TestTokenSourceThatFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.tokens.fetch(t.Context()); err == nil {
-		t.Error("a file that is not there has a token")
+		t.Error("fetch succeeded for a missing file")
 	}
 	if _, err := c.CreateTopic(t.Context(), "b"); err != nil {
 		t.Error(err)
@@ -236,10 +236,10 @@ func TestLocalTokenIsValidOnlyAtItsNode(t *testing.T) {
 		o    Options
 		want bool // in enforced mode
 	}{
-		"a node's admin":        {Options{LocalTokenSource: give("admin")}, false},
-		"who has no such token": {Options{LocalTokenSource: give("")}, true},
-		"a token of all nodes":  {Options{TokenSource: give("gesta_x")}, true},
-		"nobody":                {Options{}, true},
+		"a node's admin":       {Options{LocalTokenSource: give("admin")}, false},
+		"no local token":       {Options{LocalTokenSource: give("")}, true},
+		"a token of all nodes": {Options{TokenSource: give("gesta_x")}, true},
+		"no credentials":       {Options{}, true},
 	} {
 		p := newTokenCache(c.o.withDefaults())
 		p.ensure(t.Context())

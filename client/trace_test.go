@@ -53,6 +53,6 @@ func TestCallsSendTraceparent(t *testing.T) {
 		t.Error(m)
 	}
 	if withTraceMetadata(t.Context()) != t.Context() {
-		t.Error("something is told without a trace")
+		t.Error("metadata was added without a trace")
 	}
 }

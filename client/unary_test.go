@@ -142,12 +142,12 @@ func TestUnaryRetries(t *testing.T) {
 		}
 	}
 	if _, err := c.Head(ctx, "t", "k"); CodeOf(err) != CodeBusy || !errors.Is(err, context.Canceled) {
-		t.Errorf("busy until the caller waits no more: %v", err)
+		t.Errorf("busy until the caller's deadline: %v", err)
 	}
 	f.refused = nil
 	f.refuseRead = []error{busy, status.Error(codes.DeadlineExceeded, "the server's clock was first")}
 	if _, err := c.Head(t.Context(), "t", "k"); CodeOf(err) != CodeBusy || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("busy until the time was over: %v", err)
+		t.Errorf("busy until the timeout: %v", err)
 	}
 }
 
@@ -181,7 +181,7 @@ func everyCall(t *testing.T, name string, o Options, substring string) {
 		}
 	}
 	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("%s: took %v to say so", name, took)
+		t.Errorf("%s: took %v to fail", name, took)
 	}
 }
 
@@ -199,14 +199,14 @@ func TestErrorNearDeadlineIsReturned(t *testing.T) {
 			const limit = 2 * time.Second
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
-			leaderless := failure(codes.Unavailable, "no_leader", "nobody leads", nil)
+			leaderless := failure(codes.Unavailable, "no_leader", "no leader", nil)
 			f.refuseRead = []error{leaderless, leaderless}
 			f.refused = func(int) { <-time.After(limit - deadlineMargin(limit)) }
 			if err := call(ctx, c); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
 				t.Error(err)
 			}
 			if len(f.refuseRead) != 1 {
-				t.Error("it was tried again")
+				t.Error("the call was retried")
 			}
 		})
 	}

@@ -28,7 +28,7 @@ func TestNoFailoverWhileLeaderless(t *testing.T) {
 		name, here, there string
 		want              Code
 	}{
-		{"nobody knows a leader", "", "", CodeNoLeader},
+		{"no node knows a leader", "", "", CodeNoLeader},
 		{"the node is cut off from the leader", "", "n2", ""},
 		{"the node knows a leader and does not answer", "n2", "", ""},
 	} {

@@ -108,7 +108,7 @@ func TestRetryWithCommandIDIsIdentical(t *testing.T) {
 		return string(k.request)
 	}
 	if first, again := requestOf(CommandID("c")), requestOf(CommandID("c")); first != again {
-		t.Error("the repeat differs")
+		t.Error("the retry has a different encoding")
 	}
 	if one, other := requestOf(), requestOf(); one == other {
 		t.Error("without a command id two appends are the same")

@@ -99,7 +99,7 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 		advice string
 		cause  func(error) bool
 	}{
-		"nobody":               {unreachable.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
+		"no listener":          {unreachable.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
 		"plain to HTTP":        {startNotFoundServer(t, nil), nil, "looks like an HTTP port", nil},
 		"plain to HTTPS":       {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
 		"plain to TLS":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
@@ -137,7 +137,7 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 					t.Errorf("%s: %v", call, err)
 				}
 				if want.cause != nil && !want.cause(err) {
-					t.Errorf("%s has lost its cause: %#v", call, errors.Unwrap(err))
+					t.Errorf("%s does not wrap its cause: %#v", call, errors.Unwrap(err))
 				}
 			}
 		})

@@ -31,7 +31,7 @@ func TestOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := write(t, gestatest.Open(t, in)); client.CodeOf(err) != client.CodeConflict {
-		t.Errorf("the folder's next node: %v", err)
+		t.Errorf("reopening the directory: %v", err)
 	}
 	var size int64
 	err := filepath.WalkDir(data, func(_ string, d fs.DirEntry, err error) error {
@@ -43,7 +43,7 @@ func TestOpen(t *testing.T) {
 		return err
 	})
 	if err != nil || size > 16<<20 {
-		t.Errorf("the folder has %d bytes, %v", size, err)
+		t.Errorf("the directory has %d bytes, %v", size, err)
 	}
 }
 

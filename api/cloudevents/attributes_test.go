@@ -73,6 +73,6 @@ func TestAttributesRoundTrip(t *testing.T) {
 		t.Errorf("%+v, %v\n%s", back, err, d)
 	}
 	if _, err := ParseAttributes(func(yield func(string, string) bool) { yield("id", "7") }, nil); !errors.Is(err, ErrMalformed) {
-		t.Errorf("attributes without a type are an event: %v", err)
+		t.Errorf("attributes without a type: got %v", err)
 	}
 }

@@ -229,7 +229,7 @@ func TestSourceAndIDAreUnique(t *testing.T) {
 		}
 	}
 	if _, e, err := ParseJSON([]byte(`{"specversion":"1.0","source":"urn:gesta:unstatedly","type":"T"}`)); err != nil || e.Source == "" {
-		t.Errorf("a producer's own source is gone: %v", err)
+		t.Errorf("the producer's source was dropped: %v", err)
 	}
 }
 

@@ -37,7 +37,7 @@ func TestHistoryRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err = ParseRecorded(line); err != nil || got.Revision != 0 {
-			t.Fatalf("an event within its stream tells no revision: %+v, %v", got, err)
+			t.Fatalf("the revision must be 0 unless Begins is set: %+v, %v", got, err)
 		}
 	}
 }

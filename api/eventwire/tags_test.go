@@ -42,6 +42,6 @@ func TestWalkTagsBroken(t *testing.T) {
 	for w.Next() {
 	}
 	if w.Err() == nil {
-		t.Error("a tag that is cut off is no tag")
+		t.Error("a truncated tag was accepted")
 	}
 }

@@ -23,7 +23,7 @@ func TestCheckTraceparent(t *testing.T) {
 		"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-0x": "",
 	} {
 		if got := CheckTraceparent(given); got != want {
-			t.Errorf("%q is taken for %q, want %q", given, got, want)
+			t.Errorf("%q was normalized to %q, want %q", given, got, want)
 		}
 	}
 }

@@ -38,10 +38,10 @@ func TestList(t *testing.T) {
 func TestOthers(t *testing.T) {
 	for _, v := range []string{"", "1", `"{"`, "null"} {
 		if _, ok := Object([]byte(v)); ok {
-			t.Errorf("%q is no object", v)
+			t.Errorf("%q is not an object", v)
 		}
 		if _, ok := List([]byte(v)); ok {
-			t.Errorf("%q is no list", v)
+			t.Errorf("%q is not an array", v)
 		}
 	}
 	for _, v := range []string{"{}", "{ }"} {
@@ -66,7 +66,7 @@ func FuzzObject(f *testing.F) {
 		}
 		var want map[string]json.RawMessage
 		if err := json.Unmarshal(b, &want); err != nil {
-			t.Skip("valid, and yet not read by encoding/json: ", err)
+			t.Skip("valid, but rejected by encoding/json: ", err)
 		}
 		got := map[string]json.RawMessage{}
 		for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {

@@ -44,7 +44,7 @@ func TestListRoundTrip(t *testing.T) {
 			t.Fatalf("in shard %d: %v %v", l[i].Shard, p, ok)
 		}
 		if _, ok := l.In(100); ok {
-			t.Fatal("it is in a shard that it does not have")
+			t.Fatal("In found a shard that is not in the list")
 		}
 		p, err := Parse(l.String())
 		if len(l) == 1 && (err != nil || p != l[0] || l.String() != p.String()) {
@@ -87,7 +87,7 @@ func TestEveryTypoInAListIsFound(t *testing.T) {
 func mustRefuseList(t *testing.T, token string) {
 	t.Helper()
 	if l, err := ParseList(token); err == nil {
-		t.Errorf("%q was taken for %+v", token, l)
+		t.Errorf("%q was parsed as %+v", token, l)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestEveryTypoIsFound(t *testing.T) {
 func mustRefuse(t *testing.T, token string) {
 	t.Helper()
 	if p, err := Parse(token); err == nil {
-		t.Errorf("%q was taken for %+v", token, p)
+		t.Errorf("%q was parsed as %+v", token, p)
 	}
 }
 

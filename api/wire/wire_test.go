@@ -90,7 +90,7 @@ func TestFramesMatchGeneratedCode(t *testing.T) {
 	}
 	none := encode(t, &gestav1.ServerFrame{Tasks: []*gestav1.Task{{Id: 1}, {}}, Evicts: []*gestav1.Evict{{}}})
 	if err := s.Read(none); err != nil || !bytes.Equal(s.Append(nil), none) {
-		t.Errorf("the next frame has something of the last: %s", differs(&gestav1.ServerFrame{}, s.Append(nil), none))
+		t.Errorf("the frame retains data from the previous one: %s", differs(&gestav1.ServerFrame{}, s.Append(nil), none))
 	}
 }
 
@@ -183,7 +183,7 @@ func FuzzHandlerFrame(f *testing.F) {
 			return // possibly invalid UTF-8, which this package does not check
 		}
 		if errors.Is(err, ErrMalformed) {
-			t.Fatalf("refused what the generated code reads: %x", b)
+			t.Fatalf("rejected input that the generated code accepts: %x", b)
 		}
 		if err != nil {
 			return

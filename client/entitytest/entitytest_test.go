@@ -69,13 +69,13 @@ func TestDeletedEntity(t *testing.T) {
 	})
 	over := For(t, e).Given(was{Name: "a"}, was{Name: "a"}).When(put{Name: "end"}).Deletes().And()
 	if over.When(put{Name: "a"}).Replies(0); revision != 3 {
-		t.Errorf("the new life begins at revision %d", revision)
+		t.Errorf("the recreated entity starts at revision %d", revision)
 	}
 	mortal := entity(validDecide)
 	mortal.NewLife = false
 	message := captureFailure(func(t testing.TB) { For(t, mortal).When(put{Name: "end"}).And().When(put{Name: "a"}) })
 	if !strings.Contains(message, "gone") {
-		t.Errorf("told is %q", message)
+		t.Errorf("got failure %q", message)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestEnvelope(t *testing.T) {
 		})
 		e.Envelope = envelope
 		if message := captureFailure(func(t testing.TB) { For(t, e).When(put{Name: "a"}) }); !strings.Contains(message, want) {
-			t.Errorf("told is %q, not %q", message, want)
+			t.Errorf("got failure %q, want %q", message, want)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestInvalidEntity(t *testing.T) {
 	} {
 		message := captureFailure(func(t testing.TB) { For(t, entity(decide)).Given(was{"a", "note"}).When(put{Name: "b"}) })
 		if !strings.Contains(message, want) {
-			t.Errorf("told is %q, not %q", message, want)
+			t.Errorf("got failure %q, want %q", message, want)
 		}
 	}
 }

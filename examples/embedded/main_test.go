@@ -26,6 +26,6 @@ func TestVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := poll.Send(t.Context(), n.Client(), "tea", Vote{}, ""); client.CodeOf(err) != client.CodeRejected {
-		t.Errorf("a vote of nobody: %v", err)
+		t.Errorf("a vote without a name: %v", err)
 	}
 }

@@ -46,12 +46,12 @@ func (w *world) checkHandlers() {
 				e = k.entities[key]
 			}
 			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.home == nil || e.home.att != h.a || e.session != s.session)) {
-				w.t.Fatalf("a handler keeps session %d of %s, which nobody knows: %+v", s.session, key, e)
+				w.t.Fatalf("a handler has session %d of %s, which the core does not know: %+v", s.session, key, e)
 			}
 		}
 		for id := range h.partial {
 			if !slices.ContainsFunc(w.loads, func(l *Loading) bool { return l.task == id }) {
-				w.t.Fatalf("a handler keeps the parts of task %d, and no more come", id)
+				w.t.Fatalf("a handler has parts of task %d, which is no longer loading", id)
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (h *actor) end(how func(*Attachment, string)) {
 func (h *actor) receive(f *Frame) {
 	for _, e := range f.Evicts {
 		if had, ok := h.inFlight[e.Key]; ok && had.session == e.Session {
-			h.w.t.Fatalf("entity %s is evicted while it is in hand", e.Key)
+			h.w.t.Fatalf("entity %s was evicted with a task in flight", e.Key)
 		}
 		if s := h.sessions[e.Key]; s != nil && s.session == e.Session {
 			delete(h.sessions, e.Key)
@@ -155,11 +155,11 @@ func (h *actor) receive(f *Frame) {
 
 func (h *actor) begin(t *Task) {
 	if h.w.single && len(t.Commands) > 1 {
-		h.w.t.Fatalf("a handler that takes one command has %d", len(t.Commands))
+		h.w.t.Fatalf("a OneByOne handler got %d commands", len(t.Commands))
 	}
 	if t.Session != 0 {
 		if had, ok := h.inFlight[t.Key]; ok && (t.Base != Cold || h.w.now.Sub(had.since) < testTimeout) {
-			h.w.t.Fatalf("entity %s has two tasks in hand", t.Key)
+			h.w.t.Fatalf("entity %s has two tasks in flight", t.Key)
 		}
 		h.inFlight[t.Key] = holding{t.ID, t.Session, h.w.now}
 	}

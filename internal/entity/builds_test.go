@@ -19,7 +19,7 @@ func TestStatesThatAllBuildsRead(t *testing.T) {
 	}{{reads("order", 4, 3), []uint32{3}}, {reads("other", 1), []uint32{}}} {
 		a := s.attach(c.kind)
 		if got := s.core.Stats().Serving[0].Reads; got == nil || !slices.Equal(got, c.want) {
-			t.Errorf("beside version 3, %v: all read %v, want %v", c.kind, got, c.want)
+			t.Errorf("with version 3 and %v attached: all read %v, want %v", c.kind, got, c.want)
 		}
 		s.core.Detach(a, "")
 	}

@@ -78,7 +78,7 @@ func TestOneByOne(t *testing.T) {
 	s.send("a")
 	for range 3 {
 		if len(s.tasks) != 1 || len(s.tasks[0].Commands) != 1 {
-			t.Fatalf("%d tasks are in hand", len(s.tasks))
+			t.Fatalf("%d tasks are in flight", len(s.tasks))
 		}
 		s.answers(true)
 	}
@@ -96,7 +96,7 @@ func TestCanceledCommand(t *testing.T) {
 		t.Errorf("%v, %v", second.Err, third.Err)
 	}
 	if len(s.tasks) != 1 || len(s.tasks[0].Commands) != 1 {
-		t.Fatalf("what nobody waits for was sent: %d tasks", len(s.tasks))
+		t.Fatalf("a canceled command was sent: %d tasks", len(s.tasks))
 	}
 	s.answers(true)
 	s.failed(third, errs.Rejected, "rejection_code", "no")
@@ -113,13 +113,13 @@ func TestLoadedStateIsCachedForStatelessHandler(t *testing.T) {
 	for range 3 {
 		s.send("a")
 		if len(s.tasks) != 1 || s.tasks[0].Carried == nil || string(s.tasks[0].Carried.Data) != "kept" {
-			t.Fatalf("the handler is given %+v", s.tasks)
+			t.Fatalf("the handler got %+v", s.tasks)
 		}
 		s.core.Result(s.att, &Result{TaskID: s.tasks[0].ID, Decisions: []Decision{{Verdict: Rejected, Code: "no"}}})
 		s.tasks = nil
 		s.settle()
 	}
 	if loads != 1 {
-		t.Errorf("it was read %d times", loads)
+		t.Errorf("the entity was loaded %d times", loads)
 	}
 }

@@ -23,7 +23,7 @@ func TestCheckCompaction(t *testing.T) {
 	} {
 		d := &Dispatcher{cfg: Config{Kept: func(kind string) Kept {
 			if kind != "orders" {
-				t.Errorf("asked about %s", kind)
+				t.Errorf("Kept was called for %s", kind)
 			}
 			return c.kept
 		}}}

@@ -71,7 +71,7 @@ func TestEveryState(t *testing.T) {
 			carried = append(carried, string(s.Data))
 		}
 		if got := fmt.Sprint(carried); got != "["+c.carried+"]" {
-			t.Errorf("%s: the commit carries %s, want %s", name, got, c.carried)
+			t.Errorf("%s: the commit has states %s, want %s", name, got, c.carried)
 		}
 		if size := commits[0].Commit.Bytes; size > 5000 || size < commits[0].Commit.EarlierBytes() {
 			t.Errorf("%s: the commit counts as %d bytes", name, size)

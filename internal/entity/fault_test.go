@@ -89,7 +89,7 @@ func TestUndeclaredStateType(t *testing.T) {
 		}
 	}
 	if s.faults != 1 || s.counts["state"] != 3 {
-		t.Errorf("told %d times, counted %v", s.faults, s.counts)
+		t.Errorf("sent %d faults, counted %v", s.faults, s.counts)
 	}
 }
 
@@ -107,6 +107,6 @@ func TestFaultLogIsRateLimited(t *testing.T) {
 	}
 	s.wait(logWindow)
 	if !strings.Contains(s.log.String(), "left_out=90") {
-		t.Error("nobody is told how many are missing:", s.log.String())
+		t.Error("the number of suppressed messages was not logged:", s.log.String())
 	}
 }

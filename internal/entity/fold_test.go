@@ -34,7 +34,7 @@ func TestReplayOfOlderStates(t *testing.T) {
 	s.snapshot = stateOf(2)
 	s.send("a")
 	if len(s.tasks) != 1 || !s.tasks[0].WantState || len(s.tasks[0].Events) != 1 {
-		t.Fatalf("the newest state is not made again: %+v", s.tasks)
+		t.Fatalf("the newest snapshot was not recomputed: %+v", s.tasks)
 	}
 }
 
@@ -49,7 +49,7 @@ func TestStateInTheNewestVersion(t *testing.T) {
 	}
 	c := ask()
 	if len(s.tasks) != 1 || !s.tasks[0].WantState || s.tasks[0].Carried.Version != 1 {
-		t.Fatalf("the handler is not asked: %+v %+v", s.tasks, c.Outcome)
+		t.Fatalf("the handler got no task: %+v %+v", s.tasks, c.Outcome)
 	}
 	for _, c := range []*Call{c, ask()} {
 		s.makes(stateOf(2))
@@ -64,7 +64,7 @@ func TestStateInTheNewestVersion(t *testing.T) {
 func (s *stage) makes(state *event.State) {
 	s.Helper()
 	if len(s.tasks) == 0 || !s.tasks[0].WantState {
-		s.Fatalf("no state is wanted: %+v", s.tasks)
+		s.Fatalf("no task requests a state: %+v", s.tasks)
 	}
 	t := s.tasks[0]
 	s.tasks = s.tasks[1:]
@@ -81,7 +81,7 @@ func TestStaleSnapshotIsNotUsed(t *testing.T) {
 		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
-		now := &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("made anew")}}
+		now := &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("recomputed")}}
 		s.makes(now)
 		if strict {
 			s.failed(c, errs.Internal, "reason", "replay")

@@ -34,12 +34,12 @@ func TestScanContinuesFromPreviousResult(t *testing.T) {
 		}
 	}
 	if c := ask(4); len(s.tasks) != 0 || c.Outcome.State != state || c.Outcome.Revision != 4 {
-		t.Fatalf("the same again: %+v %+v %v", s.tasks, c.Outcome, c.Err)
+		t.Fatalf("repeated read: %+v %+v %v", s.tasks, c.Outcome, c.Err)
 	}
 	s.core.Detach(s.att, "it goes")
 	s.att = s.attach(kind)
 	if ask(4); len(s.tasks) != 1 || len(s.tasks[0].Events) != 4 || s.tasks[0].Carried != nil {
-		t.Fatalf("another process goes on from what it has not made: %+v", s.tasks)
+		t.Fatalf("a new process reused another's result: %+v", s.tasks)
 	}
 }
 

@@ -28,7 +28,7 @@ func (s *stage) served(key, command string, by *Attachment) {
 	s.Helper()
 	c := s.command(key, command)
 	if len(s.tasks) != 1 || s.at[s.tasks[0].ID] != by {
-		s.Fatalf("%s for %s is not with the handler that can do it: %v", command, key, c.Err)
+		s.Fatalf("%s for %s was not sent to the handler that supports it: %v", command, key, c.Err)
 	}
 	s.answers(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
@@ -74,13 +74,13 @@ func TestEntityMovesBetweenBuilds(t *testing.T) {
 		s.command("a", "New")
 		for _, by := range []*Attachment{old, fresh} {
 			if len(s.tasks) != 1 || s.at[s.tasks[0].ID] != by {
-				t.Fatalf("%d tasks, and not where they belong", len(s.tasks))
+				t.Fatalf("got %d tasks, want one at the matching handler", len(s.tasks))
 			}
 			s.answers(true)
 		}
 	}
 	if len(s.evicts) != 5 {
-		t.Errorf("%d sessions were ended, of 6 that began", len(s.evicts))
+		t.Errorf("%d of 6 sessions were evicted", len(s.evicts))
 	}
 }
 
@@ -90,7 +90,7 @@ func TestUnsupportedWaitingCommand(t *testing.T) {
 	s.core.Detach(s.att, "left")
 	c := s.command("a", "New")
 	if c.Err != nil {
-		t.Fatal("nobody knows yet who comes:", c.Err)
+		t.Fatal("the command was rejected before a handler attached:", c.Err)
 	}
 	s.attach(taking("Old"))
 	s.failed(c, errs.Invalid, "field", "command")
@@ -117,7 +117,7 @@ func TestRoutingByEventVersion(t *testing.T) {
 	c = s.send("a")
 	fresh = s.attach(reading(0, 1))
 	if len(s.tasks) != 1 || s.at[s.tasks[0].ID] != fresh {
-		t.Fatal("the command did not wait for who can do it:", c.Err)
+		t.Fatal("the command did not wait for a suitable handler:", c.Err)
 	}
 	s.answers(true)
 	s.events = nil

@@ -147,7 +147,7 @@ func TestBreaker(t *testing.T) {
 	s.failed(s.send("refused"), errs.Unavailable, "reason", "circuit_breaker")
 	s.wait(minBreakerBackoff)
 	s.send("tried")
-	s.failed(s.send("beside it"), errs.Unavailable, "reason", "circuit_breaker")
+	s.failed(s.send("concurrent"), errs.Unavailable, "reason", "circuit_breaker")
 	s.answers(false)
 	s.wait(minBreakerBackoff)
 	s.failed(s.send("too early"), errs.Unavailable, "reason", "circuit_breaker")
@@ -159,7 +159,7 @@ func TestBreaker(t *testing.T) {
 	s.answers(true)
 	s.failed(c, errs.Rejected, "rejection_code", "no")
 	if !slices.Equal(s.breaker, []bool{true, false}) {
-		t.Errorf("it was told of as %v", s.breaker)
+		t.Errorf("breaker transitions: %v", s.breaker)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestBreakerCountsConsecutiveFailures(t *testing.T) {
 		s.answers(i%breakerThreshold == 0)
 	}
 	if s.breaker != nil {
-		t.Errorf("it opened after %d failures in a row", breakerThreshold-1)
+		t.Errorf("the breaker opened after %d consecutive failures", breakerThreshold-1)
 	}
 }
 
@@ -208,7 +208,7 @@ func TestConcurrency(t *testing.T) {
 	}
 	for left := 5; left > 0; left-- {
 		if len(s.tasks) != min(left, 2) {
-			t.Fatalf("%d entities are in hand", len(s.tasks))
+			t.Fatalf("%d entities are in flight", len(s.tasks))
 		}
 		s.answers(true)
 	}

@@ -93,7 +93,7 @@ func TestPoisonCrashesTwoProcesses(t *testing.T) {
 		s.wait(time.Second)
 	}
 	if s.dead != 2 {
-		t.Errorf("%d processes have ended", s.dead)
+		t.Errorf("%d processes crashed", s.dead)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestQuarantineExpires(t *testing.T) {
 	try()
 	try()
 	if s.dead != 3 {
-		t.Errorf("%d processes have ended", s.dead)
+		t.Errorf("%d processes crashed", s.dead)
 	}
 	for _, a := range slices.Clone(s.alive) {
 		s.core.Detach(a, "replaced")
@@ -123,7 +123,7 @@ func TestQuarantineExpires(t *testing.T) {
 	s.alive = []*Attachment{a}
 	c := s.ask("a", "poison", "id")
 	if s.settle(); len(s.tasks) != 1 {
-		t.Fatal("the new build is not asked:", c.Err)
+		t.Fatal("the command was not sent to the new build:", c.Err)
 	}
 }
 
@@ -144,11 +144,11 @@ func TestLastProcessIsProtected(t *testing.T) {
 		}
 		for _, c := range poisons {
 			if code := errs.CodeOf(c.Err); code != errs.Internal && code != errs.Unavailable {
-				t.Errorf("it got %v", c.Err)
+				t.Errorf("got %v", c.Err)
 			}
 		}
 		if len(s.alive) == 0 && processes > 6 { // each poisoned entity can crash one process concurrently
-			t.Errorf("all %d processes have ended", processes)
+			t.Errorf("all %d processes crashed", processes)
 		}
 	}
 }
@@ -188,11 +188,11 @@ func TestPoisonedHistory(t *testing.T) {
 			s.crash(s.at[s.tasks[0].ID])
 		}
 		if c.Err == nil {
-			t.Fatal("it has no answer")
+			t.Fatal("the call did not fail")
 		}
 	}
 	if s.dead != maxCrashes+1 {
-		t.Errorf("%d processes have ended", s.dead)
+		t.Errorf("%d processes crashed", s.dead)
 	}
 }
 
@@ -228,7 +228,7 @@ func TestHangingCommand(t *testing.T) {
 			work()
 		}
 		if c.Err == nil {
-			t.Fatal("it has no answer")
+			t.Fatal("the call did not fail")
 		}
 		for _, c := range others {
 			s.failed(c, errs.Rejected, "rejection_code", "no")
@@ -250,11 +250,11 @@ func TestPoisonedName(t *testing.T) {
 			s.wait(waitForHandler)
 		}
 		if code := errs.CodeOf(c.Err); code != errs.Internal && code != errs.Unavailable {
-			t.Errorf("it got %v", c.Err)
+			t.Errorf("got %v", c.Err)
 		}
 		s.isServed(fmt.Sprint(i))
 	}
 	if len(s.alive) < 2 {
-		t.Errorf("%d processes have ended", s.dead)
+		t.Errorf("%d processes crashed", s.dead)
 	}
 }

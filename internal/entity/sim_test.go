@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 120, "worlds that TestWorlds steps")
-	seed  = flag.Uint64("seed", 0, "one world to step; 0: all")
+	seeds = flag.Int("seeds", 120, "number of simulations that TestWorlds runs")
+	seed  = flag.Uint64("seed", 0, "run only this seed; 0 runs all")
 )
 
 // TestWorlds simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
@@ -40,7 +40,7 @@ func TestWorlds(t *testing.T) {
 	t.Log(sum)
 	for _, must := range []string{"acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone)} {
 		if sum[must] == 0 && *seed == 0 {
-			t.Errorf("no world had %s", must)
+			t.Errorf("no simulation covered %s", must)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (w *world) settle() {
 		}
 		w.absorb()
 	}
-	w.t.Fatal("it does not come to rest")
+	w.t.Fatal("the simulation does not become idle")
 }
 
 func (w *world) outcome() {

@@ -45,6 +45,6 @@ func TestDetachFreesConcurrencySlots(t *testing.T) {
 	c.Tick() // the first call expires
 	c.Detach(s.Send[0], "left")
 	if s = c.Take(); len(s.Loads) != 1 {
-		t.Fatalf("%d loads where one was due", len(s.Loads))
+		t.Fatalf("got %d loads, want 1", len(s.Loads))
 	}
 }

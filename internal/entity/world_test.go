@@ -277,7 +277,7 @@ func (w *world) apply(call *event.Call) {
 		}
 		want := s.at(uint64(len(s.records)))
 		if got, err := readTally(r.state); err != nil || got != want {
-			w.t.Fatalf("a commit carries %+v where %+v is true: %v", got, want, err)
+			w.t.Fatalf("a commit has state %+v, want %+v: %v", got, want, err)
 		}
 	}
 	call.Outcome.Position = position.Position{Shard: 1, History: 1, Offset: w.offset}
@@ -299,7 +299,7 @@ func (w *world) carried(c *event.Commit) []*event.State {
 		states[len(states)-1] = c.State
 	}
 	if n := len(c.EarlierStates); n > 0 && n != len(states)-1 {
-		w.t.Fatalf("a commit of %d events carries %d states before the last", len(states), n)
+		w.t.Fatalf("a commit of %d events has %d earlier states", len(states), n)
 	}
 	for i := range c.EarlierStates {
 		w.counts["carried between"]++
@@ -314,14 +314,14 @@ func (w *world) check(s *stream, m *gestav1.Event) {
 		return
 	}
 	if n := len(s.records); w.mortal && n > 0 && s.records[n-1].typ == event.Tombstone {
-		w.t.Fatalf("an entity that may have no new life has an event after its end: %s", m.Id)
+		w.t.Fatalf("a deleted entity that may not be recreated got event %s", m.Id)
 	}
 	var f eventData
 	if err := json.Unmarshal(m.Data, &f); err != nil {
 		w.t.Fatal(err)
 	}
 	if f.After != uint64(len(s.records)) || f.On != s.at(f.After).Sum {
-		w.t.Fatalf("command %s was decided at revision %d on what is not true; the event became %d", f.Command, f.After, len(s.records)+1)
+		w.t.Fatalf("command %s was decided at revision %d on a wrong state; its event has revision %d", f.Command, f.After, len(s.records)+1)
 	}
 }
 
@@ -551,7 +551,7 @@ func (w *world) checkResponse(call *Call, s *stream) {
 	}
 	if call.Command == "" {
 		if got, err := readTally(o.State); err != nil || got != s.at(o.Revision) {
-			w.t.Fatalf("the state at %d is told as %+v, and is %+v: %v", o.Revision, got, s.at(o.Revision), err)
+			w.t.Fatalf("the state at %d is %+v, want %+v: %v", o.Revision, got, s.at(o.Revision), err)
 		}
 		return
 	}

@@ -38,7 +38,7 @@ func TestContract(t *testing.T) {
 		}
 		slices.Sort(names)
 		if described := slices.Sorted(maps.Keys(doc.Components.Schemas[name].Properties)); !slices.Equal(names, described) {
-			t.Errorf("%s: %v are described, %v is what there is", name, described, names)
+			t.Errorf("%s: documented fields %v, actual fields %v", name, described, names)
 		}
 	}
 }

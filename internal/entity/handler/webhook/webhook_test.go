@@ -60,7 +60,7 @@ func TestConnectionsAreKept(t *testing.T) {
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/" {
-			t.Error("it was followed with", r.Method)
+			t.Error("the redirect was followed with", r.Method)
 		}
 		http.Redirect(w, r, "/elsewhere", http.StatusFound)
 	}))
@@ -78,7 +78,7 @@ func TestUnreachableWebhook(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	if !strings.Contains(log.String(), "127.0.0.1:1") {
-		t.Error("the log says", log.String())
+		t.Error("got log", log.String())
 	}
 }
 
@@ -128,7 +128,7 @@ func TestParseValidatesConfig(t *testing.T) {
 	} {
 		_, err := Parse([]byte(text), &lim)
 		if e := errs.As(err); e == nil || e.Code != errs.Invalid || e.Details["field"] != field || !strings.HasPrefix(e.Message, field) {
-			t.Errorf("%s: %v, not about %s", text, err, field)
+			t.Errorf("%s: got %v, want an error for %s", text, err, field)
 		}
 	}
 	if all, err := Parse([]byte(`{"handlers":[{`+good+`}]}`), &lim); err != nil || len(all) != 1 || all[0].InFlight != defaultInFlight {
