@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
-// What a node waits for is logged once, and again when it is something else, but not with every error that alternates with another.
-func TestWhatANodeWaitsForIsLoggedWhenItChanges(t *testing.T) {
+// A wait reason is logged once, and again when it changes, but alternating reasons are rate-limited.
+func TestWaitReasonIsLoggedOnChange(t *testing.T) {
 	var log strings.Builder
 	now := clock.NewManual(time.Unix(1, 0))
 	h := New(Options{Clock: now, Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -24,7 +24,7 @@ func TestWhatANodeWaitsForIsLoggedWhenItChanges(t *testing.T) {
 		now.Advance(c.after)
 		h.setWaitReason(c.reason)
 		if got := strings.Count(log.String(), "\n"); got != c.logged || h.Waits() != c.reason {
-			t.Errorf("%d: it waits for %s after %d lines, want %s and %d", i, h.Waits(), got, c.reason, c.logged)
+			t.Errorf("%d: wait reason %s after %d log lines, want %s and %d", i, h.Waits(), got, c.reason, c.logged)
 		}
 	}
 }

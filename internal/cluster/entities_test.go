@@ -9,13 +9,14 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// TestStatesThatAllRead names the states that the builds of a service read at all nodes, also at one of an older version, which says what it writes alone.
-func TestStatesThatAllRead(t *testing.T) {
+// TestCommonReadableStates checks the state versions that all builds of a service can read across nodes, including an
+// older node that reports only the version that it writes.
+func TestCommonReadableStates(t *testing.T) {
 	node := func(id uint64, serving ...Serving) Node {
 		n := Node{Member: meta.Member{Replica: id}}
-		said, err := json.Marshal(Health{Serving: serving})
+		reported, err := json.Marshal(Health{Serving: serving})
 		if err == nil {
-			err = json.Unmarshal(said, &n.Health)
+			err = json.Unmarshal(reported, &n.Health)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -25,7 +26,8 @@ func TestStatesThatAllRead(t *testing.T) {
 	at := time.Unix(1, 0)
 	newer := Serving{Kind: "order", Service: "orders", Processes: 1, Since: at, State: "order", Version: 4, Reads: []uint32{4, 3}}
 	older := Serving{Kind: "order", Service: "orders", Since: at, State: "order", Version: 3}
-	apart := Serving{Kind: "order", Service: "orders", Processes: 2, Since: at, State: "order", Version: 4, Reads: []uint32{}} // its builds have none in common
+	// its builds have no version in common
+	apart := Serving{Kind: "order", Service: "orders", Processes: 2, Since: at, State: "order", Version: 4, Reads: []uint32{}}
 	other := Serving{Kind: "order", Service: "others", Since: at.Add(time.Hour), State: "other", Version: 1}
 	for _, c := range []struct {
 		nodes []Node
@@ -38,10 +40,10 @@ func TestStatesThatAllRead(t *testing.T) {
 	} {
 		serving := (&Host{}).handlersByKind(c.nodes)
 		if got := serving["order"].reads; got == nil || got.Type != "order" || !slices.Equal(got.Versions, c.want) {
-			t.Errorf("all read %+v, want %v", got, c.want)
+			t.Errorf("readable states = %+v, want %v", got, c.want)
 		}
 	}
 	if got := (&Host{}).handlersByKind(nil)["order"].reads; got != nil {
-		t.Errorf("nobody reads %+v", got)
+		t.Errorf("readable states without handlers = %+v, want nil", got)
 	}
 }

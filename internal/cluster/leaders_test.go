@@ -9,21 +9,21 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// The newest leader that another node reports counts: what this node reported may be of a replica that it closed.
-func TestLeadersElsewhere(t *testing.T) {
-	says := func(id uint64, self bool, shards ...ShardHealth) Node {
+// The newest leader reported by another node wins. This node's own report may describe a closed replica.
+func TestRemoteLeaders(t *testing.T) {
+	report := func(id uint64, self bool, shards ...ShardHealth) Node {
 		return Node{Member: meta.Member{Replica: id}, Self: self, Health: Health{Shards: shards}}
 	}
 	leads := func(shard uint32, term uint64) ShardHealth {
 		return ShardHealth{Shard: shard, Role: "leader", Term: term}
 	}
 	got := remoteLeaders([]Node{
-		says(1, true, leads(1, 9), leads(3, 1)),
-		says(2, false, leads(1, 4), leads(2, 2)),
-		says(3, false, leads(1, 5), ShardHealth{Shard: 2, Role: "follower", Term: 7}),
+		report(1, true, leads(1, 9), leads(3, 1)),
+		report(2, false, leads(1, 4), leads(2, 2)),
+		report(3, false, leads(1, 5), ShardHealth{Shard: 2, Role: "follower", Term: 7}),
 	})
 	if len(got) != 2 || got[1] != 3 || got[2] != 2 {
-		t.Fatalf("the leaders are %v", got)
+		t.Fatalf("leaders = %v", got)
 	}
 }
 

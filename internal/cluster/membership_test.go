@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// A voter that goes and the one that takes its place change together: a group that counted both would end with the next node that it loses,
-// when the first is lost already.
+// A departing voter and its replacement change in one step. If the old voter were already lost, a group that counted
+// both would lose its quorum with the next failure.
 func TestVotersAreExchangedInOneStep(t *testing.T) {
 	const last = 5000
 	voter := func(id uint64, active bool) replica.Member {
@@ -22,10 +22,10 @@ func TestVotersAreExchangedInOneStep(t *testing.T) {
 		wanted  []uint64
 		want    []replica.ConfChange
 	}{
-		{"a lost one goes", []replica.Member{voter(1, true), voter(2, false), voter(3, true), learner}, []uint64{1, 3, 4}, []replica.ConfChange{add, remove}},
-		{"one that is moved goes", []replica.Member{voter(1, true), voter(2, true), voter(3, true), learner}, []uint64{1, 3, 4}, []replica.ConfChange{add, remove}},
+		{"lost voter is removed", []replica.Member{voter(1, true), voter(2, false), voter(3, true), learner}, []uint64{1, 3, 4}, []replica.ConfChange{add, remove}},
+		{"moved voter is removed", []replica.Member{voter(1, true), voter(2, true), voter(3, true), learner}, []uint64{1, 3, 4}, []replica.ConfChange{add, remove}},
 		{"the leader stays until another leads", []replica.Member{voter(1, true), voter(2, true), voter(3, true), learner}, []uint64{2, 3, 4}, []replica.ConfChange{add}},
-		{"nobody goes who is needed", []replica.Member{voter(1, true), voter(2, true), voter(3, false), voter(5, false), voter(6, true), learner}, []uint64{3, 4, 5}, []replica.ConfChange{add}},
+		{"needed voters stay", []replica.Member{voter(1, true), voter(2, true), voter(3, false), voter(5, false), voter(6, true), learner}, []uint64{3, 4, 5}, []replica.ConfChange{add}},
 	} {
 		g := Group{Self: 1, Due: last, Members: c.members}
 		if got := g.Next(c.wanted, len(c.wanted)); !reflect.DeepEqual(got.Changes, c.want) || got.Transfer != 0 {
@@ -34,20 +34,21 @@ func TestVotersAreExchangedInOneStep(t *testing.T) {
 	}
 }
 
-// A voter that answers stays until the one that shall take its place votes, also while that one is silent; a lost voter need not.
-func TestVotersWaitForWhoReplacesThem(t *testing.T) {
+// An active voter stays until its replacement votes, even while the replacement is silent. A lost voter is removed at
+// once.
+func TestVotersWaitForTheirReplacement(t *testing.T) {
 	for _, reachable := range []bool{true, false} {
 		g := Group{Self: 1, Due: 5000, Members: []replica.Member{
 			{ID: 1, Active: true, Match: 5000}, {ID: 2, Active: true, Match: 5000}, {ID: 3, Active: reachable, Match: 5000}, {ID: 4, Learner: true, Match: 10},
 		}}
 		got := g.Next([]uint64{1, 2, 4}, 3).Changes
 		if reachable && len(got) > 0 || !reachable && !reflect.DeepEqual(got, []replica.ConfChange{{Change: replica.Remove, ID: 3}}) {
-			t.Errorf("the old voter answers: %v; then %+v", reachable, got)
+			t.Errorf("old voter reachable = %v: changes = %+v", reachable, got)
 		}
 	}
 }
 
-// Voters that nobody takes the place of go together, once those that stay have everything and one of them leads.
+// Voters without a replacement are removed together, once the remaining voters are caught up and one of them leads.
 func TestAShardShrinksInOneStep(t *testing.T) {
 	const last = 5000
 	voter := func(id, match uint64, active bool) replica.Member {
@@ -66,9 +67,9 @@ func TestAShardShrinksInOneStep(t *testing.T) {
 		want    Step
 	}{
 		{"the leader stays", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, false)}, []uint64{1}, out(2, 3)},
-		{"the leader goes", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, true)}, []uint64{3}, Step{Transfer: 3}},
-		{"who stays is behind", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, 10, true)}, []uint64{3}, Step{}},
-		{"who stays is lost", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, false)}, []uint64{3}, Step{}},
+		{"the leader is removed", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, true)}, []uint64{3}, Step{Transfer: 3}},
+		{"remaining voter is behind", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, 10, true)}, []uint64{3}, Step{}},
+		{"remaining voter is lost", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, false)}, []uint64{3}, Step{}},
 		{"five become three", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, 10, true), voter(4, last, true), voter(5, last, true)}, []uint64{1, 2, 3}, out(4, 5)},
 	} {
 		g := Group{Self: 1, Due: last, Members: c.members}

@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// slowPeers is a network on which the answers of peers are long in coming.
+// slowPeers is a transport whose peers respond only when the test allows it.
 type slowPeers struct {
 	Alone
 	asked, response chan struct{}
@@ -29,11 +29,11 @@ func (s slowPeers) Call(context.Context, uint64, string, []byte) ([]byte, error)
 	default:
 	}
 	<-s.response
-	return nil, errors.New("nobody knows")
+	return nil, errors.New("no response")
 }
 
-// damagedLog makes a shard's folder that lacks its first segment.
-func damagedLog(t *testing.T, dir string) {
+// corruptLog creates a shard directory that lacks its first segment.
+func corruptLog(t *testing.T, dir string) {
 	t.Helper()
 	log, _, err := seglog.Open(seglog.Options{FS: vfs.OS(), Dir: dir, Shard: 1, SegmentBytes: 4 << 10})
 	if err != nil {
@@ -49,10 +49,11 @@ func damagedLog(t *testing.T, dir string) {
 	}
 }
 
-// TestMendBesideTheRest has a damaged shard whose peers take their time: the node goes on opening others, and says of the damaged one neither that it is lost nor that it has none.
-func TestMendBesideTheRest(t *testing.T) {
+// TestRepairRunsInBackground opens a corrupt shard whose peers are slow. The node must not block, and must report the
+// replica as neither stopped nor absent.
+func TestRepairRunsInBackground(t *testing.T) {
 	dir, net := t.TempDir(), slowPeers{asked: make(chan struct{}, 1), response: make(chan struct{})}
-	damagedLog(t, dir)
+	corruptLog(t, dir)
 	h := New(Options{
 		Transport: net, Logger: slog.New(slog.DiscardHandler), Clock: clock.System(), Identity: Identity{Replica: 1, Groups: []uint32{1}},
 		Shard: func(number uint32) shard.Options {
@@ -65,16 +66,16 @@ func TestMendBesideTheRest(t *testing.T) {
 	}
 	h.openShards()
 	if !h.isClaimed(1) || h.Stopped(1) != nil {
-		t.Fatalf("the node waited until the shard was mended, or not: %v", h.Stopped(1))
+		t.Fatalf("openShards waited for the repair: %v", h.Stopped(1))
 	}
 	<-net.asked
 	if _, err := h.handleSurvivorInfo(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
-		t.Errorf("asked for what it holds of the shard, the node says %v", err)
+		t.Errorf("survivor query during the repair returned %v, want unavailable", err)
 	}
 	close(net.response)
 	h.running.Wait()
 	if errs.CodeOf(h.Stopped(1)) != errs.Corrupt || h.isClaimed(1) {
-		t.Errorf("nobody could help, and the shard's replica is stopped because of %v", h.Stopped(1))
+		t.Errorf("after the failed repair, the stop reason is %v, want corrupt", h.Stopped(1))
 	}
 	h.stop()
 }

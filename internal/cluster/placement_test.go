@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// Leaders are spread, but those that were chosen by hand stay, as long as they can lead.
-func TestLeadersChosenByHandStay(t *testing.T) {
+// Leaders are spread over the nodes, but pinned leaders stay as long as they can lead.
+func TestPinnedLeadersStay(t *testing.T) {
 	all := []uint64{1, 2, 3}
 	members := []meta.Member{{Replica: 1, Node: "n1"}, {Replica: 2, Node: "n2"}, {Replica: 3, Node: "n3"}}
 	shards := func(pinned bool) (s []meta.Shard) {
@@ -29,18 +29,19 @@ func TestLeadersChosenByHandStay(t *testing.T) {
 		t.Errorf("not spread: %v", got)
 	}
 	if got := chooseLeaders(shards(true), members); got[1] != 1 || got[2] != 1 || got[3] != 1 {
-		t.Errorf("moved against somebody's wish: %v", got)
+		t.Errorf("pinned leaders moved: %v", got)
 	}
 	members[0].Draining = true
 	for shard, leader := range chooseLeaders(shards(true), members) {
 		if leader == 1 {
-			t.Errorf("shard %d stays with a node that drains", shard)
+			t.Errorf("shard %d is still led by a draining node", shard)
 		}
 	}
 }
 
-// A new shard goes to nodes that answer, in as many zones as there are, and its first voters are among them. It needs a majority of them.
-func TestNewShardsArePlacedOnNodesThatAnswer(t *testing.T) {
+// A new shard is placed on reachable nodes in as many zones as possible, and a majority of its initial voters must be
+// reachable.
+func TestNewShardsArePlacedOnReachableNodes(t *testing.T) {
 	in := func(zones ...string) (members []meta.Member) {
 		for i, zone := range zones {
 			members = append(members, meta.Member{Replica: uint64(i + 1), Zone: zone})
@@ -57,7 +58,7 @@ func TestNewShardsArePlacedOnNodesThatAnswer(t *testing.T) {
 		{"zones", in("a", "a", "b", "b", "c"), 3, nil, []uint64{1, 3, 5}, []uint64{1, 3, 5}, nil},
 		{"a silent node", in("a", "a", "b", "b", "c"), 3, []uint64{1}, []uint64{2, 3, 5}, []uint64{2, 3, 5}, nil},
 		{"one too few", in("", "", ""), 3, []uint64{1}, []uint64{1, 2, 3}, []uint64{2, 3, 1}, nil},
-		{"the silent one learns", in("", ""), 3, []uint64{1}, []uint64{1, 2}, []uint64{2}, nil},
+		{"silent node is a learner", in("", ""), 3, []uint64{1}, []uint64{1, 2}, []uint64{2}, nil},
 		{"two too few", in("", "", ""), 3, []uint64{1, 3}, []uint64{1, 2, 3}, []uint64{2, 1, 3}, []uint64{1, 3}},
 	} {
 		s, missing := initialPlacement(meta.Shard{Factor: c.factor}, c.members, nil, func(id uint64) bool { return !slices.Contains(c.silent, id) })
@@ -67,7 +68,7 @@ func TestNewShardsArePlacedOnNodesThatAnswer(t *testing.T) {
 	}
 }
 
-// What a removed node held goes to a node that answers, or waits for one.
+// A removed node's replica is reassigned to a reachable node, or waits for one.
 func TestLostReplicasAreNotPlacedOnSilentNodes(t *testing.T) {
 	members := []meta.Member{{Replica: 1}, {Replica: 2}, {Replica: 4}}
 	s := meta.Shard{Factor: 3, Replicas: []uint64{1, 2, 3}}
@@ -80,7 +81,8 @@ func TestLostReplicasAreNotPlacedOnSilentNodes(t *testing.T) {
 	}
 }
 
-// Of too many replicas those go whose nodes are to do less or are lost, then those that spread the shard least; who leads stays if it can.
+// A shrinking shard drops replicas on draining or lost nodes first, and then those that add the least diversity. The
+// leader stays if possible.
 func TestWhichReplicasStay(t *testing.T) {
 	all := []uint64{1, 2, 3, 4, 5}
 	zones := []string{"a", "a", "b", "b", "c"}
@@ -89,15 +91,15 @@ func TestWhichReplicasStay(t *testing.T) {
 		factor           int
 		leader, pinned   uint64
 		draining, silent []uint64
-		busy             []uint64 // have a replica of another shard
+		busy             []uint64 // nodes with a replica of another shard
 		want             []uint64
 	}{
 		{"one of each zone", 3, 1, 0, nil, nil, nil, []uint64{1, 3, 5}},
-		{"the leader alone", 1, 4, 0, nil, nil, nil, []uint64{4}},
-		{"a leader that was chosen before one that leads", 1, 4, 2, nil, nil, nil, []uint64{2}},
-		{"none that drains", 1, 4, 4, []uint64{4}, nil, []uint64{1, 2, 3}, []uint64{5}},
-		{"none that is silent", 3, 1, 0, nil, []uint64{3, 5}, nil, []uint64{1, 2, 4}},
-		{"rather a silent one than one that drains", 1, 0, 0, []uint64{1, 2, 3, 4}, []uint64{5}, nil, []uint64{5}},
+		{"only the leader stays", 1, 4, 0, nil, nil, nil, []uint64{4}},
+		{"pinned leader beats current leader", 1, 4, 2, nil, nil, nil, []uint64{2}},
+		{"draining node is dropped", 1, 4, 4, []uint64{4}, nil, []uint64{1, 2, 3}, []uint64{5}},
+		{"silent nodes are dropped", 3, 1, 0, nil, []uint64{3, 5}, nil, []uint64{1, 2, 4}},
+		{"silent node beats draining node", 1, 0, 0, []uint64{1, 2, 3, 4}, []uint64{5}, nil, []uint64{5}},
 		{"the least loaded", 3, 5, 0, nil, nil, []uint64{1, 3}, []uint64{2, 4, 5}},
 		{"enough already", 5, 1, 0, []uint64{1}, []uint64{2}, nil, all},
 	} {
@@ -108,7 +110,7 @@ func TestWhichReplicasStay(t *testing.T) {
 		s := meta.Shard{Number: 1, Factor: c.factor, Replicas: all, Leader: c.pinned, Pinned: c.pinned != 0}
 		got := shrink(s, c.leader, members, []meta.Shard{s, {Number: 2, Replicas: c.busy}}, func(id uint64) bool { return slices.Contains(c.silent, id) })
 		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: %v stay, want %v", c.what, got, c.want)
+			t.Errorf("%s: kept %v, want %v", c.what, got, c.want)
 		}
 	}
 }

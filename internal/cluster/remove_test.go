@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A removal may take no longer with many groups than with one: what they said would be too old.
-func TestGroupsAreAskedAtOnce(t *testing.T) {
+// Groups are checked concurrently. Otherwise, with many groups, the first results would be stale by the end.
+func TestGroupsAreCheckedConcurrently(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	groups := []uint32{0, 1, 2, 3}
@@ -27,7 +27,7 @@ func TestGroupsAreAskedAtOnce(t *testing.T) {
 		}
 	})
 	if err != nil {
-		t.Errorf("each group waits until all are asked: %v", err)
+		t.Errorf("groups were not checked concurrently: %v", err)
 	}
 
 	no := errors.New("no")
@@ -39,6 +39,6 @@ func TestGroupsAreAskedAtOnce(t *testing.T) {
 		return ctx.Err()
 	})
 	if !errors.Is(err, no) {
-		t.Errorf("one group refuses: %v", err)
+		t.Errorf("with one failing group, got %v", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// What is read to find damage is bounded for the node, however many shards it has.
+// The scrub rate limit applies to the whole node, however many shards it has.
 func TestShardsShareTheScrubbersBudget(t *testing.T) {
 	h := New(Options{Transport: Alone{}})
 	defer h.stop()
@@ -25,11 +25,11 @@ func TestShardsShareTheScrubbersBudget(t *testing.T) {
 	}
 	_ = pace(1, scrubRate)
 	if err := pace(2, 1); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("the second shard is not held up by what the first has read: %v", err)
+		t.Errorf("the second shard was not throttled by the first shard's reads: %v", err)
 	}
 }
 
-// Clients that append at any node hold back who catches up; alone, it goes as fast as it can.
+// Appends on any node throttle catching up. In an idle cluster it runs at full speed.
 func TestCatchingUpGivesWayToAppends(t *testing.T) {
 	load := func(appends ...float64) (nodes []Node) {
 		for _, a := range appends {
@@ -38,9 +38,9 @@ func TestCatchingUpGivesWayToAppends(t *testing.T) {
 		return nodes
 	}
 	if got := catchUpRate(load(0, idleAppendRate, 0)); got != catchUpRateIdle {
-		t.Errorf("with hardly an append: %d", got)
+		t.Errorf("idle rate = %d", got)
 	}
 	if got := catchUpRate(load(0, idleAppendRate, 1)); got != catchUpRateBusy {
-		t.Errorf("beside appends: %d", got)
+		t.Errorf("busy rate = %d", got)
 	}
 }

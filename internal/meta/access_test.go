@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// Whether the cluster is closed, and its tokens, are there after a power cut. Who waits for what is declared hears of them.
+// The access mode and the tokens survive a power failure, and changing them wakes the resource watchers.
 func TestAccessSurvives(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, options(disk))
@@ -23,7 +23,7 @@ func TestAccessSurvives(t *testing.T) {
 		_, _, changed = m.Declared("")
 	}
 	if err := m.ChangeAccess(t.Context(), authz.Change{Issue: &authz.Issued{ID: "2", Name: "billing"}}); errs.CodeOf(err) != errs.Exists {
-		t.Errorf("a second token of a name: %v", err)
+		t.Errorf("a second token with the same name: %v", err)
 	}
 	cut := disk.CrashKeepSynced()
 	_ = m.Close()
@@ -34,14 +34,15 @@ func TestAccessSurvives(t *testing.T) {
 	}
 }
 
-// A cluster that was founded closed is so before anything of that is in the log, then for those too that did not found it, until it is opened.
-func TestAClusterBeginsClosed(t *testing.T) {
+// A cluster bootstrapped in enforced mode enforces access control before that is in the log, and then on non-founders
+// too, until it is disabled.
+func TestBootstrapInEnforcedMode(t *testing.T) {
 	disk := crashfs.New(1)
 	founder := options(disk)
 	founder.Closed = true
 	m := open(t, founder)
 	if !m.Access().Closed {
-		t.Fatal("it begins open")
+		t.Fatal("the cluster starts in permissive mode")
 	}
 	member(t, m)
 	for _, begin := range []func() error{
@@ -56,13 +57,13 @@ func TestAClusterBeginsClosed(t *testing.T) {
 		_ = m.Close()
 		m = open(t, options(disk))
 		if m.Access().Closed != closed {
-			t.Errorf("who did not found it takes it for closed: %v, a founder: %v", !closed, closed)
+			t.Errorf("enforced on a non-founder: %v, want %v", !closed, closed)
 		}
 		_ = m.Close()
 		m = open(t, founder)
 	}
 	defer m.Close()
 	if m.Access().Closed {
-		t.Error("it was opened, and is closed again")
+		t.Error("access control was disabled, but is enforced again")
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// named gives the cursors in the gateway's words.
+// named adapts the cursor API to the gateway's types.
 type named struct{ *meta.Meta }
 
 func (n named) Cursor(name string) (gatewaytest.Cursor, bool) {
@@ -42,14 +42,14 @@ func openOn(t *testing.T, disk *crashfs.FS) *meta.Meta {
 	return m
 }
 
-// What was answered is there after a power cut, too.
+// Acknowledged changes survive a power failure.
 func TestCursorsKeepTheContract(t *testing.T) {
 	disk := crashfs.New(1)
 	m := openOn(t, disk)
 	gatewaytest.CursorsContract(t, named{m})
 	before, _ := m.Cursors("", "", 10)
 	cut := disk.CrashKeepSynced()
-	_ = m.Close() // its disk is gone
+	_ = m.Close() // its disk has crashed
 
 	m = openOn(t, cut)
 	defer func() {
@@ -59,6 +59,6 @@ func TestCursorsKeepTheContract(t *testing.T) {
 	}()
 	after, more := m.Cursors("", "", 10)
 	if len(before) != 2 || !slices.Equal(before, after) || more {
-		t.Errorf("before the power cut %v, after it %v %v", before, after, more)
+		t.Errorf("before the power failure %v, after it %v %v", before, after, more)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// FuzzDecodeSnapshot holds that no bytes make decoding panic, and that what is accepted can be changed and survives being written.
+// FuzzDecodeSnapshot checks that decoding never panics, and that an accepted state can be modified and written again.
 func FuzzDecodeSnapshot(f *testing.F) {
 	f.Add([]byte(`{"index":3,"topics":{"a":{"name":"a"}}}`))
 	f.Add([]byte(`{"index":3,"topics":null,"cursors":null}`))
@@ -41,7 +41,7 @@ func FuzzDecodeSnapshot(f *testing.F) {
 	})
 }
 
-// FuzzApply holds that no payload of an entry makes folding panic or change the state it was given.
+// FuzzApply checks that no entry payload causes a panic or modifies the input state.
 func FuzzApply(f *testing.F) {
 	f.Add([]byte(`{"create_topic":{"name":"a","shard":1}}`))
 	f.Add([]byte(`{"create_topic":{"name":"b","shard":1},"layout":{"partitions":2}}`))
@@ -60,7 +60,7 @@ func FuzzApply(f *testing.F) {
 		}
 		switch {
 		case err != nil && next != nil:
-			t.Fatal("a state beside an error")
+			t.Fatal("apply returned both a state and an error")
 		case err == nil && next.Index != 9:
 			t.Fatalf("the state is of entry %d", next.Index)
 		case err == nil && refusal != nil && (len(next.Topics) != 1 || len(next.Cursors) != 0):

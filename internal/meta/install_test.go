@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// trio is three members that send to each other, but for one that may be deaf.
+// trio is a group of three connected members, one of which may be cut off.
 type trio struct {
 	mu    sync.Mutex
 	metas map[uint64]*Meta
@@ -52,16 +52,16 @@ func (g *trio) leader() *Meta {
 	return nil
 }
 
-// TestFarBehind leaves a member behind until its leader's log begins after what it has: it takes the leader's state, and follows again,
-// also after a restart.
+// TestFarBehind isolates a member until the leader has trimmed the entries that it needs. It must install the leader's
+// snapshot and follow again, also after a restart.
 func TestFarBehind(t *testing.T) {
 	t.Parallel()
 	g := &trio{metas: map[uint64]*Meta{}}
 	disks := map[uint64]*crashfs.FS{}
-	var told atomic.Bool
+	var notified atomic.Bool
 	for id := uint64(1); id <= 3; id++ {
 		disks[id] = crashfs.New(id)
-		g.start(t, id, disks[id], func() { told.Store(true) })
+		g.start(t, id, disks[id], func() { notified.Store(true) })
 	}
 	defer func() {
 		for _, m := range g.metas {
@@ -92,10 +92,10 @@ func TestFarBehind(t *testing.T) {
 	for g.leader().disk.Log.First() < 20 {
 		add()
 	}
-	told.Store(false)
+	notified.Store(false)
 	g.deaf.Store(0)
 	testkit.Eventually(t, "it caught up", func() bool { return m.Count() == n })
-	testkit.Eventually(t, "who asked to be is told of the change", told.Load)
+	testkit.Eventually(t, "Changed is called", notified.Load)
 	add()
 	testkit.Eventually(t, "it follows", func() bool { return m.Count() == n })
 	if err := m.Close(); err != nil {
@@ -109,7 +109,8 @@ func TestFarBehind(t *testing.T) {
 	testkit.Eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
 }
 
-// TestInstallThroughEveryCrash cuts the power at every operation: the folder opens as it was, or with the new state.
+// TestInstallThroughEveryCrash simulates a power failure at every operation. The directory must open with either the
+// old or the new state.
 func TestInstallThroughEveryCrash(t *testing.T) {
 	made := crashfs.New(1)
 	m := open(t, small(made))
@@ -155,7 +156,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 	}
 }
 
-func TestInstallationDamage(t *testing.T) {
+func TestInstallationCorruption(t *testing.T) {
 	s := newState()
 	s.Index = 3
 	disk := crashfs.New(1)

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// create applies the creation of a topic.
+// create applies a command that creates a topic.
 func create(t *testing.T, s *state, name string, l Layout) (*state, error) {
 	t.Helper()
 	payload, err := json.Marshal(command{CreateTopic: &Topic{Name: name, Shard: firstShard}, Layout: &l})
@@ -41,9 +41,9 @@ func TestLayouts(t *testing.T) {
 	}{
 		{"plain", Layout{}, []uint32{1}},
 		{"one", Layout{Shards: []uint32{3}}, []uint32{3}},
-		{"named", Layout{Shards: []uint32{4, 2}}, []uint32{4, 2}}, // the order given is kept
+		{"named", Layout{Shards: []uint32{4, 2}}, []uint32{4, 2}}, // the given order is preserved
 		{"chosen", Layout{Partitions: 1}, []uint32{1}},
-		{"two", Layout{Partitions: 2}, []uint32{2, 3}}, // the first has two, all others one
+		{"two", Layout{Partitions: 2}, []uint32{2, 3}}, // shard 1 has two topics, the others one
 		{"beside", Layout{Partitions: 2}, []uint32{1, 4}},
 		{"all", Layout{Partitions: 4}, []uint32{1, 2, 3, 4}},
 		{"with", Layout{Colocate: "named"}, []uint32{4, 2}},
@@ -56,18 +56,18 @@ func TestLayouts(t *testing.T) {
 		s = next
 		made := s.Topics[c.name]
 		if got := made.shards(); !slices.Equal(got, c.want) || made.Shard != c.want[0] {
-			t.Errorf("%s lies on %v, first %d, want %v", c.name, got, made.Shard, c.want)
+			t.Errorf("%s is on shards %v, first %d, want %v", c.name, got, made.Shard, c.want)
 		}
 	}
 }
 
-func TestLayoutsThatCannotBe(t *testing.T) {
+func TestInvalidLayouts(t *testing.T) {
 	s := withShards(3)
 	for _, c := range []struct {
-		l     Layout
-		code  errs.Code
-		field string
-		says  string
+		l       Layout
+		code    errs.Code
+		field   string
+		message string
 	}{
 		{Layout{Shards: []uint32{1, 9}}, errs.NotFound, "shards", "shard 9 not found (existing shards: 1, 2 and 3)"},
 		{Layout{Shards: []uint32{2, 2}}, errs.Invalid, "shards", "more than once"},
@@ -75,7 +75,7 @@ func TestLayoutsThatCannotBe(t *testing.T) {
 		{Layout{Colocate: "nope"}, errs.NotFound, "colocate", "topic nope not found"},
 	} {
 		next, err := create(t, s, "a", c.l)
-		if e := errs.As(err); err == nil || e.Code != c.code || e.Details["field"] != c.field || !strings.Contains(err.Error(), c.says) {
+		if e := errs.As(err); err == nil || e.Code != c.code || e.Details["field"] != c.field || !strings.Contains(err.Error(), c.message) {
 			t.Errorf("%+v: %v", c.l, err)
 		}
 		if len(next.Topics) != 0 {
@@ -84,7 +84,7 @@ func TestLayoutsThatCannotBe(t *testing.T) {
 	}
 }
 
-// What older versions wrote says the shard alone, and what lies on one shard is still written so.
+// Older versions stored only the shard, and a single-shard topic still uses that format.
 func TestTopicsOfOneShardAreStoredAsTheyWere(t *testing.T) {
 	s, err := create(t, withShards(2), "a", Layout{Shards: []uint32{2}})
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// TestEchoesAreRefused: records of a topic whose truth is in Kafka do not go there again, whatever is declared first.
-func TestEchoesAreRefused(t *testing.T) {
+// TestKafkaLoopsAreRejected checks that a Kafka-backed topic cannot be delivered to its own Kafka topic, whichever
+// resource is applied first.
+func TestKafkaLoopsAreRejected(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)

@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A shard that is placed on a node while it is decided whether the node may go keeps it, and one that comes too late finds another place.
-func TestAShardIsPlacedWhileANodeGoes(t *testing.T) {
+// A shard placed on a node during its removal check blocks the removal. A placement after the removal is rejected.
+func TestPlacementRacesWithRemoval(t *testing.T) {
 	s := newState()
 	s.Feature = FeatureLayouts
 	s.Members = map[string]Member{"a": {Node: "a", Replica: 1}, "b": {Node: "b", Replica: 2}}
@@ -22,24 +22,24 @@ func TestAShardIsPlacedWhileANodeGoes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.removeMember(&removal{Node: "a", Replica: 1, Checked: checked}); errs.CodeOf(err) != errs.Busy || s.Members["a"].Replica != 1 {
-		t.Errorf("a node with a shard that was not asked about: %v", err)
+		t.Errorf("removing a node with an unchecked shard: %v", err)
 	}
 	removed := removal{Node: "a", Replica: 1, Checked: append(checked, 2), Places: map[uint32][]uint64{2: {1, 2, 3}}}
 	s.Gone = map[uint64]string{3: "c"}
 	if err := s.removeMember(&removed); errs.CodeOf(err) != errs.Busy {
-		t.Errorf("a shard was left to the node since it was checked: %v", err)
+		t.Errorf("removing a node that a shard has come to depend on: %v", err)
 	}
 	s.Gone[2] = "b"
 	if err := s.removeMember(&removed); err != nil {
 		t.Fatal(err)
 	}
 	if err := place(3); errs.CodeOf(err) != errs.Conflict || len(s.Shards) != 2 {
-		t.Errorf("a shard on a node that is gone: %v", err)
+		t.Errorf("placing a shard on a removed node: %v", err)
 	}
 }
 
-// A shard has the number of replicas that was asked for last, and no place that was chosen for another number.
-func TestAShardGetsAnotherNumberOfReplicas(t *testing.T) {
+// The last requested replication factor wins, and a placement computed for another factor is rejected.
+func TestReplicationFactorChange(t *testing.T) {
 	s := newState()
 	s.Feature = FeatureLayouts
 	all, one := []uint64{1, 2, 3}, []uint64{1}
@@ -50,20 +50,20 @@ func TestAShardGetsAnotherNumberOfReplicas(t *testing.T) {
 		t.Errorf("no such shard: %v", err)
 	}
 	if err := s.replicateShard(&Shard{Number: 1, Factor: 1, Replicas: one}, []uint64{1, 2}); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("decided on other places: %v", err)
+		t.Errorf("based on another placement: %v", err)
 	}
 	s.Gone = map[uint64]string{3: "n3"}
 	if err := s.replicateShard(&Shard{Number: 1, Factor: 1, Replicas: []uint64{3}}, all); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("left to a node that is gone: %v", err)
+		t.Errorf("shrinking to a removed node: %v", err)
 	}
 	before := s.Shards
 	if err := s.replicateShard(&Shard{Number: 1, Factor: 1, Replicas: one}, all); err != nil || s.Shards[1].Factor != 1 || len(s.Shards[1].Replicas) != 1 || len(s.Shards[1].Initial) != 3 {
 		t.Errorf("%+v %v", s.Shards[1], err)
 	}
 	if before[1].Factor != 3 {
-		t.Error("who reads the older state sees it change")
+		t.Error("the previous state was modified")
 	}
 	if err := s.putShard(&Shard{Number: 1, Factor: 3, Replicas: all}, 0, one); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("places for the number before: %v", err)
+		t.Errorf("placement for the previous factor: %v", err)
 	}
 }

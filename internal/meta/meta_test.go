@@ -31,7 +31,7 @@ func options(fsys vfs.FS) Options {
 	}
 }
 
-// small makes the log roll, be snapshotted and trimmed within a few changes.
+// small returns options with which the log rolls, snapshots and trims within a few changes.
 func small(fsys vfs.FS) Options {
 	o := options(fsys)
 	o.segment, o.every = 4<<10, 5
@@ -54,7 +54,7 @@ func wantCode(t *testing.T, err error, want errs.Code) {
 	}
 }
 
-// TestTopicsSurvive creates and deletes, and finds the same after a restart and a power cut.
+// TestTopicsSurvive creates and deletes topics, and checks the result after a restart and a power failure.
 func TestTopicsSurvive(t *testing.T) {
 	disk := crashfs.New(1)
 	o := options(disk)
@@ -86,11 +86,11 @@ func TestTopicsSurvive(t *testing.T) {
 	m = open(t, options(crashed))
 	defer m.Close()
 	if got, _ := m.Topics("", "", 10); !cmp.Equal(got, want) {
-		t.Fatalf("after a power cut: %v, want %v", got, want)
+		t.Fatalf("after a power failure: %v, want %v", got, want)
 	}
 }
 
-// TestChangesAreOrdered lets many make and move at once: each gets its own outcome, and all of it is there.
+// TestChangesAreOrdered makes many concurrent changes. Each must get its own outcome, and none may be lost.
 func TestChangesAreOrdered(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, small(disk))
@@ -132,7 +132,7 @@ func TestCursorsAreConditional(t *testing.T) {
 	err := set("p3", &p1)
 	wantCode(t, err, errs.Conflict)
 	if got := errs.As(err).Details["actual_position"]; got != "p2" {
-		t.Fatalf("the conflict tells %q", got)
+		t.Fatalf("the conflict reports position %q", got)
 	}
 	wantCode(t, m.DeleteCursor(t.Context(), "none"), errs.NotFound)
 	if err := m.DeleteCursor(t.Context(), "c"); err != nil {
@@ -143,8 +143,9 @@ func TestCursorsAreConditional(t *testing.T) {
 	}
 }
 
-// tell makes and deletes topics until something fails. sure is what was acknowledged; maybe is the one change that was not.
-func tell(o Options) (sure map[string]bool, maybe string, err error) {
+// runChanges creates and deletes topics until an operation fails. sure holds the acknowledged state, and maybe the one
+// unacknowledged change.
+func runChanges(o Options) (sure map[string]bool, maybe string, err error) {
 	sure = map[string]bool{}
 	m, err := Open(o)
 	if err != nil {
@@ -168,14 +169,14 @@ func tell(o Options) (sure map[string]bool, maybe string, err error) {
 	return sure, "", nil
 }
 
-// TestStopsAtEveryOperation fails the n-th operation and all that follow, for every n, through snapshots and trims, and loses power:
-// what was acknowledged is there, and nothing that was never asked for.
+// TestStopsAtEveryOperation fails the n-th and all later disk operations, for every n and across snapshots and trims,
+// and then simulates a power failure. Every acknowledged change must survive, and no other may appear.
 func TestStopsAtEveryOperation(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := crashfs.New(uint64(n))
 		faults := faultfs.New(disk)
 		faults.FailNth(n)
-		sure, maybe, err := tell(small(faults))
+		sure, maybe, err := runChanges(small(faults))
 		for i, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
 			m, openErr := Open(small(crashed))
 			if openErr != nil {
@@ -195,7 +196,7 @@ func TestStopsAtEveryOperation(t *testing.T) {
 			m = open(t, small(later.CrashKeepSynced()))
 			holds(t, fmt.Sprintf("operation %d, crash %d, and another", n, i), m, sure, maybe)
 			if _, ok := m.Topic("after"); !ok {
-				t.Fatalf("operation %d, crash %d: what was acknowledged after it is lost", n, i)
+				t.Fatalf("operation %d, crash %d: a change acknowledged after the crash is lost", n, i)
 			}
 			if err := m.Close(); err != nil {
 				t.Fatal(err)
@@ -224,13 +225,14 @@ func holds(t *testing.T, name string, m *Meta, sure map[string]bool, maybe strin
 	}
 }
 
-// TestTrimBehindTheNewestHeader trims everything but a segment whose headers do not say yet that what is gone was committed.
-func TestTrimBehindTheNewestHeader(t *testing.T) {
+// TestTrimBeforeHeaderCommit trims all but one segment, whose headers do not yet record that the trimmed entries were
+// committed.
+func TestTrimBeforeHeaderCommit(t *testing.T) {
 	for every := uint64(1); every < 30; every++ {
 		disk := crashfs.New(1)
 		o := small(disk)
 		o.every = every
-		sure, _, err := tell(o)
+		sure, _, err := runChanges(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,10 +244,10 @@ func TestTrimBehindTheNewestHeader(t *testing.T) {
 	}
 }
 
-// TestSnapshotLost removes the snapshot of a log that was trimmed: that is damage, to the check and to the next start.
+// TestSnapshotLost deletes the snapshot of a trimmed log. Both Verify and the next start must report corruption.
 func TestSnapshotLost(t *testing.T) {
 	disk := crashfs.New(1)
-	if _, _, err := tell(small(disk)); err != nil {
+	if _, _, err := runChanges(small(disk)); err != nil {
 		t.Fatal(err)
 	}
 	if err := disk.Remove("meta/snapshot"); err != nil {
@@ -257,7 +259,7 @@ func TestSnapshotLost(t *testing.T) {
 	wantCode(t, err, errs.Corrupt)
 }
 
-// TestDeleteOrUse marks topics and deletes them: what comes first holds, also after a restart.
+// TestDeleteOrUse marks and deletes topics. Whichever comes first wins, also after a restart.
 func TestDeleteOrUse(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, options(disk))
@@ -267,7 +269,7 @@ func TestDeleteOrUse(t *testing.T) {
 		}
 	}
 	if !m.Used([]byte("used")) {
-		t.Fatal("marks are looked at before every member knows of them")
+		t.Fatal("marks are used before every member supports them")
 	}
 	if err := errors.Join(m.Raise(t.Context(), Feature), m.UseTopics(t.Context(), []string{"used"})); err != nil {
 		t.Fatal(err)
@@ -287,8 +289,9 @@ func TestDeleteOrUse(t *testing.T) {
 	}
 }
 
-// TestSnapshotDamage flips every byte of a snapshot, and cuts it at every length: it is damage, and says where.
-func TestSnapshotDamage(t *testing.T) {
+// TestSnapshotCorruption flips every byte of a snapshot and truncates it at every length. Each must be reported as
+// corruption, with its location.
+func TestSnapshotCorruption(t *testing.T) {
 	disk := crashfs.New(1)
 	s := newState()
 	s.Index, s.Topics["a"] = 7, Topic{Name: "a", Shard: 1}
@@ -314,7 +317,8 @@ func TestSnapshotDamage(t *testing.T) {
 	}
 }
 
-// TestFailedSyncStops fails a sync: the change is unknown, later ones fail at once, and the group says so.
+// TestFailedSyncStops fails a sync. That change has an unknown outcome, later ones fail immediately, and the group
+// reports that it has stopped.
 func TestFailedSyncStops(t *testing.T) {
 	disk := crashfs.New(1)
 	faults := faultfs.New(disk)
@@ -328,7 +332,7 @@ func TestFailedSyncStops(t *testing.T) {
 	_, err = m.EnsureTopic(t.Context(), "c", Layout{})
 	wantCode(t, err, errs.Unavailable)
 	if ready, why := m.Ready(); ready || why == "" {
-		t.Fatal("a stopped group says that it is ready")
+		t.Fatal("a stopped group reports that it is ready")
 	}
 	_ = m.Close()
 	m = open(t, options(disk.Crash()))
@@ -338,8 +342,9 @@ func TestFailedSyncStops(t *testing.T) {
 	}
 }
 
-// TestRaftGivesUp: what Raft finds impossible stops the meta group's replica alone, and it says why.
-func TestRaftGivesUp(t *testing.T) {
+// TestRaftInvariantStopsReplica checks that a violated Raft invariant stops only the meta replica, which reports the
+// reason.
+func TestRaftInvariantStopsReplica(t *testing.T) {
 	o := small(crashfs.New(1))
 	o.Voters = []uint64{1, 2, 3}
 	m := open(t, o)
@@ -353,9 +358,9 @@ func TestRaftGivesUp(t *testing.T) {
 	}
 }
 
-// The newest entry may be one without a change, that a leader began with. It is applied when the folder is opened: who waits for it after a
-// restart would wait for the next change otherwise.
-func TestWhatWasAppliedCountsAfterARestart(t *testing.T) {
+// The last entry may be a new leader's empty entry. It must count as applied after a restart, or its waiters would
+// block until the next change.
+func TestAppliedIndexSurvivesRestart(t *testing.T) {
 	o := options(crashfs.New(1))
 	stepped := func() *Stepped {
 		s, err := OpenStepped(o, 0, 0)
@@ -365,7 +370,7 @@ func TestWhatWasAppliedCountsAfterARestart(t *testing.T) {
 		return s
 	}
 	s := stepped()
-	for range 100 { // it leads, and has begun with an entry
+	for range 100 { // until it leads and has written its first entry
 		s.Tick()
 		if _, err := s.Advance(); err != nil {
 			t.Fatal(err)

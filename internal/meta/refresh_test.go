@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// A node that has heard how far the group is, and does not get there in time, may not say that it knows all: what is missing here would
-// be denied.
+// Refresh must fail on a node that learns the commit index but does not reach it in time. Otherwise the node would
+// report missing data as nonexistent.
 func TestRefreshFailsWhereTheNodeStaysBehind(t *testing.T) {
 	t.Parallel()
 	g := &trio{metas: map[uint64]*Meta{}}
-	m := g.start(t, 1, crashfs.New(1), nil) // alone it gets no answer but the one below
+	m := g.start(t, 1, crashfs.New(1), nil) // without peers, it gets only the response below
 	defer m.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// segments names the files of the log.
+// segments returns the names of the log's files.
 func segments(t *testing.T, disk *crashfs.FS) (names []string) {
 	t.Helper()
 	all, err := disk.List("meta")
@@ -34,8 +34,8 @@ func segments(t *testing.T, disk *crashfs.FS) (names []string) {
 	return names
 }
 
-// damages are places in a folder of which none is a torn write.
-func damages(t *testing.T, disk *crashfs.FS) map[string]func(*crashfs.FS) {
+// corruptions returns ways to corrupt a directory, none of which looks like a torn write.
+func corruptions(t *testing.T, disk *crashfs.FS) map[string]func(*crashfs.FS) {
 	t.Helper()
 	segs := segments(t, disk)
 	if len(segs) < 2 {
@@ -60,32 +60,33 @@ func damages(t *testing.T, disk *crashfs.FS) map[string]func(*crashfs.FS) {
 	}
 }
 
-// heard is a log that a test reads.
-type heard struct {
+// logBuffer collects log output for a test.
+type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (h *heard) Write(p []byte) (int, error) {
+func (h *logBuffer) Write(p []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.b.Write(p)
 }
 
-func (h *heard) says(what string) bool {
+func (h *logBuffer) contains(what string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return strings.Contains(h.b.String(), what)
 }
 
-func (h *heard) reset() {
+func (h *logBuffer) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.b.Reset()
 }
 
-// TestDamageAmongThree damages what one of three members has, in each place: it sets that aside and comes back with what the others have.
-func TestDamageAmongThree(t *testing.T) {
+// TestCorruptionWithPeers corrupts one of three members in each way. It must quarantine its files and recover the state
+// from the others.
+func TestCorruptionWithPeers(t *testing.T) {
 	t.Parallel()
 	g := &trio{metas: map[uint64]*Meta{}}
 	disks := map[uint64]*crashfs.FS{}
@@ -122,7 +123,7 @@ func TestDamageAmongThree(t *testing.T) {
 		}
 	}
 	disk := disks[ill]
-	var log heard
+	var log logBuffer
 	open := func() (m *Meta) {
 		t.Helper()
 		o := small(disk)
@@ -139,7 +140,8 @@ func TestDamageAmongThree(t *testing.T) {
 	}
 	for _, name := range []string{"newest header", "entry", "snapshot", "a file"} {
 		m := g.metas[ill]
-		for closed := false; !closed || len(segments(t, disk)) < 2; closed = true { // the log may be trimmed until it is closed
+		// the log may be trimmed until the replica is closed
+		for closed := false; !closed || len(segments(t, disk)) < 2; closed = true {
 			if closed {
 				m = open()
 			}
@@ -151,14 +153,14 @@ func TestDamageAmongThree(t *testing.T) {
 			}
 		}
 		log.reset()
-		damages(t, disk)[name](disk)
+		corruptions(t, disk)[name](disk)
 		m = open()
-		if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.says("moving it aside") {
-			t.Fatalf("%s: %q is what it says of it, and in its log %q", name, why, log.b.String())
+		if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.contains("moving it aside") {
+			t.Fatalf("%s: readiness reason %q, log %q", name, why, log.b.String())
 		}
-		follows(m, name+": it has what the others have")
+		follows(m, name+": it recovers the state")
 		add()
-		follows(m, name+": it goes on")
+		follows(m, name+": it follows again")
 		if ready, why := m.Ready(); !ready {
 			t.Fatalf("%s: %s", name, why)
 		}
@@ -166,13 +168,13 @@ func TestDamageAmongThree(t *testing.T) {
 			t.Fatal(err)
 		}
 		log.reset()
-		if follows(open(), name+": after a restart, too"); log.says("damaged") {
+		if follows(open(), name+": after a restart, too"); log.contains("corrupt") {
 			t.Fatalf("%s: %s", name, log.b.String())
 		}
 	}
 }
 
-// TestSnapshotNotNeeded damages the snapshot of the only member while its log still has everything: nothing is missing.
+// TestSnapshotNotNeeded corrupts the snapshot of a sole member whose log is still complete. Nothing may be lost.
 func TestSnapshotNotNeeded(t *testing.T) {
 	disk := crashfs.New(1)
 	o := options(disk)
@@ -192,8 +194,8 @@ func TestSnapshotNotNeeded(t *testing.T) {
 	}
 }
 
-// TestDamageAlone damages the only member: it does not open, and says where the damage is and what to do.
-func TestDamageAlone(t *testing.T) {
+// TestCorruptionWithoutPeers corrupts a sole member. It must fail to open and report the location and the remedy.
+func TestCorruptionWithoutPeers(t *testing.T) {
 	made := crashfs.New(1)
 	m := open(t, small(made))
 	for i := 0; i < 20 || len(segments(t, made)) < 2; i++ {
@@ -204,7 +206,7 @@ func TestDamageAlone(t *testing.T) {
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for name, damage := range damages(t, made) {
+	for name, damage := range corruptions(t, made) {
 		disk := made.Clone()
 		damage(disk)
 		_, err := Open(small(disk))
@@ -215,8 +217,9 @@ func TestDamageAlone(t *testing.T) {
 	}
 }
 
-// TestMendThroughEveryCrash cuts the power at every operation of setting aside: the folder opens, with a doubt about all that was there.
-func TestMendThroughEveryCrash(t *testing.T) {
+// TestRepairThroughEveryCrash simulates a power failure at every operation of a repair. The directory must open, in
+// doubt about all its former entries.
+func TestRepairThroughEveryCrash(t *testing.T) {
 	made := crashfs.New(1)
 	o := small(made)
 	m := open(t, o)

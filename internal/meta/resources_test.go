@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// member lets a group of one follow every feature level.
+// member registers a sole member that supports every feature level.
 func member(t *testing.T, m *Meta) {
 	t.Helper()
 	if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: Feature}); err != nil {
@@ -35,7 +35,7 @@ func declare(t *testing.T, m *Meta, all ...resource.Item) ([]resource.Effect, ui
 	return effects, change
 }
 
-// What was declared is there after a power cut, with its versions; an apply without a difference writes nothing.
+// Resources and their versions survive a power failure. Applying unchanged resources writes nothing.
 func TestResourcesSurvive(t *testing.T) {
 	disk := crashfs.New(1)
 	m := open(t, options(disk))
@@ -67,7 +67,7 @@ func TestResourcesSurvive(t *testing.T) {
 	}
 }
 
-func TestDeclareHoldsWholeOrNotAtAll(t *testing.T) {
+func TestDeclareIsAtomic(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
@@ -103,7 +103,7 @@ func TestDeclareHoldsWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
-// Deleted and declared anew it is another one.
+// A deleted and recreated resource has a new identity.
 func TestWithdraw(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
@@ -142,8 +142,8 @@ func TestDeclaredTopics(t *testing.T) {
 	}
 }
 
-// The oldest versions go first, and those in force stay.
-func TestOldVersionsGo(t *testing.T) {
+// The oldest versions are dropped first, and current versions never are.
+func TestOldVersionsAreDropped(t *testing.T) {
 	s := newState()
 	spec := func(i int) json.RawMessage { return json.RawMessage(fmt.Sprintf(`"%0*d"`, 60<<10, i)) }
 	for i := range 30 {
@@ -178,7 +178,7 @@ func TestOldVersionsGo(t *testing.T) {
 	}
 }
 
-// Without a declaration a release that knows none still reads what is stored.
+// Until a resource is applied, releases without resources can still read the stored state.
 func TestNothingDeclaredLeavesNoTrace(t *testing.T) {
 	b, err := json.Marshal(newState())
 	if err != nil || string(b) != `{"index":0,"topics":{}}` {

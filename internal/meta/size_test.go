@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// applied folds a command as the log brings it.
+// applied applies a command as if it came from the log.
 func applied(t *testing.T, s *state, c command) (*state, error) {
 	t.Helper()
 	payload, err := json.Marshal(c)
@@ -26,8 +26,8 @@ func applied(t *testing.T, s *state, c command) (*state, error) {
 	return next, refusal
 }
 
-// TestStateFitsInAMessage fills the meta group with everything that it takes: it never has more than nodes accept at
-// once, and what is there can still be moved and deleted.
+// TestStateFitsInAMessage fills the meta group to its limit. The state must always fit in one message, and existing
+// items must still be updatable and deletable.
 func TestStateFitsInAMessage(t *testing.T) {
 	s := newState()
 	s.Feature = FeatureResources
@@ -47,7 +47,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 		if refusal != nil {
 			wantCode(t, refusal, errs.TooLarge)
 			if len(next.Topics) != len(s.Topics) || next.Change != s.Change {
-				t.Fatal("something of it holds")
+				t.Fatal("a rejected change was partly applied")
 			}
 			break
 		}
@@ -81,7 +81,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 	}
 }
 
-// TestSmallDeclarations holds the limits on how many there are: each costs more than its text.
+// TestSmallDeclarations checks the limits on the number of resources, each of which costs more than its text.
 func TestSmallDeclarations(t *testing.T) {
 	a := resource.Application{Items: make([]resource.Item, resource.MostAtOnce+1)}
 	wantCode(t, a.CheckSize(), errs.TooLarge)

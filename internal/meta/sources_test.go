@@ -18,15 +18,15 @@ func topic(name, spec string) resource.Item {
 	return resource.Item{Kind: "topic", Name: name, Spec: json.RawMessage(spec)}
 }
 
-// A source lives where its topics are; those that are missing are made there.
-func TestSourceLivesWithItsTopics(t *testing.T) {
+// A source runs on the shard of its topics, and missing topics are created there.
+func TestSourceIsColocatedWithItsTopics(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
 	if err := m.PutShard(t.Context(), Shard{Number: 2}, 0); err != nil {
 		t.Fatal(err)
 	}
-	// The topic is declared behind the source, in one change.
+	// The topic follows the source in the same change.
 	effects, _ := declare(t, m, source("shop", "users", "orders"), topic("orders", `{"shards":[2]}`), topic("wide", `{"shards":[1,2]}`), topic("first", `{}`))
 	users, made := m.Topic("users")
 	if effects[0].Now.Shard != 2 || !made || users.Shard != 2 {
@@ -41,23 +41,23 @@ func TestSourceLivesWithItsTopics(t *testing.T) {
 	derived := source("all", "wide")
 	derived.Together = false
 	if effects, _ := declare(t, m, derived); effects[0].Now.Shard != 0 {
-		t.Errorf("a derived topic lies on shard %d alone", effects[0].Now.Shard)
+		t.Errorf("a derived topic's source is bound to shard %d", effects[0].Now.Shard)
 	}
 }
 
-// A new cluster takes sources at once, before its first shard is noted.
+// A new cluster accepts sources even before its first shard is recorded.
 func TestSourceInANewCluster(t *testing.T) {
 	s := newState()
 	if shard, err := s.putSource(&resource.Item{Kind: resource.KindSource, Name: "shop", Topics: []string{"orders"}, Together: true}, 0, &resource.Application{}); err != nil || shard != firstShard {
 		t.Fatal(shard, err)
 	}
 	if at := s.Topics["orders"].Shard; at != firstShard {
-		t.Errorf("its topic lies on shard %d", at)
+		t.Errorf("its topic is on shard %d", at)
 	}
 }
 
-// Two people declare half of a circle each.
-func TestCirclesAreRefused(t *testing.T) {
+// Two separate changes each add half of a cycle.
+func TestSourceCyclesAreRejected(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	member(t, m)
@@ -71,7 +71,7 @@ func TestCirclesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, there := m.Resource("source", "back"); there {
-		t.Error("it is declared all the same")
+		t.Error("the rejected source was created")
 	}
 	declare(t, m, derived("on", "b", "c"))
 	wantCode(t, m.DeleteTopic(t.Context(), "c"), errs.Conflict)
@@ -79,6 +79,6 @@ func TestCirclesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := m.DeleteTopic(t.Context(), "c"); err != nil {
-		t.Errorf("nothing writes to it any more: %v", err)
+		t.Errorf("deleting a topic without a writer: %v", err)
 	}
 }

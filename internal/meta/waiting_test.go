@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// What waited for a leader, and was said not to be made, is not made when there is one; and only so much may wait.
-func TestWhatWasRefusedIsNotMadeLater(t *testing.T) {
+// A change that timed out waiting for a leader is not applied once there is one. The waiting list is bounded.
+func TestTimedOutChangeIsNotAppliedLater(t *testing.T) {
 	t.Parallel()
 	g := &trio{metas: map[uint64]*Meta{}}
 	m := g.start(t, 1, crashfs.New(1), nil)
@@ -45,7 +45,7 @@ func TestWhatWasRefusedIsNotMadeLater(t *testing.T) {
 	})
 	for _, m := range g.metas {
 		if topics, _ := m.Topics("refused", "", 10); len(topics) > 0 {
-			t.Errorf("made after all: %v", topics)
+			t.Errorf("rejected changes were applied: %v", topics)
 		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// lone is a shard alone, and a worker beside it whose rounds are called by hand.
-type lone struct {
+// fixture is a single-replica shard with a worker whose rounds the test runs manually.
+type fixture struct {
 	t       testing.TB
 	o       shard.Options
 	s       *shard.Shard
@@ -32,7 +32,7 @@ type lone struct {
 	jobs    []*job
 }
 
-func newLone(t testing.TB) *lone { return newLoneWith(t, smallLimits()) }
+func newFixture(t testing.TB) *fixture { return newFixtureWith(t, smallLimits()) }
 
 func smallLimits() limits.Limits {
 	l := limits.Default()
@@ -41,15 +41,15 @@ func smallLimits() limits.Limits {
 	return l
 }
 
-func newLoneWith(t testing.TB, l limits.Limits) *lone {
-	x := closedLone(t, l)
+func newFixtureWith(t testing.TB, l limits.Limits) *fixture {
+	x := newClosedFixture(t, l)
 	x.open()
 	return x
 }
 
-// closedLone makes one that is not open yet.
-func closedLone(t testing.TB, l limits.Limits) *lone {
-	x := &lone{t: t, clock: clock.NewManual(time.Date(2026, 5, 6, 7, 8, 9, 0, time.UTC))}
+// newClosedFixture returns a fixture whose shard is not open yet.
+func newClosedFixture(t testing.TB, l limits.Limits) *fixture {
+	x := &fixture{t: t, clock: clock.NewManual(time.Date(2026, 5, 6, 7, 8, 9, 0, time.UTC))}
 	dir := t.TempDir()
 	x.o = shard.Options{
 		Config: shard.Config{
@@ -65,8 +65,8 @@ func closedLone(t testing.TB, l limits.Limits) *lone {
 	return x
 }
 
-// open opens the shard, and has a worker of a new term.
-func (x *lone) open() {
+// open opens the shard and creates a worker for a new term.
+func (x *fixture) open() {
 	x.t.Helper()
 	s, err := shard.Open(x.o)
 	if err != nil {
@@ -84,23 +84,23 @@ func (x *lone) open() {
 	x.jobs = begin(x.w)
 }
 
-// round runs every job once, after a time.
-func (x *lone) round(after time.Duration) {
+// round advances the clock and runs every job once.
+func (x *fixture) round(after time.Duration) {
 	x.t.Helper()
 	x.settle()
 	x.clock.Advance(after)
 	if k := &x.w.tracker; !k.observedAt.IsZero() {
-		k.observedAt = k.observedAt.Add(-after) // the machine has counted as much
+		k.observedAt = k.observedAt.Add(-after) // the monotonic clock advances equally
 	}
 	for _, j := range x.jobs {
-		if err := patiently(func() error { return j.run(x.t.Context()) }); err != nil {
+		if err := retryOnTimeout(func() error { return j.run(x.t.Context()) }); err != nil {
 			x.t.Fatalf("%s: %v", j.name, err)
 		}
 	}
 }
 
-// patiently does something again that had no time because the clock has jumped.
-func patiently(do func() error) error {
+// retryOnTimeout retries an operation whose deadline passed because the clock jumped.
+func retryOnTimeout(do func() error) error {
 	for {
 		if err := do(); errs.CodeOf(err) != errs.NoLeader {
 			return err
@@ -108,8 +108,8 @@ func patiently(do func() error) error {
 	}
 }
 
-// settle waits until what can be sealed is.
-func (x *lone) settle() {
+// settle waits until all full segments are sealed.
+func (x *fixture) settle() {
 	x.t.Helper()
 	for began := time.Now(); ; runtime.Gosched() {
 		all, err := x.s.Portions()
@@ -125,7 +125,7 @@ func (x *lone) settle() {
 	}
 }
 
-func (x *lone) append(c *event.Commit) {
+func (x *fixture) append(c *event.Commit) {
 	x.t.Helper()
 	for {
 		_, err := x.s.Append(x.t.Context(), c)
@@ -139,15 +139,15 @@ func (x *lone) append(c *event.Commit) {
 	}
 }
 
-// put appends an event of a size, with a state or without.
-func (x *lone) put(topic, key, id string, size int, state *event.State) {
+// put appends an event of the given size, with an optional snapshot.
+func (x *fixture) put(topic, key, id string, size int, state *event.State) {
 	x.t.Helper()
 	e := event.Event{ID: id, Type: "put", Data: make([]byte, size)}
 	x.append(event.NewSystem(topic, key, event.Expect{}, &e, state))
 }
 
-// revisions are those that are kept of a stream.
-func (x *lone) revisions(topic, key string) (all []uint64) {
+// revisions returns the retained revisions of a stream.
+func (x *fixture) revisions(topic, key string) (all []uint64) {
 	x.t.Helper()
 	r, err := x.s.Read(x.t.Context(), event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key)})
 	if err != nil {
@@ -172,10 +172,10 @@ func (x *lone) revisions(topic, key string) (all []uint64) {
 	}
 }
 
-// TestKeepNewest has the newest event of each key kept: not before what replaces others is old enough and whoever reads has had it, and then at once, in the open
-// segment too, since somebody has said so.
+// TestKeepNewest checks compaction to the newest event of each key. It waits until the superseding events are old
+// enough and delivered. It then runs immediately, even in the open segment, because an operator has requested that.
 func TestKeepNewest(t *testing.T) {
-	x := newLone(t)
+	x := newFixture(t)
 	const keys, each = 5, 50
 	for i := range keys * each {
 		x.put("beats", fmt.Sprint(i%keys), fmt.Sprint(i), 800, nil)
@@ -187,7 +187,8 @@ func TestKeepNewest(t *testing.T) {
 	x.put("other", "a", "2", 10, nil)
 	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
 	x.readers = []Waiting{{
-		Kind: "subscription", Name: "slow", Hold: time.Hour, Since: x.clock.Now().Add(5 * time.Hour), // declared when the events were older than that
+		// created after the events were older than the hold
+		Kind: "subscription", Name: "slow", Hold: time.Hour, Since: x.clock.Now().Add(5 * time.Hour),
 		Reads: func(topic string) bool { return topic == "beats" }, Position: 7,
 	}}
 	all := func(want int, when string) {
@@ -209,26 +210,26 @@ func TestKeepNewest(t *testing.T) {
 	for range 3 {
 		x.round(time.Hour)
 	}
-	all(1, "all have had it")
+	all(1, "all events were delivered")
 	if got := x.revisions("beats", ""); len(got) != keys {
 		t.Errorf("%d events without a key are left", len(got))
 	}
 	if got := x.revisions("other", "a"); len(got) != 2 {
-		t.Errorf("%d events are left of a topic without a rule", len(got))
+		t.Errorf("%d events are left of a topic without a policy", len(got))
 	}
 	segments := len(x.s.Segments())
 	for range 5 {
 		x.round(48 * time.Hour)
 	}
 	if more := len(x.s.Segments()) - segments; more > 1 {
-		t.Errorf("%d segments were made of nothing", more)
+		t.Errorf("%d segments were created while idle", more)
 	}
 }
 
-// TestKeepState keeps of each entity its newest state of the declared version that has another one behind it, and what follows. The server's own streams lose what
-// they have replaced with it, and one whose states are of another version keeps everything.
+// TestKeepState checks that each entity keeps its second newest snapshot of the configured version and everything after
+// it. System streams are compacted too, and an entity with snapshots of another version keeps all events.
 func TestKeepState(t *testing.T) {
-	x := newLone(t)
+	x := newFixture(t)
 	state := func(version uint32) *event.State {
 		return &event.State{Version: version, Payload: event.Payload{Type: "order", Data: []byte("{}")}}
 	}
@@ -256,20 +257,20 @@ func TestKeepState(t *testing.T) {
 		first, count int
 	}{{"orders", "a", 50, 11}, {"orders", "b", 1, 2}, {"misspelt", "a", 1, 1}} {
 		if got := x.revisions(want.topic, want.key); len(got) != want.count || got[0] != uint64(want.first) {
-			t.Errorf("of %s/%s there are %v", want.topic, want.key, got)
+			t.Errorf("revisions of %s/%s = %v", want.topic, want.key, got)
 		}
 	}
-	for _, key := range []string{"s/0", "schemas"} { // the last ones wait for more
+	for _, key := range []string{"s/0", "schemas"} { // the latest superseded events wait for a larger batch
 		if got := x.revisions(event.Cursors, key); got[0] < 40 || got[len(got)-1] != 60 {
-			t.Errorf("of the cursor %s there are %v", key, got)
+			t.Errorf("revisions of cursor %s = %v", key, got)
 		}
 	}
 	if got := x.revisions(event.Decisions, ""); got[0] < 40 || got[len(got)-1] != 60 {
-		t.Errorf("of a system topic's stream without a key there are %v", got)
+		t.Errorf("revisions of a keyless system stream = %v", got)
 	}
 	for _, s := range x.w.parent.Status() {
 		if s.Topics["misspelt"] != "no state ordre/3 is written" || s.Topics["orders"] == "no state order/3 is written" {
-			t.Errorf("the status says %v", s.Topics)
+			t.Errorf("status = %v", s.Topics)
 		}
 	}
 	if len(x.w.parent.Status()) == 0 {
@@ -277,9 +278,10 @@ func TestKeepState(t *testing.T) {
 	}
 }
 
-// TestKeepStateOfBusyEntity lets go what old states have replaced, though the entity has got very many since that are too new, and as many are to stay.
+// TestKeepStateOfBusyEntity checks that old snapshots still supersede events when the entity has many snapshots that
+// are too new, and a large number of spares.
 func TestKeepStateOfBusyEntity(t *testing.T) {
-	x := newLone(t)
+	x := newFixture(t)
 	put := func(from, to int) {
 		for i := from; i < to; i++ {
 			x.put("orders", "a", fmt.Sprint(i), 300, &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte("{}")}})
@@ -296,9 +298,9 @@ func TestKeepStateOfBusyEntity(t *testing.T) {
 	}
 }
 
-// TestKeepStateBesideErasures erases an event that carried a state: an entity does not rest on that one any more.
-func TestKeepStateBesideErasures(t *testing.T) {
-	x := newLone(t)
+// TestKeepStateAfterErasure erases an event that had a snapshot. Compaction must no longer rely on that snapshot.
+func TestKeepStateAfterErasure(t *testing.T) {
+	x := newFixture(t)
 	reads := event.States{Type: "order", Versions: []uint32{3}}
 	for i := 1; i <= 90; i++ {
 		var carried *event.State
@@ -308,7 +310,7 @@ func TestKeepStateBesideErasures(t *testing.T) {
 		x.put("orders", "a", fmt.Sprint(i), 700, carried)
 	}
 	x.put("orders", "a", "last", 10, nil)
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
+	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
 	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
 	for range 5 {
 		x.round(time.Hour)
@@ -318,9 +320,10 @@ func TestKeepStateBesideErasures(t *testing.T) {
 	}
 }
 
-// replacedBeats has events of one key, and a rule by which all but the newest are found. They have too few bytes to be removed at once.
-func replacedBeats(t *testing.T) *lone {
-	x := newLone(t)
+// supersededBeats returns a fixture in which a policy has selected all but the newest event of one key. The selection
+// is too small to be removed immediately.
+func supersededBeats(t *testing.T) *fixture {
+	x := newFixture(t)
 	for i := range 100 {
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)
 	}
@@ -330,9 +333,9 @@ func replacedBeats(t *testing.T) *lone {
 	return x
 }
 
-// TestWithdrawnRule finds events by a rule, of too few bytes to be removed at once. The rule is withdrawn, and they stay.
+// TestWithdrawnRule withdraws a policy after it has selected events but before they are removed. The events must stay.
 func TestWithdrawnRule(t *testing.T) {
-	x := replacedBeats(t)
+	x := supersededBeats(t)
 	if got := x.revisions("beats", "a"); len(got) != 100 {
 		t.Fatalf("%d events are left", len(got))
 	}
@@ -341,20 +344,21 @@ func TestWithdrawnRule(t *testing.T) {
 		x.round(48 * time.Hour)
 	}
 	if got := x.revisions("beats", "a"); len(got) != 100 {
-		t.Errorf("%d events are left without a rule", len(got))
+		t.Errorf("%d events are left without a policy", len(got))
 	}
 	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour}
 	for range 3 {
 		x.round(48 * time.Hour)
 	}
 	if got := x.revisions("beats", "a"); len(got) > 50 {
-		t.Errorf("%d events are left with one", len(got))
+		t.Errorf("%d events are left with a policy", len(got))
 	}
 }
 
-// TestNextLeaderGoesOn has a worker of the next term begin where the last one has looked, unless the rule is another one since.
-func TestNextLeaderGoesOn(t *testing.T) {
-	x := newLone(t)
+// TestNextLeaderResumesScan checks that the next term's worker resumes the previous scan, unless the policy has
+// changed.
+func TestNextLeaderResumesScan(t *testing.T) {
+	x := newFixture(t)
 	put := func(from int) {
 		for i := range 200 {
 			x.put("beats", fmt.Sprint(i%5), fmt.Sprint(from+i), 800, nil)
@@ -385,12 +389,12 @@ func TestNextLeaderGoesOn(t *testing.T) {
 		return c.scanned["beats"].segment
 	}
 	if at := next(rule); at == 0 {
-		t.Error("the next leader begins at the beginning")
+		t.Error("the next leader rescans from the start")
 	}
 	other := rule
 	other.After = 2 * time.Hour
 	if at := next(other); at != 0 {
-		t.Errorf("by another rule it begins behind segment %d", at)
+		t.Errorf("with another policy, the scan resumes after segment %d", at)
 	}
 	next(rule)
 	put(1000)
@@ -399,14 +403,15 @@ func TestNextLeaderGoesOn(t *testing.T) {
 	}
 	for key := range 5 {
 		if got := x.revisions("beats", fmt.Sprint(key)); got[len(got)-1] != 80 || len(got) > 10 {
-			t.Errorf("of key %d there are %v", key, got)
+			t.Errorf("revisions of key %d = %v", key, got)
 		}
 	}
 }
 
-// TestReadersAreAskedForAReason asks who reads while there is something to let go, and not because of what other topics get.
-func TestReadersAreAskedForAReason(t *testing.T) {
-	x := newLone(t)
+// TestReadersAreQueriedOnlyWhenNeeded checks that readers are queried only while there is something to delete, and not
+// because other topics grow.
+func TestReadersAreQueriedOnlyWhenNeeded(t *testing.T) {
+	x := newFixture(t)
 	asked := 0
 	x.w.Readers = func(context.Context, uint32, Log, uint64) ([]Waiting, error) {
 		asked++
@@ -423,11 +428,11 @@ func TestReadersAreAskedForAReason(t *testing.T) {
 		x.round(2 * time.Hour)
 	}
 	if asked == 0 {
-		t.Fatal("nobody was asked")
+		t.Fatal("readers were never queried")
 	}
 	for began := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) { // until the first segment is empty
 		if time.Since(began) > time.Minute {
-			t.Fatal("files do not follow")
+			t.Fatal("files were not rewritten")
 		}
 	}
 	asked = 0
@@ -435,6 +440,6 @@ func TestReadersAreAskedForAReason(t *testing.T) {
 		x.round(time.Minute)
 	}
 	if asked > 0 {
-		t.Errorf("readers were asked %d times for nothing", asked)
+		t.Errorf("readers were queried %d times unnecessarily", asked)
 	}
 }

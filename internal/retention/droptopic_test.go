@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// TestTopicMadeAgain has a leader that was away while a topic was deleted and made again: it removes nothing of what the topic has since.
-func TestTopicMadeAgain(t *testing.T) {
-	x := newLone(t)
+// TestRecreatedTopicIsKept simulates a leader that was down while a topic was deleted and recreated. It must not remove
+// the new events.
+func TestRecreatedTopicIsKept(t *testing.T) {
+	x := newFixture(t)
 	dropped := map[string][]uint32{"a": {1}, "b": {1}, "elsewhere": {2}}
 	x.w.Dropped = func() map[string][]uint32 { return dropped }
 	x.w.Refresh = func(context.Context) error {

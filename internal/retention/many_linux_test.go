@@ -18,21 +18,21 @@ import (
 )
 
 var (
-	manySegments = flag.Int("segments", 200, "how many segments BenchmarkManySegments makes")
-	manyFolder   = flag.String("folder", "", "where it keeps them, to go on with the next time; nowhere when empty")
+	manySegments = flag.Int("segments", 200, "number of segments that BenchmarkManySegments creates")
+	manyDir      = flag.String("folder", "", "directory in which to keep the segments for the next run (default: temporary)")
 )
 
-// BenchmarkManySegments has a shard with many segments, of which most have lost nearly everything: each has one key that never changes, and every fourth one none. It
-// says what that costs, in processor time.
+// BenchmarkManySegments measures the CPU cost of a shard with many segments, most of them almost empty after
+// compaction. Each keeps one key that never changes, except for every fourth, which keeps none.
 func BenchmarkManySegments(b *testing.B) {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes, l.CommitBytes, l.CommitEvents = 256<<10, 128<<10, 64<<10, 16
-	x := newLoneWith(b, l)
-	if *manyFolder != "" {
+	x := newFixtureWith(b, l)
+	if *manyDir != "" {
 		if err := x.s.Close(); err != nil {
 			b.Fatal(err)
 		}
-		x.o.Dir, x.o.IndexDir = filepath.Join(*manyFolder, "log"), filepath.Join(*manyFolder, "index")
+		x.o.Dir, x.o.IndexDir = filepath.Join(*manyDir, "log"), filepath.Join(*manyDir, "index")
 		x.open()
 	}
 	x.w.Rules["keys"] = Rule{Newest: true}
@@ -48,8 +48,9 @@ func BenchmarkManySegments(b *testing.B) {
 	}
 }
 
-// beat appends events of ten keys until there are so many segments, and to most of them one of a key that never changes.
-func (x *lone) beat(from, to int) {
+// beat appends events for ten keys until the log has the given number of segments. Most segments also get a key that
+// never changes.
+func (x *fixture) beat(from, to int) {
 	for n := from; n < to; n = x.s.Status().Segments {
 		if n%4 > 0 {
 			x.write("keys", fmt.Sprint("rests-", n), 100)
@@ -60,8 +61,8 @@ func (x *lone) beat(from, to int) {
 	}
 }
 
-// write appends an event, as soon as full segments are sealed.
-func (x *lone) write(topic, key string, size int) {
+// write appends an event, waiting for full segments to be sealed if necessary.
+func (x *fixture) write(topic, key string, size int) {
 	x.t.Helper()
 	c := event.NewSystem(topic, key, event.Expect{}, &event.Event{ID: fmt.Sprint(time.Now().UnixNano()), Type: "put", Data: make([]byte, size)}, nil)
 	for {
@@ -76,8 +77,8 @@ func (x *lone) write(topic, key string, size int) {
 	}
 }
 
-// shrink waits until the log has not become smaller for some seconds.
-func (x *lone) shrink() {
+// shrink waits until the log has stopped shrinking for a few seconds.
+func (x *fixture) shrink() {
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	since := time.Now()
@@ -88,13 +89,13 @@ func (x *lone) shrink() {
 	}
 }
 
-func (x *lone) measure(b *testing.B) {
+func (x *fixture) measure(b *testing.B) {
 	took := func(what string, n int, do func()) {
-		began := used()
+		began := cpuTime()
 		for range n {
 			do()
 		}
-		b.ReportMetric((used()-began).Seconds()*1000/float64(n), what+"-ms")
+		b.ReportMetric((cpuTime()-began).Seconds()*1000/float64(n), what+"-ms")
 	}
 	if err := x.s.Close(); err != nil {
 		b.Fatal(err)
@@ -125,7 +126,7 @@ func (x *lone) measure(b *testing.B) {
 	took("metrics", 10, func() { x.s.Index() })
 }
 
-func (x *lone) readAll(topic string) {
+func (x *fixture) readAll(topic string) {
 	r, err := x.s.Read(x.t.Context(), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)})
 	if err != nil {
 		x.t.Fatal(err)
@@ -139,8 +140,8 @@ func (x *lone) readAll(topic string) {
 	}
 }
 
-// used is the processor time of this process.
-func used() time.Duration {
+// cpuTime returns the CPU time that this process has used.
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

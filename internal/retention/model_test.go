@@ -13,39 +13,39 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// written is an event as the model knows it.
-type written struct {
-	id string // empty: a tombstone
-	// folded is what the stream amounts to with it, and carried says that its commit has that as a state.
+// modelEvent is an event in the model.
+type modelEvent struct {
+	id string // empty for a tombstone
+	// folded is the stream's state after this event. carried is set if its commit stores that state as a snapshot.
 	folded  string
 	carried bool
-	// replaced: it may be gone. removed: no reader is given it, once the jobs had their turn.
+	// replaced means that the event may be compacted. removed means that it must be hidden once the jobs have run.
 	replaced, removed bool
 }
 
-// modelStream is a stream that begins with revision 1.
+// modelStream is a stream that starts at revision 1.
 type modelStream struct {
 	topic, key string
-	all        []written
+	all        []modelEvent
 }
 
 func (s *modelStream) String() string { return s.topic + "/" + s.key }
 
-// model holds what a shard gives its readers against all that was written, while events are replaced, deleted, erased
-// and sent again.
+// model compares the events that a shard returns with everything that was written, while events are compacted, deleted,
+// erased and retried.
 type model struct {
-	*lone
+	*fixture
 	r       *rand.Rand
 	streams []*modelStream
 	ids     int
 	done    []string
 }
 
-func (m *model) did(format string, args ...any) {
+func (m *model) logStep(format string, args ...any) {
 	m.done = append(m.done, fmt.Sprintf(format, args...))
 }
 
-func (m *model) wrong(format string, args ...any) {
+func (m *model) fail(format string, args ...any) {
 	m.t.Helper()
 	m.t.Fatalf("%s\nafter\n%s", fmt.Sprintf(format, args...), strings.Join(m.done, "\n"))
 }
@@ -63,9 +63,9 @@ func (s *modelStream) folded() string {
 	return s.all[len(s.all)-1].folded
 }
 
-// wrote takes in an event, and notes which may go for its sake.
+// wrote records an event and marks the events that it supersedes.
 func (s *modelStream) wrote(id string, carried bool) {
-	one := written{id: id, carried: carried}
+	one := modelEvent{id: id, carried: carried}
 	if id != "" {
 		one.folded = foldID(s.folded(), id)
 	}
@@ -89,10 +89,10 @@ func (m *model) eventOf(id string) *event.Event {
 	return &event.Event{ID: id, Type: "put", Data: []byte(strings.Repeat(id, 60))}
 }
 
-// write appends a commit of some events.
+// write appends a commit with a few events.
 func (m *model) write(s *modelStream) {
-	n, carryForward := 1+m.r.IntN(3), s.topic == "states" && m.r.IntN(4) == 0
-	m.did("write %d events to %s, behind %d, with a state: %t", n, s, len(s.all), carryForward)
+	n, withSnapshot := 1+m.r.IntN(3), s.topic == "states" && m.r.IntN(4) == 0
+	m.logStep("write %d events to %s after revision %d, with a snapshot: %t", n, s, len(s.all), withSnapshot)
 	var c *event.Commit
 	for i := range n {
 		m.ids++
@@ -102,15 +102,15 @@ func (m *model) write(s *modelStream) {
 		} else {
 			c.Streams[0].Events, c.Bytes = append(c.Streams[0].Events, next.Streams[0].Events...), c.Bytes+next.Bytes
 		}
-		s.wrote(id, carryForward && i == n-1)
+		s.wrote(id, withSnapshot && i == n-1)
 	}
-	if carryForward {
+	if withSnapshot {
 		c.State = &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte(s.folded())}}
 	}
 	m.append(c)
 }
 
-// repeat sends an old event again. It is written again where it is gone.
+// repeat retries an old event. It is written again if it has been removed.
 func (m *model) repeat(s *modelStream) {
 	if len(s.all) == 0 {
 		return
@@ -120,8 +120,8 @@ func (m *model) repeat(s *modelStream) {
 		return
 	}
 	o, err := m.s.Append(m.t.Context(), event.NewSystem(s.topic, s.key, event.Expect{}, m.eventOf(one.id), nil))
-	if m.did("repeat %s of %s: %t, %v", one.id, s, o.Repeated, err); err != nil {
-		m.wrong("a repeat fails")
+	if m.logStep("repeat %s of %s: %t, %v", one.id, s, o.Repeated, err); err != nil {
+		m.fail("a retry failed")
 	}
 	if !o.Repeated {
 		s.wrote(one.id, false)
@@ -132,8 +132,8 @@ func (m *model) repeat(s *modelStream) {
 func (m *model) remove(s *modelStream) {
 	w := eraseRequest{Topic: s.topic, Key: s.key, Erase: m.r.IntN(2) == 0}
 	w.Now = w.Erase && m.r.IntN(2) == 0
-	e := m.eraseRequest(w)
-	m.did("remove %s: %+v", s, e)
+	e := m.mustErase(w)
+	m.logStep("remove %s: %+v", s, e)
 	if e.End == 0 && len(s.all) == 0 {
 		return
 	}
@@ -141,7 +141,7 @@ func (m *model) remove(s *modelStream) {
 		s.wrote("", false)
 	}
 	if int(e.End) != len(s.all) {
-		m.wrong("the stream ends with revision %d", len(s.all))
+		m.fail("the stream ends with revision %d", len(s.all))
 	}
 	for i := range s.all[:len(s.all)-1] {
 		s.all[i].removed = true
@@ -162,25 +162,25 @@ func (m *model) removeEvent(s *modelStream) {
 		w.Reads = &event.States{Type: "order", Versions: []uint32{3}}
 	}
 	e, _, err := m.w.execute(m.t.Context(), &w)
-	if m.did("remove event %s of %s: %+v, %v", one.id, s, e, err); err == nil && e.First > 0 {
+	if m.logStep("remove event %s of %s: %+v, %v", one.id, s, e, err); err == nil && e.First > 0 {
 		for i := e.First - 1; i < e.End-1; i++ {
 			s.all[i].removed = s.all[i].removed || s.all[i].id == one.id
 		}
 	}
 }
 
-// restart has a new leader.
+// restart simulates a new leader.
 func (m *model) restart() {
-	m.did("restart")
+	m.logStep("restart")
 	if err := m.s.Close(); err != nil {
-		m.wrong("%v", err)
+		m.fail("%v", err)
 	}
 	rules := m.w.Rules
 	m.open()
 	m.w.Rules = rules
 }
 
-// check reads and loads every stream. Removed: what is to be removed must be.
+// check reads and loads every stream. If removed is set, all requested removals must have taken effect.
 func (m *model) check(removed bool) {
 	m.t.Helper()
 	for _, s := range m.streams {
@@ -191,13 +191,13 @@ func (m *model) check(removed bool) {
 		for i, one := range s.all {
 			switch at := uint64(i + 1); {
 			case there[at] && one.removed && removed:
-				m.wrong("%s has revision %d, which was removed", s, at)
+				m.fail("%s has revision %d, which was removed", s, at)
 			case !there[at] && !one.removed && (!one.replaced || i == len(s.all)-1):
-				m.wrong("%s has lost revision %d", s, at)
+				m.fail("%s has lost revision %d", s, at)
 			}
 		}
 		if h, err := m.s.Revision([]byte(s.topic), []byte(s.key)); err != nil || int(h) != len(s.all) {
-			m.wrong("%s ends with revision %d, and not %d: %v", s, h, len(s.all), err)
+			m.fail("%s ends with revision %d, and not %d: %v", s, h, len(s.all), err)
 		}
 		if len(s.all) > 0 && s.topic != "newest" {
 			m.load(s, len(s.all))
@@ -206,7 +206,7 @@ func (m *model) check(removed bool) {
 	}
 }
 
-// load folds a stream up to a revision: it leads to what was there, or to nothing.
+// load folds a stream up to a revision. The result must be the original state, or unavailable.
 func (m *model) load(s *modelStream, at int) {
 	m.t.Helper()
 	state, spec := "", event.LoadSpec{
@@ -219,7 +219,7 @@ func (m *model) load(s *modelStream, at int) {
 			return
 		}
 		if err != nil {
-			m.wrong("%s cannot be loaded at revision %d: %v", s, at, err)
+			m.fail("%s cannot be loaded at revision %d: %v", s, at, err)
 		}
 		if l.Carried != nil {
 			state = string(l.Carried.Data)
@@ -227,7 +227,7 @@ func (m *model) load(s *modelStream, at int) {
 		for _, recorded := range l.Events {
 			var v eventwire.View
 			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-				m.wrong("%v", err)
+				m.fail("%v", err)
 			}
 			if state = foldID(state, string(v.ID)); string(v.Type) == event.Tombstone {
 				state = ""
@@ -236,14 +236,14 @@ func (m *model) load(s *modelStream, at int) {
 		spec.After, more = l.Revision, l.More
 	}
 	if want := s.all[at-1].folded; state != want || int(spec.After) != at {
-		m.wrong("%s leads to %q at revision %d, and not to %q at %d", s, state, spec.After, want, at)
+		m.fail("%s folds to %q at revision %d, want %q at %d", s, state, spec.After, want, at)
 	}
 }
 
-// TestModel does at random what can be done to keys, with restarts in between.
+// TestModel runs random operations on streams, with restarts in between.
 func TestModel(t *testing.T) {
 	for seed := range uint64(2) {
-		m := &model{lone: newLone(t), r: rand.New(rand.NewPCG(seed, 0))}
+		m := &model{fixture: newFixture(t), r: rand.New(rand.NewPCG(seed, 0))}
 		for _, topic := range []string{"newest", "states", "all"} {
 			for key := range 3 {
 				m.streams = append(m.streams, &modelStream{topic: topic, key: fmt.Sprint(key)})
@@ -268,8 +268,8 @@ func TestModel(t *testing.T) {
 				m.check(false)
 			default:
 				after := []time.Duration{time.Second, 10 * time.Minute, 2 * time.Hour, 13 * time.Hour}[m.r.IntN(4)]
-				m.did("a round after %s", after)
-				m.lone.round(after)
+				m.logStep("a round after %s", after)
+				m.fixture.round(after)
 				m.check(true)
 			}
 		}

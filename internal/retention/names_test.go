@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// TestErasuresOfOddNames erases events and streams whose names are as long as can be, and hold what parts names elsewhere: each receipt is that of its own.
-func TestErasuresOfOddNames(t *testing.T) {
-	x := newLone(t)
+// TestErasuresOfUnusualNames erases events and streams whose names have the maximum length and contain separator
+// characters. Each must get its own receipt.
+func TestErasuresOfUnusualNames(t *testing.T) {
+	x := newFixture(t)
 	keys := []string{"a", "a:1", "a/1", "1:a:", ":", "/", "a\x00b", "\"\\<&>\u2028", "a\n", strings.Repeat("\x01", 1024), strings.Repeat("ä", 512)}
 	topic := strings.Repeat("t", 128)
 	for _, key := range keys {
@@ -20,7 +21,7 @@ func TestErasuresOfOddNames(t *testing.T) {
 	}
 	for _, key := range keys {
 		for _, id := range []string{strings.Repeat("\x02", 256), "1:a"} {
-			if e := x.eraseRequest(eraseRequest{Topic: topic, Key: key, Event: id, Erase: true, Now: true}); e.Events != 1 {
+			if e := x.mustErase(eraseRequest{Topic: topic, Key: key, Event: id, Erase: true, Now: true}); e.Events != 1 {
 				t.Errorf("%q: %+v", key, e)
 			}
 		}
@@ -30,7 +31,7 @@ func TestErasuresOfOddNames(t *testing.T) {
 		if got := x.revisions(topic, key); !slices.Equal(got, []uint64{3}) {
 			t.Errorf("%q has %v", key, got)
 		}
-		x.eraseRequest(eraseRequest{Topic: topic, Key: key, Erase: true, Now: true})
+		x.mustErase(eraseRequest{Topic: topic, Key: key, Erase: true, Now: true})
 	}
 	x.round(time.Minute)
 	for _, key := range keys {
@@ -44,12 +45,12 @@ func TestErasuresOfOddNames(t *testing.T) {
 	}
 }
 
-// TestManyErasuresAtOnce notes of more erasures than one commit can take that they are done.
+// TestManyErasuresAtOnce records the completion of more erasures than fit in one commit.
 func TestManyErasuresAtOnce(t *testing.T) {
-	x := newLone(t)
+	x := newFixture(t)
 	for i := range 100 {
 		x.put("a", fmt.Sprint(i), "x", 10, nil)
-		x.eraseRequest(eraseRequest{Topic: "a", Key: fmt.Sprint(i), Erase: true, Now: true})
+		x.mustErase(eraseRequest{Topic: "a", Key: fmt.Sprint(i), Erase: true, Now: true})
 	}
 	x.round(time.Minute)
 	if n := len(x.w.eraseJob.pending); n > 0 {
@@ -57,9 +58,9 @@ func TestManyErasuresAtOnce(t *testing.T) {
 	}
 }
 
-// TestPagesOfReceipts reads the receipts of some keys in pages: each has those that come next by their names.
-func TestPagesOfReceipts(t *testing.T) {
-	x := newLone(t)
+// TestReceiptPagination reads the receipts of several keys in pages, which must be contiguous in name order.
+func TestReceiptPagination(t *testing.T) {
+	x := newFixture(t)
 	keys := []string{"b", "aaaaaaaaaaaa", "c"}
 	want := 0
 	for _, key := range keys {
@@ -67,9 +68,9 @@ func TestPagesOfReceipts(t *testing.T) {
 			x.put("a", key, fmt.Sprint(i), 10, nil)
 		}
 		for i := range 3 {
-			x.eraseRequest(eraseRequest{Topic: "a", Key: key, Event: fmt.Sprint(i)})
+			x.mustErase(eraseRequest{Topic: "a", Key: key, Event: fmt.Sprint(i)})
 		}
-		x.eraseRequest(eraseRequest{Topic: "a", Key: key})
+		x.mustErase(eraseRequest{Topic: "a", Key: key})
 		want += 4
 	}
 	for _, of := range [][]string{nil, keys} {

@@ -12,7 +12,7 @@ import (
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// logOf makes a picture of a log with one topic: the last part is open.
+// logOf returns the state of a log with one topic. The last segment is open.
 func logOf(sizes []int, rule Rule) *logState {
 	p := &logState{now: noon, rules: map[string]Rule{"beats": rule}, safeNow: noon}
 	for i, events := range sizes {
@@ -26,7 +26,8 @@ func logOf(sizes []int, rule Rule) *logState {
 	return p
 }
 
-// TestLimitsAreKept holds for all sizes: what is left has the limit, and would not have it without its first segment.
+// TestLimitsAreKept checks for all sizes that the remaining segments reach the limit, and would not without the first
+// of them.
 func TestLimitsAreKept(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sizes := rapid.SliceOfN(rapid.IntRange(0, 50), 1, 20).Draw(t, "sizes")
@@ -46,16 +47,16 @@ func TestLimitsAreKept(t *testing.T) {
 		}
 		n := p.plan(nil).segments
 		if n > 0 && left(n) != left(0) && !enough(left(n)) {
-			t.Fatalf("%d of %v go, and leave %+v", n, sizes, left(n))
+			t.Fatalf("%d of %v are deleted, leaving %+v", n, sizes, left(n))
 		}
 		if n < len(sizes)-1 && enough(left(n+1)) {
-			t.Fatalf("%d of %v go, and one more would leave %+v", n, sizes, left(n+1))
+			t.Fatalf("%d of %v are deleted, but one more would leave %+v", n, sizes, left(n+1))
 		}
 	})
 }
 
-func TestDecide(t *testing.T) {
-	sizes := []int{10, 10, 10, 10, 10, 10} // six hours ago, five, …
+func TestPlan(t *testing.T) {
+	sizes := []int{10, 10, 10, 10, 10, 10} // six hours ago, five hours ago, …
 	for _, c := range []struct {
 		name     string
 		change   func(*logState)
@@ -64,14 +65,14 @@ func TestDecide(t *testing.T) {
 		why      string
 	}{
 		{"by age", nil, Rule{Age: 3*time.Hour + time.Minute}, 3, WhyLimit},
-		{"by the limit that is passed first", nil, Rule{Age: day, Events: 20}, 4, WhyLimit},
-		{"an hour after the rule", nil, Rule{Age: time.Hour, From: noon.Add(time.Second)}, 0, WhyNew},
-		{"what went before goes on", nil, Rule{Age: time.Hour, From: noon.Add(time.Second), Before: &Rule{Age: 5 * time.Hour}}, 2, WhyNew},
+		{"by the first limit exceeded", nil, Rule{Age: day, Events: 20}, 4, WhyLimit},
+		{"during the grace period", nil, Rule{Age: time.Hour, From: noon.Add(time.Second)}, 0, WhyNew},
+		{"the previous policy still applies", nil, Rule{Age: time.Hour, From: noon.Add(time.Second), Before: &Rule{Age: 5 * time.Hour}}, 2, WhyNew},
 		{"the clock has jumped", func(p *logState) { p.safeNow = noon.Add(-365 * day) }, Rule{Age: time.Hour}, 0, WhyClock},
 		{"the clock may be two hours ahead", func(p *logState) { p.safeNow = noon.Add(-2 * time.Hour) }, Rule{Age: time.Hour}, 4, WhyClock},
 		{"other limits need no clock", func(p *logState) { p.safeNow = noon.Add(-365 * day) }, Rule{Age: time.Hour, Events: 40}, 2, WhyClock},
-		{"ids are remembered", func(p *logState) { p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 1000} }, Rule{Age: time.Hour}, 2, WhyWindow},
-		{"of fewer events", func(p *logState) {
+		{"deduplication window by age", func(p *logState) { p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 1000} }, Rule{Age: time.Hour}, 2, WhyWindow},
+		{"deduplication window by count", func(p *logState) {
 			p.window = event.Settings{IDWindow: 5 * time.Hour, IDWindowEvents: 20}
 			for i := range p.segments {
 				p.segments[i].LastOffset = uint64(10 * (i + 1))
@@ -88,13 +89,14 @@ func TestDecide(t *testing.T) {
 			c.change(p)
 		}
 		if got := p.plan(nil); got.segments != c.segments || got.reasons["beats"] != c.why {
-			t.Errorf("%s: %d segments go, and then %q", c.name, got.segments, got.reasons["beats"])
+			t.Errorf("%s: %d segments are deleted, with reason %q", c.name, got.segments, got.reasons["beats"])
 		}
 	}
 }
 
-// TestWhoStandsInTheWay says of a topic beyond its limit why nothing of it goes: another one keeps its own events in the same segments, or what the limit keeps stands in the same segment.
-func TestWhoStandsInTheWay(t *testing.T) {
+// TestBlockedReasons checks the reason reported for a topic that exceeds its limit: another topic keeps events in the
+// same segments, or the limit falls inside a segment.
+func TestBlockedReasons(t *testing.T) {
 	p := logOf([]int{10, 10, 10}, Rule{Events: 5})
 	p.rules["slow"] = Rule{Age: day}
 	p.segments[1].topics["slow"] = usage{1, 100}
@@ -114,7 +116,7 @@ func TestWhoStandsInTheWay(t *testing.T) {
 	}
 }
 
-// TestHolders names who keeps events that the rules let go, and how many bytes that are.
+// TestHolders checks who is reported as blocking deletion, and with how many bytes.
 func TestHolders(t *testing.T) {
 	p := logOf([]int{10, 10, 10, 10, 10, 10}, Rule{Events: 10})
 	for i := range p.segments {
@@ -132,8 +134,9 @@ func TestHolders(t *testing.T) {
 	}
 }
 
-// TestNobodyHoldsBackTheirOwn names nobody where a topic that keeps everything is alone in the first segments.
-func TestNobodyHoldsBackTheirOwn(t *testing.T) {
+// TestTopicDoesNotBlockItself checks that no holder is reported if a topic without a policy is alone in the first
+// segments.
+func TestTopicDoesNotBlockItself(t *testing.T) {
 	p := logOf([]int{0, 0, 10, 10}, Rule{Events: 100})
 	for i := range 2 {
 		p.segments[i].topics["orders"], p.segments[i].Bytes = usage{10, 1000}, 1000

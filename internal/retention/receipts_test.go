@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestLeftWithReaders holds when a receipt says that a subscription may still have written something elsewhere.
-func TestLeftWithReaders(t *testing.T) {
+// TestReaderCopyReason checks when a receipt reports that a subscription may have a copy of the events.
+func TestReaderCopyReason(t *testing.T) {
 	stream := eraseResult{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10}, Shard: 3}
 	single := stream
 	single.Event = "e1"

@@ -46,8 +46,8 @@ func (w *Worker) removalThreshold(portions []shard.Portion) int64 {
 		sum += portions[i].Bytes
 	}
 	fragmentation := int64(w.fragmentation(portions))
-	crowded := min(minCompactBytes*fragmentation*fragmentation, w.Shard.Settings().SegmentBytes)
-	return min(max(sum/compactDivisor, minCompactBytes, crowded), maxCompactBytes)
+	fragmented := min(minCompactBytes*fragmentation*fragmentation, w.Shard.Settings().SegmentBytes)
+	return min(max(sum/compactDivisor, minCompactBytes, fragmented), maxCompactBytes)
 }
 
 // emptyRemoval builds a removal that removes nothing and only seals the open segment.

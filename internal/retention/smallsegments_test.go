@@ -9,25 +9,26 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// newFew makes a shard whose segments are far larger than what a test writes.
-func newFew(t *testing.T) *lone {
+// newLargeSegmentFixture returns a fixture whose segments are far larger than the data that a test writes.
+func newLargeSegmentFixture(t *testing.T) *fixture {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes, l.CommitBytes, l.CommitEvents = 1<<20, 64<<10, 64<<10, 64
 	l.HeadsCacheBytes, l.BlockCacheBytes = 1<<20, 1<<20
-	return newLoneWith(t, l)
+	return newFixtureWith(t, l)
 }
 
-// remove has a stream deleted or erased.
-func (x *lone) remove(q eraseRequest) {
+// remove deletes or erases a stream.
+func (x *fixture) remove(q eraseRequest) {
 	x.t.Helper()
 	if e, offset, err := x.w.execute(x.t.Context(), &q); err != nil || offset == 0 {
 		x.t.Fatalf("%+v, %v", e, err)
 	}
 }
 
-// TestDeletionsShareSegments deletes one stream after the other: nobody is given them, and no segment is made for each. Files follow within two days.
+// TestDeletionsShareSegments deletes streams one by one. Each is hidden at once without creating a segment, and the
+// files are rewritten within two days.
 func TestDeletionsShareSegments(t *testing.T) {
-	x := newFew(t)
+	x := newLargeSegmentFixture(t)
 	const streams = 50
 	for i := range 10 * streams {
 		x.put("people", fmt.Sprint(i%streams), fmt.Sprint(i), 100, nil)
@@ -47,14 +48,15 @@ func TestDeletionsShareSegments(t *testing.T) {
 	}
 	for began := time.Now(); x.s.Segments()[0].Generation == 0; x.round(0) {
 		if time.Since(began) > time.Minute {
-			t.Fatal("files do not follow")
+			t.Fatal("files were not rewritten")
 		}
 	}
 }
 
-// TestErasuresShareSegments erases one stream after the other for hours. Nobody is given them, and files follow the sooner the fewer small segments there are.
+// TestErasuresShareSegments erases streams one by one for hours. Each is hidden at once, and the fewer small segments
+// there are, the sooner the files are rewritten.
 func TestErasuresShareSegments(t *testing.T) {
-	x := newFew(t)
+	x := newLargeSegmentFixture(t)
 	const streams = 100
 	for i := range streams {
 		x.put("people", fmt.Sprint(i), fmt.Sprint(i), 100, nil)
@@ -73,12 +75,12 @@ func TestErasuresShareSegments(t *testing.T) {
 	for i := range streams {
 		e, _, err := x.w.erasure(t.Context(), fmt.Sprint("people/", i))
 		if err != nil || e == nil || e.Removal == 0 {
-			t.Fatalf("files have not been told to lose stream %d: %+v, %v", i, e, err)
+			t.Fatalf("no rewrite was requested for stream %d: %+v, %v", i, e, err)
 		}
 	}
 }
 
-// TestTrimsShareSegments has a removal free more segments than it ends, once there are many of them.
+// TestTrimsShareSegments checks that, once there are many segments, a trim frees more of them than it creates.
 func TestTrimsShareSegments(t *testing.T) {
 	r := newRig(t)
 	for _, x := range []struct {

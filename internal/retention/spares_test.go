@@ -10,25 +10,25 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// counting counts the bytes that are read from files.
-type counting struct {
+// countingFS counts the bytes read from files.
+type countingFS struct {
 	vfs.FS
 	read atomic.Int64
 }
 
-func (c *counting) Open(name string) (vfs.File, error) {
+func (c *countingFS) Open(name string) (vfs.File, error) {
 	f, err := c.FS.Open(name)
 	return countingFile{f, c}, err
 }
 
-func (c *counting) Create(name string) (vfs.File, error) {
+func (c *countingFS) Create(name string) (vfs.File, error) {
 	f, err := c.FS.Create(name)
 	return countingFile{f, c}, err
 }
 
 type countingFile struct {
 	vfs.File
-	c *counting
+	c *countingFS
 }
 
 func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
@@ -36,18 +36,18 @@ func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-// TestManySparesAreNotRead has 500 states stand behind the one that an entity is loaded from: to find it, few of them are read.
+// TestManySparesAreNotRead checks that finding a base snapshot with 500 newer spares reads only a few of them.
 func TestManySparesAreNotRead(t *testing.T) {
 	const states, spares, size = 700, 500, 2000
-	x := closedLone(t, smallLimits())
-	disk := &counting{FS: x.o.FS}
+	x := newClosedFixture(t, smallLimits())
+	disk := &countingFS{FS: x.o.FS}
 	x.o.FS = disk
 	x.open()
 	for i := range states {
 		x.put("orders", "a", fmt.Sprint(i), 10, &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: make([]byte, size)}})
 	}
 	x.settle()
-	if err := x.s.Close(); err != nil { // what was written last is in memory
+	if err := x.s.Close(); err != nil { // drop the in-memory tail
 		t.Fatal(err)
 	}
 	x.open()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestLanesAreOneKeeper(t *testing.T) {
+func TestLanesAreMerged(t *testing.T) {
 	now := time.Now()
 	mails := func(bytes int64, since time.Time) Keeper {
 		return Keeper{Kind: "subscription", Name: "mails", Bytes: bytes, Since: since, Until: since.Add(time.Hour)}

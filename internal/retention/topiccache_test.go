@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// TestRoundsOfManySegments counts which blocks of the index the worker reads: after the first round it must not ask every segment again.
+// TestRoundsOfManySegments counts the index blocks that the worker reads. After the first round, it must not query
+// every segment again.
 func TestRoundsOfManySegments(t *testing.T) {
-	x := newLone(t)
+	x := newFixture(t)
 	for i := range 300 {
 		x.put("beats", fmt.Sprint(i), fmt.Sprint(i), 3000, nil)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// rig is a shard with small segments, and retention beside it.
+// rig is a shard with small segments and a trim job.
 type rig struct {
 	t     *testing.T
 	o     shard.Options
@@ -24,7 +24,7 @@ type rig struct {
 	s     *shard.Shard
 	f     *trimmer
 	rules map[string]Rule
-	// readers are those that hold back events.
+	// readers are the readers that block deletion.
 	readers []Waiting
 	n       int
 }
@@ -81,7 +81,7 @@ func (r *rig) round() Status {
 	return Status{}
 }
 
-// append writes events of some 200 bytes.
+// append writes events of about 200 bytes.
 func (r *rig) append(topic string, events int) {
 	r.t.Helper()
 	for ; events > 0; events -= 50 {
@@ -106,7 +106,7 @@ func (r *rig) append(topic string, events int) {
 	}
 }
 
-// settle waits until all segments but the newest are sealed, and what was removed is off the disk.
+// settle waits until all segments but the newest are sealed and the trimmed ones are deleted from disk.
 func (r *rig) settle() {
 	r.t.Helper()
 	for began := time.Now(); ; runtime.Gosched() {
@@ -132,8 +132,8 @@ func (r *rig) events(topic string) uint64 {
 	return n
 }
 
-// TestFolderStaysUnderItsLimit writes many times what is kept, with starts in between.
-func TestFolderStaysUnderItsLimit(t *testing.T) {
+// TestLogStaysUnderItsLimit writes many times the size limit, with restarts in between.
+func TestLogStaysUnderItsLimit(t *testing.T) {
 	r := newRig(t)
 	r.rules["beats"] = Rule{Bytes: 1 << 20}
 	for i := range 40 {
@@ -155,9 +155,9 @@ func TestFolderStaysUnderItsLimit(t *testing.T) {
 	}
 }
 
-// TestReadersHoldBack has a reader that has not had everything: what it waits for stays, whatever the limits say, until its time is over. What is parked for
-// it counts alone.
-func TestReadersHoldBack(t *testing.T) {
+// TestReadersBlockTrimming checks that a lagging reader's events stay until its hold expires, regardless of the limits.
+// A parked event blocks trimming on its own.
+func TestReadersBlockTrimming(t *testing.T) {
 	r := newRig(t)
 	r.append("beats", 2000)
 	r.settle()
@@ -171,16 +171,17 @@ func TestReadersHoldBack(t *testing.T) {
 	r.readers[0].Reads = func(string) bool { return false }
 	r.readers[0].Position, r.readers[0].Held = 2000, []Held{{Offset: 1, Recorded: r.clock.Now().UnixNano()}}
 	if r.round(); r.events("beats") != 2000 {
-		t.Fatalf("%d events are left beside one that is parked", r.events("beats"))
+		t.Fatalf("%d events are left with one parked event", r.events("beats"))
 	}
 	r.clock.Advance(2 * time.Hour)
 	if r.round(); r.events("beats") > 1000 {
-		t.Errorf("%d events are left when the time is over", r.events("beats"))
+		t.Errorf("%d events are left after the hold expired", r.events("beats"))
 	}
 }
 
-// TestReadersHoldBackBesideEmptySegments asks for readers up to the last event that would go, also where a segment without events goes behind it.
-func TestReadersHoldBackBesideEmptySegments(t *testing.T) {
+// TestReadersBlockTrimmingWithEmptySegments checks that readers are queried up to the last event to be deleted, even if
+// an empty segment follows it.
+func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
 	r := newRig(t)
 	r.append("beats", 2000)
 	for range 2 {
@@ -203,8 +204,8 @@ func TestReadersHoldBackBesideEmptySegments(t *testing.T) {
 	}
 }
 
-// TestReadersOfWhatStaysAreNotAsked has a topic that keeps everything stand before all that may go.
-func TestReadersOfWhatStaysAreNotAsked(t *testing.T) {
+// TestReadersAreNotQueriedWhenTrimIsBlocked puts a topic without a policy before all expired events.
+func TestReadersAreNotQueriedWhenTrimIsBlocked(t *testing.T) {
 	r := newRig(t)
 	r.append("orders", 50)
 	r.append("beats", 2000)
@@ -212,7 +213,7 @@ func TestReadersOfWhatStaysAreNotAsked(t *testing.T) {
 	r.clock.Advance(2 * time.Minute)
 	r.rules["beats"] = Rule{Events: 100}
 	r.f.Readers = func(context.Context, uint32, Log, uint64) ([]Waiting, error) {
-		t.Error("readers are asked")
+		t.Error("readers were queried")
 		return nil, nil
 	}
 	if s := r.round(); len(s.Holders) != 1 || s.Holders[0].Name != "orders" || s.Topics["beats"] != "held back by topic orders" {
@@ -220,8 +221,9 @@ func TestReadersOfWhatStaysAreNotAsked(t *testing.T) {
 	}
 }
 
-// TestHoldersSayUntilWhen names the time at which events go without a reader: when the newest one of their segment has waited for long enough.
-func TestHoldersSayUntilWhen(t *testing.T) {
+// TestHoldersReportExpiry checks the reported time at which events are deleted without a reader: when the hold on the
+// newest event of their segment expires.
+func TestHoldersReportExpiry(t *testing.T) {
 	r := newRig(t)
 	r.append("beats", 100)
 	r.clock.Advance(30 * time.Minute)
@@ -236,15 +238,15 @@ func TestHoldersSayUntilWhen(t *testing.T) {
 	}
 	r.clock.Advance(s.Holders[0].Until.Sub(r.clock.Now()) - time.Second)
 	if r.round(); r.events("beats") != 2000 {
-		t.Errorf("%d events are left before that", r.events("beats"))
+		t.Errorf("%d events are left before the hold expires", r.events("beats"))
 	}
 	r.clock.Advance(time.Second)
 	if r.round(); r.events("beats") == 2000 {
-		t.Error("all events are left at that time")
+		t.Error("no events were deleted when the hold expired")
 	}
 }
 
-// TestRemovalsNeedNoSpace lets events go while appends are refused because the disk is nearly full.
+// TestRemovalsNeedNoSpace trims the log while appends are rejected because the disk is nearly full.
 func TestRemovalsNeedNoSpace(t *testing.T) {
 	r := newRig(t)
 	r.append("beats", 2000)
@@ -257,8 +259,8 @@ func TestRemovalsNeedNoSpace(t *testing.T) {
 	}
 }
 
-// TestOlderRulesRemoveNothing has a node lead that was away, and knows a rule that keeps less than the one that holds.
-func TestOlderRulesRemoveNothing(t *testing.T) {
+// TestStaleRulesRemoveNothing simulates a leader that was down and still has a stricter policy than the current one.
+func TestStaleRulesRemoveNothing(t *testing.T) {
 	r := newRig(t)
 	r.rules["beats"] = Rule{Events: 100}
 	r.append("beats", 5000)
@@ -275,17 +277,17 @@ func TestOlderRulesRemoveNothing(t *testing.T) {
 	}
 	r.round()
 	if n := r.events("beats"); n != 5000 || refreshed == 0 {
-		t.Fatalf("%d events are left, and the rules were asked for %d times", n, refreshed)
+		t.Fatalf("%d events are left, after %d refreshes", n, refreshed)
 	}
 	r.f.changed = make(chan struct{})
 	r.round()
 	if n := r.events("beats"); n == 5000 {
-		t.Error("a rule that holds removes nothing")
+		t.Error("the current policy deleted nothing")
 	}
 }
 
-// TestRestingLogIsLeftAlone looks often at a log that grows towards a limit, and seldom at one at rest.
-func TestRestingLogIsLeftAlone(t *testing.T) {
+// TestRoundInterval checks that rounds are frequent while a log grows toward a limit, and rare while it is idle.
+func TestRoundInterval(t *testing.T) {
 	r := newRig(t)
 	r.rules["beats"] = Rule{Events: 1 << 20}
 	for i, want := range []time.Duration{fastRoundInterval, roundInterval, fastRoundInterval, roundInterval} {

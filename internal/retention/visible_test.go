@@ -6,8 +6,9 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// TestLimitsCountWhatIsKept removes a few events, for which no file is written anew: limits count the others, and who has nothing left holds back nobody.
-func TestLimitsCountWhatIsKept(t *testing.T) {
+// TestLimitsCountRetainedEvents removes a few events without rewriting a file. Limits must count only the remaining
+// events, and a topic without any must block nothing.
+func TestLimitsCountRetainedEvents(t *testing.T) {
 	r := newRig(t)
 	r.append("orders", 1)
 	r.append("beats", 1999)

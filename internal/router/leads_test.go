@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// ledLog takes what is appended in the term in which it is led.
+// ledLog accepts appends that are bound to its current term.
 type ledLog struct {
 	Replica
 	term  atomic.Uint64
@@ -32,7 +32,7 @@ func (l *ledLog) Submit(calls []*event.Call) {
 	}
 }
 
-// led is a router whose node leads shard 1 in a term.
+// led makes the router's node the leader of shard 1 in a term.
 func led(r *Router, l *ledLog, term uint64) {
 	l.term.Store(term)
 	r.Leading(1, l, term)
@@ -40,7 +40,7 @@ func led(r *Router, l *ledLog, term uint64) {
 
 func newLeads() *Router { return New(Options{Logger: slog.New(slog.DiscardHandler)}) }
 
-// spans notes which terms had a worker, and fails when two run at a time.
+// spans records the terms in which a worker ran, and fails the test if two run concurrently.
 type spans struct {
 	t       *testing.T
 	mu      sync.Mutex
@@ -93,7 +93,7 @@ func TestWorkLastsForATerm(t *testing.T) {
 		early.expect(0, 3)
 		led(r, log, 5)
 		early.expect(1, 3, 5)
-		led(r, log, 6) // with nothing heard of the end between
+		led(r, log, 6) // without a notification that term 5 ended
 		early.expect(1, 3, 5, 6)
 		r.Drain(t.Context())
 		led(r, log, 7)
@@ -101,18 +101,18 @@ func TestWorkLastsForATerm(t *testing.T) {
 		for _, l := range early.leads {
 			log.term.Store(l.Term)
 			if err := writes(t, l); errs.CodeOf(err) != errs.NoLeader {
-				t.Errorf("the lead of term %d writes after its end: %v", l.Term, err)
+				t.Errorf("the Lead of term %d can still write after the term: %v", l.Term, err)
 			}
 		}
 	})
 }
 
-// A handover waits until the worker has written where it is.
+// A leadership transfer waits until the worker has written its checkpoint.
 func TestAHandoverWaitsForWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, log := newLeads(), &ledLog{}
 		if led(r, log, 2); !r.Yield(1) || !r.Yield(2) {
-			t.Error("a handover waits for nobody")
+			t.Error("a transfer waits although there are no workers")
 		}
 		var lead Lead
 		r.Leads(func(ctx context.Context, l Lead) {
@@ -120,7 +120,7 @@ func TestAHandoverWaitsForWorkers(t *testing.T) {
 			<-ctx.Done()
 			time.Sleep(handoverWait / 2)
 			if err := writes(t, l); err != nil {
-				t.Errorf("a worker could not write where it is: %v", err)
+				t.Errorf("a worker could not write its checkpoint: %v", err)
 			}
 		})
 		led(r, log, 3)
@@ -139,8 +139,8 @@ func TestAHandoverWaitsForWorkers(t *testing.T) {
 	})
 }
 
-// A worker that does not end holds nobody up for long, and writes nothing more.
-func TestAHandoverWaitsForNobodyForever(t *testing.T) {
+// A stuck worker delays a transfer only briefly, and cannot write afterward.
+func TestHandoverTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
 		var lead Lead
@@ -156,7 +156,7 @@ func TestAHandoverWaitsForNobodyForever(t *testing.T) {
 			}
 		}
 		if err := writes(t, lead); errs.CodeOf(err) != errs.NoLeader {
-			t.Errorf("it writes all the same: %v", err)
+			t.Errorf("a stuck worker can still write: %v", err)
 		}
 		began := time.Now()
 		if r.Drain(t.Context()); time.Since(began) > handoverWait {
@@ -166,7 +166,7 @@ func TestAHandoverWaitsForNobodyForever(t *testing.T) {
 	})
 }
 
-// A handover that comes to nothing leaves the shard with its workers.
+// After a failed transfer, the shard's workers restart.
 func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, log, s := newLeads(), &ledLog{}, &spans{t: t}
@@ -181,7 +181,7 @@ func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
 		time.Sleep(resumeAfter)
 		s.expect(1, 3, 3)
 		if err := writes(t, s.leads[0]); errs.CodeOf(err) != errs.NoLeader {
-			t.Errorf("the first worker writes beside the second: %v", err)
+			t.Errorf("the first worker can still write after the second has started: %v", err)
 		}
 		if err := writes(t, s.leads[1]); err != nil {
 			t.Error(err)
@@ -190,9 +190,8 @@ func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
 	})
 }
 
-// A worker that does not end writes nothing when others begin in its place, also if nobody tried again to hand the shard
-// over.
-func TestAStuckWorkerWritesNothingBesideTheNext(t *testing.T) {
+// A stuck worker cannot write once its successors start, even if the transfer was never retried.
+func TestStuckWorkerIsFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
 		var stuck Lead
@@ -207,7 +206,7 @@ func TestAStuckWorkerWritesNothingBesideTheNext(t *testing.T) {
 		}
 		time.Sleep(2 * resumeAfter)
 		if err := writes(t, stuck); errs.CodeOf(err) != errs.NoLeader {
-			t.Errorf("it writes long after it was to end: %v", err)
+			t.Errorf("a stuck worker can still write long after it was stopped: %v", err)
 		}
 		r.Drain(t.Context())
 		close(release)

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// Whoever has the router alone appends and reads wherever a topic lives, and makes none.
+// The router alone appends to and reads from any shard of a topic, and never creates topics.
 func TestAppendAndRead(t *testing.T) {
 	topics := gatewaytest.NewTopics()
 	r := gatewaytest.Log(topics, gatewaytest.NewShard(), gatewaytest.NewShard())
@@ -26,7 +26,7 @@ func TestAppendAndRead(t *testing.T) {
 		shards[o.Position.Shard]++
 	}
 	if len(shards) != 2 {
-		t.Errorf("the keys came to the shards %v", shards)
+		t.Errorf("the keys were routed to shards %v", shards)
 	}
 	topic, err := r.Existing(t.Context(), []byte("orders"))
 	if err != nil {
@@ -36,11 +36,11 @@ func TestAppendAndRead(t *testing.T) {
 		t.Errorf("%d events, %v", n, err)
 	}
 	if n := count(t, r, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); n != 5 {
-		t.Errorf("a read of the topic gave %d events", n)
+		t.Errorf("a read of the topic returned %d events", n)
 	}
 	for shard, want := range shards {
 		if n := count(t, r, event.ReadSpec{Scope: event.ScopeAll, Shard: shard}); n != want {
-			t.Errorf("a read of shard %d gave %d events, want %d", shard, n, want)
+			t.Errorf("a read of shard %d returned %d events, want %d", shard, n, want)
 		}
 	}
 	_, err = r.Append(t.Context(), gatewaytest.Commit(event.Expect{}, [2]string{"other", "a"}))

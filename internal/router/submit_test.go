@@ -13,9 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// An append of which an earlier try may be written yet is never told that nothing was, unless what it was refused for
-// holds for ever.
-func TestALaterRefusalIsNoFailure(t *testing.T) {
+// If an earlier attempt may still be written, a rejection is reported as an unknown outcome unless it is permanent.
+func TestRejectionAfterUnknownOutcome(t *testing.T) {
 	for _, code := range []errs.Code{
 		errs.Busy, errs.NoSpace, errs.NoLeader, errs.Unavailable, errs.Conflict, errs.Conflict + " for ever", errs.Invalid,
 	} {
@@ -39,9 +38,9 @@ func TestALaterRefusalIsNoFailure(t *testing.T) {
 	}
 }
 
-// Who decided a command learns that the log had it before, also when the append was sent twice: what was decided now is
-// not in the log.
-func TestARepeatedCommandIsToldAfterAnotherTry(t *testing.T) {
+// A duplicate command is reported as such even if the router sent it twice, because the newly decided events are not in
+// the log.
+func TestDuplicateCommandIsReportedAfterRetry(t *testing.T) {
 	for _, command := range []*[32]byte{nil, {1}} {
 		var got bool
 		commit := &event.Commit{CommandID: []byte("c1"), Request: command}
@@ -55,30 +54,30 @@ func TestARepeatedCommandIsToldAfterAnotherTry(t *testing.T) {
 	}
 }
 
-// elsewhere is a cluster whose shards have no replica here, and the way to some of its nodes.
-type elsewhere struct {
+// remoteCluster is a cluster without local replicas, and the transport to some of its nodes.
+type remoteCluster struct {
 	Cluster
 	Transport
 	leader  uint64
 	reached []uint64
 }
 
-func (elsewhere) Alone() bool                { return false }
-func (elsewhere) Shards() []uint32           { return []uint32{FirstShard} }
-func (elsewhere) Replica(uint32) Replica     { return nil }
-func (e elsewhere) Leader(uint32) uint64     { return e.leader }
-func (elsewhere) OthersOf(uint32) []uint64   { return []uint64{2, 3} }
-func (e elsewhere) Connected(to uint64) bool { return slices.Contains(e.reached, to) }
+func (remoteCluster) Alone() bool                { return false }
+func (remoteCluster) Shards() []uint32           { return []uint32{FirstShard} }
+func (remoteCluster) Replica(uint32) Replica     { return nil }
+func (e remoteCluster) Leader(uint32) uint64     { return e.leader }
+func (remoteCluster) OthersOf(uint32) []uint64   { return []uint64{2, 3} }
+func (e remoteCluster) Connected(to uint64) bool { return slices.Contains(e.reached, to) }
 
-func (elsewhere) RemoteShard(uint32, func() (uint64, bool)) event.Log { return nil }
+func (remoteCluster) RemoteShard(uint32, func() (uint64, bool)) event.Log { return nil }
 
-// Who leads is asked about a shard, unless it cannot be reached and another replica can.
-func TestWhoAnswers(t *testing.T) {
+// Queries go to the leader, unless it is unreachable and another replica is reachable.
+func TestRemoteTarget(t *testing.T) {
 	for _, c := range []struct {
 		leader, want uint64
 		reached      []uint64
 	}{{2, 2, []uint64{2, 3}}, {2, 3, []uint64{3}}, {0, 3, []uint64{3}}, {2, 2, nil}, {0, 0, nil}} {
-		way := elsewhere{leader: c.leader, reached: c.reached}
+		way := remoteCluster{leader: c.leader, reached: c.reached}
 		s, err := New(Options{Cluster: way, Transport: way}).Shard(FirstShard)
 		if err != nil {
 			t.Fatal(err)
@@ -89,12 +88,12 @@ func TestWhoAnswers(t *testing.T) {
 	}
 }
 
-// slowLog has no leader at first, and then takes its time for what it looks up.
+// slowLog has no leader at first, and then performs slow lookups.
 type slowLog struct {
 	Replica
 	led    atomic.Bool
 	begun  atomic.Bool
-	taking chan struct{} // closed when it begins to take something
+	taking chan struct{} // closed when it starts to accept a call
 	mu     sync.Mutex
 	taken  []int
 }
@@ -118,19 +117,19 @@ func (l *slowLog) Submit(calls []*event.Call) {
 	}
 }
 
-// here is a cluster whose shards have a replica here.
-type here struct {
-	elsewhere
+// localCluster is a cluster whose shards have a local replica.
+type localCluster struct {
+	remoteCluster
 	log *slowLog
 }
 
-func (h here) Replica(uint32) Replica { return h.log }
+func (h localCluster) Replica(uint32) Replica { return h.log }
 
-// What comes while appends are sent again does not overtake them.
+// New appends do not overtake those that are being resent.
 func TestAppendsStayInOrderWhenTheyAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &slowLog{taking: make(chan struct{})}
-		s, err := New(Options{Cluster: here{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
+		s, err := New(Options{Cluster: localCluster{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,15 +145,15 @@ func TestAppendsStayInOrderWhenTheyAreSentAgain(t *testing.T) {
 		submit(3)
 		ended.Wait()
 		if want := []int{1, 2, 3}; !slices.Equal(log.taken, want) {
-			t.Errorf("they were taken in the order %v, want %v", log.taken, want)
+			t.Errorf("calls were accepted in the order %v, want %v", log.taken, want)
 		}
 	})
 }
 
-// What waits for a leader is bounded as what waits with one: past the limit the answer is busy at once, and there is
-// room again when the deadlines have passed.
-func TestWhatWaitsForALeaderIsBounded(t *testing.T) {
-	way := elsewhere{}
+// The queue is bounded without a leader too. A call beyond the limit fails immediately with busy, and expired calls
+// free their space.
+func TestQueueIsBoundedWithoutLeader(t *testing.T) {
+	way := remoteCluster{}
 	r := New(Options{Cluster: way, Transport: way, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}})
 	s, err := r.Shard(FirstShard)
 	if err != nil {
@@ -173,12 +172,12 @@ func TestWhatWaitsForALeaderIsBounded(t *testing.T) {
 	expect := func(size int, code errs.Code) {
 		t.Helper()
 		if c := <-ended; c.Commit.Bytes != size || errs.CodeOf(c.Err) != code {
-			t.Errorf("the append of %d bytes ended with %v, want %s of that of %d", c.Commit.Bytes, c.Err, code, size)
+			t.Errorf("the append of %d bytes failed with %v, want %s for the append of %d bytes", c.Commit.Bytes, c.Err, code, size)
 		}
 	}
 	submit(60, 50, 1)
 	expect(50, errs.Busy)
-	expect(1, errs.Busy) // it does not overtake
+	expect(1, errs.Busy) // it must not overtake the rejected call
 	submit(41)
 	expect(41, errs.Busy)
 	submit(40)

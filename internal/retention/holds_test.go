@@ -12,8 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestParkedStreamsHoldBackWhatFollows has a stream parked at an event whose time is over. What has come to the stream since waits for its own time.
-func TestParkedStreamsHoldBackWhatFollows(t *testing.T) {
+// TestParkedStreamHoldsLaterEvents parks a stream at an event whose hold has expired. The stream's later events are
+// held until their own holds expire.
+func TestParkedStreamHoldsLaterEvents(t *testing.T) {
 	for _, alone := range []bool{false, true} {
 		r := newRig(t)
 		r.append("beats", 1000)
@@ -28,14 +29,15 @@ func TestParkedStreamsHoldBackWhatFollows(t *testing.T) {
 		}}
 		r.round()
 		if n := r.events("beats"); n == 2000 || alone != (n < 950) {
-			t.Errorf("%d events are left, where only one is parked: %v", n, alone)
+			t.Errorf("%d events are left; single parked event = %v", n, alone)
 		}
 	}
 }
 
-// TestNewerSubscriptionsKeepWhatWasFound declares a subscription when it is known already what others have replaced, and nothing is removed yet.
-func TestNewerSubscriptionsKeepWhatWasFound(t *testing.T) {
-	x := replacedBeats(t)
+// TestNewSubscriptionBlocksSelectedEvents creates a subscription after superseded events were selected but before they
+// are removed.
+func TestNewSubscriptionBlocksSelectedEvents(t *testing.T) {
+	x := supersededBeats(t)
 	x.readers = []Waiting{{Kind: "subscription", Name: "new", Hold: 7 * day, Since: x.clock.Now(), Reads: func(string) bool { return true }}}
 	for range 3 {
 		x.round(30 * time.Hour)
@@ -48,14 +50,15 @@ func TestNewerSubscriptionsKeepWhatWasFound(t *testing.T) {
 		x.round(48 * time.Hour)
 	}
 	if got := x.revisions("beats", "a"); len(got) > 50 {
-		t.Errorf("%d events are left when nobody waits", len(got))
+		t.Errorf("%d events are left without a lagging reader", len(got))
 	}
 }
 
-// TestLateReadersOfReplacedEvents has a reader hold back what newer events have replaced, and the status name it. When its time is over, it is said once that events
-// go which it has not had, however often more go, and again when it has caught up in between.
-func TestLateReadersOfReplacedEvents(t *testing.T) {
-	x, log := newLone(t), &bytes.Buffer{}
+// TestLaggingReaderBlocksCompaction checks that a reader blocks compaction and appears in the status. After its hold
+// expires, the loss is logged once, however many removals follow, and again only if the reader has caught up in
+// between.
+func TestLaggingReaderBlocksCompaction(t *testing.T) {
+	x, log := newFixture(t), &bytes.Buffer{}
 	x.w.Logger = slog.New(slog.NewTextHandler(log, nil))
 	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(365 * day)}
 	x.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: day, Reads: func(topic string) bool { return topic == "beats" }}}
@@ -69,14 +72,14 @@ func TestLateReadersOfReplacedEvents(t *testing.T) {
 	x.round(2 * time.Hour)
 	s := x.w.parent.Status()[0]
 	if len(s.Holders) != 1 || s.Topics["beats"] != "held back by subscription slow" {
-		t.Fatalf("the status says %+v", s)
+		t.Fatalf("status = %+v", s)
 	}
 	h := s.Holders[0]
 	if h.Name != "slow" || h.Replaced != "beats" || h.Since.Before(began) || !h.Until.Equal(h.Since.Add(day)) {
-		t.Errorf("the status names %+v", h)
+		t.Errorf("holder = %+v", h)
 	}
 	late := x.readers[0]
-	ahead := late // the same subscription in another lane
+	ahead := late // another lane of the same subscription
 	ahead.Position = 1 << 40
 	for i, c := range []struct {
 		readers []Waiting
@@ -87,18 +90,19 @@ func TestLateReadersOfReplacedEvents(t *testing.T) {
 			x.round(day)
 		}
 		if got := x.revisions("beats", "a"); len(got) > 50 {
-			t.Fatalf("%d events are left when the time is over", len(got))
+			t.Fatalf("%d events are left after the hold expired", len(got))
 		}
 		if n := strings.Count(log.String(), `reader="subscription slow"`); n != c.want {
-			t.Fatalf("it is said %d times that the reader is late, want %d:\n%s", n, c.want, log)
+			t.Fatalf("got %d warnings about the reader, want %d:\n%s", n, c.want, log)
 		}
 		write(1000 * (i + 1))
 	}
 }
 
-// TestRuleWithdrawnMeanwhile withdraws a rule while cursors are written again so that events may go: they stay.
-func TestRuleWithdrawnMeanwhile(t *testing.T) {
-	x := newLone(t)
+// TestRuleWithdrawnDuringTrim withdraws a policy while cursors are being carried forward for a trim. The events must
+// stay.
+func TestRuleWithdrawnDuringTrim(t *testing.T) {
+	x := newFixture(t)
 	x.put(event.Cursors, "x/1", "1", 10, &event.State{Version: 1, Payload: event.Payload{Type: "cursor", Data: []byte("{}")}})
 	for i := range 200 {
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)

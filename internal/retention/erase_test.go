@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// eraseRequest has something removed, and fails when that is refused.
-func (x *lone) eraseRequest(w eraseRequest) event.Erasure {
+// mustErase executes a request and fails the test if it is rejected.
+func (x *fixture) mustErase(w eraseRequest) event.Erasure {
 	x.t.Helper()
 	e, _, err := x.w.execute(x.t.Context(), &w)
 	if err != nil {
@@ -23,18 +23,19 @@ func (x *lone) eraseRequest(w eraseRequest) event.Erasure {
 	return e
 }
 
-// TestWishBesideWork deletes a stream while what was to go before is being removed: the note of that is no answer to the second wish.
-func TestWishBesideWork(t *testing.T) {
-	x := newLone(t)
+// TestRequestDuringRemoval deletes a stream again while its earlier deletion is in progress. The progress record of the
+// first must not complete the second.
+func TestRequestDuringRemoval(t *testing.T) {
+	x := newFixture(t)
 	x.put("a", "1", "x", 10, nil)
-	x.eraseRequest(eraseRequest{Topic: "a", Key: "1"})
+	x.mustErase(eraseRequest{Topic: "a", Key: "1"})
 	e := x.w.eraseJob
 	if err := e.readRequests(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	hide, _ := e.due()
 	x.put("a", "1", "y", 10, nil)
-	x.eraseRequest(eraseRequest{Topic: "a", Key: "1"})
+	x.mustErase(eraseRequest{Topic: "a", Key: "1"})
 	if err := e.remove(t.Context(), hide, false); err != nil {
 		t.Fatal(err)
 	}
@@ -43,30 +44,31 @@ func TestWishBesideWork(t *testing.T) {
 		t.Errorf("%v are left", got)
 	}
 	if last, _, err := x.w.erasure(t.Context(), "a/1"); err != nil || last.End != 4 || !last.Removed {
-		t.Errorf("it stands as %+v, %v", last, err)
+		t.Errorf("erasure = %+v, %v", last, err)
 	}
 }
 
-// TestErasedAndDeleted deletes a stream that went on behind its erasure, or erases it again: the time stays that was set for what it had before.
-func TestErasedAndDeleted(t *testing.T) {
+// TestEarlierErasureDeadlineIsKept deletes or erases a stream that received events after an erasure. The original
+// deadline must not move.
+func TestEarlierErasureDeadlineIsKept(t *testing.T) {
 	for _, erase := range []bool{false, true} {
-		x := newLone(t)
+		x := newFixture(t)
 		x.put("a", "1", "x", 10, nil)
-		due := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Erase: true}).Due
+		due := x.mustErase(eraseRequest{Topic: "a", Key: "1", Erase: true}).Due
 		x.round(12 * time.Hour)
 		x.put("a", "1", "y", 10, nil)
-		if again := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Erase: erase}).Due; !again.Equal(due) {
-			t.Errorf("files are rewritten by %s, and not by %s", again, due)
+		if again := x.mustErase(eraseRequest{Topic: "a", Key: "1", Erase: erase}).Due; !again.Equal(due) {
+			t.Errorf("rewrite deadline = %s, want %s", again, due)
 		}
 		x.round(13 * time.Hour)
 		if last, _, err := x.w.erasure(t.Context(), "a/1"); err != nil || last.Removal == 0 {
-			t.Errorf("it stands as %+v, %v", last, err)
+			t.Errorf("erasure = %+v, %v", last, err)
 		}
 	}
 }
 
-// refused says why an event is not erased; it fails when it is.
-func (x *lone) refused(key, id string, reads *event.States) string {
+// refused returns the error for erasing an event, and fails the test if the erasure succeeds.
+func (x *fixture) refused(key, id string, reads *event.States) string {
 	x.t.Helper()
 	_, _, err := x.w.execute(x.t.Context(), &eraseRequest{Topic: "orders", Key: key, Event: id, Erase: true, Reads: reads})
 	if errs.CodeOf(err) != errs.Conflict {
@@ -75,9 +77,10 @@ func (x *lone) refused(key, id string, reads *event.States) string {
 	return err.Error()
 }
 
-// TestEventsThatStatesStandFor erases an event of an entity when its handlers read a state that stands for it, and no other one.
-func TestEventsThatStatesStandFor(t *testing.T) {
-	x := newLone(t)
+// TestEraseEventCoveredBySnapshot checks that an entity's event can be erased only if a snapshot that its handlers can
+// read covers it.
+func TestEraseEventCoveredBySnapshot(t *testing.T) {
+	x := newFixture(t)
 	order := func(version uint32) *event.State {
 		return &event.State{Version: version, Payload: event.Payload{Type: "order", Data: []byte("{}")}}
 	}
@@ -97,22 +100,24 @@ func TestEventsThatStatesStandFor(t *testing.T) {
 	if why := x.refused("plain", "1", reads); !strings.Contains(why, "has no snapshot") {
 		t.Error(why)
 	}
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "1", Reads: reads})
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "2"})
+	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "1", Reads: reads})
+	x.mustErase(eraseRequest{Topic: "orders", Key: "plain", Event: "2"})
 	x.round(time.Minute)
 	if got := x.revisions("orders", "a"); !slices.Equal(got, []uint64{2, 3, 4, 5, 6}) {
 		t.Errorf("%v are left", got)
 	}
 
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain"})
+	x.mustErase(eraseRequest{Topic: "orders", Key: "plain"})
 	x.put("orders", "plain", "7", 10, nil)
 	x.put("orders", "plain", "8", 10, nil)
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "7"}) // the tombstone before it makes no entity of the stream
+	// the earlier tombstone does not make the stream an entity
+	x.mustErase(eraseRequest{Topic: "orders", Key: "plain", Event: "7"})
 }
 
-// TestEventsOfUnservedEntities erases no event of an entity without states while no handler is attached: it could not be loaded any more.
-func TestEventsOfUnservedEntities(t *testing.T) {
-	x := newLone(t)
+// TestEraseEventOfUnservedEntity checks that an event of an entity without snapshots cannot be erased while no handler
+// is attached, since the entity could no longer be loaded.
+func TestEraseEventOfUnservedEntity(t *testing.T) {
+	x := newFixture(t)
 	for _, key := range []string{"a", "own"} {
 		for i := range 3 {
 			command := fmt.Sprint("c", i)
@@ -130,25 +135,27 @@ func TestEventsOfUnservedEntities(t *testing.T) {
 	end := event.NewSystem("orders", "a", event.Expect{}, &event.Event{ID: "c3/0", Type: event.Tombstone}, &event.State{Payload: event.Payload{Type: event.Tombstone}})
 	end.CommandID, end.Request = []byte("c3"), &[32]byte{1}
 	x.append(end)
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "a", Event: "c1/0"}) // nothing is loaded from what was before an entity's end
+	// events before an entity's tombstone are never loaded
+	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "c1/0"})
 	for i := range 3 {
 		x.append(event.NewSystem("orders", "plain", event.Expect{}, &event.Event{ID: fmt.Sprintf("c1/%d", i), Type: "put", Metadata: map[string]string{event.CausationID: "c1"}}, nil))
 	}
-	x.eraseRequest(eraseRequest{Topic: "orders", Key: "plain", Event: "c1/0"})
+	x.mustErase(eraseRequest{Topic: "orders", Key: "plain", Event: "c1/0"})
 }
 
-// TestErasedWithItsRepeats erases an id that came again after it was forgotten: all events that have it go, from files too, and what stands between them stays.
-func TestErasedWithItsRepeats(t *testing.T) {
-	x := newLone(t)
+// TestEraseReusedID erases an ID that was reused after the deduplication window. All events with that ID are erased,
+// also from the files, and the events between them stay.
+func TestEraseReusedID(t *testing.T) {
+	x := newFixture(t)
 	for _, id := range []string{"x", "other", "x", "last"} {
 		x.put("a", "1", id, 10, nil)
 		x.clock.Advance(25 * time.Hour)
 	}
-	if e := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Event: "x", Dry: true}); e.Events != 2 {
-		t.Errorf("%d events would go", e.Events)
+	if e := x.mustErase(eraseRequest{Topic: "a", Key: "1", Event: "x", Dry: true}); e.Events != 2 {
+		t.Errorf("a dry run reports %d events", e.Events)
 	}
-	if e := x.eraseRequest(eraseRequest{Topic: "a", Key: "1", Event: "x", Erase: true}); e.Events != 2 {
-		t.Errorf("%d events go", e.Events)
+	if e := x.mustErase(eraseRequest{Topic: "a", Key: "1", Event: "x", Erase: true}); e.Events != 2 {
+		t.Errorf("%d events were erased", e.Events)
 	}
 	x.round(time.Minute)
 	if got := x.revisions("a", "1"); !slices.Equal(got, []uint64{2, 4}) {
@@ -156,18 +163,18 @@ func TestErasedWithItsRepeats(t *testing.T) {
 	}
 	x.put("a", "1", "x", 10, nil)
 	if _, _, err := x.w.execute(t.Context(), &eraseRequest{Topic: "a", Key: "1", Event: "x"}); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("the newest event goes: %v", err)
+		t.Errorf("erasing the newest event: got %v, want conflict", err)
 	}
 }
 
-// together is a log that takes no commit before another one is there.
-type together struct {
+// pairingLog blocks each commit until another one arrives.
+type pairingLog struct {
 	Log
 	first atomic.Bool
 	both  chan struct{}
 }
 
-func (l *together) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
+func (l *pairingLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
 	if l.first.CompareAndSwap(false, true) {
 		select {
 		case <-l.both:
@@ -180,9 +187,10 @@ func (l *together) Append(ctx context.Context, c *event.Commit) (event.Outcome, 
 	return l.Log.Append(ctx, c)
 }
 
-// TestWishesOfOneCall removes several streams side by side, and of several events either all or none.
-func TestWishesOfOneCall(t *testing.T) {
-	x := newLone(t)
+// TestRequestsOfOneCall checks that several streams are removed concurrently, and that several events are removed
+// either all or not at all.
+func TestRequestsOfOneCall(t *testing.T) {
+	x := newFixture(t)
 	defer x.w.parent.workers.add(x.w)()
 	place := Place{ShardOf: func(string) uint32 { return 1 }}
 	s := NewErasures(x.w.parent, ErasureOptions{Topic: func(context.Context, string) (Place, error) { return place, nil }})
@@ -191,13 +199,13 @@ func TestWishesOfOneCall(t *testing.T) {
 		x.put("a", "2", id, 10, nil)
 	}
 	if _, err := s.handleRequests(t.Context(), []eraseRequest{{Topic: "a", Key: "1", Event: "1"}, {Topic: "a", Key: "1", Event: "3"}}); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("the newest event goes: %v", err)
+		t.Errorf("erasing the newest event: got %v, want conflict", err)
 	}
 	x.round(time.Minute)
 	if got := x.revisions("a", "1"); len(got) != 3 {
-		t.Errorf("%v are left where one of two events must stay", got)
+		t.Errorf("%v are left, although one of the two erasures was invalid", got)
 	}
-	x.w.Log = &together{Log: x.s, both: make(chan struct{})}
+	x.w.Log = &pairingLog{Log: x.s, both: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	if all, err := s.executeLocal(ctx, &place, []eraseRequest{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {

@@ -18,20 +18,20 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 30, "how many worlds TestWorlds plays")
-	first = flag.Uint64("seed", 1, "the first of them")
-	trace = flag.Bool("trace", false, "say each step of them")
+	seeds = flag.Int("seeds", 30, "number of seeds that TestSimulation runs")
+	first = flag.Uint64("seed", 1, "first seed")
+	trace = flag.Bool("trace", false, "log every step")
 )
 
-// TestWorlds plays shards with topics, rules, readers and clocks of all kinds, and holds after each round of the worker what it promises: see judge and end.
-// One that fails is played again, with all its steps, by
+// TestSimulation simulates shards with random topics, policies, readers and clocks, and checks the worker's guarantees
+// after every round; see checkRemovals and end. To replay a failing seed with all its steps, run:
 //
-//	go test ./internal/retention -run TestWorlds -seeds 1 -trace -seed N
-func TestWorlds(t *testing.T) {
+//	go test ./internal/retention -run TestSimulation -seeds 1 -trace -seed N
+func TestSimulation(t *testing.T) {
 	for i := range uint64(*seeds) {
 		t.Run(fmt.Sprint("seed=", *first+i), func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, *first+i)
+			w := newSimulation(t, *first+i)
 			for range 10 + w.IntN(20) {
 				w.step()
 			}
@@ -40,46 +40,47 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// world is a shard with a worker, and what must hold of it.
-type world struct {
-	*lone
+// simulation is a shard with a worker, and the model to check it against.
+type simulation struct {
+	*fixture
 	*rand.Rand
 	topics  []string
 	readers []*subscriber
-	kept    []fact // after the last round, and what was appended since
-	heads   map[stream]fact
-	last    uint64 // the newest of them
-	// portions are what the log had before the last round.
+	kept    []simEvent // retained after the last round, plus later appends
+	heads   map[stream]simEvent
+	last    uint64 // the newest offset seen
+	// portions is the log as it was before the last round.
 	portions []shard.Portion
 	ids      int
 	jumps    []clockJump
 	jumped   time.Time
-	latest   time.Time // it has been for sure: what was found then may go later
-	ruled    bool      // the worker has looked at the clock in the last round
+	latest   time.Time // the latest safe time so far; events selected then may be removed later
+	ruled    bool      // the worker observed the clock in the last round
 	warned   map[string]bool
 }
 
 type stream struct{ topic, key string }
 
-// fact is an event as a reader gets it.
-type fact struct {
+// simEvent is an event as a reader sees it.
+type simEvent struct {
 	stream
 	offset, revision uint64
 	recorded         time.Time
 	bytes            int64
 }
 
-func (f fact) String() string {
+func (f simEvent) String() string {
 	return fmt.Sprintf("%s/%s %d (offset %d, %s, %d bytes)", f.topic, f.key, f.revision, f.offset, f.recorded.UTC().Format(time.DateTime), f.bytes)
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
+func newSimulation(t *testing.T, seed uint64) *simulation {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes, l.CommitBytes, l.CommitEvents = 16<<10, 4<<10, 4<<10, 16
 	l.HeadsCacheBytes, l.BlockCacheBytes = 1<<20, 1<<20
 	l.IDWindow, l.IDWindowEvents = 3*time.Hour, 50
-	w := &world{lone: closedLone(t, l), Rand: rand.New(rand.NewPCG(seed, 1)), heads: map[stream]fact{}, warned: map[string]bool{}}
-	w.o.FS, w.o.IndexFS, w.o.Dir, w.o.IndexDir = crashfs.New(seed), memory.NewMem(), "log", "index" // far quicker than files
+	w := &simulation{fixture: newClosedFixture(t, l), Rand: rand.New(rand.NewPCG(seed, 1)), heads: map[stream]simEvent{}, warned: map[string]bool{}}
+	// much faster than real files
+	w.o.FS, w.o.IndexFS, w.o.Dir, w.o.IndexDir = crashfs.New(seed), memory.NewMem(), "log", "index"
 	if err := w.o.IndexFS.MkdirAll(w.o.Dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -89,12 +90,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 	for _, topic := range w.topics {
 		w.declare(topic)
 	}
-	w.look()
+	w.reload()
 	return w
 }
 
-// rig gives a worker what the server gives it.
-func (w *world) rig() {
+// rig connects a worker as the server would.
+func (w *simulation) rig() {
 	rules := w.w.Rules
 	w.w.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []Waiting, err error) {
 		for _, s := range w.readers {
@@ -113,13 +114,13 @@ func (w *world) rig() {
 	w.w.Rules = rules
 }
 
-func (w *world) say(format string, a ...any) {
+func (w *simulation) logf(format string, a ...any) {
 	if *trace {
 		w.t.Logf("%s: %s", w.clock.Now().Format(time.DateTime), fmt.Sprintf(format, a...))
 	}
 }
 
-// listener notes which readers are said to have lost events.
+// listener records the readers that are warned about lost events.
 type listener struct {
 	slog.Handler
 	warned map[string]bool
@@ -142,8 +143,8 @@ func (l listener) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// step does one thing that people, clocks and nodes do, and then has the worker look, mostly.
-func (w *world) step() {
+// step performs one random action of an operator, a clock or a node, and then usually runs a round.
+func (w *simulation) step() {
 	switch w.IntN(16) {
 	case 0, 1, 2, 3, 4:
 		w.fill(w.topics[w.IntN(len(w.topics))], 1+w.IntN(60))
@@ -162,7 +163,7 @@ func (w *world) step() {
 	case 13:
 		w.jump()
 	case 14:
-		w.say("the worker begins anew")
+		w.logf("the worker restarts")
 		rules := w.w.Rules
 		if err := w.s.Close(); err != nil {
 			w.t.Fatal(err)
@@ -179,26 +180,26 @@ func (w *world) step() {
 }
 
 // fill appends events to a topic, some without a key.
-func (w *world) fill(topic string, events int) {
-	w.say("%d events of %s", events, topic)
+func (w *simulation) fill(topic string, events int) {
+	w.logf("%d events of %s", events, topic)
 	for range events {
 		key := []string{"", "1", "2", "3", "4"}[w.IntN(5)]
 		w.ids++
 		w.put(topic, key, fmt.Sprint(w.ids), 100+w.IntN(900), nil)
 	}
-	w.look()
+	w.reload()
 }
 
-// cursor writes one of the server's own.
-func (w *world) cursor(key string) {
+// cursor writes a system cursor.
+func (w *simulation) cursor(key string) {
 	w.ids++
 	whole := &event.State{Version: 1, Payload: event.Payload{Type: "cursor", Data: []byte("{}")}}
 	w.put(event.Cursors, key, fmt.Sprint(w.ids), 200, whole)
 }
 
-// cut ends segments, of which those behind the first have no events.
-func (w *world) cut(segments int) {
-	w.say("%d segments end", segments)
+// cut seals segments, all but the first without events.
+func (w *simulation) cut(segments int) {
+	w.logf("%d segments are sealed", segments)
 	for range segments {
 		if err := w.s.Remove(w.t.Context(), emptyRemoval); err != nil {
 			w.t.Fatal(err)
@@ -206,8 +207,8 @@ func (w *world) cut(segments int) {
 	}
 }
 
-// declare has a topic keep something else from now on, or an hour later.
-func (w *world) declare(topic string) {
+// declare changes a topic's policy, effective now or in an hour.
+func (w *simulation) declare(topic string) {
 	before, ruled := w.w.Rules[topic]
 	r := Rule{Spares: 1}
 	if w.IntN(2) == 0 {
@@ -234,13 +235,13 @@ func (w *world) declare(topic string) {
 	if delete(w.w.Rules, topic); r.limited() || r.compacts() {
 		w.w.Rules[topic] = r
 	}
-	w.say("%s keeps %+v", topic, w.w.Rules[topic])
+	w.logf("%s keeps %+v", topic, w.w.Rules[topic])
 }
 
-// jump sets the clock otherwise.
-func (w *world) jump() {
+// jump changes the wall clock.
+func (w *simulation) jump() {
 	off := []time.Duration{-time.Hour, -48 * time.Hour, 2 * time.Hour, 10 * 24 * time.Hour, 365 * 24 * time.Hour}[w.IntN(5)]
-	w.say("the clock jumps by %s", off)
+	w.logf("the clock jumps by %s", off)
 	w.pass(0)
 	w.clock.Advance(off)
 	if w.ruled {
@@ -249,10 +250,10 @@ func (w *world) jump() {
 	w.pass(0)
 }
 
-// pass lets time go by, and the worker do a round.
-func (w *world) pass(d time.Duration) {
+// pass advances time and runs a round.
+func (w *simulation) pass(d time.Duration) {
 	w.t.Helper()
-	w.say("%s later", d)
+	w.logf("%s later", d)
 	var left []clockJump
 	for _, j := range w.jumps {
 		if j.Left -= d; j.Left > 0 {
@@ -263,6 +264,6 @@ func (w *world) pass(d time.Duration) {
 	was := w.kept
 	w.chart()
 	w.round(d)
-	w.look()
-	w.judge(was)
+	w.reload()
+	w.checkRemovals(was)
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// look reads what the shard has.
-func (w *world) look() {
+// reload reads the shard's retained events.
+func (w *simulation) reload() {
 	w.t.Helper()
-	if err := patiently(w.read); err != nil {
+	if err := retryOnTimeout(w.read); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-func (w *world) read() error {
+func (w *simulation) read() error {
 	r, err := w.s.Read(w.t.Context(), event.ReadSpec{Scope: event.ScopeAll, Shard: 1})
 	if err != nil {
 		return err
@@ -39,26 +39,26 @@ func (w *world) read() error {
 				w.t.Fatal(err)
 			}
 			if !event.IsSystem(v.Topic) {
-				w.take(fact{stream{string(v.Topic), string(v.Key)}, v.Offset, v.Revision, time.Unix(0, v.Recorded), int64(len(e))})
+				w.take(simEvent{stream{string(v.Topic), string(v.Key)}, v.Offset, v.Revision, time.Unix(0, v.Recorded), int64(len(e))})
 			}
 		}
 	}
 }
 
-// take holds that no number comes again.
-func (w *world) take(f fact) {
+// take records an event and checks that no revision is reused.
+func (w *simulation) take(f simEvent) {
 	w.t.Helper()
 	if head := w.heads[f.stream]; f.offset > w.last {
 		if f.revision <= head.revision {
-			w.t.Fatalf("%v has a revision again that %v had", f, head)
+			w.t.Fatalf("%v reuses the revision of %v", f, head)
 		}
 		w.heads[f.stream], w.last = f, f.offset
 	}
 	w.kept = append(w.kept, f)
 }
 
-// sure is how late it is at least.
-func (w *world) sure() time.Time {
+// sure returns a lower bound for the current time.
+func (w *simulation) sure() time.Time {
 	now := w.clock.Now()
 	for _, r := range w.w.Rules {
 		if !r.Said.Before(w.jumped) {
@@ -71,9 +71,9 @@ func (w *world) sure() time.Time {
 	return now
 }
 
-// judge holds of each event that a round has removed that its topic's rule lets it go, and that no reader waits for it whose time is not over. One whose time
-// is over is said to have lost something.
-func (w *world) judge(was []fact) {
+// checkRemovals checks every event that a round removed: its topic's policy must allow that, and no reader with an
+// unexpired hold may need it. A reader whose hold has expired must have been named in a warning.
+func (w *simulation) checkRemovals(was []simEvent) {
 	w.t.Helper()
 	stays := map[uint64]bool{}
 	for _, f := range w.kept {
@@ -87,22 +87,22 @@ func (w *world) judge(was []fact) {
 		}
 		gone++
 		if rule := w.w.Rules[f.topic]; !w.lets(&rule, f, was[i+1:]) {
-			w.t.Fatalf("%v is gone, and the rule %+v keeps it", f, rule)
+			w.t.Fatalf("%v was deleted, but the policy %+v keeps it", f, rule)
 		}
 		for _, s := range w.readers {
 			if !s.wants(f) {
 				continue
 			}
 			if waited := w.sure().Sub(later(f.recorded, s.since)); waited < s.hold {
-				w.t.Fatalf("%v is gone, for which %+v has waited for %s only", f, s, waited)
+				w.t.Fatalf("%v was deleted, but %+v had held it for only %s", f, s, waited)
 			}
 			if !w.warned["subscription "+s.name] {
-				w.t.Fatalf("nobody is warned that %v is gone, which %+v has not had", f, s)
+				w.t.Fatalf("%v was deleted without a warning, although %+v had not received it", f, s)
 			}
 		}
 	}
 	if gone > 0 {
-		w.say("%d events are gone, and %d left", gone, len(w.kept))
+		w.logf("%d events were deleted, %d remain", gone, len(w.kept))
 	}
 }
 
@@ -113,8 +113,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// lets reports whether a rule lets an event go when these stand behind it.
-func (w *world) lets(r *Rule, f fact, behind []fact) bool {
+// lets reports whether a policy allows an event to be deleted, given the events after it.
+func (w *simulation) lets(r *Rule, f simEvent, behind []simEvent) bool {
 	now, sure := w.clock.Now(), w.sure()
 	if now.Before(r.From) {
 		before := r.Before
@@ -133,23 +133,23 @@ func (w *world) lets(r *Rule, f fact, behind []fact) bool {
 			continue
 		}
 		if at := w.segmentOf(b.offset); at != segment {
-			segment, bytes = at, bytes+aside
+			segment, bytes = at, bytes+segmentOverhead
 		}
-		if events, bytes = events+1, bytes+b.bytes+beside; r.Newest && b.stream == f.stream && f.key != "" && (r.After == 0 || w.latest.Sub(b.recorded) >= r.After) && now.Sub(b.recorded) >= minAge {
+		if events, bytes = events+1, bytes+b.bytes+eventOverhead; r.Newest && b.stream == f.stream && f.key != "" && (r.After == 0 || w.latest.Sub(b.recorded) >= r.After) && now.Sub(b.recorded) >= minAge {
 			return true
 		}
 	}
 	window := w.s.Window()
-	const notes = 5 // that the round has written since
+	const notes = 5 // checkpoints that the round may have written since
 	forgotten := age >= window.IDWindow || w.portions[len(w.portions)-1].LastOffset+notes-f.offset >= window.IDWindowEvents
 	return age >= minAge && (r.Events > 0 && events >= r.Events || r.Bytes > 0 && bytes >= r.Bytes || r.Age > 0 && sure.Sub(f.recorded) >= r.Age && forgotten)
 }
 
-// beside is what the log takes for an event beside itself at most, and aside for a segment.
-const beside, aside = 400, 5000
+// eventOverhead and segmentOverhead are upper bounds for the log's overhead per event and per segment.
+const eventOverhead, segmentOverhead = 400, 5000
 
-// segmentOf finds the segment that had an offset before the last round.
-func (w *world) segmentOf(offset uint64) uint64 {
+// segmentOf returns the segment that contained an offset before the last round.
+func (w *simulation) segmentOf(offset uint64) uint64 {
 	for i := range w.portions {
 		if offset <= w.portions[i].LastOffset {
 			return w.portions[i].Segment
@@ -158,8 +158,8 @@ func (w *world) segmentOf(offset uint64) uint64 {
 	return 0
 }
 
-// end has all readers finish, and holds that all goes then that may go.
-func (w *world) end() {
+// end lets all readers finish, and checks that everything deletable is then deleted.
+func (w *simulation) end() {
 	w.readers = nil
 	for range 8 {
 		w.pass(25 * time.Hour)
@@ -172,15 +172,15 @@ func (w *world) end() {
 			sealed = portions[i].LastOffset
 		}
 	}
-	w.replacedGo(sealed)
+	w.checkCompacted(sealed)
 	for i := range portions {
 		first, last := portions[i].FirstOffset, portions[i].LastOffset
-		in := slices.DeleteFunc(slices.Clone(w.kept), func(f fact) bool { return f.offset < first || f.offset > last })
+		in := slices.DeleteFunc(slices.Clone(w.kept), func(f simEvent) bool { return f.offset < first || f.offset > last })
 		if len(in) == 0 {
 			continue
 		}
 		if portions[i].Sealed && !slices.ContainsFunc(in, w.limitKeeps) {
-			w.t.Fatalf("the first segment stays, of which nothing is to be kept: %v", in)
+			w.t.Fatalf("the first segment was not trimmed, although all its events have expired: %v", in)
 		}
 		break
 	}
@@ -190,29 +190,29 @@ func (w *world) end() {
 		}
 	}
 	last := w.last
-	if w.look(); w.last < last+uint64(5*len(w.topics)) {
-		w.t.Fatalf("the newest event is %d, behind %d", w.last, last)
+	if w.reload(); w.last < last+uint64(5*len(w.topics)) {
+		w.t.Fatalf("the newest offset is %d, after %d", w.last, last)
 	}
 }
 
-// limitKeeps reports whether limits keep an event, however late it is.
-func (w *world) limitKeeps(f fact) bool {
+// limitKeeps reports whether the size or count limits keep an event, regardless of time.
+func (w *simulation) limitKeeps(f simEvent) bool {
 	rule := w.w.Rules[f.topic]
 	rule.Newest = false
 	i := slices.Index(w.kept, f)
-	behind := slices.DeleteFunc(slices.Clone(w.kept[i+1:]), func(b fact) bool { return b.topic != f.topic })
+	behind := slices.DeleteFunc(slices.Clone(w.kept[i+1:]), func(b simEvent) bool { return b.topic != f.topic })
 	segment := uint64(0)
-	for i := range behind { // what they take is not known to the byte
-		if behind[i].bytes -= beside; w.segmentOf(behind[i].offset) != segment {
+	for i := range behind { // their exact size is unknown
+		if behind[i].bytes -= eventOverhead; w.segmentOf(behind[i].offset) != segment {
 			segment = w.segmentOf(behind[i].offset)
-			behind[i].bytes -= aside
+			behind[i].bytes -= segmentOverhead
 		}
 	}
 	return !w.lets(&rule, f, behind)
 }
 
-// chart notes which segments there are.
-func (w *world) chart() {
+// chart records the current segments.
+func (w *simulation) chart() {
 	w.t.Helper()
 	w.settle()
 	var err error
@@ -221,15 +221,15 @@ func (w *world) chart() {
 	}
 }
 
-// replacedGo holds that nothing is left that an event up to an offset has replaced.
-func (w *world) replacedGo(sealed uint64) {
-	newest := map[stream]fact{}
+// checkCompacted checks that no event remains that is superseded by an event up to the given offset.
+func (w *simulation) checkCompacted(sealed uint64) {
+	newest := map[stream]simEvent{}
 	for _, f := range slices.Backward(w.kept) {
 		if f.offset > sealed || f.key == "" || !w.w.Rules[f.topic].Newest {
 			continue
 		}
 		if by, replaced := newest[f.stream]; replaced {
-			w.t.Fatalf("%v is left, and %v has replaced it", f, by)
+			w.t.Fatalf("%v remains, although %v supersedes it", f, by)
 		}
 		newest[f.stream] = f
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// subscriber reads some topics, and has parked streams at events that it cannot take.
+// subscriber reads some topics, and parks streams at the events that it cannot process.
 type subscriber struct {
 	name     string
 	hold     time.Duration
@@ -15,19 +15,19 @@ type subscriber struct {
 	parked   map[stream]place
 }
 
-// place is where a stream is parked, or an event alone.
+// place identifies a parked stream or a single parked event.
 type place struct {
-	fact
+	simEvent
 	alone bool
 }
 
-// wants reports whether it has not had an event.
-func (s *subscriber) wants(f fact) bool {
+// wants reports whether the subscriber has not received an event.
+func (s *subscriber) wants(f simEvent) bool {
 	at, parked := s.parked[f.stream]
 	return s.reads[f.topic] && (f.offset > s.position || parked && (f.offset == at.offset || f.offset > at.offset && !at.alone))
 }
 
-// waiting is what the server says of it.
+// waiting returns the subscriber as the server would report it.
 func (s *subscriber) waiting(upTo uint64) Waiting {
 	r := Waiting{Kind: "subscription", Name: s.name, Hold: s.hold, Since: s.since, Reads: func(topic string) bool { return s.reads[topic] }, Position: s.position}
 	for _, at := range s.parked {
@@ -38,8 +38,8 @@ func (s *subscriber) waiting(upTo uint64) Waiting {
 	return r
 }
 
-// subscribe declares another reader, or withdraws one.
-func (w *world) subscribe() {
+// subscribe adds or removes a reader.
+func (w *simulation) subscribe() {
 	if n := len(w.readers); n > 3 {
 		w.readers = w.readers[1:]
 		return
@@ -53,11 +53,12 @@ func (w *world) subscribe() {
 		s.reads[topic] = w.IntN(3) > 0
 	}
 	w.readers = append(w.readers, s)
-	w.say("%+v is declared", s)
+	w.logf("%+v is created", s)
 }
 
-// advance has a reader go on: to an event, to the edge of a segment, or to the end. It parks the stream of some events, and gets others done.
-func (w *world) advance() {
+// advance moves a reader to an event, to a segment boundary or to the end. It parks the streams of some events and
+// completes others.
+func (w *simulation) advance() {
 	if len(w.readers) == 0 {
 		w.subscribe()
 	}
@@ -86,5 +87,5 @@ func (w *world) advance() {
 		}
 	}
 	s.position = max(s.position, to)
-	w.say("%+v goes on", s)
+	w.logf("%+v advances", s)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// TestLaid holds that whoever waits for topics hears of one that is made or deleted, and of nothing else.
+// TestLaid checks that topic watchers are woken when a topic is created or deleted, and by nothing else.
 func TestLaid(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
@@ -21,10 +21,10 @@ func TestLaid(t *testing.T) {
 		}
 	}
 	if _, err := m.SetCursor(t.Context(), "reader", "x", nil); err != nil || closed() {
-		t.Fatalf("a cursor is no topic (%v)", err)
+		t.Fatalf("a cursor change woke the topic watchers (%v)", err)
 	}
 	if _, err := m.EnsureTopic(t.Context(), "orders", Layout{}); err != nil || !closed() {
-		t.Fatalf("a topic was made, and nobody hears of it (%v)", err)
+		t.Fatalf("creating a topic did not wake the watchers (%v)", err)
 	}
 	topics, changed := m.Laid()
 	if !slices.Equal(topics["orders"], []uint32{firstShard}) {
