@@ -9,26 +9,27 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// beside is how rows that are read from a table find their place among the changes, which go on meanwhile.
+// merger orders the rows of snapshot chunks among the changes of the binlog, which keeps streaming meanwhile.
 //
-// A query sees the table at some moment, and the binlog can be behind that, or ahead: a transaction stands in it before others see what
-// it wrote. So for each query it is known which transactions it surely sees (low), and which it may see (high). What it has found is written
-// when the stream has given all of high, without the rows that a transaction outside of low has changed.
+// A query sees the table at one moment, while the stream can be behind that moment or ahead of it, because a
+// transaction is in the binlog before its writes become visible. Each query is therefore bracketed by two watermarks:
+// the transactions that it certainly sees (low) and those that it may see (high). Its rows are written once the stream
+// has passed all of high, except for the rows that a transaction outside of low has changed.
 //
-// What was given before notes were taken must be in the first low.
+// Every transaction streamed before the merger started recording must be in the first query's low watermark.
 type beside struct {
 	mu     sync.Mutex
-	passed gtids // what the stream has given
+	passed gtids // transactions that the stream has emitted
 	active bool
 	notes  []note
-	lost   bool // notes were forgotten: what passed until now must be in the next low, and a query under way is made again
+	lost   bool // notes were discarded: the current query is repeated, and the next low must cover passed
 	moved  chan struct{}
 
-	newest time.Time       // when the newest transaction was committed
-	held   map[string]held // XA transactions that nobody has decided
+	newest time.Time       // commit time of the latest transaction
+	held   map[string]held // prepared XA transactions that are not resolved yet
 }
 
-// note is what one transaction did to a row, or to all of a table.
+// note records that a transaction changed a row or a whole table.
 type note struct {
 	by    gtid
 	table string
@@ -36,14 +37,14 @@ type note struct {
 	all   bool
 }
 
-// maxNotes bounds the memory for them.
+// maxNotes limits the memory for notes.
 const maxNotes = 200_000
 
 func newBeside(passed gtids) *beside {
 	return &beside{passed: passed.clone(), moved: make(chan struct{}, 1)}
 }
 
-// change notes what the stream brings.
+// change records a streamed change.
 func (b *beside) change(c *cdc.Change, at *place) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -75,7 +76,7 @@ func (b *beside) bound() {
 	}
 }
 
-// decided takes the notes of an XA transaction with its commit.
+// commitXA adds the notes of an XA transaction, attributed to the GTID of its commit.
 func (b *beside) decided(notes []note, by gtid) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -89,14 +90,14 @@ func (b *beside) decided(notes []note, by gtid) {
 	b.bound()
 }
 
-// forget drops all notes.
+// forget discards all notes, which forces the current query to be repeated.
 func (b *beside) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.notes, b.lost = nil, true
 }
 
-// pass notes that the stream has given a transaction.
+// pass records that the stream has emitted a transaction.
 func (b *beside) pass(g gtid, at time.Time) {
 	b.mu.Lock()
 	b.passed.add(g)
@@ -108,14 +109,14 @@ func (b *beside) pass(g gtid, at time.Time) {
 	}
 }
 
-// hold takes the XA transactions that nobody has decided.
+// setPrepared records the unresolved XA transactions for status reports.
 func (b *beside) hold(all map[string]held) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held = maps.Clone(all)
 }
 
-// begin takes notes from now on, and gives what the first low must have.
+// begin starts recording changes and returns the transactions that the first low watermark must include.
 func (b *beside) begin() gtids {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -129,25 +130,26 @@ func (b *beside) end() {
 	b.active, b.notes = false, nil
 }
 
-// has reports whether the stream has given all of some transactions.
+// has reports whether the stream has emitted all of the given transactions.
 func (b *beside) has(high gtids) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return high.within(b.passed)
 }
 
-// merge takes the rows away that the stream knows better. Its caller holds the lock until what is left has its place in the queue. It reports
-// false when the query is to be made again.
+// merge removes from a chunk the rows that the stream supersedes. It returns false if the query must be repeated. The
+// caller must hold b.mu until the remaining rows are queued.
 func (b *beside) merge(c *chunk) bool {
 	if b.lost {
 		return false
 	}
-	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.low.has(n.by) }) // later queries see them too
+	// later queries see these transactions too
+	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.low.has(n.by) })
 	table := c.of.Schema + "." + c.of.Table
 	changed := map[string]bool{}
 	for _, n := range b.notes {
 		if n.table == table && n.all {
-			c.rows = nil // who came since is in the stream
+			c.rows = nil // truncated; all rows inserted since are in the stream
 			return true
 		}
 		if n.table == table {
@@ -160,10 +162,10 @@ func (b *beside) merge(c *chunk) bool {
 	return true
 }
 
-// chunk is what a query has found.
+// chunk is the result of one snapshot query.
 type chunk struct {
 	low, high gtids
 	of        *cdc.Relation
 	rows      [][]cdc.Cell
-	last      []string // the key of the last row; nil: the table has no more
+	last      []string // key of the last row, or nil at the end of the table
 }

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// heartbeat is how often a server that has nothing to say gives a sign of life. Who drains a quiet source waits for one.
+	// heartbeat is the interval at which an idle server sends heartbeats. Draining an idle source waits for one.
 	heartbeat = time.Second
-	// silence is how long nothing comes before the connection is dead.
+	// readTimeout is how long a connection may be silent before it is considered dead.
 	silence = 35 * time.Second
 )
 
-// dump is a session that gives the server's binlog, event by event.
+// dump is a session that streams the server's binlog events.
 type dump struct {
 	*client.Conn
 }
 
-// alive is a connection that fails when nothing comes for too long.
+// timeoutConn is a connection whose reads fail after readTimeout.
 type alive struct{ net.Conn }
 
 func (a alive) Read(b []byte) (int, error) {
@@ -38,7 +38,7 @@ func (a alive) Read(b []byte) (int, error) {
 	return a.Conn.Read(b)
 }
 
-// dial opens a session of the library's client, which alone can ask for a binlog.
+// dial connects with the go-mysql client, because the SQL driver cannot request a binlog stream.
 func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
 	dialer := &net.Dialer{Timeout: silence}
 	open := func(options ...client.Option) (*client.Conn, error) {
@@ -61,7 +61,7 @@ func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
 	return c, err
 }
 
-// startDump asks for all transactions but those that are known. No other client has the number.
+// startDump requests all transactions except the known ones. serverID must be unique among the server's replicas.
 func startDump(ctx context.Context, a *address.Address, number uint32, known gtids) (dump, error) {
 	c, err := dial(ctx, a)
 	if err != nil {
@@ -71,7 +71,8 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 		defer errs.Contain(ctx)
 		hangUp(c)
 	})()
-	// The checksums that the server has written are held against what comes. An append can take long, and nobody reads meanwhile.
+	// Request the server's checksums so that they can be verified. Raise the write timeout, because the source stops
+	// reading while an append is slow.
 	settings := []string{
 		"set @source_binlog_checksum = @@global.binlog_checksum, @master_binlog_checksum = @@global.binlog_checksum",
 		fmt.Sprintf("set @source_heartbeat_period = %[1]d, @master_heartbeat_period = %[1]d", heartbeat.Nanoseconds()),
@@ -79,7 +80,7 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 	}
 	if known.mariadb {
 		settings = append(settings, "set @mariadb_slave_capability = 4", "set @slave_connect_state = '"+known.String()+"'", "set @slave_gtid_strict_mode = 1")
-	} else { // a server ends the older of two sessions with one name
+	} else { // the server closes the older of two sessions with the same UUID
 		name := fmt.Sprintf("%08x-6765-7374-6100-000000000000", number)
 		settings = append(settings, "set @replica_uuid = '"+name+"', @slave_uuid = '"+name+"'")
 	}
@@ -97,12 +98,12 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 	return dump{c}, nil
 }
 
-// hangUp ends a session also while somebody reads from it, which the library's own end does not bear. The server notices.
+// hangUp closes the network connection. Unlike the library's Close, it is safe during a concurrent read.
 func hangUp(c *client.Conn) { _ = c.Conn.Conn.Close() }
 
-// dumpCommand begins with four bytes for the packet's header.
+// dumpCommand returns the binlog dump command, preceded by four bytes for the packet header.
 func dumpCommand(number uint32, known gtids) []byte {
-	const fromStart = 4 // no file can begin earlier
+	const fromStart = 4 // the first event follows the file's magic number
 	b := make([]byte, 4, 64)
 	if known.mariadb {
 		b = binary.LittleEndian.AppendUint32(append(b, mysql.COM_BINLOG_DUMP), fromStart)
@@ -111,11 +112,11 @@ func dumpCommand(number uint32, known gtids) []byte {
 	}
 	b = binary.LittleEndian.AppendUint16(append(b, mysql.COM_BINLOG_DUMP_GTID), 0)
 	b = binary.LittleEndian.AppendUint32(b, number)
-	b = binary.LittleEndian.AppendUint32(b, 0) // no file is named
+	b = binary.LittleEndian.AppendUint32(b, 0) // empty file name
 	b = binary.LittleEndian.AppendUint64(b, fromStart)
 	set, err := mysql.ParseMysqlGTIDSet(known.String())
 	if err != nil {
-		panic(err) // it is written here
+		panic(err) // unreachable: this package formatted the set
 	}
 	encoded := set.Encode()
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(encoded))), encoded...)
@@ -123,7 +124,7 @@ func dumpCommand(number uint32, known gtids) []byte {
 
 var errEnded = errors.New("the server closed the binlog stream")
 
-// next gives the bytes of the next event.
+// next returns the next encoded event.
 func (d dump) next() ([]byte, error) {
 	packet, err := d.ReadPacket()
 	if err != nil {

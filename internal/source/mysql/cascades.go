@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// findCascades finds the tables whose rows go, or change, with others, of which the binlog says nothing.
+// findCascades finds the tables with cascading foreign keys, whose cascaded changes are not written to the binlog.
 func (f *feed) findCascades(ctx context.Context) error {
 	if f.cascades = map[string]string{}; f.origin.outbox || !f.server.mariadb && f.server.atLeast(9, 6) {
 		return nil
@@ -21,7 +21,8 @@ func (f *feed) findCascades(ctx context.Context) error {
 	return err
 }
 
-// readCascades has those tables read again whose time has come. What warns stands for those that nobody reads again.
+// readCascades schedules a snapshot of each such table that is due for one. If periodic snapshots are disabled, it
+// returns a warning for each table instead.
 func (f *feed) readCascades(ctx context.Context) (warnings []string, err error) {
 	every := f.origin.cascadesEvery
 	for name, why := range f.cascades {
@@ -36,7 +37,8 @@ func (f *feed) readCascades(ctx context.Context) (warnings []string, err error) 
 	return warnings, nil
 }
 
-// unseen has all tables read again: an XA transaction was committed that was prepared before the source began, so its rows are behind that.
+// onUnseenXA handles the commit of an XA transaction that was prepared before the source started, whose rows the stream
+// never delivers. It schedules a snapshot of all tables, or records a warning for an outbox.
 func (f *feed) unseen(name string) patch {
 	if f.origin.outbox {
 		advice := "XA transaction " + name + " was prepared before the source started and committed afterward; its events were not captured"
@@ -55,7 +57,7 @@ func (f *feed) unseen(name string) patch {
 	return patch{"tables": marks}
 }
 
-// want has the reader look for tables that are to be read.
+// wakeSnapshotter makes the snapshotter check for unread tables.
 func (f *feed) want() {
 	select {
 	case f.wanted <- struct{}{}:
@@ -63,7 +65,7 @@ func (f *feed) want() {
 	}
 }
 
-// readAgain has a table read again that was read last before some time.
+// resnapshotIfOlder schedules a snapshot of a table whose last one finished before the given time.
 func (f *feed) readAgain(ctx context.Context, name string, before time.Time) error {
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()

@@ -12,29 +12,29 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// tableName is a database and the name in it.
+// tableName is a database name and a table name.
 type tableName struct{ schema, name string }
 
 func (t tableName) String() string { return t.schema + "." + t.name }
 
-// table is what the catalog says of a table that is captured.
+// table is the catalog information about a captured table.
 type table struct {
 	tableName
-	rows    uint64 // an estimate
+	rows    uint64 // estimated row count
 	columns []catalogued
-	key     []string // its columns, in the index's order
-	problem error    // it can never be captured
+	key     []string // primary key columns, in index order
+	problem error    // why the table can never be captured, if so
 }
 
 type catalogued struct {
 	name, typ string
-	data      string // the type without its length
+	data      string // the type name without its length
 	charset   string
-	filled    bool // rows that were there before the column have a value in it
+	filled    bool // adding the column gives existing rows a value
 	nullable  bool
 }
 
-// in makes a condition for some tables.
+// tablesCondition returns a SQL condition that matches the given tables, and its arguments.
 func in(schema, name string, all []tableName) (condition string, args []any) {
 	places := make([]string, len(all))
 	for i, t := range all {
@@ -44,7 +44,7 @@ func in(schema, name string, all []tableName) (condition string, args []any) {
 	return "(" + strings.Join(places, " or ") + ")", args
 }
 
-// findTables looks the declared tables up. One that is not there is missing in the result.
+// findTables looks up the selected tables. Tables that do not exist are omitted from the result.
 func findTables(ctx context.Context, db asker, names []tableName) (map[tableName]*table, error) {
 	where, args := in("table_schema", "table_name", names)
 	all, err := ask(ctx, db, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
@@ -69,7 +69,8 @@ func findTables(ctx context.Context, db asker, names []tableName) (map[tableName
 			t.columns = append(t.columns, catalogued{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1"})
 		}
 	}
-	maps.DeleteFunc(found, func(_ tableName, t *table) bool { return len(t.columns) == 0 }) // it was dropped just now
+	// dropped between the two queries
+	maps.DeleteFunc(found, func(_ tableName, t *table) bool { return len(t.columns) == 0 })
 	all, err = ask(ctx, db, "select table_schema, table_name, column_name from information_schema.statistics where index_name = 'PRIMARY' and "+where+
 		" order by seq_in_index", args...)
 	for _, row := range all {
@@ -92,7 +93,7 @@ func (t *table) refuse(kind, engine string) error {
 	return nil
 }
 
-// named are the columns whose types the binlog does not show.
+// named returns the columns whose types the binlog does not identify, with their type names.
 func (t *table) named() map[string]string {
 	all := map[string]string{}
 	for _, c := range t.columns {
@@ -103,24 +104,24 @@ func (t *table) named() map[string]string {
 	return all
 }
 
-// mark is what a table was when it was read.
+// tableState records a table's definition as of its snapshot. It is part of the checkpoint.
 type mark struct {
-	// Columns have a name, a type and a character set, with spaces between them; the name comes last.
+	// Columns holds one string per column: its type, character set and name, separated by spaces.
 	Columns []string `json:"columns"`
-	// Key has the columns that name a row.
+	// Key lists the primary key columns.
 	Key []string `json:"key"`
-	// To is where its rows go: the topic, and what their keys begin with. Excluded are the columns that are left out.
+	// To is the target topic and key prefix. Excluded lists the excluded columns.
 	To       string   `json:"to"`
 	Excluded []string `json:"excluded"`
-	// Unread: the rows that are there have not come yet.
+	// Unread is set until the table's snapshot is complete.
 	Unread bool `json:"unread"`
-	// After is the key of the last row that was read.
+	// After is the key of the last row that the snapshot has read.
 	After []string `json:"after"`
-	// Read is when all of it was read last, in seconds.
+	// Read is when the last snapshot completed, in Unix seconds.
 	Read int64 `json:"read,omitempty"`
 }
 
-// markOf notes what a table is, and what the declaration says of it.
+// stateOf returns a table's current state, including its target and excluded columns.
 func (o *Origin) markOf(t *table) *mark {
 	m := &mark{Key: t.key}
 	for _, c := range t.columns {
@@ -138,7 +139,7 @@ func (o *Origin) markOf(t *table) *mark {
 	return m
 }
 
-// changed says why a table has to be read again, or nothing.
+// changed returns why a table needs a new snapshot, or "".
 func (m *mark) changed(now *mark, t *table) string {
 	switch {
 	case len(m.Key) > 0 && len(now.Key) > 0 && !slices.Equal(m.Key, now.Key):
@@ -160,7 +161,7 @@ func (m *mark) changed(now *mark, t *table) string {
 	}
 	for i, c := range t.columns {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
-		case before == nil && (c.filled || gone > 0): // it can be one that had another name
+		case before == nil && (c.filled || gone > 0): // it may be a renamed column
 			return "has a new column " + c.name + " that may contain values"
 		case before != nil && !slices.Equal(before, now) && !longer(before[0], now[0]):
 			return "has a modified column " + c.name
@@ -169,7 +170,7 @@ func (m *mark) changed(now *mark, t *table) string {
 	return ""
 }
 
-// longer reports whether a type merely takes longer texts than before.
+// widened reports whether a type change only increases the maximum length.
 func longer(was, now string) bool {
 	var from, to int
 	for _, typ := range []string{"varchar(%d)", "varbinary(%d)"} {
@@ -182,12 +183,12 @@ func longer(was, now string) bool {
 	return false
 }
 
-// same reports whether the cursor says already what a table is.
+// same reports whether the stored state already matches the current one.
 func (m *mark) same(now *mark) bool {
 	return m.To == now.To && slices.Equal(m.Columns, now.Columns) && slices.Equal(m.Key, now.Key) && slices.Equal(m.Excluded, now.Excluded)
 }
 
-// split parts a table's name. The database of the address goes without saying.
+// split splits a table name into its database and table. An unqualified name is in home, the URL's database.
 func split(name, home string) (schema, table string) {
 	if schema, table = resource.SplitDatabase(name); schema == "" {
 		schema = home
@@ -195,7 +196,7 @@ func split(name, home string) (schema, table string) {
 	return schema, table
 }
 
-// databaseOf says what the rows of MySQL are like.
+// databaseOf returns the cdc.Database for a MySQL source.
 func databaseOf(s *resource.MySQLSource, home string) *cdc.Database {
 	return &cdc.Database{
 		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return split(name, home) },

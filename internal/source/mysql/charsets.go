@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// charsets knows the character sets that columns have had. The server itself says what their bytes mean, so a text is the same
-// whether it comes from the binlog or from a query.
+// charsets caches the character sets of columns. The server itself defines each conversion, so a value has the same
+// text whether it comes from the binlog or from a query.
 type charsets struct {
 	ctx context.Context
 	sql *sql.DB
@@ -19,21 +19,21 @@ type charsets struct {
 	byName      map[string]*charset
 }
 
-// charset turns texts into UTF-8.
+// charset converts text to UTF-8.
 type charset struct {
 	all    *charsets
 	name   string
-	is     bool        // it is UTF-8, or a part of it
-	single [256][]byte // what bytes mean that are characters of their own
-	wide   bool        // bytes from 128 on can begin characters of several bytes
-	wider  bool        // all can
+	is     bool        // the encoding is UTF-8 or a subset of it
+	single [256][]byte // the UTF-8 form of each single-byte character
+	wide   bool        // bytes from 128 on can start multi-byte characters
+	wider  bool        // every byte can start a multi-byte character
 }
 
 func newCharsets(ctx context.Context, db *sql.DB) *charsets {
 	return &charsets{ctx: ctx, sql: db, byCollation: map[uint64]*charset{}, byName: map[string]*charset{}}
 }
 
-// of gives the character set of a collation.
+// forCollation returns the character set of a collation.
 func (c *charsets) of(collation uint64) (*charset, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -45,7 +45,7 @@ func (c *charsets) of(collation uint64) (*charset, error) {
 	ask := "select s.character_set_name, s.maxlen from information_schema.collations c join information_schema.character_sets s " +
 		"on s.character_set_name = c.character_set_name where c.id = ?"
 	err := c.sql.QueryRowContext(c.ctx, ask, collation).Scan(&name, &length)
-	if err != nil { // MariaDB has collations that several sets share, each with a number of its own
+	if err != nil { // in MariaDB, a collation can be shared by several character sets, with a separate ID for each
 		ask = "select s.character_set_name, s.maxlen from information_schema.collation_character_set_applicability c join " +
 			"information_schema.character_sets s on s.character_set_name = c.character_set_name where c.id = ?"
 		err = c.sql.QueryRowContext(c.ctx, ask, collation).Scan(&name, &length)
@@ -64,7 +64,7 @@ func (c *charsets) of(collation uint64) (*charset, error) {
 	return set, nil
 }
 
-// learn asks what each byte means.
+// load builds a charset by asking the server to convert each single byte.
 func (c *charsets) learn(name string, length int) (*charset, error) {
 	set := &charset{all: c, name: name, wide: length > 1}
 	switch name {
@@ -93,7 +93,7 @@ func (s *charset) ask(text []byte) (utf8 []byte, err error) {
 	return utf8, err
 }
 
-// append writes a text in UTF-8.
+// append appends text converted to UTF-8.
 func (s *charset) append(to, text []byte) ([]byte, error) {
 	if s.is || len(text) == 0 {
 		return append(to, text...), nil

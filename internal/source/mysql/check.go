@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// Check implements source.Checker: it looks whether the source would work, and changes nothing.
+// Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	f, err := o.arrive(ctx)
 	defer f.leave()
@@ -72,7 +72,8 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	return append(notes, filters...), err
 }
 
-// replicates refuses a replica whose binlog lacks what comes from its primary. Who may not see whether it is one gets a note.
+// checkReplica rejects a replica that does not write replicated changes to its binlog. If the user lacks the privilege
+// to find out, it returns a note instead.
 func (f *feed) replicates(ctx context.Context) (notes []string, err error) {
 	if f.server.values["log_replica_updates"] != "OFF" && f.server.values["log_slave_updates"] != "OFF" {
 		return nil, nil
@@ -86,15 +87,15 @@ func (f *feed) replicates(ctx context.Context) (notes []string, err error) {
 		return nil, nil
 	}
 	if had, err := ask(ctx, f.sql, "select @@global.gtid_slave_pos"); err == nil && had[0][0] == "" {
-		return nil, nil // MariaDB has never got anything from another server
+		return nil, nil // this MariaDB server has never replicated anything
 	}
 	return []string{"if the server is a replica, its binlog omits replicated changes; in that case, " + mend}, nil
 }
 
-// retention warns of servers that soon forget what a source has not had.
+// retention warns if the server purges its binlog so soon that a stopped source could miss changes.
 func (f *feed) retention(ctx context.Context) []string {
 	all, err := ask(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
-	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has the table
+	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has this table
 		return []string{"RDS purges the binlog as soon as possible, so a stopped source will miss changes; run: " +
 			"call mysql.rds_set_configuration('binlog retention hours', 72)"}
 	}
@@ -104,8 +105,8 @@ func (f *feed) retention(ctx context.Context) []string {
 	return nil
 }
 
-// dumps begins to read the binlog, as the source will. Each of the nodes does so at once, so the number is drawn: a server ends the older of two
-// sessions that have the same one.
+// checkDump verifies that the binlog can be streamed. All nodes run this check at the same time, so it uses a random
+// server ID: the server would close the older of two sessions with the same one.
 func (f *feed) dumps(ctx context.Context) error {
 	executed, err := f.server.executed(ctx, f.sql)
 	if err != nil {
@@ -129,7 +130,8 @@ func (f *feed) dumps(ctx context.Context) error {
 	return nil
 }
 
-// filters reports databases that are left out of the binlog. Who may not see that gets a note.
+// checkFilters rejects a server that filters databases out of its binlog. If the user lacks the privilege to find out,
+// it returns a note instead.
 func (f *feed) filters(ctx context.Context) (notes []string, err error) {
 	all, err := ask(ctx, f.sql, "show binary log status")
 	if err != nil {
@@ -154,7 +156,7 @@ func (s *server) monitor() string {
 	return "grant replication client on *.* to the source's user"
 }
 
-// atLeast compares the version.
+// atLeast reports whether the server has the given version or a later one.
 func (s *server) atLeast(major, minor int) bool {
 	var is, next int
 	_, _ = fmt.Sscanf(s.version, "%d.%d", &is, &next)

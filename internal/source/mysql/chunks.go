@@ -18,25 +18,26 @@ import (
 )
 
 const (
-	// A chunk begins small, since nobody knows how large the rows are, and grows up to one of these.
+	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
+	// chunkBytes.
 	firstRows  = 100
 	mostRows   = 10_000
 	chunkBytes = 4 << 20
 
-	// seenEvery is how often it is asked whether others see what the stream has brought.
+	// visibilityInterval is how often the server is polled to see whether streamed transactions have become visible.
 	seenEvery = 20 * time.Millisecond
-	// queryLimit ends a query, since an ALTER waits for it.
+	// queryTimeout limits the duration of a query, because an ALTER TABLE has to wait for it.
 	queryLimit = 20 * time.Second
 )
 
-// chunks reads tables beside the stream.
+// snapshotter reads tables in chunks, concurrently with the binlog stream.
 type chunks struct {
 	*feed
 	translator cdc.Translator
 	streams    cdc.Streams
 }
 
-// run reads the tables that are to be read, as long as there are some, and waits for others.
+// run takes a snapshot of each unread table, and then waits for more to be scheduled.
 func (c *chunks) run(ctx context.Context) error {
 	for {
 		name, m := c.unread()
@@ -56,7 +57,7 @@ func (c *chunks) run(ctx context.Context) error {
 	}
 }
 
-// unread gives the next table that is to be read, as it was noted last.
+// unread returns the next table that needs a snapshot, with its current state.
 func (f *feed) unread() (name string, m *mark) {
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()
@@ -68,21 +69,21 @@ func (f *feed) unread() (name string, m *mark) {
 	return "", nil
 }
 
-// still reports whether a table is to be read as it was noted then.
+// stillCurrent reports whether m is still the table's state, which means that its snapshot has not been rescheduled.
 func (f *feed) still(name string, m *mark) bool {
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()
 	return f.at.Tables[name] == m
 }
 
-// read reads a table. If another reading of it is wanted meanwhile, this one ends.
+// read takes a snapshot of a table. It stops early if another snapshot of the table is scheduled.
 func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 	q, err := c.queryOf(ctx, name)
 	if err != nil {
 		return err
 	}
 	c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, q.rows })
-	if len(q.keys) == 0 { // its rows could not be told apart from those that the stream brings
+	if len(q.keys) == 0 { // without a key, its rows cannot be matched with streamed changes
 		return c.isRead(ctx, name, m, nil)
 	}
 	if m.After == nil {
@@ -97,7 +98,7 @@ func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 			limit = max(1, limit/8)
 			continue
 		}
-		if changedMeanwhile(err) { // of which the stream tells
+		if changedMeanwhile(err) { // the stream will deliver the DDL statement
 			if q, err = c.queryOf(ctx, name); err == nil {
 				continue
 			}
@@ -145,7 +146,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// awaitPassed waits until the stream has given some transactions.
+// awaitPassed waits until the stream has emitted the given transactions.
 func (c *chunks) awaitPassed(ctx context.Context, high gtids) error {
 	for !c.beside.has(high) {
 		select {
@@ -157,12 +158,12 @@ func (c *chunks) awaitPassed(ctx context.Context, high gtids) error {
 	return nil
 }
 
-// tableQuery reads a table in the order of its key.
+// tableQuery reads a table in key order.
 type tableQuery struct {
 	of      *cdc.Relation
 	columns []column
-	rows    uint64 // an estimate
-	keys    []int  // the columns of the key, in the index's order
+	rows    uint64 // estimated row count
+	keys    []int  // indexes of the key columns, in index order
 	selects string
 	from    string
 	order   string
@@ -171,7 +172,7 @@ type tableQuery struct {
 	ddlCount uint64
 }
 
-// queryOf makes the query of a table as it is now.
+// queryOf builds the query for a table's current definition.
 func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) {
 	c.beside.mu.Lock()
 	tracked, ddlCount := c.at.Lineages[name] != nil, c.ddlCount
@@ -185,7 +186,7 @@ func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) 
 	return q, nil
 }
 
-// queryOf names the columns that the binlog has, which are all of them.
+// queryOf builds a query that selects all columns of a table, as the binlog does.
 func queryOf(t *table) *tableQuery {
 	q := &tableQuery{of: &cdc.Relation{Schema: t.schema, Table: t.name}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
 	var selected, order []string
@@ -194,7 +195,7 @@ func queryOf(t *table) *tableQuery {
 		q.columns = append(q.columns, column)
 		q.of.Columns = append(q.of.Columns, cdc.Column{Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name)})
 		text := quoted(c.name)
-		if column.bits != 0 { // a float would lose digits
+		if column.bits != 0 { // select as a double, because the text of a FLOAT loses digits
 			text += " * 1e0"
 		}
 		selected = append(selected, text)
@@ -207,7 +208,8 @@ func queryOf(t *table) *tableQuery {
 	return q
 }
 
-// behind is the condition for the rows behind one, in a form for which the index is used: a >= x and (a > x or b > y).
+// afterKey returns the condition for the rows after a key, in a form that can use the index: a >= x and (a > x or b >
+// y).
 func (q *tableQuery) behind(after []string) string {
 	if after == nil {
 		return ""
@@ -219,10 +221,10 @@ func (q *tableQuery) behind(after []string) string {
 	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.behind(after[1:]) + ")"
 }
 
-// literal writes the text of a cell for a comparison.
+// literal converts a cell's text into a SQL literal for a comparison.
 func (c *column) literal(text string) string {
 	switch {
-	case c.typ == mysql.MYSQL_TYPE_SET: // these are compared by their numbers
+	case c.typ == mysql.MYSQL_TYPE_SET: // SET and ENUM values sort by their numeric value
 		bits := uint64(0)
 		for i, label := range c.labels {
 			if slices.Contains(strings.Split(text, ","), string(label)) {
@@ -245,13 +247,14 @@ func (c *column) literal(text string) string {
 	return "_utf8mb4 x'" + hex.EncodeToString([]byte(text)) + "'"
 }
 
-// chunk reads the next rows. The server alone compares keys: their order is that of its collations.
+// chunk reads up to limit rows that match where. Only the server compares keys, because their order depends on its
+// collations.
 func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int) (found *chunk, size int, err error) {
 	session, err := f.sql.Conn(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	defer func() { _ = session.Close() }() // it goes back to the others
+	defer func() { _ = session.Close() }() // returns the connection to the pool
 	query := "select " + q.selects + q.from
 	if where != "" {
 		query += " where " + where
@@ -274,7 +277,8 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 	return found, size, err
 }
 
-// inSnapshot is for MariaDB, whose binlog position runs ahead of what others see: a snapshot knows its own.
+// inSnapshot runs a query on MariaDB, whose global binlog position runs ahead of the visible data. A consistent
+// snapshot reports its own exact position.
 func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery, query string, found *chunk) (size int, err error) {
 	if _, err = session.ExecContext(ctx, "start transaction with consistent snapshot"); err != nil {
 		return 0, err
@@ -302,7 +306,8 @@ func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery,
 
 var errLarge = errors.New("snapshot chunk is larger than expected")
 
-// take keeps the rows that a query finds. Where they are much larger than those before, it is cut.
+// collectRows stores the rows of a query in found. If the rows are much larger than expected, it cancels the query and
+// keeps the rows read so far.
 func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query string, found *chunk) (size int, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -310,7 +315,7 @@ func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = rows.Close() }() // it was read to its end, or failed
+	defer func() { _ = rows.Close() }() // any error is reported by rows.Err
 	values, into := make([]any, len(q.columns)), make([]any, len(q.columns))
 	for i := range values {
 		into[i] = &values[i]
@@ -338,13 +343,13 @@ func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query
 		found.rows, size = append(found.rows, row), size+n
 	}
 	if size > 2*chunkBytes {
-		cancel(errLarge) // ends the session too, and what the server would still send
+		cancel(errLarge) // also closes the session, which discards the remaining rows
 		return size, nil
 	}
 	return size, rows.Err()
 }
 
-// limited ends a query on the server when it takes too long.
+// withTimeout adds a server-side time limit to a query.
 func (s *server) limited(query string) string {
 	if s.mariadb {
 		return fmt.Sprintf("set statement max_statement_time = %d for %s", int(queryLimit.Seconds()), query)
@@ -360,9 +365,10 @@ func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 	return texts
 }
 
-// write gives the rows to the log, with the place up to which the table was read. It reports false when the query is to be made again.
+// write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress. It returns false
+// if the query must be repeated.
 func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery, found *chunk) (bool, error) {
-	c.beside.mu.Lock() // nothing of the stream comes between
+	c.beside.mu.Lock() // keeps the stream from queuing changes in between
 	defer c.beside.mu.Unlock()
 	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's names.
 	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.beside.merge(found) {
@@ -400,7 +406,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 	return true, err
 }
 
-// columnOf is what a value of a query lacks to be the text that the binlog gives.
+// columnOf returns the information needed to convert a query's values to the same text as the binlog's.
 func columnOf(c *catalogued) column {
 	column := column{}
 	switch c.data {
@@ -427,13 +433,13 @@ func columnOf(c *catalogued) column {
 	case "set":
 		column.typ, column.labels = mysql.MYSQL_TYPE_SET, labelsOf(c.typ)
 	case "char", "varchar", "tinytext", "text", "mediumtext", "longtext", "date", "time", "uuid", "inet4", "inet6":
-	default: // binary, varbinary, blobs, vector and what is in space
+	default: // binary, varbinary, blob, vector and spatial types
 		column.form = asBytes
 	}
 	return column
 }
 
-// labelsOf reads enum('a','b”c').
+// labelsOf parses the labels of a column type such as enum('a','b'). A doubled quote is an escaped quote.
 func labelsOf(typ string) (labels [][]byte) {
 	for at := strings.IndexByte(typ, '\''); at >= 0 && at < len(typ) && typ[at] == '\''; at++ {
 		n := behindQuote(typ[at:])

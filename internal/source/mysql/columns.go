@@ -14,29 +14,30 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// layout is how the rows of a table stand in the binlog, at one place.
+// layout describes how a table's rows are encoded at one position in the binlog.
 type layout struct {
-	name     string                     // as the source's configuration has it
+	name     string                     // the name in the source's configuration
 	table    *replication.TableMapEvent // the latest table map
 	relation *cdc.Relation
 	columns  []column
 	keyed    bool
-	raw      []byte // of the table map, behind the table's number
+	raw      []byte // the encoded table map without the table ID
 }
 
-// column is what a value of the binlog lacks to be the text that a query gives.
+// column holds the information needed to convert a binlog value to the same text as a query returns.
 type column struct {
 	form    form
 	typ     byte
-	bits    int      // of a float
-	length  int      // of a BINARY, whose zeros at the end are left out
-	decimal int      // digits behind the seconds
-	labels  [][]byte // of an ENUM or a SET
+	bits    int      // size of a floating-point type
+	length  int      // length of a BINARY, whose trailing zeros the binlog omits
+	decimal int      // digits of fractional seconds
+	labels  [][]byte // labels of an ENUM or SET
 	charset *charset
-	named   string // the name of a type that comes as bytes, and is text for people: MariaDB's uuid, inet4 and inet6
+	named   string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
 }
 
-// layoutOf reads a table map. charsets knows what collations mean, and named which columns have types that the map does not show.
+// layoutOf builds a layout from a table map. charsets resolves collations, and named lists the columns whose types the
+// map does not identify.
 func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, named map[string]string) (*layout, error) {
 	if len(e.ColumnName) != int(e.ColumnCount) {
 		return nil, errors.New("the binlog has no column names")
@@ -131,10 +132,10 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 	return err
 }
 
-// year0 is what MySQL writes for a YEAR that is none.
+// year0 is MySQL's text for the zero YEAR.
 const year0 = "0000"
 
-// append writes a value of the binlog as a query gives it, in UTF-8.
+// append appends a binlog value in UTF-8, in the form that a query returns.
 func (c *column) append(to []byte, value any) ([]byte, error) {
 	switch v := value.(type) {
 	case int8:
@@ -179,14 +180,14 @@ func (c *column) append(to []byte, value any) ([]byte, error) {
 	return nil, fmt.Errorf("unexpected binlog value of type %T", value)
 }
 
-// appendNumber writes what the library gives as int64: a BIGINT, or bits, which are also the values of an ENUM and a SET.
+// appendNumber appends a value that the library decodes as int64: a BIGINT, BIT, ENUM or SET.
 func (c *column) appendNumber(to []byte, v int64) ([]byte, error) {
 	switch c.typ {
 	case mysql.MYSQL_TYPE_BIT:
 		return strconv.AppendUint(to, uint64(v), 10), nil
 	case mysql.MYSQL_TYPE_ENUM:
 		if v < 1 || v > int64(len(c.labels)) {
-			return to, nil // an invalid value is the empty text
+			return to, nil // an invalid ENUM value reads as the empty string
 		}
 		return c.charset.append(to, c.labels[v-1])
 	case mysql.MYSQL_TYPE_SET:
@@ -221,7 +222,7 @@ func (c *column) appendText(to []byte, v string) ([]byte, error) {
 	return append(to, v...), nil
 }
 
-// pad gives a BINARY the zeros at its end that the binlog leaves out.
+// pad restores the trailing zeros of a BINARY value, which the binlog omits.
 func pad(value []byte, length int) []byte {
 	for len(value) < length {
 		value = append(value, 0)
@@ -229,7 +230,7 @@ func pad(value []byte, length int) []byte {
 	return value
 }
 
-// ofQuery writes a value that a query has given: the driver makes numbers of texts.
+// appendQueried appends the text of a value returned by a query. The driver has already parsed numbers.
 func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 	switch v := value.(type) {
 	case float64:
@@ -251,7 +252,7 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 			return strconv.AppendUint(to, binary.BigEndian.Uint64(append(make([]byte, 8-len(v)), v...)), 10), nil
 		case c.form == asBytes:
 			return appendBytes(to, v), nil
-		case c.form == asJSON: // the binlog's has no blanks
+		case c.form == asJSON: // the binlog's JSON has no whitespace
 			b := bytes.NewBuffer(to)
 			err := json.Compact(b, v)
 			return b.Bytes(), err
@@ -265,7 +266,7 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 	return nil, fmt.Errorf("unexpected query result of type %T", value)
 }
 
-// unfilled takes the zeros in front away that ZEROFILL shows.
+// trimZerofill removes the leading zeros that ZEROFILL adds.
 func unfilled(number []byte) []byte {
 	for len(number) > 1 && number[0] == '0' && number[1] != '.' {
 		number = number[1:]

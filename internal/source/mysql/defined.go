@@ -11,8 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// defined finds out what a statement means for the captured tables. The catalog can be ahead of it; then a table is read again that has
-// changed since, which the reading sees.
+// applyStatement determines the effect of a statement on the captured tables. It returns the truncated tables and the
+// checkpoint changes. The catalog can be ahead of the statement; in that case, a table that has changed since gets a
+// snapshot, which sees the later change.
 func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
 	var all []effect
 	for _, e := range effects(schema, text) {
@@ -59,10 +60,11 @@ func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*cdc
 	return emptied, changes, nil
 }
 
-// comesBack is how long a table may be gone. Backups that are restored drop tables, and make them at once.
+// missingTableTimeout is how long a table may be missing. Restoring a backup drops tables and recreates them right
+// away.
 const comesBack = 30 * time.Second
 
-// catalog looks the tables up, and waits for those that were dropped.
+// catalog looks up the selected tables, waiting up to missingTableTimeout for dropped ones to return.
 func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 	const again = 500 * time.Millisecond
 	for end := time.Now().Add(comesBack); ; {
@@ -77,7 +79,8 @@ func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 	}
 }
 
-// redefine notes what a table is now, and whether it is to be read again; nil: it is as it was.
+// redefine updates a table's state after a statement and schedules a snapshot if needed. It returns the new state, or
+// nil if nothing changed.
 func (f *feed) redefine(name string, t *table, e effect) *mark {
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()
@@ -104,8 +107,8 @@ func (f *feed) redefine(name string, t *table, e effect) *mark {
 	return now
 }
 
-// complete finds the values that the binlog left out of a row. It is read when others see the change. Should it have changed since, then the
-// stream brings that too; and should it be gone, its deletion.
+// complete fetches the values that the binlog omitted from a row. The row is read once the change is visible to other
+// sessions. If the row has been updated or deleted since, the stream delivers that change too.
 func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *place) error {
 	c.Complete()
 	for _, i := range lacks.changed {
@@ -156,7 +159,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *pla
 	}
 }
 
-// fill puts the values of a row that was read into columns that were left out.
+// fill copies the missing columns from a queried row into a change.
 func fill(c *cdc.Change, missing []string, of *cdc.Relation, row []cdc.Cell) {
 	for i, column := range c.Relation.Columns {
 		n := slices.IndexFunc(of.Columns, func(now cdc.Column) bool { return now.Name == column.Name })

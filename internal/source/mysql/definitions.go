@@ -4,14 +4,14 @@ import (
 	"strings"
 )
 
-// What a statement does to a table of which the binlog has no rows.
+// The effects that a statement can have on a table without producing row events.
 const (
-	tableDefined = 'd' // it has other columns or keys, perhaps
-	tableAnew    = 'a' // it has other rows
+	tableDefined = 'd' // its columns or keys may have changed
+	tableAnew    = 'a' // its rows may have changed
 	tableEmptied = 'e'
 )
 
-// effect is what a statement does to a table.
+// effect is the effect of a statement on one table.
 type effect struct {
 	table tableName
 	what  byte
@@ -22,8 +22,8 @@ type effect struct {
 	from tableName
 }
 
-// words cuts a statement into names, words and signs. Names in backquotes begin with one; texts, numbers and comments are left out, but not
-// the comments that are statements.
+// tokenize splits a statement into identifiers, keywords and punctuation. A quoted identifier keeps a leading
+// backquote. Strings, numbers and comments are dropped, but the contents of executable comments are kept.
 func words(text string) (all []string) {
 	for i := 0; i < len(text); {
 		rest := text[i:]
@@ -45,7 +45,7 @@ func words(text string) (all []string) {
 			n := behindQuote(rest)
 			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
 			i += n
-		case letter(c) || digit(c): // names can begin with digits, and numbers have nothing else
+		case letter(c) || digit(c): // an identifier may start with digits, but a number has only digits
 			n, named := 1, letter(c)
 			for n < len(rest) && (letter(rest[n]) || digit(rest[n])) {
 				named = named || letter(rest[n])
@@ -71,7 +71,7 @@ func letter(c byte) bool {
 
 func digit(c byte) bool { return c >= '0' && c <= '9' }
 
-// behind gives the place behind a sign that is looked for from a place on.
+// indexAfter returns the index after the first occurrence of sign at or after from, or len(text) if there is none.
 func behind(text, sign string, from int) int {
 	if at := strings.Index(text[from:], sign); at >= 0 {
 		return from + at + len(sign)
@@ -79,7 +79,8 @@ func behind(text, sign string, from int) int {
 	return len(text)
 }
 
-// behindQuote gives the place behind a quoted text. A quote that is doubled, or has a backslash before it, belongs to the text.
+// skipQuoted returns the index after the quoted string at the start of text. A doubled or backslash-escaped quote does
+// not end it.
 func behindQuote(text string) int {
 	for i := 1; i < len(text); i++ {
 		switch {
@@ -94,13 +95,13 @@ func behindQuote(text string) int {
 	return len(text)
 }
 
-// statement is one that is read word by word.
+// statement is a SQL statement that is consumed token by token.
 type statement struct {
 	words  []string
 	schema string
 }
 
-// is takes the next words if they are these.
+// accept consumes the next tokens if they match words, ignoring case.
 func (s *statement) is(words ...string) bool {
 	if len(s.words) < len(words) {
 		return false
@@ -114,7 +115,7 @@ func (s *statement) is(words ...string) bool {
 	return true
 }
 
-// skip leaves out words that may stand somewhere.
+// skip consumes any of the given optional words, in any order.
 func (s *statement) skip(words ...string) {
 	for i := 0; i < len(words); i++ {
 		if s.is(words[i]) {
@@ -123,7 +124,7 @@ func (s *statement) skip(words ...string) {
 	}
 }
 
-// table takes a table's name.
+// table consumes a table name.
 func (s *statement) table() (t tableName) {
 	if len(s.words) == 0 {
 		return t
@@ -136,7 +137,8 @@ func (s *statement) table() (t tableName) {
 	return t
 }
 
-// after gives what stands behind a word that follows one of some others; nil: it does nowhere.
+// after returns the rest of the statement after the first occurrence of second that directly follows one of firsts, or
+// nil if there is none.
 func (s *statement) after(second string, firsts ...string) *statement {
 	for i := 1; i < len(s.words); i++ {
 		for _, first := range firsts {
@@ -148,10 +150,10 @@ func (s *statement) after(second string, firsts ...string) *statement {
 	return nil
 }
 
-// effects says what a statement does to tables, as far as it can be seen from its text.
+// effects returns the effects of a statement on tables, as far as its text shows them.
 func effects(schema, text string) []effect {
 	s := &statement{words(text), schema}
-	if s.is("set", "statement") { // MariaDB has settings in front
+	if s.is("set", "statement") { // MariaDB's SET STATEMENT ... FOR prefix
 		for len(s.words) > 0 && !s.is("for") {
 			s.words = s.words[1:]
 		}
@@ -173,7 +175,7 @@ func effects(schema, text string) []effect {
 	return s.written()
 }
 
-// renamed goes through the pairs of RENAME TABLE, each of which sees what those before have done.
+// renamed parses the pairs of RENAME TABLE, which are applied in order.
 func (s *statement) renamed() (all []effect) {
 	from := map[tableName]tableName{}
 	s.is("if", "exists")
@@ -202,7 +204,8 @@ func (s *statement) renamed() (all []effect) {
 	return all
 }
 
-// renamedFrom is what it means that a table gets a name. One that tools for changes of the schema have filled has the same rows.
+// renamedFrom returns the effect of renaming a table. The shadow table of an online schema change tool, such as gh-ost
+// or pt-online-schema-change, is assumed to have the same rows.
 func renamedFrom(from, to tableName) effect {
 	for _, suffix := range []string{"_gho", "_new"} {
 		if strings.HasPrefix(from.name, "_") && strings.TrimLeft(from.name, "_") == strings.TrimLeft(to.name, "_")+suffix {
@@ -230,7 +233,7 @@ func (s *statement) altered() []effect {
 		}
 	}
 	const why = "gained or lost rows through a partition operation"
-	if other := s.after("table", "with", "to", "convert"); other != nil { // it gives its rows, or gets some
+	if other := s.after("table", "with", "to", "convert"); other != nil { // rows move between the two tables
 		return []effect{{table: t, what: tableAnew, why: why}, {table: other.table(), what: tableAnew, why: why}}
 	}
 	if s.after("partition", "drop", "truncate", "import", "discard") != nil || s.after("tablespace", "import", "discard") != nil {
@@ -245,7 +248,8 @@ func (s *statement) created() []effect {
 		return nil
 	}
 	if s.is("if", "not", "exists") && !replaces {
-		return []effect{{table: s.table(), what: tableDefined}} // it changes nothing where there is one; otherwise that was dropped
+		// no effect if the table exists; otherwise its drop was already seen
+		return []effect{{table: s.table(), what: tableDefined}}
 	}
 	return []effect{{table: s.table(), what: tableAnew, why: "was recreated"}}
 }
@@ -267,7 +271,7 @@ func (s *statement) dropped() (all []effect) {
 	return all
 }
 
-// written finds the tables that a statement writes to, where its session logs texts in place of rows.
+// written returns the tables that a DML statement modifies, for sessions that use statement-based logging.
 func (s *statement) written() (all []effect) {
 	const why = "was changed by a session that uses statement-based logging"
 	modifiers := []string{"low_priority", "delayed", "high_priority", "ignore", "quick", "concurrent", "local"}
@@ -285,7 +289,7 @@ func (s *statement) written() (all []effect) {
 		until = "set"
 	case s.is("delete"):
 		until = "where"
-	case s.is("with"): // an UPDATE or DELETE behind common tables
+	case s.is("with"): // an UPDATE or DELETE after common table expressions
 	default:
 		return nil
 	}

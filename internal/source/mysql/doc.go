@@ -1,38 +1,41 @@
-// Package mysql brings what happens in tables of MySQL and MariaDB into the log, by the rows in their binlogs.
+// Package mysql is the CDC connector for MySQL and MariaDB. It captures table changes from the row-based binlog.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Only what was committed becomes events, a transaction at a time and in the order of the binlog.
-//   - Nothing is made or written over there, and no lock is taken. The source needs to read the tables and the binlog.
-//   - Transactions are known by their GTIDs, so the place holds on each server that has them. Where a server lacks what the log has, or has
-//     forgotten what the log lacks, there is a gap, which is reported.
-//   - A value has one text, whether it comes from the binlog or from a query.
+//   - Only committed changes become events, one transaction at a time and in binlog order.
+//   - The connector creates nothing, writes nothing and takes no locks upstream. It needs only read access to the
+//     tables
+//     and the binlog.
+//   - The source position is a GTID set, so it is valid on every server that has those transactions. If a server lacks
+//     transactions that were captured, or has purged some that were not, the source reports a gap.
+//   - A value has the same text whether it comes from the binlog or from a query.
 //
-// # What can go wrong over there
+// # Upstream failures
 //
-// Each line has a test on real servers of both products, where both can come to it.
+// Each row of this table is tested against real servers of both products, where it applies to both.
 //
-//	situation                                          what happens
-//	the binlog that is needed was removed              a gap, which names the transactions
-//	the server was reset, or an older copy restored    a gap, also when it gives the same numbers again
-//	a replica takes over                               the source goes on; a gap, if the replica lacked something that the log has
-//	a transaction is larger than a commit              it comes in ordered parts, and memory stays bounded
-//	a transaction is compressed                        it is opened piece by piece
-//	an XA transaction is prepared                      its rows come when it is committed, after any crash too
-//	rows were rolled back to a savepoint               they are no events
-//	a session logs statements in place of rows         the table is read again; of an outbox: a gap
-//	a session logs parts of rows                       what is missing is read from the table
-//	a column has other values, type or name            the table is read again
-//	a copy of the table is renamed into place          the source goes on; another table of that name is read
-//	an excluded column is renamed                      it stays excluded; the source stops if it cannot identify the column
-//	a partition goes, or is exchanged                  the table is read again
-//	a key changes, or a table is emptied               there are deletions for the rows that are gone
-//	settings, rights, engines, proxies                 refused when the source is declared, with what to do
+//	situation                                        behavior
+//	a required binlog file was purged                a gap that lists the transactions
+//	the server was reset or restored from a backup   a gap, even if it reuses the same GTIDs
+//	a replica is promoted                            the source continues; a gap if captured changes were lost
+//	a transaction is larger than a commit            it is split into ordered parts, with bounded memory
+//	a transaction is compressed                      it is decompressed incrementally
+//	an XA transaction is prepared                    its rows are captured when it commits, even after a crash
+//	rows are rolled back to a savepoint              they produce no events
+//	a session uses statement-based logging           a new snapshot; a gap for an outbox
+//	a session logs partial rows                      the missing values are read from the table
+//	a column's values, type or name change           a new snapshot
+//	a shadow copy is renamed into place              the source continues; any other table gets a new snapshot
+//	an excluded column is renamed                    it stays excluded; the source stops if it cannot identify it
+//	a partition is dropped or exchanged              a new snapshot
+//	a key changes or a table is truncated            deletions are generated for the rows that no longer exist
+//	settings, privileges, engines, proxies           rejected with a remedy when the source is applied
 //
-// # How it is made
+// # Design
 //
-// The feed has a session that gives the binlog, and others that ask. listener.go makes changes of the binlog's events, transactions.go puts
-// them together, xa.go holds those back that nobody has decided, and definitions.go reads statements. What is in the tables already is read
-// beside the binlog, in chunks that go on after any crash: beside.go says how a row that was read finds its place among the changes, and
-// chunks.go makes the queries.
+// A feed has one session for the binlog stream and a pool for queries. Start reading at connector.go and feed.go.
+// listener.go converts binlog events into changes, transactions.go assembles them into batches, xa.go holds back
+// prepared XA transactions, and statements.go parses statements. Existing rows are read concurrently with the stream,
+// in chunks that resume after a crash. chunks.go runs the queries, and watermark.go orders each chunk among the
+// streamed changes.
 package mysql

@@ -7,10 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// This file applies lineages to the stream and to snapshots. Once the feed runs, beside.mu guards the lineages.
+// This file applies lineages to the stream and to snapshots. Once the feed runs, merger.mu guards the lineages.
 
-// openLineages reconciles the checkpoint's lineages with exclude_columns. marks are the checkpoint's marks as they
-// were stored, and executed is the server's position.
+// openLineages reconciles the checkpoint's lineages with exclude_columns. states are the checkpoint's table states as
+// they were stored, and executed is the server's position.
 func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, executed gtids) {
 	changes, stored := patch{}, f.at.Lineages
 	for name := range stored {
@@ -49,7 +49,7 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 	}
 }
 
-// newLineage starts a lineage from the table's stored mark, or from the catalog if there is none.
+// newLineage starts a lineage from the table's stored state, or from the catalog if there is none.
 func newLineage(m *mark, entries, columns []string) *lineage {
 	l := &lineage{Entries: entries, Columns: columns}
 	if m == nil {
@@ -102,7 +102,7 @@ func columnNames(of *cdc.Relation) []string {
 }
 
 // flagExcluded verifies a table's layout at the stream's position and flags its excluded columns. It also returns the
-// lineage if it changed and must be written to the checkpoint. The caller holds beside.mu.
+// lineage if it changed and must be written to the checkpoint. The caller holds merger.mu.
 func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relation, changed *lineage, err error) {
 	l := f.at.Lineages[name]
 	if l == nil {
@@ -171,7 +171,7 @@ func (f *feed) sameColumns(name string, streamed, current *cdc.Relation) bool {
 	return l == nil || cdc.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
 }
 
-// renameWarnings lists the columns that are excluded only because of an earlier name. The caller holds beside.mu.
+// renameWarnings lists the columns that are excluded only because of an earlier name. The caller holds merger.mu.
 func (f *feed) renameWarnings() (warnings []string) {
 	for table, l := range f.at.Lineages {
 		for _, name := range l.Columns {

@@ -26,7 +26,7 @@ func malformed(err error) error {
 	return stop("cannot decode a binlog event: %v. Resync the source to continue after this event", err)
 }
 
-// number is the server's own of an error, or 0.
+// errorNumber returns the server's error number for err, or 0.
 func number(err error) int {
 	var asked *driver.MySQLError
 	var dumped *mysql.MyError
@@ -39,26 +39,27 @@ func number(err error) int {
 	return 0
 }
 
-// Numbers of errors that both products have.
+// Server error numbers.
 const (
-	errReading   = 1236 // the binlog cannot be given; why is in the text alone
+	errReading   = 1236 // the binlog cannot be read; only the message gives the reason
 	errNoColumn  = 1054
 	errNoTable   = 1146
-	errOtherNow  = 1412 // a table was made, or changed, since the snapshot that is read
-	errTooLong   = 3024 // a query took longer than it may
-	errTooLongMa = 1969 // the same in MariaDB
+	errOtherNow  = 1412 // the table was created or altered after the snapshot was taken
+	errTooLong   = 3024 // MySQL's query timeout
+	errTooLongMa = 1969 // MariaDB's query timeout
 )
 
-// changedMeanwhile reports whether a query failed since its table was changed after it had been looked up.
+// tableChanged reports whether a query failed because its table was altered after it was looked up.
 func changedMeanwhile(err error) bool {
 	n := number(err)
 	return n == errNoColumn || n == errNoTable || n == errOtherNow
 }
 
-// refusals need a person: a password, a right, a database that is not there.
+// permanentErrors are the errors that need an operator, such as a wrong password, a missing privilege or an unknown
+// database.
 var refusals = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
-// failure says what an error means, without secrets: a gap, what needs a person, or what passes.
+// classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
 func failure(err error, words redact.Words) error {
 	var lost *source.Gap
 	var held *source.Stop
@@ -77,7 +78,7 @@ func failure(err error, words redact.Words) error {
 	return errors.New(text)
 }
 
-// failure says what an error means for this source. An outbox has no rows that could be read anew.
+// classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
 func (o *Origin) failure(err error) error {
 	var lost *source.Gap
 	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
@@ -86,16 +87,17 @@ func (o *Origin) failure(err error) error {
 	return err
 }
 
-// mostFailures is how often a feed may fail in the same way at the same place before a person is asked.
+// maxFailures is how often a feed may fail identically at the same position before the source stops.
 const mostFailures = 3
 
-// sameFailure knows how the last feeds ended. It is used by one of them at a time.
+// repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
 type sameFailure struct {
 	at, text string
 	times    int
 }
 
-// check gives a feed's error, and says so when the server fails again and again behind the same place: with an event that it cannot send.
+// check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing to send the
+// binlog at the same position.
 func (s *sameFailure) check(at string, err error, number int) error {
 	var lost *source.Gap
 	var held *source.Stop

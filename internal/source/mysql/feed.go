@@ -13,48 +13,48 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// feed follows the binlog, and reads tables beside it. The caller takes what both have found.
+// feed streams the binlog and takes snapshots concurrently. Both write to a queue, from which Next takes the batches.
 type feed struct {
 	origin   *Origin
 	sql      *sql.DB
 	server   *server
-	at       position          // with the tables as they are; these belong to beside.mu
-	position gtids             // of which nothing is missing
-	purged   gtids             // what the server has removed from its binlog
-	began    map[string]uint64 // where the log was when the reading of a table began
-	noted    patch             // what the cursor lacks
-	accepted bool              // a person knows that nothing is missing
-	again    bool              // all tables are to be read anew
+	at       position          // the checkpoint; its current table states are guarded by merger.mu
+	position gtids             // transactions that have been captured
+	purged   gtids             // transactions that the server has purged from its binlog
+	began    map[string]uint64 // log offset at which each table's snapshot began
+	noted    patch             // checkpoint changes made while opening that are not written yet
+	accepted bool              // an operator has confirmed that nothing is missing
+	again    bool              // all tables need a new snapshot
 	skipped  bool              // the feed starts at the server's position, not at a checkpoint
-	ddlCount uint64            // counts the statements that changed a lineage; guarded by beside.mu
-	cascades map[string]string // tables whose rows change without a word in the binlog, and why
+	ddlCount uint64            // counts the statements that changed a lineage; guarded by merger.mu
+	cascades map[string]string // tables with cascading foreign keys, each with a description
 
 	beside *beside
-	wanted chan struct{} // another table is to be read
+	wanted chan struct{} // signaled when a snapshot is scheduled
 	queue  *cdc.Queue
 	state  cdc.State
 
-	draining atomic.Int32           // how many wait until the binlog has passed a place: the cursor is written at each sign of life then
-	lasting  []string               // warnings that hold as long as the feed
-	advice   atomic.Pointer[string] // a warning that holds as long as the feed
-	drained  atomic.Pointer[gtids]  // what the cursor had at one
+	draining atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
+	lasting  []string               // warnings found while opening, which apply for the lifetime of the feed
+	advice   atomic.Pointer[string] // warning about an XA transaction that was not captured
+	drained  atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
 }
 
-// moves is a batch that changes the cursor at once.
+// checkpointBatch returns a batch that writes a checkpoint update immediately.
 func moves(p patch) source.Batch { return source.Batch{Due: true, Moved: p.Bytes()} }
 
-// begin starts the feed's work. It goes on until Close, or until one of its parts cannot.
+// begin starts the feed's goroutines. They run until Close is called or one of them fails.
 func (f *feed) begin(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
 	if len(f.noted) > 0 {
-		_, _ = f.queue.Put(ctx, moves(f.noted), 0) // an empty queue has room
+		_, _ = f.queue.Put(ctx, moves(f.noted), 0) // cannot block, because the queue is empty
 	}
 	reader := &chunks{feed: f, translator: f.origin.translate()}
-	rows, _ := reader.translator.(*cdc.Events) // those of an outbox have no streams of their own
+	rows, _ := reader.translator.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
 	reader.streams = cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
 	if !f.origin.outbox {
 		f.ended.Go(func() {
@@ -77,7 +77,7 @@ func (f *feed) begin(ctx context.Context) {
 	})
 }
 
-// run follows the binlog, from an earlier place again where that is needed.
+// run streams the binlog, restarting from an earlier position when necessary.
 func (f *feed) run(ctx context.Context) error {
 	to := f.origin.translate()
 	rows, _ := to.(*cdc.Events)
@@ -121,7 +121,7 @@ func (f *feed) run(ctx context.Context) error {
 		l := newListener(ctx, f, t)
 		err := l.follow(ctx, f.known(check))
 		if check && !l.heard && number(err) == errReading {
-			check = false // the newest transaction was removed there, which alone is no loss
+			check = false // the latest captured transaction was purged, which is not a gap by itself
 			continue
 		}
 		if !errors.Is(err, errAgain) {
@@ -137,7 +137,7 @@ func (p *part) name() string {
 	return p.GTID
 }
 
-// noting is the translator of the stream: what it brings is known to the reading of tables.
+// recordingTranslator is the stream's translator. It also reports each change to the merger.
 type noting struct {
 	cdc.Translator
 	beside *beside
@@ -162,14 +162,14 @@ func (f *feed) Close() {
 
 func (f *feed) leave() {
 	if f.sql != nil {
-		_ = f.sql.Close() // nothing is under way
+		_ = f.sql.Close() // no queries are running
 	}
 }
 
-// drainEvery is how often it is looked how far the binlog was given.
+// drainInterval is how often Drain checks the stream's progress.
 const drainEvery = 50 * time.Millisecond
 
-// Drain implements source.Drainer: it finds out what the server has, and waits until the cursor has that too.
+// Drain implements source.Drainer. It reads the server's executed GTID set and waits until the checkpoint covers it.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	end, err := f.server.executed(ctx, f.sql)
 	if err != nil {
@@ -180,7 +180,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	for {
 		at := f.drained.Load()
 		passed := f.state.Status().Phase == "streaming" && at != nil && end.within(*at)
-		if number, err = f.queue.Newest(); err != nil || passed { // asked after that, it counts all that came before the place
+		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
 			return number, err
 		}
 		if err = pause(ctx, drainEvery); err != nil {

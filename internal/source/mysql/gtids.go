@@ -9,11 +9,12 @@ import (
 	"strings"
 )
 
-// gtid names a transaction, on all servers that have it.
+// gtid is a global transaction ID, which identifies a transaction on every server that has it.
 type gtid struct {
-	// sourceConfig counts on its own: in MySQL a server's UUID, with a tag behind a colon if there is one; in MariaDB a domain.
+	// sourceID names an independent sequence. In MySQL, it is a server UUID, optionally followed by a colon and a tag.
+	// In MariaDB, it is a domain ID.
 	sourceConfig string
-	server       uint32 // MariaDB's: who wrote it
+	server       uint32 // MariaDB only: ID of the originating server
 	number       uint64
 }
 
@@ -24,22 +25,24 @@ func (g gtid) String() string {
 	return g.sourceConfig + ":" + strconv.FormatUint(g.number, 10)
 }
 
-// gtids are transactions: in MySQL any set of them, in MariaDB all of a domain up to one.
+// gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it holds all transactions of each domain up
+// to a sequence number.
 type gtids struct {
 	mariadb bool
 	of      map[string]numbers
 }
 
-// numbers are those of one source.
+// numbers holds the sequence numbers of one source ID.
 type numbers struct {
 	spans  []span
-	server uint32 // MariaDB's: who wrote the last one
+	server uint32 // MariaDB only: server ID of the last transaction
 }
 
-// span has both its ends.
+// span is an inclusive range of sequence numbers.
 type span struct{ from, to uint64 }
 
-// readGTIDs reads what servers say: 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5:7,… or 0-1-270,…
+// readGTIDs parses a comma-separated GTID set, such as 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5:7 for MySQL or 0-1-270
+// for MariaDB.
 func readGTIDs(text string, mariadb bool) (s gtids, err error) {
 	s = gtids{mariadb, map[string]numbers{}}
 	for one := range strings.SplitSeq(strings.ReplaceAll(text, "\n", ""), ",") {
@@ -67,7 +70,7 @@ func (s gtids) readDomain(one string) error {
 	return err
 }
 
-// readServer reads a UUID with its numbers; those behind a tag are the tag's.
+// readServer parses a UUID with its intervals. Intervals after a tag belong to that tag.
 func (s gtids) readServer(one string) error {
 	uuid, rest, _ := strings.Cut(one, ":")
 	sourceConfig, from := uuid, 0
@@ -91,7 +94,7 @@ func (s gtids) readServer(one string) error {
 	return nil
 }
 
-// readNumbers reads 1-5:7, or MariaDB's server and number: 1-270.
+// readNumbers parses MySQL intervals such as 1-5:7, or a MariaDB server ID and sequence number such as 1-270.
 func readNumbers(text string, mariadb bool) (n numbers, err error) {
 	if mariadb {
 		last := uint64(0)
@@ -134,7 +137,7 @@ func (n numbers) append(to []byte) []byte {
 	return to
 }
 
-// String gives the form that servers take.
+// String returns the set in the server's syntax.
 func (s gtids) String() string {
 	between := byte(':')
 	if s.mariadb {
@@ -150,7 +153,8 @@ func (s gtids) String() string {
 	return string(b)
 }
 
-// MarshalJSON writes a member for each source, so that a change of the cursor has only those that go on.
+// MarshalJSON encodes the set with one member per source ID, so that a checkpoint patch contains only those that
+// advanced.
 func (s gtids) MarshalJSON() ([]byte, error) {
 	all := map[string]string{}
 	for sourceConfig, n := range s.of {
@@ -159,7 +163,7 @@ func (s gtids) MarshalJSON() ([]byte, error) {
 	return json.Marshal(all)
 }
 
-// read takes what MarshalJSON has written.
+// read adds the members that MarshalJSON wrote.
 func (s gtids) read(all map[string]string) error {
 	for sourceConfig, text := range all {
 		n, err := readNumbers(text, s.mariadb)
@@ -208,7 +212,7 @@ func (s gtids) add(g gtid) {
 	s.of[g.sourceConfig] = n
 }
 
-// join sorts spans, and makes one of those that touch.
+// join sorts spans and merges those that overlap or are adjacent.
 func join(all []span) (joined []span) {
 	slices.SortFunc(all, func(a, b span) int {
 		if a.from < b.from {
@@ -226,7 +230,7 @@ func join(all []span) (joined []span) {
 	return joined
 }
 
-// minus gives the transactions that the others lack.
+// minus returns the transactions of s that are not in others.
 func (s gtids) minus(others gtids) gtids {
 	left := gtids{s.mariadb, map[string]numbers{}}
 	for sourceConfig, n := range s.of {
@@ -250,7 +254,7 @@ func (s gtids) minus(others gtids) gtids {
 	return left
 }
 
-// within reports whether the others have all of them.
+// within reports whether s is a subset of others.
 func (s gtids) within(others gtids) bool {
 	for sourceConfig, n := range s.of {
 		o := others.of[sourceConfig]

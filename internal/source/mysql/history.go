@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// goesOn finds out whether the server has the history that the cursor belongs to, and still has all behind it.
+// resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
+// a gap, it moves to the server's current position instead of failing.
 func (f *feed) goesOn(ctx context.Context, executed gtids) (err error) {
 	if f.position, err = f.at.gtids(); err != nil {
 		return err
@@ -28,7 +29,7 @@ func (f *feed) goesOn(ctx context.Context, executed gtids) (err error) {
 	return err
 }
 
-// follows reports what is missing here, or there.
+// checkHistory returns a gap if the server lacks captured transactions or has purged uncaptured ones.
 func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
 	if f.server.mariadb {
 		err = f.domainsFollow(ctx)
@@ -49,26 +50,27 @@ func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
 	return nil
 }
 
-// purged are the transactions that the server has removed from its binlog.
+// purged returns the transactions that the server has removed from its binlog.
 func (s *server) purged(ctx context.Context, db *sql.DB) (gtids, error) {
 	if !s.mariadb {
 		return s.gtids(ctx, db, "select @@global.gtid_purged")
 	}
 	all, err := ask(ctx, db, "show binary logs")
 	if err != nil || len(all) == 0 {
-		return gtids{mariadb: true}, nil // who may not see that hears it from the binlog
+		return gtids{mariadb: true}, nil // without this privilege, the binlog stream reports the gap instead
 	}
 	const fromStart = 4
 	return s.gtids(ctx, db, fmt.Sprintf("select coalesce(binlog_gtid_pos(x'%x', %d), '')", all[0][0], fromStart))
 }
 
-// domainsFollow looks whether MariaDB's binlog has the transactions at which the cursor stands. What was purged behind them it says by itself.
+// checkDomains verifies that MariaDB's binlog contains the checkpoint's transactions. The server itself reports later
+// transactions that were purged.
 func (f *feed) domainsFollow(ctx context.Context) error {
 	all, err := ask(ctx, f.sql, "select @@global.gtid_binlog_state")
 	if err != nil {
 		return err
 	}
-	state := map[string]numbers{} // by domain and server
+	state := map[string]numbers{} // by domain and server ID
 	for one := range strings.SplitSeq(all[0][0], ",") {
 		if last := strings.LastIndexByte(one, '-'); last > 0 {
 			domain, rest, _ := strings.Cut(one, "-")
@@ -90,7 +92,8 @@ func (f *feed) domainsFollow(ctx context.Context) error {
 	return nil
 }
 
-// known are the transactions that the server need not send. again: the newest is to come once more, so that it can be compared.
+// known returns the transactions that the server does not need to send. If recheck is true, it omits the latest
+// captured transaction, so that it is sent again and its commit time can be compared.
 func (f *feed) known(again bool) gtids {
 	known := f.position.clone()
 	back := func(name, behind string) {

@@ -22,18 +22,18 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// listener reads the events of one dump, and makes changes of those that are about captured tables.
+// listener parses the events of one binlog stream and converts those of captured tables into changes.
 type listener struct {
 	feed     *feed
 	into     *transactions
 	parser   *replication.BinlogParser
 	charsets *charsets
-	heard    bool   // something of the binlog has come
-	format   []byte // the event that says how the others are written
-	checksum int    // how many bytes each event has at its end
+	heard    bool   // at least one transaction has been received
+	format   []byte // the format description event
+	checksum int    // length of each event's trailing checksum
 	wanted   map[string]*layout
 	name     []byte
-	kind     replication.EventType // of the event being parsed
+	kind     replication.EventType // type of the event being parsed
 
 	change   cdc.Change
 	old, new []cdc.Cell
@@ -70,7 +70,7 @@ func (l *listener) key(schema, name []byte) string {
 	return string(l.name)
 }
 
-// decode leaves out the rows of other tables, and of transactions that the log has.
+// decode decodes a rows event, unless its table is not captured or its transaction is already in the log.
 func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 	at, err := e.DecodeHeader(data)
 	if err != nil || l.into.covered {
@@ -101,7 +101,7 @@ func guarded(call func() error) (err error) {
 	return call()
 }
 
-// follow listens until there is an error.
+// follow streams the binlog until an error occurs.
 func (l *listener) follow(ctx context.Context, known gtids) error {
 	d, err := startDump(ctx, l.feed.origin.address, l.feed.origin.number, known)
 	if err != nil {
@@ -123,7 +123,7 @@ func (l *listener) follow(ctx context.Context, known gtids) error {
 	}
 }
 
-const kindAt = 4 // of an event's type in its header
+const kindAt = 4 // offset of the event type in the header
 
 func (l *listener) event(raw []byte) error {
 	if len(raw) < replication.EventHeaderSize+l.checksum {
@@ -191,7 +191,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 // maxZstdWindow is the window of the highest compression level.
 const maxZstdWindow = 128 << 20
 
-// compressed opens a transaction that comes as one event, piece by piece.
+// compressed decompresses a transaction payload event and processes its events one at a time.
 func (l *listener) compressed(body []byte) error {
 	if l.into.covered {
 		return l.into.finish()
@@ -214,7 +214,7 @@ func (l *listener) compressed(body []byte) error {
 	defer opened.Close()
 	within := l.newParser()
 	format := bytes.Clone(l.format)
-	format[len(format)-replication.BinlogChecksumLength-1] = 0 // what lies within has no checksums
+	format[len(format)-replication.BinlogChecksumLength-1] = 0 // the inner events have no checksums
 	if err = l.parse(within, format, 0); err != nil {
 		return err
 	}
@@ -249,14 +249,14 @@ func readEvent(r io.Reader) ([]byte, error) {
 	return raw.Bytes(), nil
 }
 
-// describe takes what the binlog says of a table before its rows.
+// describe processes the table map that precedes a table's rows.
 func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error) {
 	key := l.key(e.Schema, e.Table)
 	known, wanted := l.wanted[key]
 	if !wanted || l.into.covered {
 		return nil
 	}
-	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // in front is the number of the table
+	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // skip the table ID
 		name := l.feed.declared(string(e.Schema) + "." + string(e.Table))
 		if known, err = layoutOf(e, raw, l.charsets, l.namedTypes(name)); err != nil {
 			return inTable(name, err)
@@ -295,7 +295,7 @@ func inTable(name string, err error) error {
 	return fmt.Errorf("table %s: %w", name, err)
 }
 
-// declared gives a table's name as the source has it.
+// configuredName returns a table's name as it is spelled in the source's configuration.
 func (f *feed) declared(key string) string {
 	for _, t := range f.origin.tables {
 		if t.String() == key || f.server.folded && strings.EqualFold(t.String(), key) {
@@ -335,7 +335,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 		if err != nil {
 			return inTable(layout.name, err)
 		}
-		if !layout.keyed && c.Op != cdc.Insert { // nobody could say which row it is
+		if !layout.keyed && c.Op != cdc.Insert { // without a key, the affected row cannot be identified
 			l.into.rows++
 			continue
 		}
@@ -346,7 +346,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 	return nil
 }
 
-// cells makes a row. What was not sent, or merely as a difference, is left out.
+// cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.
 func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks lacks, err error) {
 	if cap(*into) < len(values) {
 		*into = make([]cdc.Cell, len(values))

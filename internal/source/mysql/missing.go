@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// begin notes where the log is when the reading of a table begins of which it has rows already. All that is there gets an event
-// behind that place, from the reading or from the stream.
+// begin records the log's end offset when a snapshot starts for a table that already has rows in the log. Every row
+// that exists upstream gets an event after that offset, from the snapshot or from the stream.
 func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error {
 	known, err := c.streams.Have(ctx, of)
 	if err != nil || !known {
@@ -29,8 +29,8 @@ func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error
 	return c.queue.Settle(ctx, moves(patch{"began": patch{name: end}}))
 }
 
-// isRead notes in the cursor that nothing is left to be read of a table. Rows that the log has and the table has not went while nobody
-// listened, and get their deletion.
+// finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in
+// the log but no longer in the table, because they were deleted while the source was not capturing.
 func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *cdc.Relation) error {
 	if since := c.began[name]; since != 0 && of != nil && c.streams.Keyed(of) != nil {
 		err := c.streams.InLog(ctx)
@@ -57,10 +57,11 @@ func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *cdc.Relat
 	return err
 }
 
-// mostGone is how many rows can go without a person's word, whatever part of the table they are.
+// maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
 const mostGone = 1000
 
-// allowed stops the source where more rows would go than the table has, until a person has looked.
+// checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
+// contains.
 func (c *chunks) allowed(ctx context.Context, of *cdc.Relation, since uint64) error {
 	gone := 0
 	for _, err := range c.streams.Old(ctx, of, since) {

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// appendNamed writes bytes of a type of MariaDB as its text.
+// appendNamed appends the text form of a MariaDB uuid, inet4 or inet6 value.
 func appendNamed(to []byte, typ string, value []byte) ([]byte, error) {
 	switch {
 	case typ == "uuid" && len(value) == 16:

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// readOutbox gives the rows that an outbox had when the source began, in the declared order. Each is an event, once. So the binlog is looked
-// through meanwhile for rows that are newer, which come from there later.
+// readOutbox emits, in the configured order, the rows that the outbox had when the source started. Each row must become
+// exactly one event, so the binlog is scanned concurrently to identify newer rows, which the stream emits later.
 func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	if !f.at.Tables[f.origin.tables[0].String()].Unread {
 		return nil
@@ -48,7 +48,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err != nil {
 			return err
 		}
-		if !f.position.within(found.low) { // others do not see yet what the binlog has
+		if !f.position.within(found.low) { // the starting position is not visible yet
 			if err = pause(ctx, seenEvery); err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 	}
 }
 
-// giveOutbox makes events of a chunk's rows, without those that are newer than the source.
+// emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.
 func (f *feed) giveOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
 	b, size := source.Batch{}, 0
 	for _, row := range found.rows {
@@ -94,7 +94,7 @@ func (f *feed) giveOutbox(ctx context.Context, to cdc.Translator, name string, q
 	return err
 }
 
-// orderedBy makes the query that reads a table in the order of a column, and of its key behind that.
+// orderedBy builds a query that orders a table by the given column and then by its primary key.
 func orderedBy(t *table, column string) *tableQuery {
 	q := queryOf(t)
 	at := slices.IndexFunc(t.columns, func(c catalogued) bool { return strings.EqualFold(c.name, column) })
@@ -108,7 +108,7 @@ func orderedBy(t *table, column string) *tableQuery {
 	return q
 }
 
-// canOrder reports what stands in the way of reading a table in the order of a column.
+// canOrder returns an error if a table cannot be read in the order of the given column.
 func (t *table) canOrder(column string) error {
 	at := slices.IndexFunc(t.columns, func(c catalogued) bool { return strings.EqualFold(c.name, column) })
 	switch {
@@ -122,7 +122,7 @@ func (t *table) canOrder(column string) error {
 	return nil
 }
 
-// newRows are those that came since a place.
+// newRows collects the keys of the rows inserted after a position.
 type newRows struct {
 	beside *beside
 
@@ -130,10 +130,10 @@ type newRows struct {
 	keys map[string]bool
 }
 
-// mostNew bounds the memory for them.
+// maxNewRows limits the memory for those keys.
 const mostNew = 2_000_000
 
-// transactions looks through a binlog and gives nothing.
+// transactions returns an assembler that only scans the binlog for inserted rows and emits nothing.
 func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
 		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]held{},

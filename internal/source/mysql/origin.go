@@ -15,32 +15,32 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// settings are what a source is made of.
+// settings is the configuration of a MySQL source.
 type settings struct {
 	address *address.Address
-	number  uint32 // that no other client of the server has
+	number  uint32 // server_id, which must be unique among the server's replicas
 	tables  []tableName
-	outbox  bool   // the only table has events, which are its new rows
-	fromEnd bool   // what is there already is left out
-	orderBy string // a column by which an outbox is read that has rows already
+	outbox  bool   // the only table is a transactional outbox
+	fromEnd bool   // skip the initial snapshot
+	orderBy string // column that orders the existing rows of an outbox
 	bounds  cdc.Bounds
-	// cascadesEvery is how often tables are read again whose rows change without a word in the binlog; 0: never.
+	// cascadesInterval is the interval between snapshots of tables with cascading foreign keys, or 0 for none.
 	cascadesEvery time.Duration
-	// declared says where rows go; nil: nothing is read again when that changes.
+	// declared determines the target topics. If it is nil, a changed target does not cause a new snapshot.
 	declared *resource.Source
 	rows     *cdc.Database
 }
 
-// Origin is a MySQL or MariaDB server that a source captures.
+// Connector captures changes from a MySQL or MariaDB server.
 type Origin struct {
 	settings
 	words     redact.Words
 	translate func() cdc.Translator
-	written   source.Written // nil: nothing is known of the log
+	written   source.Written // nil if the log cannot be queried
 	stuck     sameFailure
 }
 
-// New makes the origin of a source.
+// New returns the connector for a source.
 func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	m := s.MySQL
 	words := redact.Of(redact.Passwords(url)...)
@@ -68,14 +68,14 @@ func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	return o, nil
 }
 
-// numberOf makes a server_id of a source's name, in the half that people leave alone. A server ends the older of two sessions that have the
-// same one, so a new leader ends the old one's.
+// serverIDOf derives a server_id from a source's ID, in the upper half of the range, which operators rarely use. The
+// server closes the older of two sessions with the same ID, so a new leader displaces the old leader's session.
 func numberOf(id string) uint32 {
 	sum := sha256.Sum256([]byte(id))
 	return binary.BigEndian.Uint32(sum[:]) | 1<<31
 }
 
-// translatorOf gives what makes events of the changes that a source brings, for one feed after another.
+// translatorOf returns a function that creates the translator for each feed of a source.
 func translatorOf(s *resource.Source, home string) func() cdc.Translator {
 	of := databaseOf(s.MySQL, home)
 	if s.MySQL.Outbox == "" {
@@ -84,10 +84,10 @@ func translatorOf(s *resource.Source, home string) func() cdc.Translator {
 	return func() cdc.Translator { return &cdc.Outbox{Source: s, Of: of} }
 }
 
-// Remove implements source.Origin: nothing was made over there.
+// Remove implements source.Connector. The source creates nothing upstream.
 func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }
 
-// Open implements source.Origin.
+// Open implements source.Connector.
 func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
@@ -105,7 +105,8 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	return nil, o.failure(err)
 }
 
-// arrive connects, and finds out whether the server will do. What it gives is to be left, also after an error.
+// connect connects to the server and verifies its settings. The caller must disconnect the returned feed, even after an
+// error.
 func (o *Origin) arrive(ctx context.Context) (f *feed, err error) {
 	f = &feed{origin: o, queue: cdc.NewQueue(), wanted: make(chan struct{}, 1), noted: patch{}}
 	if f.sql, err = open(o.address); err != nil {
@@ -117,7 +118,7 @@ func (o *Origin) arrive(ctx context.Context) (f *feed, err error) {
 	return f, f.server.ready()
 }
 
-// catalog looks the tables up. All must be there.
+// catalog looks up the selected tables and fails if one is missing.
 func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string]*table, error) {
 	found, err := findTables(ctx, db, o.tables)
 	if err != nil {
@@ -142,7 +143,7 @@ func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string
 	return all, nil
 }
 
-// find looks one of them up.
+// find looks up one selected table.
 func (f *feed) find(ctx context.Context, name string) (*table, error) {
 	all, err := f.origin.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
@@ -151,7 +152,7 @@ func (f *feed) find(ctx context.Context, name string) (*table, error) {
 	return all[name], nil
 }
 
-// open finds out whether the feed can begin or go on.
+// open determines whether the feed can start or resume.
 func (f *feed) open(ctx context.Context) error {
 	o := f.origin
 	catalog, err := o.catalog(ctx, f.sql, f.server.folded)
@@ -179,7 +180,8 @@ func (f *feed) open(ctx context.Context) error {
 	return nil
 }
 
-// begins takes what the server has as the place, and notes that the tables are to be read.
+// resetCheckpoint moves the checkpoint to the server's current position. For a resync, it also schedules a snapshot of
+// every table.
 func (f *feed) begins(executed gtids) {
 	at := patch{}
 	for sourceConfig := range f.at.At {
@@ -202,7 +204,7 @@ func (f *feed) begins(executed gtids) {
 	f.again, f.skipped = again, true
 }
 
-// compare holds the tables against what the cursor says of them, and notes what is to be read.
+// compare compares the tables with their states in the checkpoint and schedules the necessary snapshots.
 func (f *feed) compare(catalog map[string]*table) {
 	changes, marks := patch{}, map[string]*mark{}
 	for name, t := range catalog {

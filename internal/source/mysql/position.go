@@ -11,57 +11,57 @@ import (
 
 type patch = cdc.Patch
 
-// position is the cursor of a source. It names the history that it belongs to.
+// position is the checkpoint of a MySQL source. It is stored in the log as JSON.
 type position struct {
-	// Kind is mysql or mariadb; empty: nothing was reached yet.
+	// Kind is mysql or mariadb. It is empty until the source has connected.
 	Kind string `json:"kind,omitempty"`
-	// At are the transactions of which nothing is missing, by what counts them.
+	// At holds the captured transactions, by source ID.
 	At map[string]string `json:"at,omitempty"`
-	// Newest is the last of them. Servers that were reset give its number again, to another one.
+	// Newest is the last captured transaction. It detects a server that was reset and has reused its GTID.
 	Newest *stamp `json:"newest,omitempty"`
-	// Part is where a transaction goes on that comes in parts.
+	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
-	// Held are XA transactions that are prepared, and not decided, by their names. Their rows come again.
+	// Held lists the prepared, unresolved XA transactions by XID. Their rows are read again after a restart.
 	Held map[string]held `json:"held,omitempty"`
-	// Tables are those that are captured, by name.
+	// Tables holds the state of the captured tables, by name.
 	Tables map[string]*mark `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began are the offsets in the log at which the readings of tables began that the log had rows of before.
+	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
-	// Resume is how to go on after a gap.
+	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
-	// ConfirmExclusions is set by capture.ConfirmExclusions, and removed by the next feed.
+	// ConfirmExclusions is set by source.ConfirmExclusions, and removed by the next feed.
 	ConfirmExclusions bool `json:"confirm_exclusions,omitempty"`
 }
 
-// The values of Resume: see capture.Resync and capture.Accept.
+// The values of Resume; see source.Resync and source.Accept.
 const (
 	resumeResync = "resync"
 	resumeAccept = "accept"
 )
 
-// stamp is a transaction with its time, and where MariaDB's domain was before it.
+// stamp identifies a transaction and its commit time. For MariaDB, Behind is the domain's position before it.
 type stamp struct {
 	GTID   string `json:"gtid"`
 	Time   int64  `json:"time"`
 	Behind string `json:"behind,omitempty"`
 }
 
-// part is a place within a transaction: how many rows of captured tables the log has.
+// part is a position within a transaction: the number of its rows from captured tables that are in the log.
 type part struct {
 	GTID   string `json:"gtid"`
 	Rows   uint64 `json:"rows"`
-	Number int    `json:"number"` // of the part
+	Number int    `json:"number"` // number of the part
 }
 
-// held is an XA transaction, and where MariaDB's domain was before it.
+// preparedTxn is a prepared XA transaction. For MariaDB, Behind is the domain's position before it.
 type held struct {
 	GTID   string `json:"gtid"`
 	Behind string `json:"behind,omitempty"`
-	// Since is when it was prepared, in seconds.
+	// Since is when it was prepared, in Unix seconds.
 	Since int64 `json:"since"`
-	// Given: the log has its rows, and only its commit is to come.
+	// Given reports that its rows are already in the log, and only its commit remains to be read.
 	Given bool `json:"given,omitempty"`
 }
 
@@ -79,26 +79,26 @@ func (p *position) mariadb() bool { return p.Kind == kindMariaDB }
 
 const kindMySQL, kindMariaDB = "mysql", "mariadb"
 
-// gtids are the transactions of which nothing is missing.
+// gtids returns the captured transactions.
 func (p *position) gtids() (gtids, error) {
 	s := gtids{p.mariadb(), map[string]numbers{}}
 	return s, s.read(p.At)
 }
 
-// place is where in the binlog a change stands.
+// changePos is the position of a change in the binlog.
 type place struct {
 	gtid gtid
 	time time.Time
-	// seen is the transaction from which on others see the change: of an XA transaction, its commit.
+	// seen is the transaction that makes the change visible. For an XA transaction, that is its commit.
 	seen gtid
-	// notes are what is to be known of rows that were read, when the transaction is decided; nil: it is.
+	// notes collects the merger's notes until an XA transaction is resolved. It is nil for other transactions.
 	notes *[]note
 }
 
 func (p *place) String() string  { return p.gtid.String() }
 func (p *place) When() time.Time { return p.time }
 
-// appendMoved writes the most frequent patch: one transaction more.
+// appendPositionPatch appends the most common checkpoint patch, which advances a single source ID.
 func appendMoved(to []byte, s gtids, sourceConfig string, newest *stamp) []byte {
 	to = append(append(append(to, `{"at":{"`...), sourceConfig...), `":"`...)
 	to = append(s.of[sourceConfig].append(to), `"},"newest":{"gtid":"`...)

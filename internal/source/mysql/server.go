@@ -12,11 +12,11 @@ import (
 	address "github.com/gesta-db/gesta/internal/mysql"
 )
 
-// idle is how long a connection is kept that nobody uses: shorter than the server would keep it.
+// maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.
 const idle = 15 * time.Second
 
-// open makes the sessions that ask. Values have one text there, whatever the server has set; a query that takes long is ended, since an ALTER
-// would wait for it, and all others for that.
+// open creates the connection pool for queries. Its settings fix the text format of values regardless of server
+// defaults. They also end slow queries, because an ALTER TABLE would wait for them and block all other sessions.
 func open(a *address.Address) (*sql.DB, error) {
 	config := a.Config()
 	config.Params["sql_mode"] = "''"
@@ -32,15 +32,15 @@ func open(a *address.Address) (*sql.DB, error) {
 	return db, nil
 }
 
-// server is what the server at an address is.
+// server holds the properties of a MySQL or MariaDB server.
 type server struct {
 	mariadb bool
 	version string
-	folded  bool // names of tables do not know upper and lower case
+	folded  bool // table names are case-insensitive
 	values  map[string]string
 }
 
-// variables are those that a source depends on. A server lacks some of them.
+// variables lists the server variables that a source depends on. No server has all of them.
 const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'log_replica_updates',
 	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version'`
 
@@ -58,7 +58,8 @@ func meet(ctx context.Context, db *sql.DB) (*server, error) {
 	return s, nil
 }
 
-// ready reports what must be set otherwise. A value that is not there is one of an older or another product, which cannot be wrong.
+// checkSettings returns an error for the first setting that must be changed. A variable that does not exist in this
+// product or version is generally acceptable.
 func (s *server) ready() error {
 	metadata := "set global binlog_row_metadata = FULL"
 	switch {
@@ -81,7 +82,7 @@ func (s *server) ready() error {
 	return nil
 }
 
-// gtidVariable is what the server has written into its binlog, and others see.
+// gtidVariable returns the variable that holds the transactions in the server's binlog.
 func (s *server) gtidVariable() string {
 	if s.mariadb {
 		return "@@global.gtid_binlog_pos"
@@ -89,7 +90,7 @@ func (s *server) gtidVariable() string {
 	return "@@global.gtid_executed"
 }
 
-// executed are the transactions that the server has.
+// executed returns the transactions that the server has executed.
 func (s *server) executed(ctx context.Context, db *sql.DB) (gtids, error) {
 	return s.gtids(ctx, db, "select "+s.gtidVariable())
 }
@@ -105,18 +106,18 @@ func (s *server) gtids(ctx context.Context, db asker, query string) (gtids, erro
 	return readGTIDs(all[0][0], s.mariadb)
 }
 
-// asker is a database, or one of its connections.
+// querier is a connection pool or a single connection.
 type asker interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// ask gives a result as texts; NULL is the empty one.
+// queryRows returns a query's result as strings, with NULL as the empty string.
 func ask(ctx context.Context, db asker, query string, args ...any) (all [][]string, err error) {
 	rows, err := db.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = rows.Close() }() // it was read to its end, or failed
+	defer func() { _ = rows.Close() }() // any error is reported by rows.Err
 	names, err := rows.Columns()
 	if err != nil {
 		return nil, err
@@ -138,7 +139,7 @@ func ask(ctx context.Context, db asker, query string, args ...any) (all [][]stri
 	return all, rows.Err()
 }
 
-// quoted writes names as SQL does.
+// quoted returns a quoted, possibly qualified SQL identifier.
 func quoted(parts ...string) string {
 	all := make([]string, len(parts))
 	for i, p := range parts {

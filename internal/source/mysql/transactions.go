@@ -15,75 +15,78 @@ import (
 )
 
 const (
-	// idleBytes and idleTime are how much of the binlog may pass without any event for us before the cursor is written. A cursor that stays
-	// behind for too long names transactions that the server has forgotten.
+	// idleBytes and idleTime limit how much binlog and time may pass without captured changes before the checkpoint is
+	// written anyway. A stale checkpoint would eventually refer to purged transactions.
 	idleBytes, idleTime = 16 << 20, time.Minute
 )
 
-// transactions puts the events of a binlog together: a transaction is one batch, or several where it is too large for one. What the cursor
-// covers is left out. It knows no connection, so that it can be tried with recorded binlogs.
+// transactions assembles binlog events into batches: one per transaction, or several if it is too large. It skips
+// transactions that the checkpoint already covers. It performs no I/O itself, so it can be tested with recorded
+// binlogs.
 type transactions struct {
 	cdc.Translator
 	bounds cdc.Bounds
 	give   func(source.Batch) error
-	// passed hears of each transaction that was given.
+	// passed is called for each transaction after it has been emitted.
 	passed func(gtid, time.Time)
 	// flag marks the excluded columns of a table; see feed.flagExcluded.
 	flag func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
-	// complete finds values that the binlog left out of a row.
+	// complete fetches the values that the binlog omitted from a row.
 	complete func(*cdc.Change, lacks, *place) error
-	// emptied adds the deletions of rows that a TRUNCATE takes away; pending are the transaction's events that the log lacks.
+	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
+	// that are not in the log yet.
 	emptied func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
-	// defined says what a statement means for the captured tables: which are emptied, and what changes in the cursor.
+	// onStatement returns the effect of a statement on the captured tables: the truncated tables and the checkpoint
+	// changes.
 	defined func(schema, text string) (emptied []*cdc.Relation, changes patch, err error)
-	// decided hears of rows that an XA transaction has changed, when others see them.
+	// onXACommit receives the notes of an XA transaction when it commits.
 	decided func([]note, gtid)
-	// holds hears which XA transactions nobody has decided.
+	// onPrepared receives the current set of unresolved XA transactions.
 	holds func(map[string]held)
-	// hurry reports whether somebody waits for the cursor, and drained hears what it has.
+	// draining reports whether a Drain call is waiting. If so, drained receives the checkpoint's position.
 	hurry   func() bool
 	drained func(gtids)
-	// unseen has the tables read again, since a transaction was committed whose rows came before the source began.
+	// onUnseenXA is called on the commit of an XA transaction that was prepared before the source started.
 	unseen func(name string) patch
-	// undone hears that rows which it knows of were rolled back.
+	// onRollback is called when rows that were already translated are rolled back.
 	undone func()
 
-	at     gtids // nothing of them is missing
+	at     gtids // transactions that have been captured
 	newest *stamp
-	part   *part // what the log has of a transaction that comes in parts
+	part   *part // progress within a transaction that is split
 	held   map[string]held
 	xa     xaStates
 
 	open     bool
 	standing bool // the next statement is a transaction of its own
-	covered  bool // the log has it
+	covered  bool // the current transaction is already in the log
 	place    place
-	behind   string // where MariaDB's domain was before it
+	behind   string // MariaDB only: the domain's position before the current transaction
 	rows     uint64
 	events   []source.Event
 	bytes    int
 	saved    []savepoint
-	changes  patch // of the cursor, beside the place
+	changes  patch // checkpoint changes other than the position
 
-	dirty   map[string]bool // sources that have gone on since the cursor was written
-	size    uint64          // of the binlog since then
+	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
+	size    uint64          // binlog bytes read since then
 	written time.Time
 }
 
-// lacks says what the binlog has left out of a row.
+// omitted describes the values that the binlog left out of a row.
 type lacks struct {
 	some bool
-	// changed are columns that have another value than before, which came as a difference.
+	// changed lists the columns that were modified but sent only as a JSON diff.
 	changed []int
 }
 
-// savepoint is how many events a transaction had, and how many parts were given.
+// savepoint records the number of pending events and emitted parts at a SAVEPOINT.
 type savepoint struct {
 	name         string
 	events, part int
 }
 
-// take handles one event of the binlog.
+// handle processes one binlog event.
 func (t *transactions) take(h *replication.EventHeader, e replication.Event) error {
 	t.size += uint64(h.EventSize)
 	switch e := e.(type) {
@@ -125,7 +128,7 @@ func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTI
 	return t.begin(gtid{sourceConfig: sourceConfig, number: uint64(e.GNO)}, at, true)
 }
 
-const preparedXA = 0x40 // a flag of MariaDB's
+const preparedXA = 0x40 // MariaDB's GTID event flag for a prepared XA transaction
 
 func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
 	g := gtid{sourceConfig: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
@@ -152,15 +155,16 @@ func (t *transactions) begin(g gtid, at time.Time, standing bool) error {
 			"reset or restored from a backup", name, at.UTC().Format(time.RFC3339Nano), time.UnixMicro(t.newest.Time).UTC().Format(time.RFC3339Nano))
 	}
 	for _, h := range t.held {
-		t.covered = t.covered && (h.GTID != name || h.Given) // its rows are wanted again, for the day when it is decided
+		// reread the rows of a prepared XA transaction, for when it commits
+		t.covered = t.covered && (h.GTID != name || h.Given)
 	}
 	return nil
 }
 
-// inParts reports whether the log has a part of the transaction under way.
+// inParts reports whether part of the current transaction is already in the log.
 func (t *transactions) inParts() bool { return t.part != nil && t.part.GTID == t.place.gtid.String() }
 
-// statement is a text in the binlog: it begins or ends something, defines something, or changes data that nobody can see.
+// statement processes a query event, which is transaction control, DDL, or DML logged without its rows.
 func (t *transactions) statement(schema, text string) error {
 	first, rest, _ := strings.Cut(text, " ")
 	switch first = strings.ToUpper(first); {
@@ -193,7 +197,8 @@ func (t *transactions) partNumber() int {
 	return 0
 }
 
-// rollbackTo drops the events since a savepoint. It is in the binlog where a table was written to that cannot roll back.
+// rollbackTo drops the events since a savepoint. The binlog contains such rollbacks only if the transaction also wrote
+// to a non-transactional table.
 func (t *transactions) rollbackTo(name string) error {
 	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
 		if s := t.saved[i]; strings.EqualFold(s.name, name) {
@@ -216,7 +221,7 @@ func (t *transactions) undo(events int) {
 	}
 }
 
-// loaded takes LOAD DATA, which is written as a statement with a file before it.
+// loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
 func (t *transactions) loaded(body []byte) error {
 	s := &scanner{rest: body}
 	s.take(8) // thread and duration
@@ -230,7 +235,7 @@ func (t *transactions) loaded(body []byte) error {
 	return t.define(string(schema), string(s.rest))
 }
 
-// define finds out what a statement means for the captured tables.
+// define applies the effects of a statement on the captured tables.
 func (t *transactions) define(schema, text string) error {
 	if t.covered {
 		return nil
@@ -262,7 +267,7 @@ func (t *transactions) merge(section string, entries patch) {
 	}
 }
 
-// change adds the events of one row. Rows always come in the same order, so their number is a place.
+// change adds the events for one row. Rows always arrive in the same order, so their index serves as a position.
 func (t *transactions) change(c *cdc.Change, lacks lacks) error {
 	t.rows++
 	if t.covered || t.inParts() && t.rows <= t.part.Rows {
@@ -276,7 +281,7 @@ func (t *transactions) change(c *cdc.Change, lacks lacks) error {
 	return t.add(c)
 }
 
-// add makes the events of what the change under way does.
+// add appends the events for a change and splits the transaction if it exceeds the commit limits.
 func (t *transactions) add(c *cdc.Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.place)
@@ -293,7 +298,7 @@ func (t *transactions) add(c *cdc.Change) error {
 	return nil
 }
 
-// cut gives the first events of a transaction that is too large for one commit, up to the row before the last.
+// split emits the first count events of an oversized transaction, which cover the rows before the current one.
 func (t *transactions) cut(count int) error {
 	next := &part{GTID: t.place.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next
@@ -303,7 +308,7 @@ func (t *transactions) cut(count int) error {
 	return t.give(source.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
 }
 
-// finish gives what is left of a transaction.
+// finish emits the remaining events of the current transaction.
 func (t *transactions) finish() error {
 	t.open = false
 	if t.covered {
@@ -328,18 +333,18 @@ func (t *transactions) finish() error {
 	return nil
 }
 
-// note counts the transaction under way among those of which nothing is missing.
+// markCaptured adds the current transaction to the captured set.
 func (t *transactions) note() {
 	g := t.place.gtid
 	if t.at.has(g) {
-		return // an XA transaction whose rows have come again
+		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)
 	t.newest = &stamp{GTID: g.String(), Time: t.place.time.UnixMicro(), Behind: t.behind}
 	t.dirty[g.sourceConfig] = true
 }
 
-// others are the changes of the cursor that come with the transaction under way, beside its place.
+// pendingChanges returns the checkpoint changes, other than the position, to write with the current transaction.
 func (t *transactions) others() patch {
 	if t.changes == nil {
 		t.changes = patch{}
@@ -349,7 +354,7 @@ func (t *transactions) others() patch {
 
 func (t *transactions) set(name string, value any) { t.others()[name] = value }
 
-// moved is what changes in the cursor.
+// checkpointPatch returns the pending checkpoint update and resets it.
 func (t *transactions) moved() json.RawMessage {
 	t.size, t.written = 0, time.Now()
 	at := patch{}
@@ -367,7 +372,7 @@ func (t *transactions) moved() json.RawMessage {
 	return all.Bytes()
 }
 
-// idle writes the cursor once in a while although nothing came for it.
+// idle writes the checkpoint periodically, or immediately while draining, even though there are no events.
 func (t *transactions) idle() error {
 	hurry := t.hurry()
 	if t.open || !hurry && (len(t.dirty) == 0 || t.size < idleBytes && time.Since(t.written) < idleTime) {
@@ -384,5 +389,5 @@ func (t *transactions) idle() error {
 	return nil
 }
 
-// errAgain ends a dump, after which the next one begins at once.
+// errRewind ends a binlog stream so that a new one starts immediately from an earlier position.
 var errAgain = errors.New("restarting the binlog stream from an earlier position")

@@ -10,15 +10,16 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// form is what becomes of a column's values in JSON. What JSON cannot say stays MySQL's text, as a string.
+// form is the JSON representation of a column's values. A value that JSON cannot represent becomes a string with
+// MySQL's text.
 type form uint32
 
 const (
 	asText form = iota
 	asNumber
 	asJSON
-	asLocal   // a date with a time, without a zone
-	asInstant // the same in UTC
+	asLocal   // a date and time without a time zone
+	asInstant // a date and time in UTC
 	asBytes
 )
 
@@ -27,7 +28,8 @@ var codecs = map[uint32]codec{
 	uint32(asInstant): codec(asInstant), uint32(asBytes): codec(asBytes),
 }
 
-// codec writes the texts of cells: numbers and JSON as they are, times as MySQL has them, and bytes as \x with their digits.
+// codec converts the text of cells to JSON. Numbers and JSON are copied, times become RFC 3339 where possible, and
+// bytes are written as \x followed by hexadecimal digits.
 type codec form
 
 // Append implements cdc.Codec.
@@ -46,7 +48,8 @@ func (c codec) Append(to, text []byte) []byte {
 	return cdc.AppendString(to, text)
 }
 
-// appendTime writes 2026-01-31 12:00:00.5 as RFC 3339 has it. That has no day, month or year 0.
+// appendTime converts a value such as 2026-01-31 12:00:00.5 to RFC 3339. It keeps MySQL's text if the day, month or
+// year is zero.
 func (c codec) appendTime(to, text []byte) []byte {
 	const day = len("2026-01-31")
 	date, _, _ := strings.Cut(string(text[:min(day, len(text))]), " ")
@@ -60,7 +63,7 @@ func (c codec) appendTime(to, text []byte) []byte {
 	return append(to, '"')
 }
 
-// Key implements cdc.Codec: the value that data.key has, without quotes.
+// Key implements cdc.Codec. It returns the value as it appears in data.key, without quotes.
 func (c codec) Key(text []byte) string {
 	if form(c) == asLocal || form(c) == asInstant {
 		value := c.appendTime(nil, text)
@@ -80,7 +83,8 @@ func (c codec) CanBe(text string) bool {
 	return true
 }
 
-// Payload implements cdc.Codec: a payload is what it is, JSON, also in a column of text, another text, or bytes.
+// Payload implements cdc.Codec. A binary value becomes raw bytes, a text value that holds JSON is used as is, and any
+// other value is converted to JSON.
 func (c codec) Payload(text []byte) (data []byte, contentType string) {
 	switch {
 	case form(c) == asBytes:
@@ -97,7 +101,7 @@ const bytesPrefix = `\x`
 
 func appendBytes(to, value []byte) []byte { return hex.AppendEncode(append(to, bytesPrefix...), value) }
 
-// appendFloat writes the digits that are needed to read the same number again, as JSON has them.
+// appendFloat appends the shortest JSON number that parses back to the same value.
 func appendFloat(to []byte, v float64, bits int) []byte {
 	form := byte('f')
 	if size := max(v, -v); size != 0 && (size < 1e-6 || size >= 1e21) {

@@ -9,10 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// watchEvery is how often it is looked how far the source is behind.
+// watchInterval is how often the source's lag is measured.
 const watchEvery = 10 * time.Second
 
-// watch keeps the status, until the context ends. What fails is tried again: the stream notices a server that is gone.
+// watch updates the feed's status until ctx is done. It retries failed queries, because the stream detects a lost
+// server.
 func (f *feed) watch(ctx context.Context) error {
 	for {
 		warnings, err := f.readCascades(ctx)
@@ -54,16 +55,16 @@ func (f *feed) behindBy(executed gtids, warnings []string) {
 	if oldest != "" {
 		warnings = append(warnings, oldest)
 	}
-	const longest = 200 // of a place, for people
+	const longest = 200 // maximum length of the displayed position
 	f.state.Change(func(is *source.FeedStatus) {
 		is.Lag, is.Place, is.Warnings = lag, place[:min(len(place), longest)], warnings
 	})
 }
 
-// longXA is after how long an XA transaction is named that nobody has decided.
+// longXA is how long an XA transaction may stay unresolved before a warning is shown.
 const longXA = time.Hour
 
-// keeps is how long the server keeps its binlog; 0: for ever.
+// binlogRetention returns how long the server keeps its binlog, or 0 if it never expires.
 func (s *server) keeps() time.Duration {
 	seconds, _ := strconv.ParseFloat(s.values["binlog_expire_logs_seconds"], 64)
 	if days, err := strconv.ParseFloat(s.values["expire_logs_days"], 64); err == nil && seconds == 0 {

@@ -7,13 +7,14 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// xaStates are the XA transactions that are prepared: their rows come before anybody has decided. Those of small ones wait in memory. A
-// large one is forgotten, and when it is decided, the binlog is read again from its place.
+// xaStates tracks prepared XA transactions, whose rows appear in the binlog before their outcome is known. The rows of
+// small transactions are buffered. Those of a large one are discarded and read again from the binlog if it commits.
 type xaStates struct {
-	name    string // of the one under way, once it has ended
+	name    string // XID of the current transaction, set by XA END
 	waiting map[string]*undecided
 	bytes   int
-	// decided are those whose rows are wanted as they come, by their GTIDs, with the commits.
+	// decided maps the GTIDs of transactions known to be committed to the GTIDs of their commits. Their rows are
+	// emitted as they are read.
 	decided map[string]gtid
 }
 
@@ -24,7 +25,7 @@ type undecided struct {
 	large  bool
 }
 
-// mostWaiting bounds the memory for them.
+// maxBufferedXABytes limits the memory for the rows of prepared transactions.
 const mostWaiting = 16 << 20
 
 func (x *xaStates) begin(t *transactions) {
@@ -36,7 +37,7 @@ func (x *xaStates) begin(t *transactions) {
 	}
 }
 
-// statement is XA START, END, COMMIT or ROLLBACK, without the first word.
+// statement processes XA START, END, COMMIT or ROLLBACK. text excludes the word XA.
 func (x *xaStates) statement(t *transactions, text string) error {
 	verb, name, _ := strings.Cut(text, " ")
 	switch verb {
@@ -55,7 +56,7 @@ func (x *xaStates) statement(t *transactions, text string) error {
 	return nil
 }
 
-// tooLarge drops the rows of the transaction under way.
+// tooLarge discards the buffered rows of the current transaction.
 func (x *xaStates) tooLarge(t *transactions) error {
 	t.events, t.bytes = t.events[:0], 0
 	*t.place.notes = nil
@@ -63,13 +64,13 @@ func (x *xaStates) tooLarge(t *transactions) error {
 	return nil
 }
 
-// prepared ends the rows of a transaction; decided: it is committed already.
+// prepared handles the end of an XA transaction's rows. decided is true for a one-phase commit.
 func (t *transactions) prepared(decided bool) error {
 	x, g := &t.xa, t.place.gtid.String()
 	switch {
 	case t.covered:
 		return t.finish()
-	case t.place.notes == nil: // it was decided before it came
+	case t.place.notes == nil: // it was already known to be committed
 		delete(x.decided, g)
 		if h, known := t.held[x.name]; known {
 			h.Given = true
@@ -103,7 +104,7 @@ func (t *transactions) prepared(decided bool) error {
 	return t.finish()
 }
 
-// commit gives the rows of a transaction that was prepared.
+// commit emits the rows of a prepared transaction.
 func (x *xaStates) commit(t *transactions, name string) error {
 	u, h := x.waiting[name], t.held[name]
 	switch {
