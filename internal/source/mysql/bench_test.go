@@ -15,8 +15,8 @@ const benchColumns = "id bigint auto_increment primary key, customer varchar(100
 // orders makes the source of a table of orders.
 func (d *database) orders(from string) *journal {
 	lim := limits.Default()
-	sourceConfig := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
-	o, err := New(source.Place{ID: "gesta_bench", Limits: &lim}, sourceConfig, d.url)
+	sourceID := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
+	o, err := New(source.Place{ID: "gesta_bench", Limits: &lim}, sourceID, d.url)
 	must(d.t, err)
 	return &journal{t: d.t, origin: o, cursor: map[string]any{}}
 }

@@ -20,7 +20,7 @@ const (
 	// heartbeat is the interval at which an idle server sends heartbeats. Draining an idle source waits for one.
 	heartbeat = time.Second
 	// readTimeout is how long a connection may be silent before it is considered dead.
-	silence = 35 * time.Second
+	readTimeout = 35 * time.Second
 )
 
 // dump is a session that streams the server's binlog events.
@@ -29,10 +29,10 @@ type dump struct {
 }
 
 // timeoutConn is a connection whose reads fail after readTimeout.
-type alive struct{ net.Conn }
+type timeoutConn struct{ net.Conn }
 
-func (a alive) Read(b []byte) (int, error) {
-	if err := a.SetReadDeadline(time.Now().Add(silence)); err != nil {
+func (a timeoutConn) Read(b []byte) (int, error) {
+	if err := a.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
 		return 0, err
 	}
 	return a.Conn.Read(b)
@@ -40,12 +40,12 @@ func (a alive) Read(b []byte) (int, error) {
 
 // dial connects with the go-mysql client, because the SQL driver cannot request a binlog stream.
 func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
-	dialer := &net.Dialer{Timeout: silence}
+	dialer := &net.Dialer{Timeout: readTimeout}
 	open := func(options ...client.Option) (*client.Conn, error) {
 		return client.ConnectWithDialer(ctx, "tcp", net.JoinHostPort(a.Host, a.Port), a.User, a.Password, "",
 			func(ctx context.Context, network, to string) (net.Conn, error) {
 				c, err := dialer.DialContext(ctx, network, to)
-				return alive{c}, err
+				return timeoutConn{c}, err
 			}, options...)
 	}
 	if a.TLS == nil {
@@ -62,7 +62,7 @@ func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
 }
 
 // startDump requests all transactions except the known ones. serverID must be unique among the server's replicas.
-func startDump(ctx context.Context, a *address.Address, number uint32, known gtids) (dump, error) {
+func startDump(ctx context.Context, a *address.Address, serverID uint32, known gtids) (dump, error) {
 	c, err := dial(ctx, a)
 	if err != nil {
 		return dump{}, err
@@ -81,7 +81,7 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 	if known.mariadb {
 		settings = append(settings, "set @mariadb_slave_capability = 4", "set @slave_connect_state = '"+known.String()+"'", "set @slave_gtid_strict_mode = 1")
 	} else { // the server closes the older of two sessions with the same UUID
-		name := fmt.Sprintf("%08x-6765-7374-6100-000000000000", number)
+		name := fmt.Sprintf("%08x-6765-7374-6100-000000000000", serverID)
 		settings = append(settings, "set @replica_uuid = '"+name+"', @slave_uuid = '"+name+"'")
 	}
 	for _, one := range settings {
@@ -91,7 +91,7 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 		}
 	}
 	c.ResetSequence()
-	if err = c.WritePacket(dumpCommand(number, known)); err != nil {
+	if err = c.WritePacket(dumpCommand(serverID, known)); err != nil {
 		hangUp(c)
 		return dump{}, err
 	}
@@ -102,16 +102,16 @@ func startDump(ctx context.Context, a *address.Address, number uint32, known gti
 func hangUp(c *client.Conn) { _ = c.Conn.Conn.Close() }
 
 // dumpCommand returns the binlog dump command, preceded by four bytes for the packet header.
-func dumpCommand(number uint32, known gtids) []byte {
+func dumpCommand(serverID uint32, known gtids) []byte {
 	const fromStart = 4 // the first event follows the file's magic number
 	b := make([]byte, 4, 64)
 	if known.mariadb {
 		b = binary.LittleEndian.AppendUint32(append(b, mysql.COM_BINLOG_DUMP), fromStart)
 		b = binary.LittleEndian.AppendUint16(b, 0)
-		return binary.LittleEndian.AppendUint32(b, number)
+		return binary.LittleEndian.AppendUint32(b, serverID)
 	}
 	b = binary.LittleEndian.AppendUint16(append(b, mysql.COM_BINLOG_DUMP_GTID), 0)
-	b = binary.LittleEndian.AppendUint32(b, number)
+	b = binary.LittleEndian.AppendUint32(b, serverID)
 	b = binary.LittleEndian.AppendUint32(b, 0) // empty file name
 	b = binary.LittleEndian.AppendUint64(b, fromStart)
 	set, err := mysql.ParseMysqlGTIDSet(known.String())

@@ -21,12 +21,12 @@ func (t tableName) String() string { return t.schema + "." + t.name }
 type table struct {
 	tableName
 	rows    uint64 // estimated row count
-	columns []catalogued
+	columns []catalogColumn
 	key     []string // primary key columns, in index order
 	problem error    // why the table can never be captured, if so
 }
 
-type catalogued struct {
+type catalogColumn struct {
 	name, typ string
 	data      string // the type name without its length
 	charset   string
@@ -35,7 +35,7 @@ type catalogued struct {
 }
 
 // tablesCondition returns a SQL condition that matches the given tables, and its arguments.
-func in(schema, name string, all []tableName) (condition string, args []any) {
+func tablesCondition(schema, name string, all []tableName) (condition string, args []any) {
 	places := make([]string, len(all))
 	for i, t := range all {
 		places[i] = "(" + schema + " = ? and " + name + " = ?)"
@@ -45,9 +45,9 @@ func in(schema, name string, all []tableName) (condition string, args []any) {
 }
 
 // findTables looks up the selected tables. Tables that do not exist are omitted from the result.
-func findTables(ctx context.Context, db asker, names []tableName) (map[tableName]*table, error) {
-	where, args := in("table_schema", "table_name", names)
-	all, err := ask(ctx, db, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
+func findTables(ctx context.Context, db querier, names []tableName) (map[tableName]*table, error) {
+	where, args := tablesCondition("table_schema", "table_name", names)
+	all, err := queryRows(ctx, db, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -55,10 +55,10 @@ func findTables(ctx context.Context, db asker, names []tableName) (map[tableName
 	for _, row := range all {
 		t := &table{tableName: tableName{row[0], row[1]}}
 		t.rows, _ = strconv.ParseUint(row[4], 10, 64)
-		t.problem = t.refuse(row[2], row[3])
+		t.problem = t.checkSupported(row[2], row[3])
 		found[t.tableName] = t
 	}
-	all, err = ask(ctx, db, `select table_schema, table_name, column_name, column_type, data_type, coalesce(character_set_name, ''),
+	all, err = queryRows(ctx, db, `select table_schema, table_name, column_name, column_type, data_type, coalesce(character_set_name, ''),
 		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%GENERATED%' and extra not like 'DEFAULT%' or
 		extra like '%auto_increment%', is_nullable = 'YES' from information_schema.columns where `+where+" order by ordinal_position", args...)
 	if err != nil {
@@ -66,12 +66,12 @@ func findTables(ctx context.Context, db asker, names []tableName) (map[tableName
 	}
 	for _, row := range all {
 		if t := found[tableName{row[0], row[1]}]; t != nil {
-			t.columns = append(t.columns, catalogued{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1"})
+			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1"})
 		}
 	}
 	// dropped between the two queries
 	maps.DeleteFunc(found, func(_ tableName, t *table) bool { return len(t.columns) == 0 })
-	all, err = ask(ctx, db, "select table_schema, table_name, column_name from information_schema.statistics where index_name = 'PRIMARY' and "+where+
+	all, err = queryRows(ctx, db, "select table_schema, table_name, column_name from information_schema.statistics where index_name = 'PRIMARY' and "+where+
 		" order by seq_in_index", args...)
 	for _, row := range all {
 		if t := found[tableName{row[0], row[1]}]; t != nil {
@@ -81,7 +81,7 @@ func findTables(ctx context.Context, db asker, names []tableName) (map[tableName
 	return found, err
 }
 
-func (t *table) refuse(kind, engine string) error {
+func (t *table) checkSupported(kind, engine string) error {
 	switch {
 	case kind == "SYSTEM VERSIONED":
 		return stop("cannot capture %s: system-versioned tables are not supported, because the binlog includes their history rows", t)
@@ -105,7 +105,7 @@ func (t *table) named() map[string]string {
 }
 
 // tableState records a table's definition as of its snapshot. It is part of the checkpoint.
-type mark struct {
+type tableState struct {
 	// Columns holds one string per column: its type, character set and name, separated by spaces.
 	Columns []string `json:"columns"`
 	// Key lists the primary key columns.
@@ -122,8 +122,8 @@ type mark struct {
 }
 
 // stateOf returns a table's current state, including its target and excluded columns.
-func (o *Origin) markOf(t *table) *mark {
-	m := &mark{Key: t.key}
+func (o *Origin) stateOf(t *table) *tableState {
+	m := &tableState{Key: t.key}
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
 	}
@@ -140,7 +140,7 @@ func (o *Origin) markOf(t *table) *mark {
 }
 
 // changed returns why a table needs a new snapshot, or "".
-func (m *mark) changed(now *mark, t *table) string {
+func (m *tableState) changed(now *tableState, t *table) string {
 	switch {
 	case len(m.Key) > 0 && len(now.Key) > 0 && !slices.Equal(m.Key, now.Key):
 		return "has a different primary key"
@@ -163,7 +163,7 @@ func (m *mark) changed(now *mark, t *table) string {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
 		case before == nil && (c.filled || gone > 0): // it may be a renamed column
 			return "has a new column " + c.name + " that may contain values"
-		case before != nil && !slices.Equal(before, now) && !longer(before[0], now[0]):
+		case before != nil && !slices.Equal(before, now) && !widened(before[0], now[0]):
 			return "has a modified column " + c.name
 		}
 	}
@@ -171,7 +171,7 @@ func (m *mark) changed(now *mark, t *table) string {
 }
 
 // widened reports whether a type change only increases the maximum length.
-func longer(was, now string) bool {
+func widened(was, now string) bool {
 	var from, to int
 	for _, typ := range []string{"varchar(%d)", "varbinary(%d)"} {
 		if _, err := fmt.Sscanf(was, typ, &from); err != nil {
@@ -184,7 +184,7 @@ func longer(was, now string) bool {
 }
 
 // same reports whether the stored state already matches the current one.
-func (m *mark) same(now *mark) bool {
+func (m *tableState) same(now *tableState) bool {
 	return m.To == now.To && slices.Equal(m.Columns, now.Columns) && slices.Equal(m.Key, now.Key) && slices.Equal(m.Excluded, now.Excluded)
 }
 

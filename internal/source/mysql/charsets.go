@@ -21,12 +21,12 @@ type charsets struct {
 
 // charset converts text to UTF-8.
 type charset struct {
-	all    *charsets
-	name   string
-	is     bool        // the encoding is UTF-8 or a subset of it
-	single [256][]byte // the UTF-8 form of each single-byte character
-	wide   bool        // bytes from 128 on can start multi-byte characters
-	wider  bool        // every byte can start a multi-byte character
+	all           *charsets
+	name          string
+	isUTF8        bool        // the encoding is UTF-8 or a subset of it
+	single        [256][]byte // the UTF-8 form of each single-byte character
+	multiByte     bool        // bytes from 128 on can start multi-byte characters
+	noSingleBytes bool        // every byte can start a multi-byte character
 }
 
 func newCharsets(ctx context.Context, db *sql.DB) *charsets {
@@ -34,7 +34,7 @@ func newCharsets(ctx context.Context, db *sql.DB) *charsets {
 }
 
 // forCollation returns the character set of a collation.
-func (c *charsets) of(collation uint64) (*charset, error) {
+func (c *charsets) forCollation(collation uint64) (*charset, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if known := c.byCollation[collation]; known != nil {
@@ -55,7 +55,7 @@ func (c *charsets) of(collation uint64) (*charset, error) {
 	}
 	set := c.byName[name]
 	if set == nil {
-		if set, err = c.learn(name, length); err != nil {
+		if set, err = c.load(name, length); err != nil {
 			return nil, err
 		}
 		c.byName[name] = set
@@ -65,21 +65,21 @@ func (c *charsets) of(collation uint64) (*charset, error) {
 }
 
 // load builds a charset by asking the server to convert each single byte.
-func (c *charsets) learn(name string, length int) (*charset, error) {
-	set := &charset{all: c, name: name, wide: length > 1}
+func (c *charsets) load(name string, length int) (*charset, error) {
+	set := &charset{all: c, name: name, multiByte: length > 1}
 	switch name {
 	case "utf8", "utf8mb3", "utf8mb4", "ascii":
-		set.is = true
+		set.isUTF8 = true
 		return set, nil
 	case "ucs2", "utf16", "utf16le", "utf32":
-		set.wider = true
+		set.noSingleBytes = true
 		return set, nil
 	}
 	for b := range set.single {
-		if set.wide && b >= 0x80 {
+		if set.multiByte && b >= 0x80 {
 			break
 		}
-		text, err := set.ask([]byte{byte(b)})
+		text, err := set.convert([]byte{byte(b)})
 		if err != nil {
 			return nil, err
 		}
@@ -88,18 +88,18 @@ func (c *charsets) learn(name string, length int) (*charset, error) {
 	return set, nil
 }
 
-func (s *charset) ask(text []byte) (utf8 []byte, err error) {
+func (s *charset) convert(text []byte) (utf8 []byte, err error) {
 	err = s.all.sql.QueryRowContext(s.all.ctx, "select convert(_"+s.name+" x'"+hex.EncodeToString(text)+"' using utf8mb4)").Scan(&utf8)
 	return utf8, err
 }
 
 // append appends text converted to UTF-8.
 func (s *charset) append(to, text []byte) ([]byte, error) {
-	if s.is || len(text) == 0 {
+	if s.isUTF8 || len(text) == 0 {
 		return append(to, text...), nil
 	}
-	if s.wider || s.wide && !isASCII(text) {
-		utf8, err := s.ask(text)
+	if s.noSingleBytes || s.multiByte && !isASCII(text) {
+		utf8, err := s.convert(text)
 		return append(to, utf8...), err
 	}
 	for _, b := range text {

@@ -15,91 +15,91 @@ import (
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
 func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
-	f, err := o.arrive(ctx)
-	defer f.leave()
+	f, err := o.connect(ctx)
+	defer f.disconnect()
 	if err == nil {
 		notes, err = f.check(ctx)
 	}
 	var held *source.Stop
-	if err = failure(err, o.words); errors.As(err, &held) {
+	if err = classify(err, o.secrets); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
 	}
 	return notes, err
 }
 
 func (f *feed) check(ctx context.Context) (notes []string, err error) {
-	catalog, err := f.origin.catalog(ctx, f.sql, f.server.folded)
+	catalog, err := f.connector.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
 		return nil, err
 	}
 	var all []*cdc.Relation
 	for name, t := range catalog {
-		of := queryOf(t).of
+		of := queryOf(t).rel
 		all = append(all, of)
-		if lacks := cdc.OutboxLacks(of); f.origin.outbox && len(lacks) > 0 {
+		if lacks := cdc.OutboxLacks(of); f.connector.outbox && len(lacks) > 0 {
 			return nil, stop("%s is not a valid outbox table: missing columns %s", name, strings.Join(lacks, ", "))
 		}
-		if f.origin.outbox && f.origin.orderBy != "" {
-			if err = t.canOrder(f.origin.orderBy); err != nil {
+		if f.connector.outbox && f.connector.orderBy != "" {
+			if err = t.canOrder(f.connector.orderBy); err != nil {
 				return nil, err
 			}
 		}
-		if len(t.key) == 0 && !f.origin.outbox {
+		if len(t.key) == 0 && !f.connector.outbox {
 			notes = append(notes, name+" has no primary key: only inserts are captured, not existing rows, updates or deletes")
 		}
 	}
-	if f.origin.rows != nil {
-		notes = append(notes, f.origin.rows.CheckExcluded(all)...)
+	if f.connector.rows != nil {
+		notes = append(notes, f.connector.rows.CheckExcluded(all)...)
 	}
 	if err = f.findCascades(ctx); err != nil {
 		return nil, err
 	}
 	for name, why := range f.cascades {
-		if f.origin.cascadesEvery == 0 {
+		if f.connector.cascadesInterval == 0 {
 			return nil, stop("%s %s. Remove the referential action and change these rows in the application, or set "+
 				"mysql.cascades_every to resync the table periodically", name, why)
 		}
 	}
-	if err = f.dumps(ctx); err != nil {
+	if err = f.checkDump(ctx); err != nil {
 		return nil, err
 	}
-	replicas, err := f.replicates(ctx)
+	replicas, err := f.checkReplica(ctx)
 	if err != nil {
 		return nil, err
 	}
 	notes = append(append(notes, replicas...), f.retention(ctx)...)
-	filters, err := f.filters(ctx)
+	filters, err := f.checkFilters(ctx)
 	return append(notes, filters...), err
 }
 
 // checkReplica rejects a replica that does not write replicated changes to its binlog. If the user lacks the privilege
 // to find out, it returns a note instead.
-func (f *feed) replicates(ctx context.Context) (notes []string, err error) {
+func (f *feed) checkReplica(ctx context.Context) (notes []string, err error) {
 	if f.server.values["log_replica_updates"] != "OFF" && f.server.values["log_slave_updates"] != "OFF" {
 		return nil, nil
 	}
-	const mend = "restart it with log_replica_updates = ON (log_slave_updates in MariaDB), or use the primary's address"
-	from, err := ask(ctx, f.sql, "show replica status")
+	const remedy = "restart it with log_replica_updates = ON (log_slave_updates in MariaDB), or use the primary's address"
+	from, err := queryRows(ctx, f.sql, "show replica status")
 	if err == nil && len(from) > 0 {
-		return nil, stop("the server is a replica that does not write replicated changes to its binlog; %s", mend)
+		return nil, stop("the server is a replica that does not write replicated changes to its binlog; %s", remedy)
 	}
 	if err == nil {
 		return nil, nil
 	}
-	if had, err := ask(ctx, f.sql, "select @@global.gtid_slave_pos"); err == nil && had[0][0] == "" {
+	if had, err := queryRows(ctx, f.sql, "select @@global.gtid_slave_pos"); err == nil && had[0][0] == "" {
 		return nil, nil // this MariaDB server has never replicated anything
 	}
-	return []string{"if the server is a replica, its binlog omits replicated changes; in that case, " + mend}, nil
+	return []string{"if the server is a replica, its binlog omits replicated changes; in that case, " + remedy}, nil
 }
 
 // retention warns if the server purges its binlog so soon that a stopped source could miss changes.
 func (f *feed) retention(ctx context.Context) []string {
-	all, err := ask(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
+	all, err := queryRows(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
 	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has this table
 		return []string{"RDS purges the binlog as soon as possible, so a stopped source will miss changes; run: " +
 			"call mysql.rds_set_configuration('binlog retention hours', 72)"}
 	}
-	if keeps := f.server.keeps(); keeps > 0 && keeps < 24*time.Hour {
+	if keeps := f.server.binlogRetention(); keeps > 0 && keeps < 24*time.Hour {
 		return []string{fmt.Sprintf("binlog retention is %s: the source will miss changes if it is stopped for longer", keeps)}
 	}
 	return nil
@@ -107,12 +107,12 @@ func (f *feed) retention(ctx context.Context) []string {
 
 // checkDump verifies that the binlog can be streamed. All nodes run this check at the same time, so it uses a random
 // server ID: the server would close the older of two sessions with the same one.
-func (f *feed) dumps(ctx context.Context) error {
+func (f *feed) checkDump(ctx context.Context) error {
 	executed, err := f.server.executed(ctx, f.sql)
 	if err != nil {
 		return err
 	}
-	d, err := startDump(ctx, f.origin.address, rand.Uint32()|1<<31, executed)
+	d, err := startDump(ctx, f.connector.address, rand.Uint32()|1<<31, executed)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (f *feed) dumps(ctx context.Context) error {
 		defer errs.Contain(ctx)
 		hangUp(d.Conn)
 	})()
-	if _, err = d.next(); number(err) == 0 && err != nil {
+	if _, err = d.next(); errorNumber(err) == 0 && err != nil {
 		return stop("cannot stream the binlog from this address, which may be a proxy (%v); connect to the server directly", err)
 	}
 	if err != nil {
@@ -132,10 +132,10 @@ func (f *feed) dumps(ctx context.Context) error {
 
 // checkFilters rejects a server that filters databases out of its binlog. If the user lacks the privilege to find out,
 // it returns a note instead.
-func (f *feed) filters(ctx context.Context) (notes []string, err error) {
-	all, err := ask(ctx, f.sql, "show binary log status")
+func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
+	all, err := queryRows(ctx, f.sql, "show binary log status")
 	if err != nil {
-		all, err = ask(ctx, f.sql, "show master status")
+		all, err = queryRows(ctx, f.sql, "show master status")
 	}
 	if err != nil {
 		return []string{"cannot check whether the binlog filters out databases; " + f.server.monitor()}, nil

@@ -146,7 +146,7 @@ func TestCascades(t *testing.T) {
 	d.run("create table items(id int primary key)", "create table parts(id int primary key, item int, foreign key (item) references items(id) on delete set null)",
 		"insert into items values (1)", "insert into parts values (7, 1)")
 	j := d.journal("parts")
-	j.origin.cascadesEvery = time.Second
+	j.origin.cascadesInterval = time.Second
 	must(t, j.open())
 	j.until("R parts >7,1")
 	j.read("parts")

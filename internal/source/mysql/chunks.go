@@ -21,31 +21,31 @@ const (
 	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
 	// chunkBytes.
 	firstRows  = 100
-	mostRows   = 10_000
+	maxRows    = 10_000
 	chunkBytes = 4 << 20
 
 	// visibilityInterval is how often the server is polled to see whether streamed transactions have become visible.
-	seenEvery = 20 * time.Millisecond
+	visibilityInterval = 20 * time.Millisecond
 	// queryTimeout limits the duration of a query, because an ALTER TABLE has to wait for it.
-	queryLimit = 20 * time.Second
+	queryTimeout = 20 * time.Second
 )
 
 // snapshotter reads tables in chunks, concurrently with the binlog stream.
-type chunks struct {
+type snapshotter struct {
 	*feed
 	translator cdc.Translator
 	streams    cdc.Streams
 }
 
 // run takes a snapshot of each unread table, and then waits for more to be scheduled.
-func (c *chunks) run(ctx context.Context) error {
+func (c *snapshotter) run(ctx context.Context) error {
 	for {
 		name, m := c.unread()
 		if m == nil {
-			c.beside.end()
+			c.merger.end()
 			c.state.Phase("streaming")
 			select {
-			case <-c.wanted:
+			case <-c.snapshotWake:
 				continue
 			case <-ctx.Done():
 				return ctx.Err()
@@ -58,10 +58,10 @@ func (c *chunks) run(ctx context.Context) error {
 }
 
 // unread returns the next table that needs a snapshot, with its current state.
-func (f *feed) unread() (name string, m *mark) {
-	f.beside.mu.Lock()
-	defer f.beside.mu.Unlock()
-	for _, t := range f.origin.tables {
+func (f *feed) unread() (name string, m *tableState) {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	for _, t := range f.connector.tables {
 		if m := f.at.Tables[t.String()]; m != nil && m.Unread {
 			return t.String(), m
 		}
@@ -70,35 +70,35 @@ func (f *feed) unread() (name string, m *mark) {
 }
 
 // stillCurrent reports whether m is still the table's state, which means that its snapshot has not been rescheduled.
-func (f *feed) still(name string, m *mark) bool {
-	f.beside.mu.Lock()
-	defer f.beside.mu.Unlock()
+func (f *feed) stillCurrent(name string, m *tableState) bool {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
 	return f.at.Tables[name] == m
 }
 
 // read takes a snapshot of a table. It stops early if another snapshot of the table is scheduled.
-func (c *chunks) read(ctx context.Context, name string, m *mark) error {
+func (c *snapshotter) read(ctx context.Context, name string, m *tableState) error {
 	q, err := c.queryOf(ctx, name)
 	if err != nil {
 		return err
 	}
 	c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, q.rows })
 	if len(q.keys) == 0 { // without a key, its rows cannot be matched with streamed changes
-		return c.isRead(ctx, name, m, nil)
+		return c.finishSnapshot(ctx, name, m, nil)
 	}
 	if m.After == nil {
-		if err = c.begin(ctx, name, q.of); err != nil {
+		if err = c.begin(ctx, name, q.rel); err != nil {
 			return err
 		}
 	}
-	before, after, limit := c.beside.begin(), m.After, firstRows
-	for c.still(name, m) {
-		found, size, err := c.chunk(ctx, q, q.behind(after), limit)
-		if tooLong := number(err) == errTooLong || number(err) == errTooLongMa; tooLong && limit > 1 {
+	before, after, limit := c.merger.begin(), m.After, firstRows
+	for c.stillCurrent(name, m) {
+		found, size, err := c.chunk(ctx, q, q.afterKey(after), limit)
+		if tooLong := errorNumber(err) == errQueryTimeout || errorNumber(err) == errQueryTimeoutMariaDB; tooLong && limit > 1 {
 			limit = max(1, limit/8)
 			continue
 		}
-		if changedMeanwhile(err) { // the stream will deliver the DDL statement
+		if tableChanged(err) { // the stream will deliver the DDL statement
 			if q, err = c.queryOf(ctx, name); err == nil {
 				continue
 			}
@@ -107,7 +107,7 @@ func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 			return err
 		}
 		if !before.within(found.low) {
-			if err = pause(ctx, seenEvery); err != nil {
+			if err = pause(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue
@@ -124,13 +124,13 @@ func (c *chunks) read(ctx context.Context, name string, m *mark) error {
 			if q, err = c.queryOf(ctx, name); err != nil {
 				return err
 			}
-			before = c.beside.begin()
+			before = c.merger.begin()
 			continue
 		}
 		if found.last == nil {
-			return c.isRead(ctx, name, m, found.of)
+			return c.finishSnapshot(ctx, name, m, found.rel)
 		}
-		after, limit = found.last, min(2*max(limit, 1), mostRows, max(1, chunkBytes*count/max(size, 1)))
+		after, limit = found.last, min(2*max(limit, 1), maxRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 	return nil
 }
@@ -147,10 +147,10 @@ func pause(ctx context.Context, d time.Duration) error {
 }
 
 // awaitPassed waits until the stream has emitted the given transactions.
-func (c *chunks) awaitPassed(ctx context.Context, high gtids) error {
-	for !c.beside.has(high) {
+func (c *snapshotter) awaitPassed(ctx context.Context, high gtids) error {
+	for !c.merger.has(high) {
 		select {
-		case <-c.beside.moved:
+		case <-c.merger.progressed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -160,7 +160,7 @@ func (c *chunks) awaitPassed(ctx context.Context, high gtids) error {
 
 // tableQuery reads a table in key order.
 type tableQuery struct {
-	of      *cdc.Relation
+	rel     *cdc.Relation
 	columns []column
 	rows    uint64 // estimated row count
 	keys    []int  // indexes of the key columns, in index order
@@ -173,10 +173,10 @@ type tableQuery struct {
 }
 
 // queryOf builds the query for a table's current definition.
-func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) {
-	c.beside.mu.Lock()
+func (c *snapshotter) queryOf(ctx context.Context, name string) (*tableQuery, error) {
+	c.merger.mu.Lock()
 	tracked, ddlCount := c.at.Lineages[name] != nil, c.ddlCount
-	c.beside.mu.Unlock()
+	c.merger.mu.Unlock()
 	all, err := c.catalog(ctx)
 	if err != nil {
 		return nil, err
@@ -188,12 +188,12 @@ func (c *chunks) queryOf(ctx context.Context, name string) (*tableQuery, error) 
 
 // queryOf builds a query that selects all columns of a table, as the binlog does.
 func queryOf(t *table) *tableQuery {
-	q := &tableQuery{of: &cdc.Relation{Schema: t.schema, Table: t.name}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
+	q := &tableQuery{rel: &cdc.Relation{Schema: t.schema, Table: t.name}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
 	var selected, order []string
 	for _, c := range t.columns {
 		column := columnOf(&c)
 		q.columns = append(q.columns, column)
-		q.of.Columns = append(q.of.Columns, cdc.Column{Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name)})
+		q.rel.Columns = append(q.rel.Columns, cdc.Column{Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name)})
 		text := quoted(c.name)
 		if column.bits != 0 { // select as a double, because the text of a FLOAT loses digits
 			text += " * 1e0"
@@ -201,7 +201,7 @@ func queryOf(t *table) *tableQuery {
 		selected = append(selected, text)
 	}
 	for _, name := range t.key {
-		q.keys = append(q.keys, slices.IndexFunc(t.columns, func(c catalogued) bool { return c.name == name }))
+		q.keys = append(q.keys, slices.IndexFunc(t.columns, func(c catalogColumn) bool { return c.name == name }))
 		order = append(order, quoted(name))
 	}
 	q.selects, q.order = strings.Join(selected, ", "), " order by "+strings.Join(order, ", ")
@@ -210,15 +210,15 @@ func queryOf(t *table) *tableQuery {
 
 // afterKey returns the condition for the rows after a key, in a form that can use the index: a >= x and (a > x or b >
 // y).
-func (q *tableQuery) behind(after []string) string {
+func (q *tableQuery) afterKey(after []string) string {
 	if after == nil {
 		return ""
 	}
-	name, value := quoted(q.of.Columns[q.keys[len(q.keys)-len(after)]].Name), q.columns[q.keys[len(q.keys)-len(after)]].literal(after[0])
+	name, value := quoted(q.rel.Columns[q.keys[len(q.keys)-len(after)]].Name), q.columns[q.keys[len(q.keys)-len(after)]].literal(after[0])
 	if len(after) == 1 {
 		return name + " > " + value
 	}
-	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.behind(after[1:]) + ")"
+	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.afterKey(after[1:]) + ")"
 }
 
 // literal converts a cell's text into a SQL literal for a comparison.
@@ -260,14 +260,14 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 		query += " where " + where
 	}
 	query += q.order + " limit " + strconv.Itoa(limit)
-	found = &chunk{of: q.of}
+	found = &chunk{rel: q.rel}
 	if f.server.mariadb {
 		size, err = f.inSnapshot(ctx, session, q, query, found)
 		if err == nil && q.tracked { // the query sees renames that are newer than its snapshot
 			found.high, err = f.server.executed(ctx, f.sql)
 		}
 	} else if found.low, err = f.server.gtids(ctx, session, "select @@global.gtid_executed"); err == nil {
-		if size, err = f.take(ctx, session, q, query, found); err == nil {
+		if size, err = f.collectRows(ctx, session, q, query, found); err == nil {
 			found.high, err = f.server.gtids(ctx, session, "select @@global.gtid_executed")
 		}
 	}
@@ -288,7 +288,7 @@ func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery,
 			err = ended
 		}
 	}()
-	all, err := ask(ctx, session, "show status like 'binlog_snapshot%'")
+	all, err := queryRows(ctx, session, "show status like 'binlog_snapshot%'")
 	if err != nil {
 		return 0, err
 	}
@@ -301,17 +301,17 @@ func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery,
 		return 0, err
 	}
 	found.high = found.low
-	return f.take(ctx, session, q, query, found)
+	return f.collectRows(ctx, session, q, query, found)
 }
 
 var errLarge = errors.New("snapshot chunk is larger than expected")
 
 // collectRows stores the rows of a query in found. If the rows are much larger than expected, it cancels the query and
 // keeps the rows read so far.
-func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query string, found *chunk) (size int, err error) {
+func (f *feed) collectRows(ctx context.Context, session *sql.Conn, q *tableQuery, query string, found *chunk) (size int, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	rows, err := session.QueryContext(ctx, f.server.limited(query))
+	rows, err := session.QueryContext(ctx, f.server.withTimeout(query))
 	if err != nil {
 		return 0, err
 	}
@@ -332,8 +332,8 @@ func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query
 				continue
 			}
 			from := len(text)
-			if text, err = q.columns[i].ofQuery(text, value); err != nil {
-				return 0, fmt.Errorf("%s.%s: %w", q.of.Table, q.of.Columns[i].Name, err)
+			if text, err = q.columns[i].appendQueried(text, value); err != nil {
+				return 0, fmt.Errorf("%s.%s: %w", q.rel.Table, q.rel.Columns[i].Name, err)
 			}
 			if texts[i] = text[from:]; texts[i] == nil {
 				texts[i] = []byte{}
@@ -350,11 +350,11 @@ func (f *feed) take(ctx context.Context, session *sql.Conn, q *tableQuery, query
 }
 
 // withTimeout adds a server-side time limit to a query.
-func (s *server) limited(query string) string {
+func (s *server) withTimeout(query string) string {
 	if s.mariadb {
-		return fmt.Sprintf("set statement max_statement_time = %d for %s", int(queryLimit.Seconds()), query)
+		return fmt.Sprintf("set statement max_statement_time = %d for %s", int(queryTimeout.Seconds()), query)
 	}
-	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryLimit.Milliseconds(), strings.TrimPrefix(query, "select"))
+	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryTimeout.Milliseconds(), strings.TrimPrefix(query, "select"))
 }
 
 func (q *tableQuery) keyOf(row []cdc.Cell) []string {
@@ -367,29 +367,29 @@ func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 
 // write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress. It returns false
 // if the query must be repeated.
-func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery, found *chunk) (bool, error) {
-	c.beside.mu.Lock() // keeps the stream from queuing changes in between
-	defer c.beside.mu.Unlock()
+func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *tableQuery, found *chunk) (bool, error) {
+	c.merger.mu.Lock() // keeps the stream from queuing changes in between
+	defer c.merger.mu.Unlock()
 	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's names.
-	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.beside.merge(found) {
+	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.merger.merge(found) {
 		return false, nil
 	}
-	flagged, changed, err := c.flagExcluded(name, found.of)
+	flagged, changed, err := c.flagExcluded(name, found.rel)
 	if err == nil && changed != nil {
-		_, err = c.queue.Put(ctx, moves(patch{"lineages": patch{name: changed}}), 0)
+		_, err = c.queue.Put(ctx, checkpointBatch(patch{"lineages": patch{name: changed}}), 0)
 	}
 	if err != nil {
 		return false, err
 	}
-	found.of = flagged
-	b, size, at := source.Batch{}, 0, &place{}
+	found.rel = flagged
+	b, size, at := source.Batch{}, 0, &changePos{}
 	for _, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.of, New: row}, at)
+		b.Events = c.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, at)
 		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
 			continue
 		}
-		b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, q.keyOf(row))}}}.Bytes()
+		b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil {
 			return false, err
 		}
@@ -397,7 +397,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 	}
 	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	if found.last != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.of, found.last)}}}.Bytes()
+		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, found.last)}}}.Bytes()
 	}
 	if len(b.Events) == 0 && !b.Due {
 		return true, nil
@@ -407,7 +407,7 @@ func (c *chunks) write(ctx context.Context, name string, m *mark, q *tableQuery,
 }
 
 // columnOf returns the information needed to convert a query's values to the same text as the binlog's.
-func columnOf(c *catalogued) column {
+func columnOf(c *catalogColumn) column {
 	column := column{}
 	switch c.data {
 	case "tinyint", "smallint", "mediumint", "int", "bigint":
@@ -442,7 +442,7 @@ func columnOf(c *catalogued) column {
 // labelsOf parses the labels of a column type such as enum('a','b'). A doubled quote is an escaped quote.
 func labelsOf(typ string) (labels [][]byte) {
 	for at := strings.IndexByte(typ, '\''); at >= 0 && at < len(typ) && typ[at] == '\''; at++ {
-		n := behindQuote(typ[at:])
+		n := skipQuoted(typ[at:])
 		labels = append(labels, []byte(strings.ReplaceAll(typ[at+1:at+max(n-1, 1)], "''", "'")))
 		at += n
 	}

@@ -88,7 +88,7 @@ const binaryCollation = 63
 const mariadbCompressedBlob, mariadbCompressedVarchar = 140, 141
 
 // verbatim is the character set of ENUM and SET labels with the binary collation, which queries return unconverted.
-var verbatim = &charset{is: true}
+var verbatim = &charset{isUTF8: true}
 
 func (c *column) complete(collation uint64, length int, named string, charsets *charsets) (err error) {
 	switch c.typ {
@@ -112,7 +112,7 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 		c.form = asBytes
 	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET:
 		if c.charset = verbatim; collation != binaryCollation {
-			c.charset, err = charsets.of(collation)
+			c.charset, err = charsets.forCollation(collation)
 		}
 	case mariadbCompressedBlob, mariadbCompressedVarchar:
 		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
@@ -127,7 +127,7 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 			c.form = asBytes
 			return nil
 		}
-		c.charset, err = charsets.of(collation)
+		c.charset, err = charsets.forCollation(collation)
 	}
 	return err
 }
@@ -231,7 +231,7 @@ func pad(value []byte, length int) []byte {
 }
 
 // appendQueried appends the text of a value returned by a query. The driver has already parsed numbers.
-func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
+func (c *column) appendQueried(to []byte, value any) ([]byte, error) {
 	switch v := value.(type) {
 	case float64:
 		return appendFloat(to, v, c.bits), nil
@@ -257,7 +257,7 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 			err := json.Compact(b, v)
 			return b.Bytes(), err
 		case c.typ == mysql.MYSQL_TYPE_NEWDECIMAL:
-			return append(to, unfilled(v)...), nil
+			return append(to, trimZerofill(v)...), nil
 		}
 		return append(to, v...), nil
 	case string:
@@ -267,7 +267,7 @@ func (c *column) ofQuery(to []byte, value any) ([]byte, error) {
 }
 
 // trimZerofill removes the leading zeros that ZEROFILL adds.
-func unfilled(number []byte) []byte {
+func trimZerofill(number []byte) []byte {
 	for len(number) > 1 && number[0] == '0' && number[1] != '.' {
 		number = number[1:]
 	}

@@ -11,7 +11,7 @@ import (
 
 // openLineages reconciles the checkpoint's lineages with exclude_columns. states are the checkpoint's table states as
 // they were stored, and executed is the server's position.
-func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, executed gtids) {
+func (f *feed) openLineages(catalog map[string]*table, states map[string]*tableState, executed gtids) {
 	changes, stored := patch{}, f.at.Lineages
 	for name := range stored {
 		changes[name] = nil
@@ -19,18 +19,18 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 	f.at.Lineages = map[string]*lineage{}
 	confirmed := f.at.ConfirmExclusions
 	if confirmed {
-		f.noted["confirm_exclusions"] = nil
+		f.pending["confirm_exclusions"] = nil
 	}
 	for name, t := range catalog {
-		entries, columns := f.origin.rows.ExcludedNames(t.schema, t.name), columnNames(queryOf(t).of)
+		entries, columns := f.connector.rows.ExcludedNames(t.schema, t.name), columnNames(queryOf(t).rel)
 		l := stored[name]
 		if l == nil {
-			l = newLineage(marks[name], entries, columns)
+			l = newLineage(states[name], entries, columns)
 		}
 		f.finishEdit(l, f.position)
 		edited := !slices.Equal(l.Entries, entries)
 		if edited || confirmed || f.skipped && l.EditedAt != "" {
-			if l.edit(entries, executed.String()) && !f.origin.fromEnd {
+			if l.edit(entries, executed.String()) && !f.connector.fromEnd {
 				f.scheduleSnapshot(name)
 			}
 			l.Confirmed = confirmed
@@ -45,12 +45,12 @@ func (f *feed) openLineages(catalog map[string]*table, marks map[string]*mark, e
 		}
 	}
 	if len(changes) > 0 {
-		f.noted["lineages"] = changes
+		f.pending["lineages"] = changes
 	}
 }
 
 // newLineage starts a lineage from the table's stored state, or from the catalog if there is none.
-func newLineage(m *mark, entries, columns []string) *lineage {
+func newLineage(m *tableState, entries, columns []string) *lineage {
 	l := &lineage{Entries: entries, Columns: columns}
 	if m == nil {
 		return l
@@ -73,11 +73,11 @@ func newLineage(m *mark, entries, columns []string) *lineage {
 func (f *feed) scheduleSnapshot(name string) {
 	m := f.at.Tables[name]
 	m.Unread, m.After = true, nil
-	changes, _ := f.noted["tables"].(patch)
+	changes, _ := f.pending["tables"].(patch)
 	if changes == nil {
 		changes = patch{}
 	}
-	changes[name], f.noted["tables"] = m, changes
+	changes[name], f.pending["tables"] = m, changes
 }
 
 // finishEdit completes a pending edit if the stream has passed it.
@@ -109,7 +109,7 @@ func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relatio
 		return of, nil, nil
 	}
 	columns, editedAt := columnNames(of), l.EditedAt
-	f.finishEdit(l, f.beside.passed)
+	f.finishEdit(l, f.merger.passed)
 	if l.Altered || l.Replaced || l.EditedAt != editedAt || !slices.Equal(l.Columns, columns) {
 		if suspicion := l.observe(columns); suspicion != "" {
 			return nil, nil, cdc.UncertainExclusion(name, suspicion, columns)
@@ -122,8 +122,8 @@ func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relatio
 
 // followDDL applies the effects of a statement to the lineages, and returns those that changed.
 func (f *feed) followDDL(effects []effect) (patch, error) {
-	f.beside.mu.Lock()
-	defer f.beside.mu.Unlock()
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
 	for _, e := range effects {
 		if err := f.checkTableRename(e); err != nil {
 			return nil, err
@@ -132,10 +132,10 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 	changes := patch{}
 	for _, e := range effects {
 		l := f.at.Lineages[e.table.String()]
-		if l == nil || e.what == tableEmptied {
+		if l == nil || e.kind == tableTruncated {
 			continue
 		}
-		if f.finishEdit(l, f.beside.passed); e.renames != nil {
+		if f.finishEdit(l, f.merger.passed); e.renames != nil {
 			l.alter(e.renames)
 		} else {
 			l.Replaced = true
@@ -149,8 +149,8 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 // checkTableRename stops the source if a table with excluded columns takes the name of another selected table, for
 // which those columns are not excluded. A confirmation covers only the renames that precede it.
 func (f *feed) checkTableRename(e effect) error {
-	from, to := f.at.Lineages[f.declared(e.from.String())], f.at.Lineages[e.table.String()]
-	if from == nil || from.Confirmed && !f.passedEdit(from, f.beside.passed) {
+	from, to := f.at.Lineages[f.configuredName(e.from.String())], f.at.Lineages[e.table.String()]
+	if from == nil || from.Confirmed && !f.passedEdit(from, f.merger.passed) {
 		return nil
 	}
 	for _, name := range from.Columns {
@@ -165,8 +165,8 @@ func (f *feed) checkTableRename(e effect) error {
 // sameColumns reports whether the column names of a relation in the stream can be used to query the table, which may
 // be ahead of the stream, without reading an excluded column.
 func (f *feed) sameColumns(name string, streamed, current *cdc.Relation) bool {
-	f.beside.mu.Lock()
-	defer f.beside.mu.Unlock()
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
 	l := f.at.Lineages[name]
 	return l == nil || cdc.SuspectedRename(columnNames(streamed), columnNames(current), l.excludes) == ""
 }

@@ -32,14 +32,14 @@ func TestFailover(t *testing.T) {
 			t.Helper()
 			for end := time.Now().Add(patience); ; {
 				if time.Now().After(end) {
-					all, err := ask(t.Context(), r, map[string]string{kindMySQL: "show replica status", kindMariaDB: "show slave status"}[d.kind])
+					all, err := queryRows(t.Context(), r, map[string]string{kindMySQL: "show replica status", kindMariaDB: "show slave status"}[d.kind])
 					t.Fatal(all, err)
 				}
-				all, err := ask(t.Context(), r, "select count(*) from "+quoted(d.name, "items"))
+				all, err := queryRows(t.Context(), r, "select count(*) from "+quoted(d.name, "items"))
 				if err == nil && all[0][0] == count {
 					return
 				}
-				must(t, pause(t.Context(), seenEvery))
+				must(t, pause(t.Context(), visibilityInterval))
 			}
 		}
 		has("1")

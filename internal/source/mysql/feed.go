@@ -15,48 +15,48 @@ import (
 
 // feed streams the binlog and takes snapshots concurrently. Both write to a queue, from which Next takes the batches.
 type feed struct {
-	origin   *Origin
-	sql      *sql.DB
-	server   *server
-	at       position          // the checkpoint; its current table states are guarded by merger.mu
-	position gtids             // transactions that have been captured
-	purged   gtids             // transactions that the server has purged from its binlog
-	began    map[string]uint64 // log offset at which each table's snapshot began
-	noted    patch             // checkpoint changes made while opening that are not written yet
-	accepted bool              // an operator has confirmed that nothing is missing
-	again    bool              // all tables need a new snapshot
-	skipped  bool              // the feed starts at the server's position, not at a checkpoint
-	ddlCount uint64            // counts the statements that changed a lineage; guarded by merger.mu
-	cascades map[string]string // tables with cascading foreign keys, each with a description
+	connector *Origin
+	sql       *sql.DB
+	server    *server
+	at        position          // the checkpoint; its current table states are guarded by merger.mu
+	position  gtids             // transactions that have been captured
+	purged    gtids             // transactions that the server has purged from its binlog
+	began     map[string]uint64 // log offset at which each table's snapshot began
+	pending   patch             // checkpoint changes made while opening that are not written yet
+	accepted  bool              // an operator has confirmed that nothing is missing
+	resync    bool              // all tables need a new snapshot
+	skipped   bool              // the feed starts at the server's position, not at a checkpoint
+	ddlCount  uint64            // counts the statements that changed a lineage; guarded by merger.mu
+	cascades  map[string]string // tables with cascading foreign keys, each with a description
 
-	beside *beside
-	wanted chan struct{} // signaled when a snapshot is scheduled
-	queue  *cdc.Queue
-	state  cdc.State
+	merger       *merger
+	snapshotWake chan struct{} // signaled when a snapshot is scheduled
+	queue        *cdc.Queue
+	state        cdc.State
 
-	draining atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
-	lasting  []string               // warnings found while opening, which apply for the lifetime of the feed
-	advice   atomic.Pointer[string] // warning about an XA transaction that was not captured
-	drained  atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining
+	draining  atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
+	warnings  []string               // warnings found while opening, which apply for the lifetime of the feed
+	xaWarning atomic.Pointer[string] // warning about an XA transaction that was not captured
+	drained   atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
 }
 
 // checkpointBatch returns a batch that writes a checkpoint update immediately.
-func moves(p patch) source.Batch { return source.Batch{Due: true, Moved: p.Bytes()} }
+func checkpointBatch(p patch) source.Batch { return source.Batch{Due: true, Moved: p.Bytes()} }
 
 // begin starts the feed's goroutines. They run until Close is called or one of them fails.
 func (f *feed) begin(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
-	if len(f.noted) > 0 {
-		_, _ = f.queue.Put(ctx, moves(f.noted), 0) // cannot block, because the queue is empty
+	if len(f.pending) > 0 {
+		_, _ = f.queue.Put(ctx, checkpointBatch(f.pending), 0) // cannot block, because the queue is empty
 	}
-	reader := &chunks{feed: f, translator: f.origin.translate()}
+	reader := &snapshotter{feed: f, translator: f.connector.translate()}
 	rows, _ := reader.translator.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
-	reader.streams = cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
-	if !f.origin.outbox {
+	reader.streams = cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}
+	if !f.connector.outbox {
 		f.ended.Go(func() {
 			defer errs.Contain(ctx)
 			cancel(reader.run(ctx))
@@ -73,44 +73,44 @@ func (f *feed) begin(ctx context.Context) {
 			err = cause
 		}
 		cancel(err)
-		f.queue.End(f.origin.stuck.check(f.position.String(), f.origin.failure(err), number(err)))
+		f.queue.End(f.connector.failures.check(f.position.String(), f.connector.classify(err), errorNumber(err)))
 	})
 }
 
 // run streams the binlog, restarting from an earlier position when necessary.
 func (f *feed) run(ctx context.Context) error {
-	to := f.origin.translate()
+	to := f.connector.translate()
 	rows, _ := to.(*cdc.Events)
-	streams := cdc.Streams{Events: rows, Written: f.origin.written, Queue: f.queue}
+	streams := cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}
 	t := &transactions{
-		Translator: &noting{to, f.beside}, bounds: f.origin.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
+		Translator: &recordingTranslator{to, f.merger}, bounds: f.connector.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
 		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		give: func(b source.Batch) error {
+		emit: func(b source.Batch) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
-		passed:  f.beside.pass,
-		decided: f.beside.decided,
-		undone:  f.beside.forget,
+		passed:     f.merger.pass,
+		onXACommit: f.merger.commitXA,
+		onRollback: f.merger.forget,
 		flag: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
-			f.beside.mu.Lock()
-			defer f.beside.mu.Unlock()
+			f.merger.mu.Lock()
+			defer f.merger.mu.Unlock()
 			return f.flagExcluded(name, of)
 		},
-		complete: func(c *cdc.Change, lacks lacks, at *place) error { return f.complete(ctx, c, lacks, at) },
-		defined:  func(schema, text string) ([]*cdc.Relation, patch, error) { return f.defined(ctx, schema, text) },
-		emptied: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
+		complete:    func(c *cdc.Change, lacks omitted, at *changePos) error { return f.complete(ctx, c, lacks, at) },
+		onStatement: func(schema, text string) ([]*cdc.Relation, patch, error) { return f.applyStatement(ctx, schema, text) },
+		truncated: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
 			return streams.Emptied(ctx, of, pending, add)
 		},
-		unseen:  f.unseen,
-		holds:   f.beside.hold,
-		hurry:   func() bool { return f.draining.Load() > 0 },
-		drained: func(at gtids) { f.drained.Store(&at) },
+		onUnseenXA: f.onUnseenXA,
+		onPrepared: f.merger.setPrepared,
+		draining:   func() bool { return f.draining.Load() > 0 },
+		drained:    func(at gtids) { f.drained.Store(&at) },
 	}
 	if len(t.part.name()) == 0 {
 		t.part = nil
 	}
-	if f.origin.outbox {
+	if f.connector.outbox {
 		if err := f.readOutbox(ctx, to); err != nil {
 			return err
 		}
@@ -120,11 +120,11 @@ func (f *feed) run(ctx context.Context) error {
 		f.position, f.at.Newest, f.at.Held = t.at, t.newest, t.held
 		l := newListener(ctx, f, t)
 		err := l.follow(ctx, f.known(check))
-		if check && !l.heard && number(err) == errReading {
+		if check && !l.received && errorNumber(err) == errBinlogRead {
 			check = false // the latest captured transaction was purged, which is not a gap by itself
 			continue
 		}
-		if !errors.Is(err, errAgain) {
+		if !errors.Is(err, errRewind) {
 			return err
 		}
 	}
@@ -138,13 +138,13 @@ func (p *part) name() string {
 }
 
 // recordingTranslator is the stream's translator. It also reports each change to the merger.
-type noting struct {
+type recordingTranslator struct {
 	cdc.Translator
-	beside *beside
+	merger *merger
 }
 
-func (n *noting) Append(to []source.Event, c *cdc.Change, at cdc.Place) []source.Event {
-	n.beside.change(c, at.(*place))
+func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Place) []source.Event {
+	n.merger.change(c, at.(*changePos))
 	return n.Translator.Append(to, c, at)
 }
 
@@ -157,23 +157,23 @@ func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 func (f *feed) Close() {
 	f.cancel(nil)
 	f.ended.Wait()
-	f.leave()
+	f.disconnect()
 }
 
-func (f *feed) leave() {
+func (f *feed) disconnect() {
 	if f.sql != nil {
 		_ = f.sql.Close() // no queries are running
 	}
 }
 
 // drainInterval is how often Drain checks the stream's progress.
-const drainEvery = 50 * time.Millisecond
+const drainInterval = 50 * time.Millisecond
 
 // Drain implements source.Drainer. It reads the server's executed GTID set and waits until the checkpoint covers it.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	end, err := f.server.executed(ctx, f.sql)
 	if err != nil {
-		return 0, f.origin.failure(err)
+		return 0, f.connector.classify(err)
 	}
 	f.draining.Add(1)
 	defer f.draining.Add(-1)
@@ -183,7 +183,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
 			return number, err
 		}
-		if err = pause(ctx, drainEvery); err != nil {
+		if err = pause(ctx, drainInterval); err != nil {
 			return 0, err
 		}
 	}

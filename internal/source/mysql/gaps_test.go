@@ -39,18 +39,18 @@ func (d *database) purge() {
 	d.t.Helper()
 	d.run("flush binary logs")
 	for {
-		all, err := ask(d.t.Context(), d.DB, "select id from information_schema.processlist where command like 'Binlog Dump%'")
+		all, err := queryRows(d.t.Context(), d.DB, "select id from information_schema.processlist where command like 'Binlog Dump%'")
 		must(d.t, err)
 		for _, row := range all {
 			_, _ = d.ExecContext(d.t.Context(), "kill "+row[0]) // it can have gone
 		}
-		all, err = ask(d.t.Context(), d.DB, "show binary logs")
+		all, err = queryRows(d.t.Context(), d.DB, "show binary logs")
 		must(d.t, err)
 		if len(all) == 1 {
 			return
 		}
 		d.run("purge binary logs to '" + all[len(all)-1][0] + "'")
-		must(d.t, pause(d.t.Context(), seenEvery))
+		must(d.t, pause(d.t.Context(), visibilityInterval))
 	}
 }
 

@@ -13,23 +13,23 @@ import (
 type gtid struct {
 	// sourceID names an independent sequence. In MySQL, it is a server UUID, optionally followed by a colon and a tag.
 	// In MariaDB, it is a domain ID.
-	sourceConfig string
-	server       uint32 // MariaDB only: ID of the originating server
-	number       uint64
+	sourceID string
+	server   uint32 // MariaDB only: ID of the originating server
+	number   uint64
 }
 
 func (g gtid) String() string {
 	if g.server != 0 {
-		return fmt.Sprintf("%s-%d-%d", g.sourceConfig, g.server, g.number)
+		return fmt.Sprintf("%s-%d-%d", g.sourceID, g.server, g.number)
 	}
-	return g.sourceConfig + ":" + strconv.FormatUint(g.number, 10)
+	return g.sourceID + ":" + strconv.FormatUint(g.number, 10)
 }
 
 // gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it holds all transactions of each domain up
 // to a sequence number.
 type gtids struct {
-	mariadb bool
-	of      map[string]numbers
+	mariadb  bool
+	bySource map[string]numbers
 }
 
 // numbers holds the sequence numbers of one source ID.
@@ -65,7 +65,7 @@ func (s gtids) readDomain(one string) error {
 	domain, rest, _ := strings.Cut(one, "-")
 	n, err := readNumbers(rest, true)
 	if err == nil {
-		s.of[domain] = n
+		s.bySource[domain] = n
 	}
 	return err
 }
@@ -73,7 +73,7 @@ func (s gtids) readDomain(one string) error {
 // readServer parses a UUID with its intervals. Intervals after a tag belong to that tag.
 func (s gtids) readServer(one string) error {
 	uuid, rest, _ := strings.Cut(one, ":")
-	sourceConfig, from := uuid, 0
+	sourceID, from := uuid, 0
 	parts := strings.Split(rest, ":")
 	for i := 0; i <= len(parts); i++ {
 		tag := i < len(parts) && (parts[i] == "" || parts[i][0] < '0' || parts[i][0] > '9')
@@ -85,10 +85,10 @@ func (s gtids) readServer(one string) error {
 			if err != nil {
 				return err
 			}
-			s.of[sourceConfig] = n
+			s.bySource[sourceID] = n
 		}
 		if tag {
-			sourceConfig, from = uuid+":"+parts[i], i+1
+			sourceID, from = uuid+":"+parts[i], i+1
 		}
 	}
 	return nil
@@ -144,11 +144,11 @@ func (s gtids) String() string {
 		between = '-'
 	}
 	var b []byte
-	for i, sourceConfig := range slices.Sorted(maps.Keys(s.of)) {
+	for i, sourceID := range slices.Sorted(maps.Keys(s.bySource)) {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = s.of[sourceConfig].append(append(append(b, sourceConfig...), between))
+		b = s.bySource[sourceID].append(append(append(b, sourceID...), between))
 	}
 	return string(b)
 }
@@ -157,35 +157,35 @@ func (s gtids) String() string {
 // advanced.
 func (s gtids) MarshalJSON() ([]byte, error) {
 	all := map[string]string{}
-	for sourceConfig, n := range s.of {
-		all[sourceConfig] = string(n.append(nil))
+	for sourceID, n := range s.bySource {
+		all[sourceID] = string(n.append(nil))
 	}
 	return json.Marshal(all)
 }
 
 // read adds the members that MarshalJSON wrote.
 func (s gtids) read(all map[string]string) error {
-	for sourceConfig, text := range all {
+	for sourceID, text := range all {
 		n, err := readNumbers(text, s.mariadb)
 		if err != nil {
 			return err
 		}
-		s.of[sourceConfig] = n
+		s.bySource[sourceID] = n
 	}
 	return nil
 }
 
 func (s gtids) clone() gtids {
-	c := gtids{s.mariadb, maps.Clone(s.of)}
-	for sourceConfig, n := range c.of {
+	c := gtids{s.mariadb, maps.Clone(s.bySource)}
+	for sourceID, n := range c.bySource {
 		n.spans = slices.Clone(n.spans)
-		c.of[sourceConfig] = n
+		c.bySource[sourceID] = n
 	}
 	return c
 }
 
 func (s gtids) has(g gtid) bool {
-	n := s.of[g.sourceConfig]
+	n := s.bySource[g.sourceID]
 	for i := len(n.spans) - 1; i >= 0; i-- {
 		if g.number >= n.spans[i].from {
 			return g.number <= n.spans[i].to
@@ -195,7 +195,7 @@ func (s gtids) has(g gtid) bool {
 }
 
 func (s gtids) add(g gtid) {
-	n := s.of[g.sourceConfig]
+	n := s.bySource[g.sourceID]
 	switch last := len(n.spans) - 1; {
 	case s.mariadb:
 		if last < 0 {
@@ -209,7 +209,7 @@ func (s gtids) add(g gtid) {
 	default:
 		n.spans = join(append(n.spans, span{g.number, g.number}))
 	}
-	s.of[g.sourceConfig] = n
+	s.bySource[g.sourceID] = n
 }
 
 // join sorts spans and merges those that overlap or are adjacent.
@@ -233,9 +233,9 @@ func join(all []span) (joined []span) {
 // minus returns the transactions of s that are not in others.
 func (s gtids) minus(others gtids) gtids {
 	left := gtids{s.mariadb, map[string]numbers{}}
-	for sourceConfig, n := range s.of {
+	for sourceID, n := range s.bySource {
 		rest := slices.Clone(n.spans)
-		for _, out := range others.of[sourceConfig].spans {
+		for _, out := range others.bySource[sourceID].spans {
 			var kept []span
 			for _, in := range rest {
 				if in.from < out.from {
@@ -248,7 +248,7 @@ func (s gtids) minus(others gtids) gtids {
 			rest = kept
 		}
 		if len(rest) > 0 {
-			left.of[sourceConfig] = numbers{rest, n.server}
+			left.bySource[sourceID] = numbers{rest, n.server}
 		}
 	}
 	return left
@@ -256,15 +256,15 @@ func (s gtids) minus(others gtids) gtids {
 
 // within reports whether s is a subset of others.
 func (s gtids) within(others gtids) bool {
-	for sourceConfig, n := range s.of {
-		o := others.of[sourceConfig]
+	for sourceID, n := range s.bySource {
+		o := others.bySource[sourceID]
 		if len(n.spans) == 1 && len(o.spans) == 1 {
 			if n.spans[0].from < o.spans[0].from || n.spans[0].to > o.spans[0].to {
 				return false
 			}
 			continue
 		}
-		if len(gtids{s.mariadb, map[string]numbers{sourceConfig: n}}.minus(others).of) > 0 {
+		if len(gtids{s.mariadb, map[string]numbers{sourceID: n}}.minus(others).bySource) > 0 {
 			return false
 		}
 	}
@@ -272,5 +272,5 @@ func (s gtids) within(others gtids) bool {
 }
 
 func (s gtids) without(g gtid) gtids {
-	return s.minus(gtids{s.mariadb, map[string]numbers{g.sourceConfig: {spans: []span{{g.number, g.number}}}}})
+	return s.minus(gtids{s.mariadb, map[string]numbers{g.sourceID: {spans: []span{{g.number, g.number}}}}})
 }

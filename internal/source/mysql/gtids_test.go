@@ -36,20 +36,20 @@ func TestGTIDs(t *testing.T) {
 func TestGTIDsAreAdded(t *testing.T) {
 	s := set(t, uuid+":1-5", false)
 	for _, n := range []uint64{6, 9, 8, 3, 11} {
-		s.add(gtid{sourceConfig: uuid, number: n})
+		s.add(gtid{sourceID: uuid, number: n})
 	}
-	s.add(gtid{sourceConfig: other, number: 4})
+	s.add(gtid{sourceID: other, number: 4})
 	if got := s.String(); got != uuid+":1-6:8-9:11,"+other+":4" {
 		t.Error(got)
 	}
 	for n, there := range map[uint64]bool{1: true, 6: true, 7: false, 8: true, 10: false, 11: true, 12: false} {
-		if s.has(gtid{sourceConfig: uuid, number: n}) != there {
+		if s.has(gtid{sourceID: uuid, number: n}) != there {
 			t.Errorf("%d: %v", n, !there)
 		}
 	}
 	m := set(t, "0-1-270", true)
-	m.add(gtid{sourceConfig: "0", server: 2, number: 272})
-	if got := m.String(); got != "0-2-272" || !m.has(gtid{sourceConfig: "0", server: 1, number: 270}) {
+	m.add(gtid{sourceID: "0", server: 2, number: 272})
+	if got := m.String(); got != "0-2-272" || !m.has(gtid{sourceID: "0", server: 1, number: 270}) {
 		t.Error(got)
 	}
 }
@@ -68,7 +68,7 @@ func TestGTIDsAreCompared(t *testing.T) {
 			t.Errorf("%s without %s is %s", c.some, c.others, left)
 		}
 	}
-	if left := set(t, "0-1-5", true).without(gtid{sourceConfig: "0", number: 9}).String(); left != "0-1-5" {
+	if left := set(t, "0-1-5", true).without(gtid{sourceID: "0", number: 9}).String(); left != "0-1-5" {
 		t.Error(left)
 	}
 }

@@ -10,19 +10,19 @@ import (
 
 // resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
 // a gap, it moves to the server's current position instead of failing.
-func (f *feed) goesOn(ctx context.Context, executed gtids) (err error) {
+func (f *feed) resume(ctx context.Context, executed gtids) (err error) {
 	if f.position, err = f.at.gtids(); err != nil {
 		return err
 	}
 	if f.at.mariadb() != f.server.mariadb {
 		err = gap("the server changed between MySQL and MariaDB (now %s)", f.server.version)
 	} else {
-		err = f.follows(ctx, executed)
+		err = f.checkHistory(ctx, executed)
 	}
 	if f.accepted {
-		f.noted["resume"] = nil
+		f.pending["resume"] = nil
 		if err != nil {
-			f.begins(executed)
+			f.resetCheckpoint(executed)
 		}
 		return nil
 	}
@@ -30,10 +30,10 @@ func (f *feed) goesOn(ctx context.Context, executed gtids) (err error) {
 }
 
 // checkHistory returns a gap if the server lacks captured transactions or has purged uncaptured ones.
-func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
+func (f *feed) checkHistory(ctx context.Context, executed gtids) (err error) {
 	if f.server.mariadb {
-		err = f.domainsFollow(ctx)
-	} else if beyond := f.position.minus(executed); len(beyond.of) > 0 {
+		err = f.checkDomains(ctx)
+	} else if beyond := f.position.minus(executed); len(beyond.bySource) > 0 {
 		err = gap("the server is missing transactions that were already captured (%s): a lagging replica was promoted, "+
 			"or the server was reset or restored from a backup", beyond)
 	}
@@ -43,7 +43,7 @@ func (f *feed) follows(ctx context.Context, executed gtids) (err error) {
 	if f.purged, err = f.server.purged(ctx, f.sql); err != nil {
 		return err
 	}
-	if lost := f.purged.minus(f.known(false)); len(lost.of) > 0 {
+	if lost := f.purged.minus(f.known(false)); len(lost.bySource) > 0 {
 		return gap("the server purged transactions from its binlog before they were captured: %s. If they did not change "+
 			"the captured tables, resume the source with --accept-history", lost)
 	}
@@ -55,7 +55,7 @@ func (s *server) purged(ctx context.Context, db *sql.DB) (gtids, error) {
 	if !s.mariadb {
 		return s.gtids(ctx, db, "select @@global.gtid_purged")
 	}
-	all, err := ask(ctx, db, "show binary logs")
+	all, err := queryRows(ctx, db, "show binary logs")
 	if err != nil || len(all) == 0 {
 		return gtids{mariadb: true}, nil // without this privilege, the binlog stream reports the gap instead
 	}
@@ -65,8 +65,8 @@ func (s *server) purged(ctx context.Context, db *sql.DB) (gtids, error) {
 
 // checkDomains verifies that MariaDB's binlog contains the checkpoint's transactions. The server itself reports later
 // transactions that were purged.
-func (f *feed) domainsFollow(ctx context.Context) error {
-	all, err := ask(ctx, f.sql, "select @@global.gtid_binlog_state")
+func (f *feed) checkDomains(ctx context.Context) error {
+	all, err := queryRows(ctx, f.sql, "select @@global.gtid_binlog_state")
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (f *feed) domainsFollow(ctx context.Context) error {
 			state[domain+"-"+rest[:strings.IndexByte(rest, '-')]] = n
 		}
 	}
-	for domain, n := range f.position.of {
+	for domain, n := range f.position.bySource {
 		text := string(n.append(nil))
 		has := state[domain+"-"+text[:strings.IndexByte(text, '-')]]
 		if len(has.spans) == 0 || has.spans[0].to < n.spans[0].to {
@@ -94,18 +94,18 @@ func (f *feed) domainsFollow(ctx context.Context) error {
 
 // known returns the transactions that the server does not need to send. If recheck is true, it omits the latest
 // captured transaction, so that it is sent again and its commit time can be compared.
-func (f *feed) known(again bool) gtids {
+func (f *feed) known(recheck bool) gtids {
 	known := f.position.clone()
 	back := func(name, behind string) {
 		all, err := readGTIDs(name, known.mariadb)
 		if err != nil {
 			return
 		}
-		for sourceConfig := range all.of {
+		for sourceID := range all.bySource {
 			if !known.mariadb {
 				known = known.minus(all)
-			} else if earlier, err := readNumbers(behind, true); err == nil && behind != "" && earlier.spans[0].to < known.of[sourceConfig].spans[0].to {
-				known.of[sourceConfig] = earlier
+			} else if earlier, err := readNumbers(behind, true); err == nil && behind != "" && earlier.spans[0].to < known.bySource[sourceID].spans[0].to {
+				known.bySource[sourceID] = earlier
 			}
 		}
 	}
@@ -114,18 +114,18 @@ func (f *feed) known(again bool) gtids {
 			back(h.GTID, h.Behind)
 		}
 	}
-	if again && f.at.Newest != nil {
+	if recheck && f.at.Newest != nil {
 		newest, err := readGTIDs(f.at.Newest.GTID, known.mariadb)
-		if err == nil && len(newest.minus(f.purged).of) > 0 {
+		if err == nil && len(newest.minus(f.purged).bySource) > 0 {
 			back(f.at.Newest.GTID, f.at.Newest.Behind)
 		}
 	}
 	return known
 }
 
-func cloneHeld(all map[string]held) map[string]held {
+func cloneHeld(all map[string]preparedTxn) map[string]preparedTxn {
 	if all == nil {
-		return map[string]held{}
+		return map[string]preparedTxn{}
 	}
 	return maps.Clone(all)
 }

@@ -28,7 +28,7 @@ type listener struct {
 	into     *transactions
 	parser   *replication.BinlogParser
 	charsets *charsets
-	heard    bool   // at least one transaction has been received
+	received bool   // at least one transaction has been received
 	format   []byte // the format description event
 	checksum int    // length of each event's trailing checksum
 	wanted   map[string]*layout
@@ -42,7 +42,7 @@ type listener struct {
 
 func newListener(ctx context.Context, f *feed, into *transactions) *listener {
 	l := &listener{feed: f, into: into, charsets: newCharsets(ctx, f.sql), wanted: map[string]*layout{}}
-	for _, t := range f.origin.tables {
+	for _, t := range f.connector.tables {
 		l.wanted[l.key([]byte(t.schema), []byte(t.name))] = nil
 	}
 	l.parser = l.newParser()
@@ -103,7 +103,7 @@ func guarded(call func() error) (err error) {
 
 // follow streams the binlog until an error occurs.
 func (l *listener) follow(ctx context.Context, known gtids) error {
-	d, err := startDump(ctx, l.feed.origin.address, l.feed.origin.number, known)
+	d, err := startDump(ctx, l.feed.connector.address, l.feed.connector.serverID, known)
 	if err != nil {
 		return err
 	}
@@ -139,9 +139,9 @@ func (l *listener) event(raw []byte) error {
 	case replication.TRANSACTION_PAYLOAD_EVENT:
 		return l.compressed(body)
 	case replication.EXECUTE_LOAD_QUERY_EVENT:
-		return l.into.loaded(body)
+		return l.into.loadData(body)
 	case replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.MARIADB_GTID_EVENT:
-		l.heard = true
+		l.received = true
 	}
 	return l.parse(l.parser, raw, l.checksum)
 }
@@ -185,7 +185,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 	case *replication.RowsEvent:
 		return l.rows(of)
 	}
-	return l.into.take(e.Header, e.Event)
+	return l.into.handle(e.Header, e.Event)
 }
 
 // maxZstdWindow is the window of the highest compression level.
@@ -257,7 +257,7 @@ func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error
 		return nil
 	}
 	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // skip the table ID
-		name := l.feed.declared(string(e.Schema) + "." + string(e.Table))
+		name := l.feed.configuredName(string(e.Schema) + "." + string(e.Table))
 		if known, err = layoutOf(e, raw, l.charsets, l.namedTypes(name)); err != nil {
 			return inTable(name, err)
 		}
@@ -296,8 +296,8 @@ func inTable(name string, err error) error {
 }
 
 // configuredName returns a table's name as it is spelled in the source's configuration.
-func (f *feed) declared(key string) string {
-	for _, t := range f.origin.tables {
+func (f *feed) configuredName(key string) string {
+	for _, t := range f.connector.tables {
 		if t.String() == key || f.server.folded && strings.EqualFold(t.String(), key) {
 			return t.String()
 		}
@@ -314,7 +314,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 	for i := 0; i < len(e.Rows); i++ {
 		*c = cdc.Change{Relation: layout.relation}
 		l.text = l.text[:0]
-		lacks, err := lacks{}, error(nil)
+		lacks, err := omitted{}, error(nil)
 		switch e.Type() {
 		case replication.EnumRowsEventTypeInsert:
 			c.Op = cdc.Insert
@@ -347,7 +347,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 }
 
 // cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.
-func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks lacks, err error) {
+func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks omitted, err error) {
 	if cap(*into) < len(values) {
 		*into = make([]cdc.Cell, len(values))
 	}

@@ -83,7 +83,7 @@ func (d *database) changeOnline() {
 			if err == nil {
 				break
 			}
-			if number(err) != 1213 && number(err) != 1205 { // a deadlock, or a lock that was held for long
+			if errorNumber(err) != 1213 && errorNumber(err) != 1205 { // a deadlock, or a lock that was held for long
 				d.t.Errorf("%s: %v", one, err)
 				return
 			}
@@ -150,7 +150,7 @@ func keyOf(row string) string { return row[:strings.LastIndexByte(row, ',')] }
 
 func (d *database) contents() fold {
 	f := fold{}
-	all, err := ask(d.t.Context(), d.DB, "select a, b, n from items")
+	all, err := queryRows(d.t.Context(), d.DB, "select a, b, n from items")
 	must(d.t, err)
 	for _, row := range all {
 		f[row[0]+","+row[1]] = strings.Join(row, ",")

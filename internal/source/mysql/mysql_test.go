@@ -131,7 +131,7 @@ func (d *database) journal(names ...string) *journal {
 	d.t.Helper()
 	a, err := address.Parse(d.url)
 	must(d.t, err)
-	o := &Origin{settings: settings{address: a, number: numberOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
+	o := &Origin{settings: settings{address: a, serverID: serverIDOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
 		translate: func() cdc.Translator { return plain{} }}
 	for _, name := range names {
 		o.tables = append(o.tables, tableName{d.name, name})

@@ -22,9 +22,9 @@ type position struct {
 	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
 	// Held lists the prepared, unresolved XA transactions by XID. Their rows are read again after a restart.
-	Held map[string]held `json:"held,omitempty"`
+	Held map[string]preparedTxn `json:"held,omitempty"`
 	// Tables holds the state of the captured tables, by name.
-	Tables map[string]*mark `json:"tables,omitempty"`
+	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
 	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
@@ -56,7 +56,7 @@ type part struct {
 }
 
 // preparedTxn is a prepared XA transaction. For MariaDB, Behind is the domain's position before it.
-type held struct {
+type preparedTxn struct {
 	GTID   string `json:"gtid"`
 	Behind string `json:"behind,omitempty"`
 	// Since is when it was prepared, in Unix seconds.
@@ -86,7 +86,7 @@ func (p *position) gtids() (gtids, error) {
 }
 
 // changePos is the position of a change in the binlog.
-type place struct {
+type changePos struct {
 	gtid gtid
 	time time.Time
 	// seen is the transaction that makes the change visible. For an XA transaction, that is its commit.
@@ -95,13 +95,13 @@ type place struct {
 	notes *[]note
 }
 
-func (p *place) String() string  { return p.gtid.String() }
-func (p *place) When() time.Time { return p.time }
+func (p *changePos) String() string  { return p.gtid.String() }
+func (p *changePos) When() time.Time { return p.time }
 
 // appendPositionPatch appends the most common checkpoint patch, which advances a single source ID.
-func appendMoved(to []byte, s gtids, sourceConfig string, newest *stamp) []byte {
-	to = append(append(append(to, `{"at":{"`...), sourceConfig...), `":"`...)
-	to = append(s.of[sourceConfig].append(to), `"},"newest":{"gtid":"`...)
+func appendPositionPatch(to []byte, s gtids, sourceID string, newest *stamp) []byte {
+	to = append(append(append(to, `{"at":{"`...), sourceID...), `":"`...)
+	to = append(s.bySource[sourceID].append(to), `"},"newest":{"gtid":"`...)
 	to = append(append(to, newest.GTID...), `","time":`...)
 	to = strconv.AppendInt(to, newest.Time, 10)
 	if newest.Behind != "" {

@@ -27,24 +27,24 @@ func (s *statement) columnRenames() map[string]string {
 // columnClause parses one clause. from is empty unless the clause renames or drops a column.
 func (s *statement) columnClause() (from, to string) {
 	switch {
-	case s.is("rename", "column"):
-		s.is("if", "exists")
+	case s.accept("rename", "column"):
+		s.accept("if", "exists")
 		from = s.column()
-		s.is("to")
+		s.accept("to")
 		return from, s.column()
-	case s.is("change"):
-		s.is("column")
-		s.is("if", "exists")
+	case s.accept("change"):
+		s.accept("column")
+		s.accept("if", "exists")
 		from = s.column()
 		return from, s.column()
-	case s.is("drop"):
+	case s.accept("drop"):
 		for _, object := range []string{"index", "key", "primary", "foreign", "check", "constraint", "partition"} {
-			if s.is(object) {
+			if s.accept(object) {
 				return "", ""
 			}
 		}
-		s.is("column")
-		s.is("if", "exists")
+		s.accept("column")
+		s.accept("if", "exists")
 		return s.column(), ""
 	}
 	return "", ""
@@ -52,8 +52,8 @@ func (s *statement) columnClause() (from, to string) {
 
 // column consumes a column name, which MariaDB allows to be qualified, and returns it in lower case.
 func (s *statement) column() (name string) {
-	s.is(".")
-	for more := true; more && len(s.words) > 0; more = s.is(".") {
+	s.accept(".")
+	for more := true; more && len(s.words) > 0; more = s.accept(".") {
 		name, s.words = strings.TrimPrefix(s.words[0], "`"), s.words[1:]
 	}
 	return strings.ToLower(name)

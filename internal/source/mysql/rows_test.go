@@ -25,7 +25,7 @@ func TestKeysOfSets(t *testing.T) {
 		j := d.journal("items")
 		must(t, j.open())
 		came := map[string]int{}
-		for !j.isRead("items") {
+		for !j.finishSnapshot("items") {
 			b, err := j.next()
 			must(t, err)
 			for _, e := range b.Events {

@@ -13,7 +13,7 @@ import (
 )
 
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.
-const idle = 15 * time.Second
+const maxIdleTime = 15 * time.Second
 
 // open creates the connection pool for queries. Its settings fix the text format of values regardless of server
 // defaults. They also end slow queries, because an ALTER TABLE would wait for them and block all other sessions.
@@ -28,7 +28,7 @@ func open(a *address.Address) (*sql.DB, error) {
 		return nil, err
 	}
 	db := sql.OpenDB(connector)
-	db.SetConnMaxIdleTime(idle)
+	db.SetConnMaxIdleTime(maxIdleTime)
 	return db, nil
 }
 
@@ -44,8 +44,8 @@ type server struct {
 const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'log_replica_updates',
 	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version'`
 
-func meet(ctx context.Context, db *sql.DB) (*server, error) {
-	all, err := ask(ctx, db, "show global variables where variable_name in ("+variables+")")
+func inspectServer(ctx context.Context, db *sql.DB) (*server, error) {
+	all, err := queryRows(ctx, db, "show global variables where variable_name in ("+variables+")")
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func meet(ctx context.Context, db *sql.DB) (*server, error) {
 
 // checkSettings returns an error for the first setting that must be changed. A variable that does not exist in this
 // product or version is generally acceptable.
-func (s *server) ready() error {
+func (s *server) checkSettings() error {
 	metadata := "set global binlog_row_metadata = FULL"
 	switch {
 	case s.values["log_bin"] != "ON":
@@ -95,8 +95,8 @@ func (s *server) executed(ctx context.Context, db *sql.DB) (gtids, error) {
 	return s.gtids(ctx, db, "select "+s.gtidVariable())
 }
 
-func (s *server) gtids(ctx context.Context, db asker, query string) (gtids, error) {
-	all, err := ask(ctx, db, query)
+func (s *server) gtids(ctx context.Context, db querier, query string) (gtids, error) {
+	all, err := queryRows(ctx, db, query)
 	if err != nil {
 		return gtids{}, err
 	}
@@ -107,12 +107,12 @@ func (s *server) gtids(ctx context.Context, db asker, query string) (gtids, erro
 }
 
 // querier is a connection pool or a single connection.
-type asker interface {
+type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
 // queryRows returns a query's result as strings, with NULL as the empty string.
-func ask(ctx context.Context, db asker, query string, args ...any) (all [][]string, err error) {
+func queryRows(ctx context.Context, db querier, query string, args ...any) (all [][]string, err error) {
 	rows, err := db.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, err

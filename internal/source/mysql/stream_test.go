@@ -22,14 +22,14 @@ func (d *database) following(columns string) *journal {
 // read goes on until a table was read.
 func (j *journal) read(name string) {
 	j.t.Helper()
-	for !j.isRead(name) {
+	for !j.finishSnapshot(name) {
 		b, err := j.next()
 		must(j.t, err)
 		j.write(b)
 	}
 }
 
-func (j *journal) isRead(name string) bool {
+func (j *journal) finishSnapshot(name string) bool {
 	all, _ := j.cursor["tables"].(map[string]any)
 	of, _ := all[j.origin.tables[0].schema+"."+name].(map[string]any)
 	return of["unread"] == false
@@ -236,7 +236,7 @@ func TestTablesThatAreNewerThanTheSnapshot(t *testing.T) {
 			must(t, err)
 		}
 		d.run("drop table items", "create table items(id int primary key)")
-		if _, err := ask(t.Context(), snapshot, "select id from items"); !changedMeanwhile(err) {
+		if _, err := queryRows(t.Context(), snapshot, "select id from items"); !tableChanged(err) {
 			t.Error(err)
 		}
 	})

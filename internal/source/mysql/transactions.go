@@ -26,47 +26,47 @@ const (
 type transactions struct {
 	cdc.Translator
 	bounds cdc.Bounds
-	give   func(source.Batch) error
+	emit   func(source.Batch) error
 	// passed is called for each transaction after it has been emitted.
 	passed func(gtid, time.Time)
 	// flag marks the excluded columns of a table; see feed.flagExcluded.
 	flag func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
 	// complete fetches the values that the binlog omitted from a row.
-	complete func(*cdc.Change, lacks, *place) error
+	complete func(*cdc.Change, omitted, *changePos) error
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
 	// that are not in the log yet.
-	emptied func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
+	truncated func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
 	// onStatement returns the effect of a statement on the captured tables: the truncated tables and the checkpoint
 	// changes.
-	defined func(schema, text string) (emptied []*cdc.Relation, changes patch, err error)
+	onStatement func(schema, text string) (emptied []*cdc.Relation, changes patch, err error)
 	// onXACommit receives the notes of an XA transaction when it commits.
-	decided func([]note, gtid)
+	onXACommit func([]note, gtid)
 	// onPrepared receives the current set of unresolved XA transactions.
-	holds func(map[string]held)
+	onPrepared func(map[string]preparedTxn)
 	// draining reports whether a Drain call is waiting. If so, drained receives the checkpoint's position.
-	hurry   func() bool
-	drained func(gtids)
+	draining func() bool
+	drained  func(gtids)
 	// onUnseenXA is called on the commit of an XA transaction that was prepared before the source started.
-	unseen func(name string) patch
+	onUnseenXA func(name string) patch
 	// onRollback is called when rows that were already translated are rolled back.
-	undone func()
+	onRollback func()
 
 	at     gtids // transactions that have been captured
 	newest *stamp
 	part   *part // progress within a transaction that is split
-	held   map[string]held
+	held   map[string]preparedTxn
 	xa     xaStates
 
-	open     bool
-	standing bool // the next statement is a transaction of its own
-	covered  bool // the current transaction is already in the log
-	place    place
-	behind   string // MariaDB only: the domain's position before the current transaction
-	rows     uint64
-	events   []source.Event
-	bytes    int
-	saved    []savepoint
-	changes  patch // checkpoint changes other than the position
+	open       bool
+	standalone bool // the next statement is a transaction of its own
+	covered    bool // the current transaction is already in the log
+	pos        changePos
+	behind     string // MariaDB only: the domain's position before the current transaction
+	rows       uint64
+	events     []source.Event
+	bytes      int
+	saved      []savepoint
+	changes    patch // checkpoint changes other than the position
 
 	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
 	size    uint64          // binlog bytes read since then
@@ -74,7 +74,7 @@ type transactions struct {
 }
 
 // omitted describes the values that the binlog left out of a row.
-type lacks struct {
+type omitted struct {
 	some bool
 	// changed lists the columns that were modified but sent only as a JSON diff.
 	changed []int
@@ -87,7 +87,7 @@ type savepoint struct {
 }
 
 // handle processes one binlog event.
-func (t *transactions) take(h *replication.EventHeader, e replication.Event) error {
+func (t *transactions) handle(h *replication.EventHeader, e replication.Event) error {
 	t.size += uint64(h.EventSize)
 	switch e := e.(type) {
 	case *replication.GTIDEvent:
@@ -117,21 +117,21 @@ func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTI
 	if len(e.SID) != 16 || e.GNO < 1 {
 		return malformed(errors.New("invalid GTID"))
 	}
-	sourceConfig := uuidOf(e.SID)
+	sourceID := uuidOf(e.SID)
 	if tag := e.Tag.String(); tag != "" {
-		sourceConfig += ":" + tag
+		sourceID += ":" + tag
 	}
 	at := time.Unix(int64(h.Timestamp), 0)
 	if e.OriginalCommitTimestamp != 0 {
 		at = time.UnixMicro(int64(e.OriginalCommitTimestamp))
 	}
-	return t.begin(gtid{sourceConfig: sourceConfig, number: uint64(e.GNO)}, at, true)
+	return t.begin(gtid{sourceID: sourceID, number: uint64(e.GNO)}, at, true)
 }
 
 const preparedXA = 0x40 // MariaDB's GTID event flag for a prepared XA transaction
 
 func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
-	g := gtid{sourceConfig: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
+	g := gtid{sourceID: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
 	err := t.begin(g, time.Unix(int64(h.Timestamp), 0), e.IsStandalone())
 	if e.Flags&preparedXA != 0 {
 		t.xa.begin(t)
@@ -139,11 +139,11 @@ func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.M
 	return err
 }
 
-func (t *transactions) begin(g gtid, at time.Time, standing bool) error {
-	t.open, t.standing, t.rows, t.saved, t.changes = true, standing, 0, nil, nil
-	t.place, t.behind = place{gtid: g, time: at, seen: g}, ""
-	if t.at.mariadb && len(t.at.of[g.sourceConfig].spans) > 0 {
-		t.behind = string(t.at.of[g.sourceConfig].append(nil))
+func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
+	t.open, t.standalone, t.rows, t.saved, t.changes = true, standalone, 0, nil, nil
+	t.pos, t.behind = changePos{gtid: g, time: at, seen: g}, ""
+	if t.at.mariadb && len(t.at.bySource[g.sourceID].spans) > 0 {
+		t.behind = string(t.at.bySource[g.sourceID].append(nil))
 	}
 	t.events, t.bytes = nil, 0
 	if t.covered = t.at.has(g); !t.covered {
@@ -162,14 +162,14 @@ func (t *transactions) begin(g gtid, at time.Time, standing bool) error {
 }
 
 // inParts reports whether part of the current transaction is already in the log.
-func (t *transactions) inParts() bool { return t.part != nil && t.part.GTID == t.place.gtid.String() }
+func (t *transactions) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
 
 // statement processes a query event, which is transaction control, DDL, or DML logged without its rows.
 func (t *transactions) statement(schema, text string) error {
 	first, rest, _ := strings.Cut(text, " ")
 	switch first = strings.ToUpper(first); {
 	case first == "BEGIN":
-		t.standing = false
+		t.standalone = false
 		return nil
 	case first == "XA":
 		return t.xa.statement(t, rest)
@@ -184,7 +184,7 @@ func (t *transactions) statement(schema, text string) error {
 		t.saved = append(t.saved, savepoint{rest, len(t.events), t.partNumber()})
 		return nil
 	}
-	if err := t.define(schema, text); err != nil || !t.standing {
+	if err := t.define(schema, text); err != nil || !t.standalone {
 		return err
 	}
 	return t.finish()
@@ -203,7 +203,7 @@ func (t *transactions) rollbackTo(name string) error {
 	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
 		if s := t.saved[i]; strings.EqualFold(s.name, name) {
 			if s.part != t.partNumber() {
-				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.place.gtid)
+				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.pos.gtid)
 			}
 			t.saved = t.saved[:i+1]
 			t.undo(s.events)
@@ -217,12 +217,12 @@ func (t *transactions) undo(events int) {
 	if !t.covered && len(t.events) > events {
 		t.events = t.events[:events]
 		t.bytes = cdc.SizesOf(t.events)
-		t.undone()
+		t.onRollback()
 	}
 }
 
 // loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
-func (t *transactions) loaded(body []byte) error {
+func (t *transactions) loadData(body []byte) error {
 	s := &scanner{rest: body}
 	s.take(8) // thread and duration
 	schemaLength := s.fixed(1)
@@ -240,12 +240,12 @@ func (t *transactions) define(schema, text string) error {
 	if t.covered {
 		return nil
 	}
-	emptied, changes, err := t.defined(schema, text)
+	emptied, changes, err := t.onStatement(schema, text)
 	if err != nil {
 		return err
 	}
 	for _, of := range emptied {
-		if err := t.emptied(of, t.events, t.add); err != nil {
+		if err := t.truncated(of, t.events, t.add); err != nil {
 			return err
 		}
 		if err := t.add(&cdc.Change{Op: cdc.Truncate, Relation: of}); err != nil {
@@ -268,13 +268,13 @@ func (t *transactions) merge(section string, entries patch) {
 }
 
 // change adds the events for one row. Rows always arrive in the same order, so their index serves as a position.
-func (t *transactions) change(c *cdc.Change, lacks lacks) error {
+func (t *transactions) change(c *cdc.Change, lacks omitted) error {
 	t.rows++
 	if t.covered || t.inParts() && t.rows <= t.part.Rows {
 		return nil
 	}
 	if lacks.some {
-		if err := t.complete(c, lacks, &t.place); err != nil {
+		if err := t.complete(c, lacks, &t.pos); err != nil {
 			return err
 		}
 	}
@@ -284,13 +284,13 @@ func (t *transactions) change(c *cdc.Change, lacks lacks) error {
 // add appends the events for a change and splits the transaction if it exceeds the commit limits.
 func (t *transactions) add(c *cdc.Change) error {
 	before := len(t.events)
-	t.events = t.Append(t.events, c, &t.place)
+	t.events = t.Append(t.events, c, &t.pos)
 	size := cdc.SizesOf(t.events[before:])
 	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
-		if t.place.notes != nil {
+		if t.pos.notes != nil {
 			return t.xa.tooLarge(t)
 		}
-		if err := t.cut(before); err != nil {
+		if err := t.split(before); err != nil {
 			return err
 		}
 	}
@@ -299,13 +299,13 @@ func (t *transactions) add(c *cdc.Change) error {
 }
 
 // split emits the first count events of an oversized transaction, which cover the rows before the current one.
-func (t *transactions) cut(count int) error {
-	next := &part{GTID: t.place.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
+func (t *transactions) split(count int) error {
+	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next
 	events, rest := t.events[:count:count], t.events[count:]
 	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
 	cdc.MarkPart(events, next.GTID, next.Number, false)
-	return t.give(source.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
+	return t.emit(source.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
 }
 
 // finish emits the remaining events of the current transaction.
@@ -314,7 +314,7 @@ func (t *transactions) finish() error {
 	if t.covered {
 		return nil
 	}
-	t.note()
+	t.markCaptured()
 	if t.inParts() {
 		cdc.MarkPart(t.events, t.part.GTID, t.part.Number+1, true)
 		t.set("part", nil)
@@ -323,47 +323,47 @@ func (t *transactions) finish() error {
 	events, due := t.events, t.changes["tables"] != nil || t.changes["lineages"] != nil
 	t.events, t.bytes = nil, 0
 	if len(events) == 0 && t.changes == nil {
-		t.passed(t.place.gtid, t.place.time)
+		t.passed(t.pos.gtid, t.pos.time)
 		return t.idle()
 	}
-	if err := t.give(source.Batch{Events: events, Moved: t.moved(), Due: due}); err != nil {
+	if err := t.emit(source.Batch{Events: events, Moved: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
-	t.passed(t.place.gtid, t.place.time)
+	t.passed(t.pos.gtid, t.pos.time)
 	return nil
 }
 
 // markCaptured adds the current transaction to the captured set.
-func (t *transactions) note() {
-	g := t.place.gtid
+func (t *transactions) markCaptured() {
+	g := t.pos.gtid
 	if t.at.has(g) {
 		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)
-	t.newest = &stamp{GTID: g.String(), Time: t.place.time.UnixMicro(), Behind: t.behind}
-	t.dirty[g.sourceConfig] = true
+	t.newest = &stamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.behind}
+	t.dirty[g.sourceID] = true
 }
 
 // pendingChanges returns the checkpoint changes, other than the position, to write with the current transaction.
-func (t *transactions) others() patch {
+func (t *transactions) pendingChanges() patch {
 	if t.changes == nil {
 		t.changes = patch{}
 	}
 	return t.changes
 }
 
-func (t *transactions) set(name string, value any) { t.others()[name] = value }
+func (t *transactions) set(name string, value any) { t.pendingChanges()[name] = value }
 
 // checkpointPatch returns the pending checkpoint update and resets it.
-func (t *transactions) moved() json.RawMessage {
+func (t *transactions) checkpointPatch() json.RawMessage {
 	t.size, t.written = 0, time.Now()
 	at := patch{}
-	for sourceConfig := range t.dirty {
+	for sourceID := range t.dirty {
 		if len(t.dirty) == 1 && t.changes == nil {
 			clear(t.dirty)
-			return appendMoved(make([]byte, 0, 256), t.at, sourceConfig, t.newest)
+			return appendPositionPatch(make([]byte, 0, 256), t.at, sourceID, t.newest)
 		}
-		at[sourceConfig] = string(t.at.of[sourceConfig].append(nil))
+		at[sourceID] = string(t.at.bySource[sourceID].append(nil))
 	}
 	clear(t.dirty)
 	all := patch{"at": at, "newest": t.newest}
@@ -374,12 +374,12 @@ func (t *transactions) moved() json.RawMessage {
 
 // idle writes the checkpoint periodically, or immediately while draining, even though there are no events.
 func (t *transactions) idle() error {
-	hurry := t.hurry()
+	hurry := t.draining()
 	if t.open || !hurry && (len(t.dirty) == 0 || t.size < idleBytes && time.Since(t.written) < idleTime) {
 		return nil
 	}
 	if len(t.dirty) > 0 {
-		if err := t.give(source.Batch{Moved: t.moved(), Due: true}); err != nil {
+		if err := t.emit(source.Batch{Moved: t.checkpointPatch(), Due: true}); err != nil {
 			return err
 		}
 	}
@@ -390,4 +390,4 @@ func (t *transactions) idle() error {
 }
 
 // errRewind ends a binlog stream so that a new one starts immediately from an earlier position.
-var errAgain = errors.New("restarting the binlog stream from an earlier position")
+var errRewind = errors.New("restarting the binlog stream from an earlier position")

@@ -10,7 +10,7 @@ import (
 )
 
 // watchInterval is how often the source's lag is measured.
-const watchEvery = 10 * time.Second
+const watchInterval = 10 * time.Second
 
 // watch updates the feed's status until ctx is done. It retries failed queries, because the stream detects a lost
 // server.
@@ -21,35 +21,35 @@ func (f *feed) watch(ctx context.Context) error {
 			return err
 		}
 		if executed, err := f.server.executed(ctx, f.sql); err == nil {
-			f.behindBy(executed, warnings)
+			f.updateStatus(executed, warnings)
 		}
-		if err := pause(ctx, watchEvery); err != nil {
+		if err := pause(ctx, watchInterval); err != nil {
 			return err
 		}
 	}
 }
 
-func (f *feed) behindBy(executed gtids, warnings []string) {
-	f.beside.mu.Lock()
-	lag, place := time.Duration(0), f.beside.passed.String()
-	if newest := f.beside.newest; !newest.IsZero() && !executed.within(f.beside.passed) {
+func (f *feed) updateStatus(executed gtids, warnings []string) {
+	f.merger.mu.Lock()
+	lag, place := time.Duration(0), f.merger.passed.String()
+	if newest := f.merger.newest; !newest.IsZero() && !executed.within(f.merger.passed) {
 		lag = max(time.Since(newest), 0)
 	}
 	oldest := ""
-	for name, h := range f.beside.held {
+	for name, h := range f.merger.prepared {
 		if since := time.Since(time.Unix(h.Since, 0)); since > longXA {
 			oldest = fmt.Sprintf("XA transaction %s has been open for %s; commit it or roll it back, because the source needs the binlog from that point",
 				name, since.Round(time.Minute))
 		}
 	}
 	warnings = append(warnings, f.renameWarnings()...)
-	f.beside.mu.Unlock()
-	if keeps := f.server.keeps(); keeps > 0 && lag > keeps/2 {
+	f.merger.mu.Unlock()
+	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
-	warnings = append(warnings, f.lasting...)
-	if advice := f.advice.Load(); advice != nil {
+	warnings = append(warnings, f.warnings...)
+	if advice := f.xaWarning.Load(); advice != nil {
 		warnings = append(warnings, *advice)
 	}
 	if oldest != "" {
@@ -65,7 +65,7 @@ func (f *feed) behindBy(executed gtids, warnings []string) {
 const longXA = time.Hour
 
 // binlogRetention returns how long the server keeps its binlog, or 0 if it never expires.
-func (s *server) keeps() time.Duration {
+func (s *server) binlogRetention() time.Duration {
 	seconds, _ := strconv.ParseFloat(s.values["binlog_expire_logs_seconds"], 64)
 	if days, err := strconv.ParseFloat(s.values["expire_logs_days"], 64); err == nil && seconds == 0 {
 		seconds = days * 24 * 3600

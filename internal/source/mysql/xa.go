@@ -26,14 +26,14 @@ type undecided struct {
 }
 
 // maxBufferedXABytes limits the memory for the rows of prepared transactions.
-const mostWaiting = 16 << 20
+const maxBufferedXABytes = 16 << 20
 
 func (x *xaStates) begin(t *transactions) {
-	t.standing = false
-	if commit, decided := x.decided[t.place.gtid.String()]; decided {
-		t.place.seen = commit
+	t.standalone = false
+	if commit, decided := x.decided[t.pos.gtid.String()]; decided {
+		t.pos.seen = commit
 	} else if !t.covered && !t.inParts() {
-		t.place.notes = &[]note{}
+		t.pos.notes = &[]note{}
 	}
 }
 
@@ -59,18 +59,18 @@ func (x *xaStates) statement(t *transactions, text string) error {
 // tooLarge discards the buffered rows of the current transaction.
 func (x *xaStates) tooLarge(t *transactions) error {
 	t.events, t.bytes = t.events[:0], 0
-	*t.place.notes = nil
-	t.xa.waiting[t.place.gtid.String()] = &undecided{large: true}
+	*t.pos.notes = nil
+	t.xa.waiting[t.pos.gtid.String()] = &undecided{large: true}
 	return nil
 }
 
 // prepared handles the end of an XA transaction's rows. decided is true for a one-phase commit.
 func (t *transactions) prepared(decided bool) error {
-	x, g := &t.xa, t.place.gtid.String()
+	x, g := &t.xa, t.pos.gtid.String()
 	switch {
 	case t.covered:
 		return t.finish()
-	case t.place.notes == nil: // it was already known to be committed
+	case t.pos.notes == nil: // it was already known to be committed
 		delete(x.decided, g)
 		if h, known := t.held[x.name]; known {
 			h.Given = true
@@ -81,26 +81,26 @@ func (t *transactions) prepared(decided bool) error {
 	}
 	u := x.waiting[g]
 	if delete(x.waiting, g); u == nil {
-		u = &undecided{events: t.events, notes: *t.place.notes, bytes: t.bytes}
+		u = &undecided{events: t.events, notes: *t.pos.notes, bytes: t.bytes}
 	}
 	t.events, t.bytes = nil, 0
 	if u.large && decided {
-		x.decided[g] = t.place.gtid
-		return errAgain
+		x.decided[g] = t.pos.gtid
+		return errRewind
 	}
 	if decided {
 		t.events, t.bytes = u.events, u.bytes
-		t.decided(u.notes, t.place.gtid)
+		t.onXACommit(u.notes, t.pos.gtid)
 		return t.finish()
 	}
-	if x.bytes += u.bytes; x.bytes > mostWaiting {
+	if x.bytes += u.bytes; x.bytes > maxBufferedXABytes {
 		x.bytes -= u.bytes
 		u = &undecided{large: true}
 	}
 	x.waiting[x.name] = u
-	t.held[x.name] = held{GTID: g, Behind: t.behind, Since: t.place.time.Unix()}
+	t.held[x.name] = preparedTxn{GTID: g, Behind: t.behind, Since: t.pos.time.Unix()}
 	t.set("held", patch{x.name: t.held[x.name]})
-	t.holds(t.held)
+	t.onPrepared(t.held)
 	return t.finish()
 }
 
@@ -114,18 +114,18 @@ func (x *xaStates) commit(t *transactions, name string) error {
 		x.forget(t, name)
 		return t.finish()
 	case u == nil:
-		maps.Copy(t.others(), t.unseen(name))
+		maps.Copy(t.pendingChanges(), t.onUnseenXA(name))
 		return t.finish()
 	}
 	if u.large {
-		x.decided[h.GTID] = t.place.gtid
-		return errAgain
+		x.decided[h.GTID] = t.pos.gtid
+		return errRewind
 	}
 	t.events, t.bytes = u.events, u.bytes
 	for i := range t.events {
-		t.events[i].Time = t.place.time
+		t.events[i].Time = t.pos.time
 	}
-	t.decided(u.notes, t.place.gtid)
+	t.onXACommit(u.notes, t.pos.gtid)
 	x.forget(t, name)
 	return t.finish()
 }
@@ -138,6 +138,6 @@ func (x *xaStates) forget(t *transactions, name string) {
 	if _, known := t.held[name]; known {
 		delete(t.held, name)
 		t.set("held", patch{name: nil})
-		t.holds(t.held)
+		t.onPrepared(t.held)
 	}
 }

@@ -14,10 +14,10 @@ import (
 // applyStatement determines the effect of a statement on the captured tables. It returns the truncated tables and the
 // checkpoint changes. The catalog can be ahead of the statement; in that case, a table that has changed since gets a
 // snapshot, which sees the later change.
-func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
+func (f *feed) applyStatement(ctx context.Context, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
 	var all []effect
 	for _, e := range effects(schema, text) {
-		for _, t := range f.origin.tables {
+		for _, t := range f.connector.tables {
 			if e.table == t || e.table == (tableName{schema: t.schema}) || f.server.folded && strings.EqualFold(e.table.String(), t.String()) {
 				e.table = t
 				all = append(all, e)
@@ -35,40 +35,40 @@ func (f *feed) defined(ctx context.Context, schema, text string) (emptied []*cdc
 	if err != nil {
 		return nil, nil, err
 	}
-	changes, marks := patch{}, patch{}
+	changes, states := patch{}, patch{}
 	if len(lineages) > 0 {
 		changes["lineages"] = lineages
 	}
 	for _, e := range all {
 		name := e.table.String()
 		t := catalog[name]
-		if e.what == tableEmptied {
-			emptied = append(emptied, queryOf(t).of)
+		if e.kind == tableTruncated {
+			emptied = append(emptied, queryOf(t).rel)
 			continue
 		}
-		if f.origin.outbox && e.what == tableAnew {
-			return nil, nil, gap("%s %s, so events may be missing", name, e.why)
+		if f.connector.outbox && e.kind == tableRowsChanged {
+			return nil, nil, gap("%s %s, so events may be missing", name, e.reason)
 		}
 		if now := f.redefine(name, t, e); now != nil {
-			marks[name] = now
+			states[name] = now
 		}
 	}
-	if len(marks) > 0 {
-		changes["tables"] = marks
-		f.want()
+	if len(states) > 0 {
+		changes["tables"] = states
+		f.wakeSnapshotter()
 	}
 	return emptied, changes, nil
 }
 
 // missingTableTimeout is how long a table may be missing. Restoring a backup drops tables and recreates them right
 // away.
-const comesBack = 30 * time.Second
+const missingTableTimeout = 30 * time.Second
 
 // catalog looks up the selected tables, waiting up to missingTableTimeout for dropped ones to return.
 func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 	const again = 500 * time.Millisecond
-	for end := time.Now().Add(comesBack); ; {
-		all, err = f.origin.catalog(ctx, f.sql, f.server.folded)
+	for end := time.Now().Add(missingTableTimeout); ; {
+		all, err = f.connector.catalog(ctx, f.sql, f.server.folded)
 		var held *source.Stop
 		if !errors.As(err, &held) || time.Now().After(end) {
 			return all, err
@@ -81,12 +81,12 @@ func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 
 // redefine updates a table's state after a statement and schedules a snapshot if needed. It returns the new state, or
 // nil if nothing changed.
-func (f *feed) redefine(name string, t *table, e effect) *mark {
-	f.beside.mu.Lock()
-	defer f.beside.mu.Unlock()
-	was, now := f.at.Tables[name], f.origin.markOf(t)
-	why := e.why
-	if e.what == tableDefined {
+func (f *feed) redefine(name string, t *table, e effect) *tableState {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	was, now := f.at.Tables[name], f.connector.stateOf(t)
+	why := e.reason
+	if e.kind == tableDefined {
 		why = was.changed(now, t)
 	}
 	for _, to := range e.renames {
@@ -95,7 +95,7 @@ func (f *feed) redefine(name string, t *table, e effect) *mark {
 		}
 	}
 	switch {
-	case why != "" && !f.origin.outbox:
+	case why != "" && !f.connector.outbox:
 		now.Unread = true
 	case was.same(now):
 		return nil
@@ -109,7 +109,7 @@ func (f *feed) redefine(name string, t *table, e effect) *mark {
 
 // complete fetches the values that the binlog omitted from a row. The row is read once the change is visible to other
 // sessions. If the row has been updated or deleted since, the stream delivers that change too.
-func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *place) error {
+func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *changePos) error {
 	c.Complete()
 	for _, i := range lacks.changed {
 		c.New[i] = cdc.Cell{Kind: cdc.Unchanged}
@@ -118,7 +118,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *pla
 	if len(missing) == 0 {
 		return nil
 	}
-	name := f.declared(c.Relation.Schema + "." + c.Relation.Table)
+	name := f.configuredName(c.Relation.Schema + "." + c.Relation.Table)
 	t, err := f.find(ctx, name)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *pla
 	q := queryOf(t)
 	var where []string
 	for i, column := range c.Relation.Columns {
-		n := slices.IndexFunc(q.of.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
+		n := slices.IndexFunc(q.rel.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
 		if column.Key && n >= 0 && c.New[i].Kind == cdc.Text {
 			where = append(where, quoted(column.Name)+" = "+q.columns[n].literal(string(c.New[i].Text)))
 		}
@@ -140,7 +140,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *pla
 			return err
 		}
 		if !found.low.has(at.seen) {
-			if err = pause(ctx, seenEvery); err != nil {
+			if err = pause(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue
@@ -151,10 +151,10 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks lacks, at *pla
 		if t, err = f.find(ctx, name); err != nil {
 			return err
 		}
-		if !f.sameColumns(name, c.Relation, queryOf(t).of) { // a new snapshot supplies the values instead
-			return f.readAgain(ctx, name, time.Now().Add(time.Second))
+		if !f.sameColumns(name, c.Relation, queryOf(t).rel) { // a new snapshot supplies the values instead
+			return f.resnapshotIfOlder(ctx, name, time.Now().Add(time.Second))
 		}
-		fill(c, missing, q.of, found.rows[0])
+		fill(c, missing, q.rel, found.rows[0])
 		return nil
 	}
 }

@@ -17,15 +17,15 @@ import (
 
 // settings is the configuration of a MySQL source.
 type settings struct {
-	address *address.Address
-	number  uint32 // server_id, which must be unique among the server's replicas
-	tables  []tableName
-	outbox  bool   // the only table is a transactional outbox
-	fromEnd bool   // skip the initial snapshot
-	orderBy string // column that orders the existing rows of an outbox
-	bounds  cdc.Bounds
+	address  *address.Address
+	serverID uint32 // server_id, which must be unique among the server's replicas
+	tables   []tableName
+	outbox   bool   // the only table is a transactional outbox
+	fromEnd  bool   // skip the initial snapshot
+	orderBy  string // column that orders the existing rows of an outbox
+	bounds   cdc.Bounds
 	// cascadesInterval is the interval between snapshots of tables with cascading foreign keys, or 0 for none.
-	cascadesEvery time.Duration
+	cascadesInterval time.Duration
 	// declared determines the target topics. If it is nil, a changed target does not cause a new snapshot.
 	declared *resource.Source
 	rows     *cdc.Database
@@ -34,10 +34,10 @@ type settings struct {
 // Connector captures changes from a MySQL or MariaDB server.
 type Origin struct {
 	settings
-	words     redact.Words
+	secrets   redact.Words
 	translate func() cdc.Translator
 	written   source.Written // nil if the log cannot be queried
-	stuck     sameFailure
+	failures  repeatedFailure
 }
 
 // New returns the connector for a source.
@@ -51,8 +51,8 @@ func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
 	}
-	o := &Origin{settings: settings{address: a, number: numberOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
-		bounds: cdc.BoundsOf(at), cascadesEvery: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, words: words, translate: translatorOf(s, a.Database), written: at.Written}
+	o := &Origin{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
+		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, secrets: words, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
 			schema, table := split(name, a.Database)
@@ -70,7 +70,7 @@ func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 
 // serverIDOf derives a server_id from a source's ID, in the upper half of the range, which operators rarely use. The
 // server closes the older of two sessions with the same ID, so a new leader displaces the old leader's session.
-func numberOf(id string) uint32 {
+func serverIDOf(id string) uint32 {
 	sum := sha256.Sum256([]byte(id))
 	return binary.BigEndian.Uint32(sum[:]) | 1<<31
 }
@@ -93,7 +93,7 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	if err != nil {
 		return nil, err
 	}
-	f, err := o.arrive(ctx)
+	f, err := o.connect(ctx)
 	if err == nil {
 		f.at = p
 		if err = f.open(ctx); err == nil {
@@ -101,25 +101,25 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 			return f, nil
 		}
 	}
-	f.leave()
-	return nil, o.failure(err)
+	f.disconnect()
+	return nil, o.classify(err)
 }
 
 // connect connects to the server and verifies its settings. The caller must disconnect the returned feed, even after an
 // error.
-func (o *Origin) arrive(ctx context.Context) (f *feed, err error) {
-	f = &feed{origin: o, queue: cdc.NewQueue(), wanted: make(chan struct{}, 1), noted: patch{}}
+func (o *Origin) connect(ctx context.Context) (f *feed, err error) {
+	f = &feed{connector: o, queue: cdc.NewQueue(), snapshotWake: make(chan struct{}, 1), pending: patch{}}
 	if f.sql, err = open(o.address); err != nil {
 		return f, err
 	}
-	if f.server, err = meet(ctx, f.sql); err != nil {
+	if f.server, err = inspectServer(ctx, f.sql); err != nil {
 		return f, err
 	}
-	return f, f.server.ready()
+	return f, f.server.checkSettings()
 }
 
 // catalog looks up the selected tables and fails if one is missing.
-func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string]*table, error) {
+func (o *Origin) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
 	found, err := findTables(ctx, db, o.tables)
 	if err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func (o *Origin) catalog(ctx context.Context, db asker, folded bool) (map[string
 
 // find looks up one selected table.
 func (f *feed) find(ctx context.Context, name string) (*table, error) {
-	all, err := f.origin.catalog(ctx, f.sql, f.server.folded)
+	all, err := f.connector.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (f *feed) find(ctx context.Context, name string) (*table, error) {
 
 // open determines whether the feed can start or resume.
 func (f *feed) open(ctx context.Context) error {
-	o := f.origin
+	o := f.connector
 	catalog, err := o.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
 		return err
@@ -165,77 +165,77 @@ func (f *feed) open(ctx context.Context) error {
 	}
 	f.accepted = f.at.Resume == resumeAccept
 	if f.at.Kind == "" || f.at.Resume == resumeResync {
-		f.begins(executed)
-	} else if err = f.goesOn(ctx, executed); err != nil {
+		f.resetCheckpoint(executed)
+	} else if err = f.resume(ctx, executed); err != nil {
 		return err
 	}
-	marks := f.at.Tables
+	states := f.at.Tables
 	f.compare(catalog)
-	f.openLineages(catalog, marks, executed)
+	f.openLineages(catalog, states, executed)
 	f.began = f.at.Began
 	if err = f.findCascades(ctx); err != nil {
 		return err
 	}
-	f.beside = newBeside(f.position)
+	f.merger = newMerger(f.position)
 	return nil
 }
 
 // resetCheckpoint moves the checkpoint to the server's current position. For a resync, it also schedules a snapshot of
 // every table.
-func (f *feed) begins(executed gtids) {
+func (f *feed) resetCheckpoint(executed gtids) {
 	at := patch{}
-	for sourceConfig := range f.at.At {
-		at[sourceConfig] = nil
+	for sourceID := range f.at.At {
+		at[sourceID] = nil
 	}
-	for sourceConfig, n := range executed.of {
-		at[sourceConfig] = string(n.append(nil))
+	for sourceID, n := range executed.bySource {
+		at[sourceID] = string(n.append(nil))
 	}
 	kind := kindMySQL
 	if executed.mariadb {
 		kind = kindMariaDB
 	}
 	again := f.at.Resume == resumeResync
-	f.noted = patch{"kind": kind, "at": at, "newest": nil, "part": nil, "held": nil, "resume": nil}
+	f.pending = patch{"kind": kind, "at": at, "newest": nil, "part": nil, "held": nil, "resume": nil}
 	f.position = executed
 	f.at.Kind, f.at.Newest, f.at.Part, f.at.Held = kind, nil, nil, nil
 	for _, m := range f.at.Tables {
 		m.Unread, m.After = again, nil
 	}
-	f.again, f.skipped = again, true
+	f.resync, f.skipped = again, true
 }
 
 // compare compares the tables with their states in the checkpoint and schedules the necessary snapshots.
 func (f *feed) compare(catalog map[string]*table) {
-	changes, marks := patch{}, map[string]*mark{}
+	changes, states := patch{}, map[string]*tableState{}
 	for name, t := range catalog {
-		if len(t.key) == 0 && !f.origin.outbox {
-			f.lasting = append(f.lasting, name+" has no primary key, so only inserts are captured. Add a primary key, then resync the source")
+		if len(t.key) == 0 && !f.connector.outbox {
+			f.warnings = append(f.warnings, name+" has no primary key, so only inserts are captured. Add a primary key, then resync the source")
 		}
-		now, was := f.origin.markOf(t), f.at.Tables[name]
+		now, was := f.connector.stateOf(t), f.at.Tables[name]
 		switch {
 		case was == nil:
-			now.Unread = !f.origin.fromEnd || f.again
-		case f.again:
+			now.Unread = !f.connector.fromEnd || f.resync
+		case f.resync:
 			now.Unread = true
 		default:
 			why := was.changed(now, t)
 			now.Read = was.Read
-			if now.Unread = was.Unread || why != "" && !f.accepted && !f.origin.outbox; why == "" {
+			if now.Unread = was.Unread || why != "" && !f.accepted && !f.connector.outbox; why == "" {
 				now.After = was.After
 			}
 			if why == "" && was.same(now) {
-				marks[name] = now
+				states[name] = now
 				continue
 			}
 		}
-		marks[name], changes[name] = now, now
+		states[name], changes[name] = now, now
 	}
 	for name := range f.at.Tables {
-		if marks[name] == nil {
+		if states[name] == nil {
 			changes[name] = nil
 		}
 	}
-	if f.at.Tables = marks; len(changes) > 0 {
-		f.noted["tables"] = changes
+	if f.at.Tables = states; len(changes) > 0 {
+		f.pending["tables"] = changes
 	}
 }

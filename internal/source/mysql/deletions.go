@@ -10,7 +10,7 @@ import (
 
 // begin records the log's end offset when a snapshot starts for a table that already has rows in the log. Every row
 // that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error {
+func (c *snapshotter) begin(ctx context.Context, name string, of *cdc.Relation) error {
 	known, err := c.streams.Have(ctx, of)
 	if err != nil || !known {
 		return err
@@ -18,7 +18,7 @@ func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error
 	if err = c.streams.InLog(ctx); err != nil {
 		return err
 	}
-	end, err := c.origin.written.End(ctx)
+	end, err := c.connector.written.End(ctx)
 	if err != nil {
 		return err
 	}
@@ -26,26 +26,26 @@ func (c *chunks) begin(ctx context.Context, name string, of *cdc.Relation) error
 		c.began = map[string]uint64{}
 	}
 	c.began[name] = end
-	return c.queue.Settle(ctx, moves(patch{"began": patch{name: end}}))
+	return c.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
 }
 
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in
 // the log but no longer in the table, because they were deleted while the source was not capturing.
-func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *cdc.Relation) error {
+func (c *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
 	if since := c.began[name]; since != 0 && of != nil && c.streams.Keyed(of) != nil {
 		err := c.streams.InLog(ctx)
 		if err == nil {
-			err = c.allowed(ctx, of, since)
+			err = c.checkMassDeletion(ctx, of, since)
 		}
 		if err == nil {
-			err = c.streams.Drop(ctx, of, since, c.translator, &place{})
+			err = c.streams.Drop(ctx, of, since, c.translator, &changePos{})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	c.beside.mu.Lock()
-	defer c.beside.mu.Unlock()
+	c.merger.mu.Lock()
+	defer c.merger.mu.Unlock()
 	if c.at.Tables[name] != m {
 		return nil
 	}
@@ -53,16 +53,16 @@ func (c *chunks) isRead(ctx context.Context, name string, m *mark, of *cdc.Relat
 	done.Unread, done.After, done.Read = false, nil, time.Now().Unix()
 	c.at.Tables[name] = &done
 	delete(c.began, name)
-	_, err := c.queue.Put(ctx, moves(patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": done.Read}}, "began": patch{name: nil}}), 0)
+	_, err := c.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": done.Read}}, "began": patch{name: nil}}), 0)
 	return err
 }
 
 // maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
-const mostGone = 1000
+const maxUnconfirmedDeletes = 1000
 
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
-func (c *chunks) allowed(ctx context.Context, of *cdc.Relation, since uint64) error {
+func (c *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
 	gone := 0
 	for _, err := range c.streams.Old(ctx, of, since) {
 		if err != nil {
@@ -70,10 +70,10 @@ func (c *chunks) allowed(ctx context.Context, of *cdc.Relation, since uint64) er
 		}
 		gone++
 	}
-	if gone <= mostGone || c.accepted {
+	if gone <= maxUnconfirmedDeletes || c.accepted {
 		return nil
 	}
-	all, err := ask(ctx, c.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(gone)+") r")
+	all, err := queryRows(ctx, c.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(gone)+") r")
 	if err != nil {
 		return err
 	}

@@ -17,16 +17,16 @@ import (
 // has passed all of high, except for the rows that a transaction outside of low has changed.
 //
 // Every transaction streamed before the merger started recording must be in the first query's low watermark.
-type beside struct {
-	mu     sync.Mutex
-	passed gtids // transactions that the stream has emitted
-	active bool
-	notes  []note
-	lost   bool // notes were discarded: the current query is repeated, and the next low must cover passed
-	moved  chan struct{}
+type merger struct {
+	mu         sync.Mutex
+	passed     gtids // transactions that the stream has emitted
+	active     bool
+	notes      []note
+	lost       bool // notes were discarded: the current query is repeated, and the next low must cover passed
+	progressed chan struct{}
 
-	newest time.Time       // commit time of the latest transaction
-	held   map[string]held // prepared XA transactions that are not resolved yet
+	newest   time.Time              // commit time of the latest transaction
+	prepared map[string]preparedTxn // prepared XA transactions that are not resolved yet
 }
 
 // note records that a transaction changed a row or a whole table.
@@ -40,12 +40,12 @@ type note struct {
 // maxNotes limits the memory for notes.
 const maxNotes = 200_000
 
-func newBeside(passed gtids) *beside {
-	return &beside{passed: passed.clone(), moved: make(chan struct{}, 1)}
+func newMerger(passed gtids) *merger {
+	return &merger{passed: passed.clone(), progressed: make(chan struct{}, 1)}
 }
 
 // change records a streamed change.
-func (b *beside) change(c *cdc.Change, at *place) {
+func (b *merger) change(c *cdc.Change, at *changePos) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.active && at.notes == nil {
@@ -70,14 +70,14 @@ func (b *beside) change(c *cdc.Change, at *place) {
 	b.bound()
 }
 
-func (b *beside) bound() {
+func (b *merger) bound() {
 	if len(b.notes) > maxNotes {
 		b.notes, b.lost = nil, true
 	}
 }
 
 // commitXA adds the notes of an XA transaction, attributed to the GTID of its commit.
-func (b *beside) decided(notes []note, by gtid) {
+func (b *merger) commitXA(notes []note, by gtid) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.active {
@@ -91,47 +91,47 @@ func (b *beside) decided(notes []note, by gtid) {
 }
 
 // forget discards all notes, which forces the current query to be repeated.
-func (b *beside) forget() {
+func (b *merger) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.notes, b.lost = nil, true
 }
 
 // pass records that the stream has emitted a transaction.
-func (b *beside) pass(g gtid, at time.Time) {
+func (b *merger) pass(g gtid, at time.Time) {
 	b.mu.Lock()
 	b.passed.add(g)
 	b.newest = at
 	b.mu.Unlock()
 	select {
-	case b.moved <- struct{}{}:
+	case b.progressed <- struct{}{}:
 	default:
 	}
 }
 
 // setPrepared records the unresolved XA transactions for status reports.
-func (b *beside) hold(all map[string]held) {
+func (b *merger) setPrepared(all map[string]preparedTxn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.held = maps.Clone(all)
+	b.prepared = maps.Clone(all)
 }
 
 // begin starts recording changes and returns the transactions that the first low watermark must include.
-func (b *beside) begin() gtids {
+func (b *merger) begin() gtids {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.active, b.notes, b.lost = true, nil, false
 	return b.passed.clone()
 }
 
-func (b *beside) end() {
+func (b *merger) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.active, b.notes = false, nil
 }
 
 // has reports whether the stream has emitted all of the given transactions.
-func (b *beside) has(high gtids) bool {
+func (b *merger) has(high gtids) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return high.within(b.passed)
@@ -139,13 +139,13 @@ func (b *beside) has(high gtids) bool {
 
 // merge removes from a chunk the rows that the stream supersedes. It returns false if the query must be repeated. The
 // caller must hold b.mu until the remaining rows are queued.
-func (b *beside) merge(c *chunk) bool {
+func (b *merger) merge(c *chunk) bool {
 	if b.lost {
 		return false
 	}
 	// later queries see these transactions too
 	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.low.has(n.by) })
-	table := c.of.Schema + "." + c.of.Table
+	table := c.rel.Schema + "." + c.rel.Table
 	changed := map[string]bool{}
 	for _, n := range b.notes {
 		if n.table == table && n.all {
@@ -157,7 +157,7 @@ func (b *beside) merge(c *chunk) bool {
 		}
 	}
 	if len(changed) > 0 {
-		c.rows = slices.DeleteFunc(c.rows, func(row []cdc.Cell) bool { return changed[c.of.NameOf(row)] })
+		c.rows = slices.DeleteFunc(c.rows, func(row []cdc.Cell) bool { return changed[c.rel.NameOf(row)] })
 	}
 	return true
 }
@@ -165,7 +165,7 @@ func (b *beside) merge(c *chunk) bool {
 // chunk is the result of one snapshot query.
 type chunk struct {
 	low, high gtids
-	of        *cdc.Relation
+	rel       *cdc.Relation
 	rows      [][]cdc.Cell
 	last      []string // key of the last row, or nil at the end of the table
 }

@@ -27,7 +27,7 @@ func malformed(err error) error {
 }
 
 // errorNumber returns the server's error number for err, or 0.
-func number(err error) int {
+func errorNumber(err error) int {
 	var asked *driver.MySQLError
 	var dumped *mysql.MyError
 	switch {
@@ -41,73 +41,73 @@ func number(err error) int {
 
 // Server error numbers.
 const (
-	errReading   = 1236 // the binlog cannot be read; only the message gives the reason
-	errNoColumn  = 1054
-	errNoTable   = 1146
-	errOtherNow  = 1412 // the table was created or altered after the snapshot was taken
-	errTooLong   = 3024 // MySQL's query timeout
-	errTooLongMa = 1969 // MariaDB's query timeout
+	errBinlogRead          = 1236 // the binlog cannot be read; only the message gives the reason
+	errNoColumn            = 1054
+	errNoTable             = 1146
+	errTableDefChanged     = 1412 // the table was created or altered after the snapshot was taken
+	errQueryTimeout        = 3024 // MySQL's query timeout
+	errQueryTimeoutMariaDB = 1969 // MariaDB's query timeout
 )
 
 // tableChanged reports whether a query failed because its table was altered after it was looked up.
-func changedMeanwhile(err error) bool {
-	n := number(err)
-	return n == errNoColumn || n == errNoTable || n == errOtherNow
+func tableChanged(err error) bool {
+	n := errorNumber(err)
+	return n == errNoColumn || n == errNoTable || n == errTableDefChanged
 }
 
 // permanentErrors are the errors that need an operator, such as a wrong password, a missing privilege or an unknown
 // database.
-var refusals = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
+var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func failure(err error, words redact.Words) error {
+func classify(err error, words redact.Words) error {
 	var lost *source.Gap
 	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}
 	text := words.Cut(strings.ReplaceAll(err.Error(), "\n", "; "))
-	switch n := number(err); {
-	case n == errReading && strings.Contains(text, "same server"):
+	switch n := errorNumber(err); {
+	case n == errBinlogRead && strings.Contains(text, "same server"):
 		return errors.New("another client is reading the binlog with this source's server ID, possibly from a copy of this cluster: " + text)
-	case n == errReading && (strings.Contains(text, "purge") || strings.Contains(text, "missing") || strings.Contains(text, "GTID")):
+	case n == errBinlogRead && (strings.Contains(text, "purge") || strings.Contains(text, "missing") || strings.Contains(text, "GTID")):
 		return gap("the server cannot resume from the source position: %s", text)
-	case slices.Contains(refusals, n):
+	case slices.Contains(permanentErrors, n):
 		return stop("the database rejected the request: %s", text)
 	}
 	return errors.New(text)
 }
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
-func (o *Origin) failure(err error) error {
+func (o *Origin) classify(err error) error {
 	var lost *source.Gap
-	if err = failure(err, o.words); o.outbox && errors.As(err, &lost) {
+	if err = classify(err, o.secrets); o.outbox && errors.As(err, &lost) {
 		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
 
 // maxFailures is how often a feed may fail identically at the same position before the source stops.
-const mostFailures = 3
+const maxFailures = 3
 
 // repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
-type sameFailure struct {
+type repeatedFailure struct {
 	at, text string
 	times    int
 }
 
 // check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing to send the
 // binlog at the same position.
-func (s *sameFailure) check(at string, err error, number int) error {
+func (s *repeatedFailure) check(at string, err error, number int) error {
 	var lost *source.Gap
 	var held *source.Stop
-	if err == nil || number != errReading || errors.As(err, &lost) || errors.As(err, &held) || strings.Contains(err.Error(), "same server") {
+	if err == nil || number != errBinlogRead || errors.As(err, &lost) || errors.As(err, &held) || strings.Contains(err.Error(), "same server") {
 		return err
 	}
 	if s.at != at || s.text != err.Error() {
-		*s = sameFailure{at: at, text: err.Error()}
+		*s = repeatedFailure{at: at, text: err.Error()}
 	}
-	if s.times++; s.times < mostFailures {
+	if s.times++; s.times < maxFailures {
 		return err
 	}
 	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)

@@ -6,16 +6,16 @@ import (
 
 // The effects that a statement can have on a table without producing row events.
 const (
-	tableDefined = 'd' // its columns or keys may have changed
-	tableAnew    = 'a' // its rows may have changed
-	tableEmptied = 'e'
+	tableDefined     = 'd' // its columns or keys may have changed
+	tableRowsChanged = 'a' // its rows may have changed
+	tableTruncated   = 'e'
 )
 
 // effect is the effect of a statement on one table.
 type effect struct {
-	table tableName
-	what  byte
-	why   string
+	table  tableName
+	kind   byte
+	reason string
 	// renames is the result of columnRenames. It is nil unless the statement alters the table in place.
 	renames map[string]string
 	// from is the previous name of a renamed table.
@@ -24,7 +24,7 @@ type effect struct {
 
 // tokenize splits a statement into identifiers, keywords and punctuation. A quoted identifier keeps a leading
 // backquote. Strings, numbers and comments are dropped, but the contents of executable comments are kept.
-func words(text string) (all []string) {
+func tokenize(text string) (all []string) {
 	for i := 0; i < len(text); {
 		rest := text[i:]
 		switch c := text[i]; {
@@ -36,13 +36,13 @@ func words(text string) (all []string) {
 		case strings.HasPrefix(rest, "*/") && !strings.HasPrefix(rest, "*/*"): // the end of an executable comment
 			i += 2
 		case strings.HasPrefix(rest, "/*"):
-			i += behind(rest, "*/", 2)
+			i += indexAfter(rest, "*/", 2)
 		case c == '#' || len(rest) > 2 && rest[:2] == "--" && rest[2] <= ' ':
-			i += behind(rest, "\n", 1)
+			i += indexAfter(rest, "\n", 1)
 		case c == '\'':
-			i += behindQuote(rest)
+			i += skipQuoted(rest)
 		case c == '`' || c == '"':
-			n := behindQuote(rest)
+			n := skipQuoted(rest)
 			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
 			i += n
 		case letter(c) || digit(c): // an identifier may start with digits, but a number has only digits
@@ -72,7 +72,7 @@ func letter(c byte) bool {
 func digit(c byte) bool { return c >= '0' && c <= '9' }
 
 // indexAfter returns the index after the first occurrence of sign at or after from, or len(text) if there is none.
-func behind(text, sign string, from int) int {
+func indexAfter(text, sign string, from int) int {
 	if at := strings.Index(text[from:], sign); at >= 0 {
 		return from + at + len(sign)
 	}
@@ -81,7 +81,7 @@ func behind(text, sign string, from int) int {
 
 // skipQuoted returns the index after the quoted string at the start of text. A doubled or backslash-escaped quote does
 // not end it.
-func behindQuote(text string) int {
+func skipQuoted(text string) int {
 	for i := 1; i < len(text); i++ {
 		switch {
 		case text[i] == '\\' && text[0] != '`':
@@ -102,7 +102,7 @@ type statement struct {
 }
 
 // accept consumes the next tokens if they match words, ignoring case.
-func (s *statement) is(words ...string) bool {
+func (s *statement) accept(words ...string) bool {
 	if len(s.words) < len(words) {
 		return false
 	}
@@ -118,7 +118,7 @@ func (s *statement) is(words ...string) bool {
 // skip consumes any of the given optional words, in any order.
 func (s *statement) skip(words ...string) {
 	for i := 0; i < len(words); i++ {
-		if s.is(words[i]) {
+		if s.accept(words[i]) {
 			i = -1
 		}
 	}
@@ -152,24 +152,24 @@ func (s *statement) after(second string, firsts ...string) *statement {
 
 // effects returns the effects of a statement on tables, as far as its text shows them.
 func effects(schema, text string) []effect {
-	s := &statement{words(text), schema}
-	if s.is("set", "statement") { // MariaDB's SET STATEMENT ... FOR prefix
-		for len(s.words) > 0 && !s.is("for") {
+	s := &statement{tokenize(text), schema}
+	if s.accept("set", "statement") { // MariaDB's SET STATEMENT ... FOR prefix
+		for len(s.words) > 0 && !s.accept("for") {
 			s.words = s.words[1:]
 		}
 	}
 	switch {
-	case s.is("truncate"):
+	case s.accept("truncate"):
 		s.skip("table")
-		return []effect{{table: s.table(), what: tableEmptied}}
-	case s.is("rename"):
+		return []effect{{table: s.table(), kind: tableTruncated}}
+	case s.accept("rename"):
 		s.skip("table", "tables")
 		return s.renamed()
-	case s.is("alter"):
+	case s.accept("alter"):
 		return s.altered()
-	case s.is("create"):
+	case s.accept("create"):
 		return s.created()
-	case s.is("drop"):
+	case s.accept("drop"):
 		return s.dropped()
 	}
 	return s.written()
@@ -178,11 +178,11 @@ func effects(schema, text string) []effect {
 // renamed parses the pairs of RENAME TABLE, which are applied in order.
 func (s *statement) renamed() (all []effect) {
 	from := map[tableName]tableName{}
-	s.is("if", "exists")
+	s.accept("if", "exists")
 	for len(s.words) > 0 {
 		old := s.table()
 		s.skip("wait", "nowait")
-		if !s.is("to") {
+		if !s.accept("to") {
 			return all
 		}
 		to := s.table()
@@ -192,7 +192,7 @@ func (s *statement) renamed() (all []effect) {
 		}
 		delete(from, old)
 		from[to] = origin
-		if !s.is(",") {
+		if !s.accept(",") {
 			break
 		}
 	}
@@ -209,22 +209,22 @@ func (s *statement) renamed() (all []effect) {
 func renamedFrom(from, to tableName) effect {
 	for _, suffix := range []string{"_gho", "_new"} {
 		if strings.HasPrefix(from.name, "_") && strings.TrimLeft(from.name, "_") == strings.TrimLeft(to.name, "_")+suffix {
-			return effect{table: to, what: tableDefined, from: from}
+			return effect{table: to, kind: tableDefined, from: from}
 		}
 	}
-	return effect{table: to, what: tableAnew, why: "was renamed from " + from.String(), from: from}
+	return effect{table: to, kind: tableRowsChanged, reason: "was renamed from " + from.String(), from: from}
 }
 
 func (s *statement) altered() []effect {
 	s.skip("online", "ignore")
-	if !s.is("table") {
+	if !s.accept("table") {
 		return nil
 	}
-	s.is("if", "exists")
+	s.accept("if", "exists")
 	t := s.table()
 	for i := range s.words {
 		rest := &statement{s.words[i:], s.schema}
-		if !rest.is("rename") || rest.is("column") || rest.is("index") || rest.is("key") || rest.is("constraint") {
+		if !rest.accept("rename") || rest.accept("column") || rest.accept("index") || rest.accept("key") || rest.accept("constraint") {
 			continue
 		}
 		rest.skip("to", "as", "=")
@@ -234,37 +234,37 @@ func (s *statement) altered() []effect {
 	}
 	const why = "gained or lost rows through a partition operation"
 	if other := s.after("table", "with", "to", "convert"); other != nil { // rows move between the two tables
-		return []effect{{table: t, what: tableAnew, why: why}, {table: other.table(), what: tableAnew, why: why}}
+		return []effect{{table: t, kind: tableRowsChanged, reason: why}, {table: other.table(), kind: tableRowsChanged, reason: why}}
 	}
 	if s.after("partition", "drop", "truncate", "import", "discard") != nil || s.after("tablespace", "import", "discard") != nil {
-		return []effect{{table: t, what: tableAnew, why: why}}
+		return []effect{{table: t, kind: tableRowsChanged, reason: why}}
 	}
-	return []effect{{table: t, what: tableDefined, renames: s.columnRenames()}}
+	return []effect{{table: t, kind: tableDefined, renames: s.columnRenames()}}
 }
 
 func (s *statement) created() []effect {
-	replaces := s.is("or", "replace")
-	if !s.is("table") {
+	replaces := s.accept("or", "replace")
+	if !s.accept("table") {
 		return nil
 	}
-	if s.is("if", "not", "exists") && !replaces {
+	if s.accept("if", "not", "exists") && !replaces {
 		// no effect if the table exists; otherwise its drop was already seen
-		return []effect{{table: s.table(), what: tableDefined}}
+		return []effect{{table: s.table(), kind: tableDefined}}
 	}
-	return []effect{{table: s.table(), what: tableAnew, why: "was recreated"}}
+	return []effect{{table: s.table(), kind: tableRowsChanged, reason: "was recreated"}}
 }
 
 func (s *statement) dropped() (all []effect) {
-	if s.is("database") || s.is("schema") {
-		s.is("if", "exists")
-		return []effect{{table: tableName{schema: s.table().name}, what: tableAnew, why: "was dropped with its database"}}
+	if s.accept("database") || s.accept("schema") {
+		s.accept("if", "exists")
+		return []effect{{table: tableName{schema: s.table().name}, kind: tableRowsChanged, reason: "was dropped with its database"}}
 	}
-	if !s.is("table") && !s.is("tables") {
+	if !s.accept("table") && !s.accept("tables") {
 		return nil
 	}
-	s.is("if", "exists")
+	s.accept("if", "exists")
 	for len(s.words) > 0 {
-		if all = append(all, effect{table: s.table(), what: tableAnew, why: "was dropped"}); !s.is(",") {
+		if all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was dropped"}); !s.accept(",") {
 			break
 		}
 	}
@@ -277,28 +277,28 @@ func (s *statement) written() (all []effect) {
 	modifiers := []string{"low_priority", "delayed", "high_priority", "ignore", "quick", "concurrent", "local"}
 	until := ""
 	switch {
-	case s.is("insert"), s.is("replace"):
+	case s.accept("insert"), s.accept("replace"):
 		s.skip(append(modifiers, "into")...)
-		return []effect{{table: s.table(), what: tableAnew, why: why}}
-	case s.is("load"):
-		for len(s.words) > 0 && !s.is("into", "table") {
+		return []effect{{table: s.table(), kind: tableRowsChanged, reason: why}}
+	case s.accept("load"):
+		for len(s.words) > 0 && !s.accept("into", "table") {
 			s.words = s.words[1:]
 		}
-		return []effect{{table: s.table(), what: tableAnew, why: why}}
-	case s.is("update"):
+		return []effect{{table: s.table(), kind: tableRowsChanged, reason: why}}
+	case s.accept("update"):
 		until = "set"
-	case s.is("delete"):
+	case s.accept("delete"):
 		until = "where"
-	case s.is("with"): // an UPDATE or DELETE after common table expressions
+	case s.accept("with"): // an UPDATE or DELETE after common table expressions
 	default:
 		return nil
 	}
-	for len(s.words) > 0 && (until == "" || !s.is(until)) {
+	for len(s.words) > 0 && (until == "" || !s.accept(until)) {
 		if w := s.words[0]; w[0] != '`' && !letter(w[0]) {
 			s.words = s.words[1:]
 			continue
 		}
-		all = append(all, effect{table: s.table(), what: tableAnew, why: why})
+		all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: why})
 	}
 	return all
 }

@@ -16,11 +16,11 @@ import (
 // readOutbox emits, in the configured order, the rows that the outbox had when the source started. Each row must become
 // exactly one event, so the binlog is scanned concurrently to identify newer rows, which the stream emits later.
 func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
-	if !f.at.Tables[f.origin.tables[0].String()].Unread {
+	if !f.at.Tables[f.connector.tables[0].String()].Unread {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	newer := &newRows{keys: map[string]bool{}, beside: newBeside(f.position)}
+	newer := &newRows{keys: map[string]bool{}, merger: newMerger(f.position)}
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		defer errs.Contain(ctx)
@@ -36,20 +36,20 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 }
 
 func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRows) error {
-	name := f.origin.tables[0].String()
+	name := f.connector.tables[0].String()
 	t, err := f.find(ctx, name)
 	if err != nil {
 		return err
 	}
-	q := orderedBy(t, f.origin.orderBy)
+	q := orderedBy(t, f.connector.orderBy)
 	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
-	for after, limit := f.at.Tables[name].After, firstRows; ; limit = min(2*limit, mostRows) {
-		found, _, err := f.chunk(ctx, q, q.behind(after), limit)
+	for after, limit := f.at.Tables[name].After, firstRows; ; limit = min(2*limit, maxRows) {
+		found, _, err := f.chunk(ctx, q, q.afterKey(after), limit)
 		if err != nil {
 			return err
 		}
 		if !f.position.within(found.low) { // the starting position is not visible yet
-			if err = pause(ctx, seenEvery); err != nil {
+			if err = pause(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue
@@ -57,14 +57,14 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err = newer.tooMany(); err != nil {
 			return err
 		}
-		for !newer.beside.has(found.high) {
+		for !newer.merger.has(found.high) {
 			select {
-			case <-newer.beside.moved:
+			case <-newer.merger.progressed:
 			case <-ctx.Done():
 				return ctx.Err()
 			}
 		}
-		if err = f.giveOutbox(ctx, to, name, q, found, newer); err != nil || found.last == nil {
+		if err = f.emitOutbox(ctx, to, name, q, found, newer); err != nil || found.last == nil {
 			return err
 		}
 		after = found.last
@@ -72,13 +72,13 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 }
 
 // emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.
-func (f *feed) giveOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
+func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
 	b, size := source.Batch{}, 0
 	for _, row := range found.rows {
-		if newer.has(found.of.NameOf(row)) {
+		if newer.has(found.rel.NameOf(row)) {
 			continue
 		}
-		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.of, New: row}, &place{})
+		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, &changePos{})
 		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
 			continue
 		}
@@ -97,7 +97,7 @@ func (f *feed) giveOutbox(ctx context.Context, to cdc.Translator, name string, q
 // orderedBy builds a query that orders a table by the given column and then by its primary key.
 func orderedBy(t *table, column string) *tableQuery {
 	q := queryOf(t)
-	at := slices.IndexFunc(t.columns, func(c catalogued) bool { return strings.EqualFold(c.name, column) })
+	at := slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, column) })
 	q.keys = slices.DeleteFunc(q.keys, func(i int) bool { return i == at })
 	q.keys = append([]int{at}, q.keys...)
 	names := make([]string, len(q.keys))
@@ -110,7 +110,7 @@ func orderedBy(t *table, column string) *tableQuery {
 
 // canOrder returns an error if a table cannot be read in the order of the given column.
 func (t *table) canOrder(column string) error {
-	at := slices.IndexFunc(t.columns, func(c catalogued) bool { return strings.EqualFold(c.name, column) })
+	at := slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, column) })
 	switch {
 	case at < 0:
 		return stop("%s has no column %s, which order_by specifies", t, column)
@@ -124,32 +124,32 @@ func (t *table) canOrder(column string) error {
 
 // newRows collects the keys of the rows inserted after a position.
 type newRows struct {
-	beside *beside
+	merger *merger
 
 	mu   sync.Mutex
 	keys map[string]bool
 }
 
 // maxNewRows limits the memory for those keys.
-const mostNew = 2_000_000
+const maxNewRows = 2_000_000
 
 // transactions returns an assembler that only scans the binlog for inserted rows and emits nothing.
 func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
-		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]held{},
+		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]preparedTxn{},
 		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		give:     func(source.Batch) error { return nil },
-		passed:   n.beside.pass,
-		decided:  func([]note, gtid) {},
-		undone:   func() {},
-		unseen:   func(string) patch { return nil },
-		holds:    func(map[string]held) {},
-		hurry:    func() bool { return false },
-		drained:  func(gtids) {},
-		flag:     func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
-		complete: func(*cdc.Change, lacks, *place) error { return nil },
-		emptied:  func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
-		defined:  func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
+		emit:        func(source.Batch) error { return nil },
+		passed:      n.merger.pass,
+		onXACommit:  func([]note, gtid) {},
+		onRollback:  func() {},
+		onUnseenXA:  func(string) patch { return nil },
+		onPrepared:  func(map[string]preparedTxn) {},
+		draining:    func() bool { return false },
+		drained:     func(gtids) {},
+		flag:        func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
+		complete:    func(*cdc.Change, omitted, *changePos) error { return nil },
+		truncated:   func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
+		onStatement: func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
 	}
 }
 
@@ -172,7 +172,7 @@ func (n *newRows) has(key string) bool {
 func (n *newRows) tooMany() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(n.keys) > mostNew {
+	if len(n.keys) > maxNewRows {
 		return stop("%d rows were inserted into the outbox during its initial snapshot, which is too many; empty the outbox, or start from the end", len(n.keys))
 	}
 	return nil

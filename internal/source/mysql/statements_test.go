@@ -47,7 +47,7 @@ func TestEffects(t *testing.T) {
 	} {
 		got := map[string]bool{}
 		for _, e := range effects("shop", text) {
-			got[fmt.Sprintf("%c %s", e.what, e.table)] = true
+			got[fmt.Sprintf("%c %s", e.kind, e.table)] = true
 		}
 		if s := sorted(got); s != want {
 			t.Errorf("%s\ngives %s\nnot   %s", text, s, want)
