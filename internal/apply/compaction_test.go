@@ -12,14 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// newestLog is a topic that ends with one event.
+// newestLog is a Log whose topic ends with the given event.
 type newestLog struct {
 	Log
 	key   string
 	event *event.Event
 }
 
-// newestReader gives that event once.
+// newestReader returns that event once.
 type newestReader struct {
 	event.Reader
 	left [][]byte
@@ -47,7 +47,8 @@ func (l *newestLog) Read(_ context.Context, of event.ReadSpec) (event.Reader, er
 	return &newestReader{left: [][]byte{recorded}}, nil
 }
 
-// TestNewestIsRefused refuses to keep just the newest event where that is not all: in one sentence that says what to do.
+// TestKeyCompactionIsRejected checks that compaction by key is rejected if the newest event does not supersede earlier
+// ones.
 func TestNewestIsRefused(t *testing.T) {
 	plain, decided := &event.Event{ID: "1", Type: "Price"}, &event.Event{ID: "1", Type: "Price", Metadata: map[string]string{event.CausationID: "c"}}
 	for _, c := range []struct {
@@ -76,7 +77,7 @@ func TestNewestIsRefused(t *testing.T) {
 	}
 }
 
-// TestOtherStateIsNoted says when a topic is to keep a state that its handler does not write.
+// TestSnapshotMismatchIsNoted checks the note for compaction by a snapshot type that the handler does not write.
 func TestOtherStateIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
 		s := New(Options{Writes: func(string) (string, uint32) { return "order", 4 }})

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestWhereIsOneLanguage holds that an apply accepts exactly the conditions that a worker can run, and that other
-// conditions of a declaration, such as delete, give the same answers.
+// TestWhereIsOneLanguage checks that an apply accepts exactly the filters that a worker can run, and that other
+// conditions, such as delete, evaluate identically.
 func TestWhereIsOneLanguage(t *testing.T) {
 	encoded, v := paid(t)
 	var scope filter.Scope

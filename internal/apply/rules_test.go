@@ -19,7 +19,7 @@ func (r ruled) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return []resource.Resource{{Kind: resource.KindAccess, Name: "admins", Versions: []resource.Version{{Spec: []byte(r.spec)}}}}, 0, nil
 }
 
-// What is deleted is held against who would be admin without it: the people of an issuer go with it.
+// The lockout check for a deletion must see the remaining rules. Deleting an issuer removes its subjects.
 func TestWhoIsLeftWithoutAnIssuer(t *testing.T) {
 	var left []authz.Rule
 	s := New(Options{
@@ -31,7 +31,7 @@ func TestWhoIsLeftWithoutAnIssuer(t *testing.T) {
 	})
 	for _, c := range []struct {
 		kind, name string
-		want       int // subjects
+		want       int // number of remaining subjects
 	}{{resource.KindIssuer, "corp", 2}, {resource.KindIssuer, "other", 4}, {resource.KindAccess, "admins", 0}} {
 		if err := s.checkAdminLockout(t.Context(), &gestav1.DeleteResourceRequest{Kind: c.kind, Name: c.name}); err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// broker is one for all tests here, who use topics and ids of their own.
+// broker is shared by all tests. Each test uses its own topics and IDs.
 var (
 	broker  = sync.OnceValues(func() (*servers.Kafka, error) { return servers.StartKafka() })
 	started bool
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// cluster is that of the broker.
+// cluster returns a Cluster for the shared broker.
 func cluster(t testing.TB) *Cluster {
 	t.Helper()
 	started = true

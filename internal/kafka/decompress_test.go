@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestUnpackedInParts: what a broker sends at once may unpack to any size, and comes in parts that do not.
+// TestBoundedDecompression checks that a highly compressed response is returned in parts of limited size.
 func TestUnpackedInParts(t *testing.T) {
 	const topic, partitions, each, size = "packed", 3, 60, 900 << 10
 	c := cluster(t)

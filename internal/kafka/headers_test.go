@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Headers may repeat a name, have an order, and hold null or bytes that are no text.
+// Headers are ordered, may repeat a name, and may hold null or invalid UTF-8.
 func TestHeadersComeBack(t *testing.T) {
 	headers := []kgo.RecordHeader{
 		{Key: "b", Value: []byte("2")}, {Key: "a", Value: nil}, {Key: "b", Value: []byte{}}, {Key: "", Value: []byte(`"<&`)},

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestNoLogins: a declaration has sasl, and the brokers' port is one where nobody logs in.
+// TestSASLNotSupported checks the error if SASL is configured for a listener that does not support it.
 func TestNoLogins(t *testing.T) {
 	open := cluster(t)
 	sasl := &resource.KafkaSASL{Mechanism: "PLAIN", User: "gesta", Password: resource.Text{Value: "word"}}

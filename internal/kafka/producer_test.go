@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestTakenFromWhoeverHasIt: who takes an id finds everything that the holder before had committed in front of its mark, and that one commits
-// nothing more.
+// TestTakeFencesPreviousOwner checks that the new owner of an ID finds all earlier commits before its marker, and that
+// the previous owner can commit nothing more.
 func TestTakenFromWhoeverHasIt(t *testing.T) {
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

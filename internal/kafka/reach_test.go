@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// announced is a broker that answers what every client asks first: it says where the cluster's brokers are, and has no
-// transactions.
+// announced is a minimal broker that serves only API versions and metadata with the given addresses. It does not
+// support transactions.
 type announced struct{ addresses []string }
 
 func (a *announced) serve(conn net.Conn) {
@@ -38,7 +38,7 @@ func (a *announced) serve(conn net.Conn) {
 			return
 		}
 		out := kbin.AppendInt32(nil, 0)
-		out = append(out, request[4:8]...) // which request it is
+		out = append(out, request[4:8]...) // the correlation ID
 		out = answer.AppendTo(out)
 		wire.BigEndian.PutUint32(out, uint32(len(out)-4))
 		if _, err := conn.Write(out); err != nil {
@@ -52,7 +52,7 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 	case int16(kmsg.ApiVersions):
 		resp := kmsg.NewPtrApiVersionsResponse()
 		if version > 0 {
-			resp.ErrorCode = kerr.UnsupportedVersion.Code // the client asks again with version 0
+			resp.ErrorCode = kerr.UnsupportedVersion.Code // the client retries with version 0
 		}
 		for key, bestCount := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: bestCount})
@@ -71,7 +71,7 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 	return nil
 }
 
-// announce starts one that says where it is, and others.
+// announce starts a broker that advertises itself and the other addresses.
 func announce(t *testing.T, others ...string) *Cluster {
 	t.Helper()
 	at, err := net.Listen("tcp", "127.0.0.1:0")
@@ -93,7 +93,8 @@ func announce(t *testing.T, others ...string) *Cluster {
 	return c
 }
 
-// TestAnnouncedElsewhere: the first connection works, and a broker says that it is where nobody can reach it.
+// TestUnreachableAdvertisedAddress checks the error if the bootstrap connection works but an advertised address does
+// not.
 func TestAnnouncedElsewhere(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

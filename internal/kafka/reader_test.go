@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestReaderNeverJumps: the library can go on elsewhere by itself when a place is not there, and what that covers has changed between its
-// versions. Here each such place is an error, whatever was read before.
+// TestReaderNeverJumps checks that a missing position is always an error. The library can reset its position by itself,
+// in cases that vary between versions.
 func TestReaderNeverJumps(t *testing.T) {
 	const topic = "jumps"
 	c := cluster(t)
@@ -58,7 +58,7 @@ func TestReaderNeverJumps(t *testing.T) {
 		r.Close()
 	}
 
-	// Retention passes a reader that has read before, and takes its time.
+	// Retention overtakes a slow reader that has already read some records.
 	r, err := c.Read(topic, map[int32]Place{0: {4, -1}})
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestReaderNeverJumps(t *testing.T) {
 	forget(9)
 	library.ResumeFetchTopics(topic)
 	var missing *Missing
-	for next := int64(6); ; { // what it was just fetching may still come
+	for next := int64(6); ; { // a fetch in progress may still arrive
 		records, err := r.Next(ctx)
 		if err == nil && len(records) > 0 && records[0].Offset == next {
 			next = records[len(records)-1].Offset + 1

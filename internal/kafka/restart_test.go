@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// ends calls back when a client asks for the end of a transaction.
+// endTxnHook is called when a client sends an EndTxn request.
 type ends func()
 
 func (f ends) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
@@ -24,10 +24,10 @@ func (f ends) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Du
 	}
 }
 
-// TestBrokerThatBeginsAgain kills the only broker while it ends a transaction in two partitions, again and again. Each time the place that one of
-// them names is where the other one ends.
+// TestBrokerRestart repeatedly kills the only broker while it ends a transaction in two partitions. The checkpoint in
+// one partition must always match the events in the other.
 func TestBrokerThatBeginsAgain(t *testing.T) {
-	// A broker that is killed comes back when its session is over.
+	// A killed broker can rejoin once its session has expired.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
 	servers.Need(t, err)
 	t.Cleanup(k.Stop)
@@ -67,7 +67,7 @@ func TestBrokerThatBeginsAgain(t *testing.T) {
 	}
 }
 
-// takeAgain takes an id from brokers that may have begun just now.
+// takeWithRetry acquires an ID from brokers that may have just started.
 func takeAgain(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) (*Producer, Mark) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; {
@@ -82,7 +82,7 @@ func takeAgain(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) 
 	}
 }
 
-// committedUpTo gives the values that are committed in front of a mark.
+// committedUpTo returns the committed values before a marker.
 func committedUpTo(t *testing.T, c *Cluster, topic string, mark Mark) (values []string) {
 	t.Helper()
 	r, err := c.Read(topic, map[int32]Place{0: Start})

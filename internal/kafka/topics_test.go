@@ -18,7 +18,7 @@ func TestTopics(t *testing.T) {
 	if none, err := c.Topic(ctx, "made"); none != nil || err != nil {
 		t.Fatalf("asking for a topic has made it: %v, %v", none, err)
 	}
-	for range 2 { // the second time it is there
+	for range 2 { // the topic exists in the second round
 		if err := c.Create(ctx, "made", 3, map[string]string{"cleanup.policy": "compact"}); err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +32,7 @@ func TestTopics(t *testing.T) {
 	}
 }
 
-// TestPlaces: a key's partition is what other producers choose, unless it is chosen already.
+// TestPartitioners checks that keys map to the same partitions as in other clients, unless the partition is forced.
 func TestPlaces(t *testing.T) {
 	for name, want := range map[string]int{"java": 6, "librdkafka": 9, "sarama": 9} {
 		of := Partitioner(name).ForTopic("t")
@@ -44,7 +44,7 @@ func TestPlaces(t *testing.T) {
 			if !of.RequiresConsistency(r) {
 				t.Errorf("%s would place a record for partition 7 elsewhere while that has no leader", name)
 			}
-			for range 2 { // the library asks again for the first of a batch
+			for range 2 { // the library asks again for the first record of a batch
 				if got := of.Partition(r, 10); got != 7 {
 					t.Errorf("%s places a record for partition 7 in %d", name, got)
 				}

@@ -15,7 +15,7 @@ func TestDefaultsAreValidAndWithinRange(t *testing.T) {
 	}
 }
 
-// Every field is in the table once, under a name of its own, with a reason.
+// Every field must appear in the table once, with a unique name and a reason.
 func TestTableCoversEveryField(t *testing.T) {
 	rows := Table()
 	if fields := reflect.TypeFor[Limits]().NumField(); len(rows) != fields {

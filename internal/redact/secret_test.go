@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// TestAddresses: whatever is wrong with an address, its error shows no part of it that is secret.
+// TestAddresses checks that the redacted error for a malformed URL contains no secret part of it.
 func TestAddresses(t *testing.T) {
 	for _, c := range []string{
 		"postgres://ada:pa%25ss%40word@db.internal:70000/shop",

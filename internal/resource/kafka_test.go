@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestKafka: what cannot mean anything is refused with what to write.
+// TestKafka checks that invalid Kafka settings are rejected with a remedy.
 func TestKafka(t *testing.T) {
 	const good = "kind: subscription\nname: a\ntopic: b\nto: {kafka: {brokers: ['k:9092'], topic: orders}}"
 	s := read(t, good)[0].Body.(*Subscription)

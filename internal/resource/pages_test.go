@@ -10,7 +10,8 @@ import (
 
 var declared = regexp.MustCompile("(?ms)^```yaml\n((?:#[^\n]*\n)*kind: .*?)^```$")
 
-// What pages show of declarations can be declared. test/doctest applies those that readers save; most others need another system.
+// The resources in the documentation must be valid. test/doctest applies those that readers are told to save. Most
+// others need an external system.
 func TestPagesDeclare(t *testing.T) {
 	found := 0
 	err := filepath.WalkDir(filepath.Join("..", "..", "docs"), func(path string, d fs.DirEntry, err error) error {

@@ -66,7 +66,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// People save the same text in many ways.
+// The result must not depend on the file's encoding, line endings or indentation.
 func TestReadAsSaved(t *testing.T) {
 	want := specs(read(t, two))
 	utf16LE := []byte{0xff, 0xfe}
@@ -125,7 +125,7 @@ to:
 	}
 }
 
-// Every mistake is reported at once, each with its line and what to do.
+// All mistakes must be reported together, each with its line and a remedy.
 func TestReadRefuses(t *testing.T) {
 	begin := "kind: subscription\nname: a\ntopic: b\n"
 	for _, c := range []struct{ text, want string }{
@@ -196,7 +196,7 @@ func TestReadRefuses(t *testing.T) {
 	}
 }
 
-// What people type, or copy from a page, is answered with what they should write, at the line where it stands.
+// Common typing and copy-and-paste mistakes must get a correction on the right line.
 func TestSlips(t *testing.T) {
 	begin := "kind: subscription\nname: a\ntopic: b\n"
 	for _, c := range []struct{ text, want string }{
@@ -229,7 +229,7 @@ func TestSlips(t *testing.T) {
 	}
 }
 
-// Words that YAML takes for something else stay what they are where a text stands.
+// In string fields, words that YAML would parse as another type must remain strings.
 func TestWordsStayText(t *testing.T) {
 	found := read(t, "kind: subscription\nname: no\ntopic: 2024-01-31\ntypes: [NO, on, 1.10, 007, 1e3, 12:30]\nwhere: true # all\nwith_state: True\n---\n\ufeffkind: topic\nname: 1.0")
 	want := `subscription no {"topic":"2024-01-31","types":["NO","on","1.10","007","1e3","12:30"],"where":"true","with_state":true}` + "\ntopic 1.0 {}"
@@ -238,7 +238,7 @@ func TestWordsStayText(t *testing.T) {
 	}
 }
 
-// A password is not repeated.
+// An error must not quote a password.
 func TestAnAddressIsNotRepeated(t *testing.T) {
 	_, err := Read(File{"f.yaml", []byte("kind: subscription\nname: a\ntopic: b\nto: {postgres: {url: 'postgres://u:pass%zz@h', table: t}}")})
 	if err == nil || strings.Contains(err.Error(), "pass%") {

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// secretive is a declaration with passwords in every place that has one, and what is shown of each.
+// secretive is a resource with a password in every field that can hold one.
 const secretive = `kind: subscription
 name: a
 topic: b
@@ -19,7 +19,7 @@ to:
     sign: [wOnder-1, wOnder-2]
 `
 
-// TestPasswordsAreHidden: they are not shown, and stay when what was shown is applied again.
+// TestPasswordsAreHidden checks that passwords are redacted, and are preserved when the redacted form is applied again.
 func TestPasswordsAreHidden(t *testing.T) {
 	for _, text := range []string{
 		secretive,
@@ -54,7 +54,7 @@ func TestPasswordsAreHidden(t *testing.T) {
 	}
 }
 
-// A password goes nowhere but where it was declared for.
+// A stored password must never be sent to a different address.
 func TestHiddenPasswordsStayWithTheirAddress(t *testing.T) {
 	full := read(t, secretive)[0]
 	shown := strings.NewReplacer("Bearer wOnder", "'***'", "wOnder-1, wOnder-2", "'***', '***'", "wOnder", "***").Replace(secretive)
@@ -73,7 +73,7 @@ func TestHiddenPasswordsStayWithTheirAddress(t *testing.T) {
 	}
 }
 
-// TestHiddenPasswordsStayWithTheirBrokers: whoever changes where a password would be sent needs to know it.
+// TestHiddenPasswordsStayWithTheirBrokers checks that changing the brokers requires the password.
 func TestHiddenPasswordsStayWithTheirBrokers(t *testing.T) {
 	const text = "kind: subscription\nname: a\ntopic: b\nto: {kafka: {brokers: ['k:9092'], topic: t, sasl: {mechanism: PLAIN, user: ann, password: wOnder}}}"
 	full := read(t, text)[0]

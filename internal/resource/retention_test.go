@@ -65,8 +65,8 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// TestRulesComeToHold declares one rule after another: what is narrower waits for an hour, from its own declaration on, and what was followed before is
-// followed until then.
+// TestGracePeriod applies a series of policies. A stricter one takes effect an hour after it is applied, and the
+// previously effective one applies until then.
 func TestRulesComeToHold(t *testing.T) {
 	begin := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	var r *Resource
@@ -87,13 +87,13 @@ func TestRulesComeToHold(t *testing.T) {
 		minute int
 		keep   string
 		now    bool
-		from   int // the minute in which it is followed
+		from   int // the minute at which the policy takes effect
 		before Duration
 	}{
 		{0, `{"age":"30d"}`, false, 60, 0},
-		{10, `{"age":"20d"}`, false, 70, 0}, // nothing has gone yet
+		{10, `{"age":"20d"}`, false, 70, 0}, // the first policy never took effect
 		{100, `{"age":"20d"}`, false, 100, 0},
-		{110, `{"age":"40d"}`, false, 110, 0}, // keeps more
+		{110, `{"age":"40d"}`, false, 110, 0}, // retains more
 		{120, `{"age":"10d"}`, false, 180, 40 * 24 * Duration(time.Hour)},
 		{130, `{"age":"9d"}`, false, 190, 40 * 24 * Duration(time.Hour)},
 		{140, `{"age":"8d"}`, true, 140, 0},

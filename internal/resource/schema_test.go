@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// An editor learns from a schema what a field means, what it can be, and what it is by default.
+// The JSON Schema must give editors each field's description, allowed values and default.
 func TestSchema(t *testing.T) {
 	text, err := Schema("subscription")
 	if err != nil {

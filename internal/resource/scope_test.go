@@ -18,9 +18,9 @@ func TestRescope(t *testing.T) {
 		{"*", "a b-*", "a b-*", ""},
 		{"a-*", "*", "a-*", "*"},
 		{"a-* c", "a-1 b-* c", "a-1 c", "b-*"},
-		{"a*", "*b", "a*", "*b"},     // some names are both
-		{"a-*", "b-*", "", "b-*"},    // none are
-		{"*-eu", "*-us", "", "*-us"}, // none are
+		{"a*", "*b", "a*", "*b"},     // some names match both
+		{"a-*", "b-*", "", "b-*"},    // no name matches both
+		{"*-eu", "*-us", "", "*-us"}, // no name matches both
 		{"a*b*c", "a*c", "a*b*c", "a*c"},
 	} {
 		kept, added := Rescope([]Scope{{Topics: list(c.was), From: "x"}}, list(c.now))
@@ -35,7 +35,7 @@ func TestRescope(t *testing.T) {
 	}
 }
 
-// A pattern takes no longer than its length and that of the name, whatever both are.
+// Matching a pattern must not take exponential time.
 func TestPatternsAreQuick(t *testing.T) {
 	if authz.Matches(strings.Repeat("*a", 60)+"b", strings.Repeat("a", 120)) {
 		t.Error("it matches")

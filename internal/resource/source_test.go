@@ -27,7 +27,7 @@ func TestReadSource(t *testing.T) {
 	}
 }
 
-// What an outbox has already can be read only in an order.
+// The existing rows of an outbox can be read only with order_by.
 func TestOutboxBegins(t *testing.T) {
 	for order, want := range map[string]string{"": FromEnd, ", order_by: id": FromStart} {
 		text := `{kind: source, name: a, topic: "{aggregatetype}", postgres: {url: "postgres://h/d", outbox: outbox` + order + `}}`

@@ -19,7 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// crowd are consumers of both workers of a world. They are lost with what they have, answer late, or too late.
+// simConsumers simulates the consumers of both workers. They disconnect while holding events, and respond late or after
+// their leases expire.
 type crowd struct {
 	*world
 	attempts map[*seat]*attempts
@@ -39,7 +40,7 @@ func (c *crowd) deliver(s *seat, d *Delivery) {
 		for _, t := range a.take(string(rune('x'+c.r.IntN(3))), 1+c.r.IntN(3), c.now.Add(30*time.Second)) {
 			s.ops = append(s.ops, func() { c.finish(a, t) })
 		}
-		if len(a.due) > 0 { // what is not for this consumer is for another, or for later
+		if len(a.due) > 0 { // the remaining events go to another consumer, or later
 			s.ops = append(s.ops, take)
 		}
 	}
@@ -63,7 +64,7 @@ func (c *crowd) finish(a *attempts, t *attempt) {
 	}
 }
 
-// TestRestartTakesBack has somebody go back while a consumer is at work: its event is not out twice at a time.
+// TestRestartReclaimsEvents checks that a rewind reclaims a consumer's event, so that it is never in flight twice.
 func TestRestartTakesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
@@ -84,8 +85,8 @@ func TestRestartTakesBack(t *testing.T) {
 	})
 }
 
-// TestWorldsOfConsumers holds that nothing is lost, that no event of a stream begins before the one ahead of it is done, and that late verdicts
-// change nothing.
+// TestSimulationConsumers checks that no event is lost, that a stream's next event starts only after the previous one
+// is complete, and that late verdicts have no effect.
 func TestWorldsOfConsumers(t *testing.T) {
 	for n := uint64(1); n <= uint64(*seeds); n++ {
 		w := newWorld(t, cmp.Or(*seed, n), false)
@@ -101,8 +102,7 @@ func TestWorldsOfConsumers(t *testing.T) {
 	}
 }
 
-// TestManyConsumers has a group of consumers share a subscription in which some streams always fail: all others are at work
-// all the time.
+// TestManyConsumers checks that a group keeps all its consumers busy even if some streams always fail.
 func TestManyConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const consumers, streams = 50, 2000
@@ -149,8 +149,8 @@ func TestManyConsumers(t *testing.T) {
 	})
 }
 
-// TestEventThatKills has an event end each program that takes it, with all that the program has in hand: that event is parked,
-// and the others are done.
+// TestEventThatCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
+// other events in the same batches complete.
 func TestEventThatKills(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, handled := &declared{}, newMemLog(), map[string]bool{}
@@ -163,7 +163,7 @@ func TestEventThatKills(t *testing.T) {
 		for i := range 600 {
 			ctx, end := context.WithCancel(t.Context())
 			c := m.newConsumer(ctx, "mails_1", time.Minute)
-			<-time.After(time.Second) // everything is due again
+			<-time.After(time.Second) // all events become available again
 			got := c.take(10)
 			lost := slices.ContainsFunc(got, func(e *gestav1.Delivery) bool { return e.GetEvent().GetKey() == "7" })
 			for _, e := range got {
@@ -188,8 +188,8 @@ func TestEventThatKills(t *testing.T) {
 	})
 }
 
-// TestGivenUpInOrder holds what becomes of an event that a consumer parks where nothing may overtake it: somebody has to
-// decide, unless the declaration did.
+// TestParkInStrictOrder checks that a park verdict in strict order stops the lane, unless the error policy skips the
+// event.
 func TestGivenUpInOrder(t *testing.T) {
 	for onError, want := range map[string]string{"wait": Stopped, "stop": Stopped, "skip": Running} {
 		synctest.Test(t, func(t *testing.T) {
@@ -212,7 +212,7 @@ func TestGivenUpInOrder(t *testing.T) {
 	}
 }
 
-// TestDeletedWithConsumers holds that nothing is kept of a subscription that is deleted, and that its consumers learn of it.
+// TestDeletedWithConsumers checks that deleting a subscription frees its state and notifies its consumers.
 func TestDeletedWithConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics := newMemStore(), &topicsChanged{}
@@ -241,7 +241,7 @@ func TestDeletedWithConsumers(t *testing.T) {
 	})
 }
 
-// memFrames is a consumer's connection.
+// memFrames is an in-memory consumer stream.
 type memFrames struct {
 	ctx  context.Context
 	asks chan *gestav1.ConsumeRequest
@@ -260,8 +260,8 @@ func (f *memFrames) Recv() (*gestav1.ConsumeRequest, error) {
 	}
 }
 
-// TestAlone holds that an event which may have killed its consumer is taken by one that has nothing else, also where all are
-// busy, and that the others go on.
+// TestIsolation checks that a suspect event goes to an idle consumer, even if all are busy at first, and that the other
+// consumers continue.
 func TestAlone(t *testing.T) {
 	a, until := newAttempts("0-x-"), time.Now()
 	offer := func(offsets ...uint64) {
@@ -292,8 +292,8 @@ func TestAlone(t *testing.T) {
 	other := took("other", 4)
 	a.leave("lost", true)
 	offer(1, 2, 5)
-	took("busy")     // it is to finish what it has
-	took("other", 5) // the others go on
+	took("busy")     // must drain its events first
+	took("other", 5) // other consumers continue
 	a.settle(busy[0].name, nil)
 	first := took("busy", 1)
 	offer(6)
@@ -310,9 +310,8 @@ func TestAlone(t *testing.T) {
 	took("newer", 2)
 }
 
-// TestFramesOfConsumers holds that a consumer gets no more at once than fits into a frame that every client reads, and that
+// TestFramesOfConsumers checks that a response stays within frameBytes, and that a larger event is sent on its own.
 
-// each event fits alone.
 func TestFramesOfConsumers(t *testing.T) {
 	a := newAttempts("0-x-")
 	for i, size := range []int{frameBytes / 2, frameBytes / 4, frameBytes / 2, 3 * frameBytes, 10} {
@@ -329,8 +328,8 @@ func TestFramesOfConsumers(t *testing.T) {
 	}
 }
 
-// TestConsumerThatLeaves holds that what a consumer had when it left is for the next one at once, and that its leaving is no
-// trouble of the subscription.
+// TestConsumerThatLeaves checks that a disconnected consumer's events are available again immediately, and that the
+// disconnect is not a failure of the subscription.
 func TestConsumerThatLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -355,7 +354,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 	})
 }
 
-// TestShortLeaseBesideALongOne holds that events come back in time though somebody else may have others for longer.
+// TestShortLeaseWithLongLease checks that a short lease expires on time while another consumer holds a long one.
 func TestShortLeaseBesideALongOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hub{attempts: newAttempts("0-x-")}

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// idleStatus runs a test for a subscription to each kind of receiver, which is declared while three events are there already, and paused.
+// forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.
 func idleStatus(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
@@ -39,7 +39,8 @@ func backlog(t *testing.T, m *Subscriptions, log *memLog) Backlog {
 	return all[0]
 }
 
-// TestGoneBeforeTheFirst stops a subscription that was paused before its first event, when events have gone that waited for it.
+// TestTrimmedBeforeFirstEvent checks that a subscription that was paused before its first event stops if retention
+// deletes its pending events.
 func TestGoneBeforeTheFirst(t *testing.T) {
 	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
 		if b := backlog(t, m, log); b.Position != 0 {
@@ -53,7 +54,8 @@ func TestGoneBeforeTheFirst(t *testing.T) {
 	})
 }
 
-// TestBacklogAfterARestart has events wait for a paused subscription from where a person has sent it back to.
+// TestBacklogAfterARestart checks that the backlog of a paused subscription starts at the position to which an operator
+// has rewound it.
 func TestBacklogAfterARestart(t *testing.T) {
 	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
 		for _, at := range []uint64{3, 0} {

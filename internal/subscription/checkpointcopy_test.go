@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// slowLog delays appends, and drops those that are cancelled meanwhile.
+// slowLog delays appends, and drops those that are canceled in the meantime.
 type slowLog struct{ *memLog }
 
 func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {

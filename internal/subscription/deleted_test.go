@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// picky is a receiver that decides about each event.
+// funcSink is a Sink that calls a function for each event.
 type picky func(*Event) error
 
 func (p picky) Deliver(_ context.Context, events []Event) error {
@@ -28,7 +28,8 @@ func (p picky) Deliver(_ context.Context, events []Event) error {
 
 func (picky) Close() {}
 
-// TestRemovedWhileParked removes a stream that is parked since one of its events fails: the receiver learns of it, and gets what follows.
+// TestRemovedWhileParked checks that deleting a parked stream unparks it, so that the sink receives the tombstone and
+// later events.
 func TestRemovedWhileParked(t *testing.T) {
 	for _, policy := range []Policy{ParkStream, ParkEvent} {
 		synctest.Test(t, func(t *testing.T) {
@@ -64,7 +65,7 @@ func TestRemovedWhileParked(t *testing.T) {
 	}
 }
 
-// TestRemovedWhileWaiting removes an event that a subscription has read, and waits to deliver.
+// TestRemovedWhileWaiting checks that an event that is deleted while it is buffered is not delivered.
 func TestRemovedWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := newMemLog()
@@ -108,15 +109,15 @@ func TestRemovedWhileWaiting(t *testing.T) {
 	})
 }
 
-// noAnswer is a condition that reads what an event lacks.
+// failingCondition is a Condition that always fails, as if a field were missing.
 type noAnswer struct{}
 
 func (noAnswer) Answer([]byte, *eventwire.View) (bool, error) {
 	return false, errors.New("no such field")
 }
 
-// TestRemovedPassesConditions gives removed streams to receivers that want to know whatever the condition says, and counts them for nobody as events without
-// an answer.
+// TestRemovedPassesConditions checks that tombstones bypass the filter for sinks that want them, and are never counted
+// as filter errors.
 func TestRemovedPassesConditions(t *testing.T) {
 	c := event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Unix(1, 0))
 	recorded := eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("a"), 1)

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// narrowSink takes batches up to a size, and notes what came and how many requests were under way at a time.
+// narrowSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
 type narrowSink struct {
 	mu          sync.Mutex
 	limit       int
@@ -52,8 +52,8 @@ func (n *narrowSink) Deliver(_ context.Context, events []Event) error {
 
 func (n *narrowSink) Close() {}
 
-// TestBatchesThatAreTooLarge holds that a batch which is too large comes as smaller ones, down to one event, and that an event
-// which is too large alone is to blame.
+// TestBatchesThatAreTooLarge checks that an oversized batch is split down to single events, and that an event that is
+// too large on its own is parked.
 func TestBatchesThatAreTooLarge(t *testing.T) {
 	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -72,7 +72,8 @@ func TestBatchesThatAreTooLarge(t *testing.T) {
 	}
 }
 
-// TestSlowlyAfterAnOutage holds that a receiver which is back gets one request at a time first, and more after a while.
+// TestSlowStartAfterOutage checks that a sink gets one request at a time after an outage, and that concurrency then
+// increases.
 func TestSlowlyAfterAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &narrowSink{limit: 1, unreachable: true}
@@ -108,7 +109,7 @@ func widths(of map[time.Time]int) (all []int) {
 	return all
 }
 
-// TestPanicOfOne holds that a receiver's panic is its own failure: others go on, and the list shows it.
+// TestSinkPanicIsIsolated checks that a sink's panic stops only its own subscription and appears in the status.
 func TestPanicOfOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, well := &declared{}, newMemLog(), &pickySink{}
@@ -131,7 +132,7 @@ type panicking struct{ Ledger }
 func (panicking) Load(context.Context, Lane) (Row, error) { panic("no such driver") }
 func (panicking) Close()                                  {}
 
-// TestOneThatCannotStart holds that a subscription whose receiver cannot be opened holds up no other.
+// TestOpenFailureIsIsolated checks that a subscription whose sink cannot be opened does not block others.
 func TestOneThatCannotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, well := &declared{}, newMemLog(), &pickySink{}
@@ -149,8 +150,8 @@ func TestOneThatCannotStart(t *testing.T) {
 	})
 }
 
-// TestChangedWhileParked holds that a subscription which is declared anew keeps what is parked, and that the same
-// declaration again restarts nothing.
+// TestChangedWhileParked checks that a changed subscription keeps its parked streams, and that applying an identical
+// definition restarts nothing.
 func TestChangedWhileParked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
@@ -172,8 +173,8 @@ func TestChangedWhileParked(t *testing.T) {
 	})
 }
 
-// TestGone holds that a receiver which has said that it is gone is asked no more until somebody resumes the
-// subscription, which then goes on where it was.
+// TestGone checks that a sink that responds with FaultStop is not called again until the subscription is resumed, and
+// that delivery then continues from the checkpoint.
 func TestGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultStop, Code: "410"}}
@@ -194,8 +195,8 @@ func TestGone(t *testing.T) {
 	})
 }
 
-// TestSessionThatDies holds that an event which ends the database's session each time holds up its own stream alone, as one
-// that is refused does, and that the database is not asked without a pause.
+// TestSessionThatDies checks that an event that always terminates the database session blocks only its own stream, like
+// a rejected one, and that retries back off.
 func TestSessionThatDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, db := &declared{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
@@ -212,7 +213,7 @@ func TestSessionThatDies(t *testing.T) {
 	})
 }
 
-// fatalTable is a Ledger whose session ends when it gets an event of one key.
+// fatalTable is a TxSink whose session ends on every event with the key "bad".
 type fatalTable struct {
 	memTable
 	tries atomic.Int64
@@ -229,7 +230,7 @@ func (f *fatalTable) Commit(ctx context.Context, lane Lane, known Row, next []by
 	return f.memTable.Commit(ctx, lane, known, next, events)
 }
 
-// TestLockOfSomebodyElse holds that a lock which is held for long is waited for, that this is said, and that nothing is parked.
+// TestLongHeldLock checks that a lane waits for another session's lock, reports it in the status and parks nothing.
 func TestLockOfSomebodyElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, locked := &declared{}, newMemLog(), newMemTable()
@@ -252,9 +253,9 @@ func TestLockOfSomebodyElse(t *testing.T) {
 	})
 }
 
-// TestParkedEventsAreBounded holds that a stream whose events are parked one by one does not fill the cursor, and that the
+// TestParkedEventsAreBounded checks that individually parked events cannot grow the checkpoint without limit, and that
+// other streams continue.
 
-// others go on.
 func TestParkedEventsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// declared is what a test declares, and changes.
+// fakeResources is a mutable list of resources.
 type declared struct {
 	mu      sync.Mutex
 	all     []resource.Resource
@@ -45,7 +45,7 @@ func hook(name string, change uint64, paused bool, spec string) resource.Resourc
 
 const mails = `{"topic":"orders","to":{"http":{"url":"http://mail.example"}}}`
 
-// lead runs subscriptions on a log in memory.
+// lead runs subscriptions on an in-memory log.
 func lead(t *testing.T, d *declared, log *memLog, sink Sink) *Subscriptions {
 	return leadTo(t, d, log, Receiver{Sink: sink})
 }
@@ -69,8 +69,8 @@ func leadTo(t *testing.T, d *declared, log *memLog, to Receiver) *Subscriptions 
 
 func upTo(offset uint64) position.List { return position.List{{Shard: 1, Offset: offset}} }
 
-// TestOnePoisonedStream holds the whole way of an event that is refused: its stream is parked, the others go on;
-// waiting says so; after the cause is mended a replay brings everything, in order.
+// TestOnePoisonedStream follows a rejected event: its stream is parked while others continue, Wait reports it, and
+// after a fix a replay delivers the whole stream in order.
 func TestOnePoisonedStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
@@ -100,8 +100,8 @@ func TestOnePoisonedStream(t *testing.T) {
 	})
 }
 
-// TestOneStreamAlone holds that nothing is parked where no other stream can show whose fault it is, and that the
-// event is named and can be skipped.
+// TestOneStreamAlone checks that nothing is parked while no other stream can attribute the failure, and that the status
+// names the event so that it can be skipped.
 func TestOneStreamAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
@@ -134,7 +134,7 @@ func TestOneStreamAlone(t *testing.T) {
 	})
 }
 
-// TestReceiverAway holds that hours without a receiver, or with a wrong token, park nothing.
+// TestSinkOutage checks that hours of sink outage or authentication failures park nothing.
 func TestReceiverAway(t *testing.T) {
 	for _, f := range []*Failure{{Fault: FaultReceiver, Code: "401"}, {Code: "500"}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -160,7 +160,8 @@ func TestReceiverAway(t *testing.T) {
 	}
 }
 
-// TestDeclaredAgain holds that a pause lets nothing out, and that what is declared anew goes on where it was.
+// TestPauseAndReapply checks that a pause stops delivery, and that a reapplied subscription resumes from its
+// checkpoint.
 func TestDeclaredAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{}
@@ -184,7 +185,7 @@ func TestDeclaredAgain(t *testing.T) {
 	})
 }
 
-// pickySink refuses the events of one key; * is every key.
+// pickySink rejects the events of one key, or of all keys if it is "*".
 type pickySink struct {
 	mu      sync.Mutex
 	refuses string
@@ -243,7 +244,7 @@ func (p *pickySink) total() (n int) {
 	return n
 }
 
-// TestLaterInOrder holds that an event which is to come again later does so where nothing may overtake it, too.
+// TestRetryAfterInStrictOrder checks that a sink's RetryAfter is honored in strict order too.
 func TestLaterInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultEvent, RetryAfter: time.Hour}}

@@ -16,31 +16,31 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// memLog is a shard in memory, as far as workers need one.
+// memLog is an in-memory Log.
 type memLog struct {
 	mu     sync.Mutex
 	events []Event
 	states map[string]*event.State
-	at     map[string]uint64 // their revisions
+	at     map[string]uint64 // revision of each snapshot in states
 	grown  chan struct{}
-	// writes counts what workers wrote.
+	// writes counts the workers' appends.
 	writes int
-	// closed are the logs of ended terms.
+	// closed is set once the term has ended.
 	closed bool
-	// removed are the offsets of events that readers are given no more.
+	// removed holds the offsets of deleted events.
 	removed map[uint64]bool
-	// first is the first offset that is kept, since older events have gone; 0: none has.
+	// first is the first retained offset, or 0 if nothing has been trimmed.
 	first uint64
 }
 
-// trim has the log begin at an offset.
+// trim deletes the events before an offset, as retention does.
 func (l *memLog) trim(first uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.first = first
 }
 
-// remove has an event removed, as an erasure does.
+// remove deletes one event, as an erasure does.
 func (l *memLog) remove(offset uint64) {
 	l.mu.Lock()
 	l.removed = map[uint64]bool{offset: true}
@@ -129,7 +129,7 @@ func (l *memLog) Read(_ context.Context, spec event.ReadSpec) (event.Reader, err
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &memReader{l: l, spec: spec}
-	if spec.Backwards { // for its first event alone
+	if spec.Backwards { // only the first event of a backward read is supported
 		for i := range l.events {
 			if wanted, _ := r.wants(&l.events[i]); wanted {
 				r.next = i

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestCommonMemory has many receivers away while events pile up: together they hold no more than is meant for all, and do not
-// hold up the one that works.
+// TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block
+// a healthy lane.
 func TestCommonMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lanes, total = 50, 2 << 20
@@ -39,7 +39,8 @@ func TestCommonMemory(t *testing.T) {
 		for range 10 {
 			log.append("orders", strings.Repeat("k", 1000), "Paid", 200)
 			<-time.After(time.Minute)
-			if held := m.memory.held.Load(); held > total+total/4 { // each may be over by an event, and some by a batch
+			// each lane may exceed it by an event, and some by a batch
+			if held := m.memory.held.Load(); held > total+total/4 {
 				t.Fatalf("%d lanes hold %d bytes; %d are meant for all", lanes, held, total)
 			}
 		}

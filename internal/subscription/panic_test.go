@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// buggy is a Ledger, a Sink and a Condition that panics at one entry point until it is fixed.
+// buggy is a TxSink, a Sink and a Condition that panics at one entry point until it is fixed.
 type buggy struct {
 	*memTable
 	at             string

@@ -23,7 +23,8 @@ func stateOf(t *testing.T, m *Subscriptions, name string) Status {
 	return lanes[0]
 }
 
-// TestPauseInTheRow holds that a worker which has not heard of a pause writes nothing, and that all goes on later.
+// TestPauseInTheRow checks that the pause flag in the sink fences a worker that is unaware of the pause, and that
+// delivery continues after a resume.
 func TestPauseInTheRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
@@ -52,8 +53,8 @@ func TestPauseInTheRow(t *testing.T) {
 	})
 }
 
-// TestAReplacedTable holds that a subscription stops when its table is another one, and that only a person lets it go
-// on with that: at the next event, or at the start.
+// TestAReplacedTable checks that a subscription stops when its table is replaced, and continues only after an operator
+// resumes or restarts it.
 func TestAReplacedTable(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -87,8 +88,8 @@ func TestAReplacedTable(t *testing.T) {
 	}
 }
 
-// TestStatementsGoBack holds that what counts is not counted twice: one goes back while nothing had its effect, or when
-// the tables were emptied in a pause.
+// TestRewindWithStatements checks that custom statements are never applied twice. A rewind is allowed only before the
+// first event, or after the tables were emptied during a pause.
 func TestStatementsGoBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// topicsChanged are the topics that there are, and their shards.
+// fakeTopics is a mutable map of topics to their shards.
 type topicsChanged struct {
 	mu      sync.Mutex
 	all     map[string][]uint32
@@ -37,7 +37,7 @@ func (l *topicsChanged) set(all map[string][]uint32) {
 	l.changed = make(chan struct{})
 }
 
-// placed serves subscriptions of a store whose topics are laid out; shards are led when the test says so.
+// placed returns a Server for the store and topics, and a function that starts leading a shard.
 func placed(t *testing.T, store *memStore, topics *topicsChanged) (*Server, func(shard uint32) (end func())) {
 	hook := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: &memHook{}}, nil }
 	m := NewSubscriptions(Options{
@@ -69,8 +69,8 @@ func (s *Server) shards(t *testing.T, name string) (states map[uint32]string) {
 	return states
 }
 
-// TestLanesWhereTopicsAre holds that a subscription works only in the shards where it can have events, also when a topic
-// comes later that its pattern matches; and that a subscription without topics is listed, and has nothing to do.
+// TestLanePlacement checks that a subscription has lanes only on the shards of its topics, including a matching topic
+// that is created later. A subscription without topics is listed and idle.
 func TestLanesWhereTopicsAre(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics := newMemStore(), &topicsChanged{}
@@ -99,7 +99,7 @@ func TestLanesWhereTopicsAre(t *testing.T) {
 	})
 }
 
-// TestShardWithoutLeader holds that a shard which nobody leads is listed, waited for, and not passed over.
+// TestShardWithoutLeader checks that a leaderless shard is listed and waited for, not skipped.
 func TestShardWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics := newMemStore(), &topicsChanged{}
@@ -127,7 +127,7 @@ func TestShardWithoutLeader(t *testing.T) {
 	})
 }
 
-// TestNodeAway holds that a node which is away matters only for shards that nobody else answers for.
+// TestUnreachableNode checks that an unreachable node matters only for shards that no other node covers.
 func TestNodeAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics := newMemStore(), &topicsChanged{}
@@ -161,7 +161,8 @@ func TestNodeAway(t *testing.T) {
 	})
 }
 
-// TestLagOfAWiderScope holds that what was there before a subscription wanted it counts for nothing, also while it is paused.
+// TestLagOfAWiderScope checks that events from before a topic was added do not count as lag, even while the
+// subscription is paused.
 func TestLagOfAWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics := newMemStore(), &topicsChanged{}
@@ -199,8 +200,8 @@ func TestLagOfAWiderScope(t *testing.T) {
 	})
 }
 
-// TestWiderScope holds that topics which a subscription comes to read begin at the positions that were declared with them:
-// in a shard that it reads already, and in another.
+// TestWiderScope checks that added topics start at their scope's position, both on a shard that the subscription
+// already reads and on a new one.
 func TestWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, topics, sink, table := newMemStore(), &topicsChanged{}, &pickySink{}, &laneTables{}
@@ -249,7 +250,7 @@ func TestWiderScope(t *testing.T) {
 	})
 }
 
-// laneTables is a Ledger with a row for each lane.
+// laneTables is a TxSink with one row per lane.
 type laneTables struct{ of sync.Map }
 
 func (l *laneTables) lane(lane Lane) *memTable {

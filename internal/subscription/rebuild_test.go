@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// memStore keeps what is declared, as the meta group does.
+// memStore is an in-memory Store.
 type memStore struct {
 	mu      sync.Mutex
 	all     map[string]resource.Resource
@@ -70,7 +70,7 @@ func (s *memStore) HoldPolicy(_ context.Context, name string, on bool) error {
 	return nil
 }
 
-// touch tells who waits for what is declared; mu is held.
+// touch notifies the watchers of the resources. The caller must hold mu.
 func (s *memStore) touch() {
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -129,16 +129,16 @@ func (s *memStore) Withdraw(_ context.Context, _, name string, expect *uint64) e
 	return nil
 }
 
-// memDatabase has tables and cursors.
+// memDatabase holds tables and checkpoint rows.
 type memDatabase struct {
 	mu     sync.Mutex
 	rows   map[Lane]Row
 	tables map[string]map[string]int
-	// slow: no table takes another one's place.
+	// slow prevents any rebuild from completing.
 	slow bool
 }
 
-// memLedger fills a table of it.
+// memTxSink writes to one table of a memDatabase.
 type memLedger struct {
 	*memDatabase
 	table string
@@ -200,14 +200,14 @@ func (m *memLedger) remove(lane Lane) {
 	delete(m.tables, m.table)
 }
 
-// table gives how often each event stands in the live table.
+// live returns how often each event occurs in the live table.
 func (m *memDatabase) live() map[string]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.tables["orders"])
 }
 
-// spoil does what a mistake in an expression does.
+// spoil corrupts the live table, as a wrong expression would.
 func (m *memDatabase) spoil() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -215,7 +215,7 @@ func (m *memDatabase) spoil() {
 	m.tables["orders"]["junk"] = 7
 }
 
-// rebuilding runs a subscription that fills a table, and a server for it.
+// rebuilding runs a subscription that fills a table, and returns a Server for it.
 func rebuilding(t *testing.T, with ...func(*Options)) (*Server, *memStore, *memDatabase, *memLog) {
 	store, log := newMemStore(), newMemLog()
 	db := &memDatabase{rows: map[Lane]Row{}, tables: map[string]map[string]int{}}
@@ -255,7 +255,7 @@ func (s *Server) rebuild(t *testing.T, q *gestav1.RebuildSubscriptionRequest) *g
 	return a
 }
 
-// has fails unless the live table has each event of a stream once, and nothing else is left.
+// has fails the test unless the live table has each event exactly once and no shadow table remains.
 func (m *memDatabase) has(t *testing.T, events int) {
 	t.Helper()
 	want := map[string]int{}
@@ -267,7 +267,7 @@ func (m *memDatabase) has(t *testing.T, events int) {
 	}
 }
 
-// TestRebuild rebuilds a table twice in a row while events come, and goes on.
+// TestRebuild rebuilds a table twice while events arrive, and checks that delivery continues.
 func TestRebuild(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
@@ -279,7 +279,7 @@ func TestRebuild(t *testing.T) {
 		for n := range 2 {
 			db.spoil()
 			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{})
-			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}) // it is under way
+			s.rebuild(t, &gestav1.RebuildSubscriptionRequest{}) // already in progress
 			log.append("orders", "a", "Paid", 5)
 			<-time.After(5 * time.Second)
 			synctest.Wait()
@@ -294,8 +294,8 @@ func TestRebuild(t *testing.T) {
 	})
 }
 
-// TestRebuildOfWhatIsDeclaredAnew holds that a table never gets what an older declaration made, and that a rebuild that
-// is given up leaves nothing.
+// TestRebuildAfterChange checks that a table never receives rows from an older definition, and that a canceled rebuild
+// leaves nothing behind.
 func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
@@ -319,7 +319,7 @@ func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
 	})
 }
 
-// applySchemas is a Reading that changes nothing. Since a change it is another one.
+// fakeReading is an event.Reading that migrates nothing. since is the resource version at which it last changed.
 type applySchemas struct {
 	change func() uint64
 	since  atomic.Uint64
@@ -333,7 +333,7 @@ func (r *applySchemas) Is(*eventwire.View, [][]byte) bool                      {
 func (r *applySchemas) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
 func (r *applySchemas) Data(*eventwire.View) []byte                            { return nil }
 
-// A table never gets rows of which some were made by an older migration than the others.
+// A rebuilt table must never mix rows from an older and a newer migration.
 func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		by := &applySchemas{}
@@ -362,7 +362,7 @@ func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
 	})
 }
 
-// What is appended once a change was taken up goes out as it is declared then.
+// Events that are appended after Taken returns must be delivered under the new definition.
 func TestTakenEndsWhatWasDeclaredBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
@@ -417,7 +417,7 @@ func TestBehind(t *testing.T) {
 		{at(7, 7), nil, 7},
 		{at(7, 7), at(5, 5), 2},
 		{at(7, 7), at(9, 9), 0},
-		{at(0, 7), at(5, 5), 2}, // somebody went back: the table still has everything
+		{at(0, 7), at(5, 5), 2}, // rewound, but the table still has all events
 		{at(7, 7), at(9, 9, "a"), math.MaxUint64},
 		{at(7, 7, "a"), at(9, 9, "a"), 0},
 	} {

@@ -18,9 +18,9 @@ var (
 	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
 )
 
-// world is a shard's log, a receiver, and two workers that each believe to be the one: the old leader's and the new
-// one's. Whatever can happen between them happens in an order that the seed decides: answers are lost or late,
-// workers die, the receiver goes away, people replay, skip and restart.
+// simulation models a shard's log, a sink, and the workers of an old and a new leader, each of which believes that it
+// is the only one. A seed decides the order of all events: responses are lost or late, workers crash, the sink goes
+// down, and operators replay, skip and restart.
 type world struct {
 	t     *testing.T
 	r     *rand.Rand
@@ -29,15 +29,15 @@ type world struct {
 	log   []Event
 	steps int
 
-	poison  map[uint64]bool // offsets that the receiver refuses
-	refused map[uint64]bool // or has refused
+	poison  map[uint64]bool // offsets that the sink rejects
+	refused map[uint64]bool // offsets that it has ever rejected
 	outage  bool
 	workers [2]*seat
-	late    []func() // requests that are still on their way though nobody waits for them
+	late    []func() // in-flight requests whose sender has given up
 
-	// Ledger: the row, and what has had its effect.
+	// row is the checkpoint of a TxSink.
 	row Row
-	// Sink: the cursor in the log, with how often it was written.
+	// kept is the checkpoint of a Sink in the log, and version counts its writes.
 	kept     Cursor
 	version  int
 	receiver map[string]newest
@@ -45,11 +45,11 @@ type world struct {
 	skipped  map[uint64]bool
 
 	calm, restarted bool
-	// consumers, if not nil, take deliveries.
+	// consumers, if not nil, handles deliveries as a consumer group.
 	consumers func(*seat, *Delivery)
 }
 
-// newest is what a careful receiver keeps for each stream.
+// newest is the per-stream state of a sink that discards stale deliveries.
 type newest struct {
 	restart  int64
 	revision uint64
@@ -58,7 +58,7 @@ type newest struct {
 type seat struct {
 	number  int
 	core    *Core
-	version int // of the cursor that it knows
+	version int // the checkpoint version that this worker knows
 	ops     []func()
 	epoch   uint64
 	wake    time.Time
@@ -99,7 +99,7 @@ func (w *world) grow(n int) {
 	}
 }
 
-// selects leaves out some events, as a filter does.
+// selects omits some events, like a filter.
 func selects(e *Event) bool { return e.View.Offset%7 != 3 }
 
 func (w *world) logger(format string, args ...any) {
@@ -110,7 +110,7 @@ func (w *world) logger(format string, args ...any) {
 
 func (w *world) chance(n int) bool { return !w.calm && w.r.IntN(n) == 0 }
 
-// step lets one thing happen.
+// step performs one random action and checks the invariants.
 func (w *world) step() {
 	w.steps++
 	s := w.workers[w.r.IntN(2)]
@@ -139,7 +139,7 @@ func (w *world) step() {
 	w.check()
 }
 
-// begin lets a worker die, with what it has sent still on its way, and another begin.
+// begin replaces a worker. The old worker's requests remain in flight.
 func (w *world) begin() {
 	i := w.r.IntN(2)
 	s := &seat{number: i, core: NewCore(w.set)}
@@ -148,7 +148,7 @@ func (w *world) begin() {
 	w.work(s)
 }
 
-// pass moves the clock to the next time that a worker waits for.
+// pass advances the clock to the worker's next wakeup.
 func (w *world) pass(s *seat) {
 	if w.now = w.now.Add(time.Duration(w.r.IntN(1000)) * time.Millisecond); s.wake.After(w.now) {
 		w.now = s.wake
@@ -180,7 +180,7 @@ func (w *world) read(s *seat) bool {
 	return true
 }
 
-// work asks a core what to do, and puts it among what can happen.
+// work queues the core's next actions as pending operations.
 func (w *world) work(s *seat) {
 	for {
 		k := s.core.Next(w.now)
@@ -221,7 +221,7 @@ func (w *world) load(s *seat) {
 	s.core.Loaded(w.now, at.clone(), w.row, simHistory)
 }
 
-// cursor is the one that is kept.
+// cursor returns the stored checkpoint.
 func (w *world) cursor() Cursor {
 	if !w.set.Exact {
 		return w.kept.clone()
@@ -269,7 +269,7 @@ func (w *world) write(s *seat, k *Write) {
 	}
 }
 
-// deliver is the receiver's answer, or its absence.
+// deliver simulates the sink's response, or its loss.
 func (w *world) deliver(s *seat, d *Delivery) {
 	if w.consumers != nil {
 		w.consumers(s, d)
@@ -345,7 +345,7 @@ func (w *world) arrive(d *Delivery) {
 	}
 }
 
-// effect notes what an event did, and holds it against the order of its stream.
+// effect records the delivery of an event and checks the order of its stream.
 func (w *world) effect(e *Event) {
 	w.effects[e.View.Offset]++
 	if e.Late {
@@ -358,10 +358,10 @@ func (w *world) effect(e *Event) {
 	}
 }
 
-// apart reports whether an event is parked alone, as the policy says.
+// parkedSingly reports whether the error policy may have parked the event individually.
 func (w *world) apart(e *Event) bool { return w.set.OnError == ParkEvent && w.refused[e.View.Offset] }
 
-// check holds what is kept against what has happened.
+// check compares the stored checkpoint with the sink's contents.
 func (w *world) check() {
 	c := w.cursor()
 	for _, e := range w.log {
@@ -396,7 +396,7 @@ func holds(c *Cursor, e *Event) bool {
 	return alone || ok && e.View.Revision >= h.Revision
 }
 
-// person does what people do.
+// operate performs a random operator command, or appends events.
 func (w *world) person(s *seat) {
 	if !s.core.Ready() {
 		return
@@ -419,7 +419,7 @@ func (w *world) person(s *seat) {
 	w.work(s)
 }
 
-// settle mends everything, and gives the newest worker time.
+// settle ends all faults and runs a new worker until it has caught up.
 func (w *world) settle() {
 	w.calm, w.outage = true, false
 	w.poison = map[uint64]bool{}

@@ -18,7 +18,7 @@ func jsonState(text string) *event.State {
 	return &event.State{Version: 1, Payload: of}
 }
 
-// TestStates delivers events with the states after them: carried by their commits, folded, and none after a deletion.
+// TestStates checks the state that accompanies each event: from a snapshot, folded, or nil after a deletion.
 func TestStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, hook := newMemLog(), &memHook{}
@@ -65,7 +65,7 @@ func TestStates(t *testing.T) {
 	})
 }
 
-// TestLargeStates sends fewer events at a time when their states are large.
+// TestLargeStates checks that batches shrink if the states are large.
 func TestLargeStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, hook, limit := newMemLog(), &memHook{}, 0

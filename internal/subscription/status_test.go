@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// evenRevisions is a condition that has no answer for broken events.
+// evenRevisions is a Condition that matches even revisions and fails on events of type Broken.
 type evenRevisions struct{}
 
 func (evenRevisions) Answer(_ []byte, v *eventwire.View) (bool, error) {
@@ -29,7 +29,7 @@ func (evenRevisions) Answer(_ []byte, v *eventwire.View) (bool, error) {
 	return v.Revision%2 == 0, nil
 }
 
-// observe runs subscriptions on a log in memory, with a receiver for each name.
+// observe runs subscriptions on an in-memory log, with the given sink for each sink type.
 func observe(t *testing.T, d *declared, log *memLog, receivers map[string]Receiver) (*Subscriptions, func()) {
 	factories := map[string]Factory{}
 	for name, r := range receivers {
@@ -70,8 +70,8 @@ const file = `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"t"}}}`
 
 const table = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"t"}}}`
 
-// TestLagAtRest holds that the lag of a subscription grows while it is paused, and is known to a leader that never saw it
-// run.
+// TestLagWhilePaused checks that the lag of a paused subscription grows, and is known to a leader that has never run
+// it.
 func TestLagAtRest(t *testing.T) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestLagAtRest(t *testing.T) {
 
 func newMemTable() *memTable { return &memTable{counts: map[string]int{}} }
 
-// fragileTable is a Ledger whose connection can break.
+// fragileTable is a TxSink whose connection can fail.
 type fragileTable struct {
 	memTable
 	unreachable atomic.Bool
@@ -130,7 +130,8 @@ func (f *fragileTable) Commit(ctx context.Context, lane Lane, known Row, next []
 	return f.memTable.Commit(ctx, lane, known, next, events)
 }
 
-// TestLagWithoutReceiver holds that the lag is known while the table that has the cursor is away, also to a new leader.
+// TestLagDuringOutage checks that the lag is known while the sink that stores the checkpoint is down, even to a new
+// leader.
 func TestLagWithoutReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, broken := &declared{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
@@ -155,7 +156,8 @@ func TestLagWithoutReceiver(t *testing.T) {
 	})
 }
 
-// TestRefusedFromTheStart holds that a table which took nothing yet does not look like one that has lost its cursor.
+// TestRefusedFromTheStart checks that a sink that has accepted nothing yet is not mistaken for one that has lost its
+// checkpoint.
 func TestRefusedFromTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, full := &declared{}, newMemLog(), newMemTable()
@@ -175,7 +177,7 @@ func TestRefusedFromTheStart(t *testing.T) {
 	})
 }
 
-// TestCursorNotWritten holds that a cursor which cannot be written for long is known, and that the writes are repeated.
+// TestCursorNotWritten checks that failing checkpoint writes are retried and reported in the status.
 func TestCursorNotWritten(t *testing.T) {
 	c, now := NewCore(usual), time.Now()
 	c.Next(now)
@@ -197,8 +199,8 @@ func TestCursorNotWritten(t *testing.T) {
 	}
 }
 
-// TestReceiverBack holds that a subscription does not go on to call its receiver away when that has given the cursor, and
-// nothing is due.
+// TestSinkRecovers checks that the status stops reporting an outage once the checkpoint has been loaded, even if no
+// event is pending.
 func TestReceiverBack(t *testing.T) {
 	c, now := NewCore(usual), time.Now()
 	c.Next(now)
@@ -214,7 +216,7 @@ func TestReceiverBack(t *testing.T) {
 	}
 }
 
-// silent takes events, and never answers.
+// silent is a Sink that never responds.
 type silent struct{}
 
 func (silent) Deliver(ctx context.Context, _ []Event) error {
@@ -224,7 +226,7 @@ func (silent) Deliver(ctx context.Context, _ []Event) error {
 
 func (silent) Close() {}
 
-// TestNoAnswer holds that a status says when a receiver has been silent for long.
+// TestUnresponsiveSink checks that the status reports a sink that has not responded for a long time.
 func TestNoAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -243,7 +245,7 @@ func TestNoAnswer(t *testing.T) {
 	})
 }
 
-// TestSkipIsNamed holds that the command which passes over an event can be copied from the status.
+// TestSkipIsNamed checks that the status contains a skip command that can be pasted into a shell.
 func TestSkipIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -257,7 +259,7 @@ func TestSkipIsNamed(t *testing.T) {
 	})
 }
 
-// TestUndelivered holds that the age of what is parked counts, though the place of the subscription has passed it.
+// TestUndelivered checks that the age of parked events counts, although the position has passed them.
 func TestUndelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
@@ -279,8 +281,7 @@ func TestUndelivered(t *testing.T) {
 	})
 }
 
-// TestUnanswered holds that events for which a condition has no answer are counted once each, however often they are
-// read.
+// TestFilterErrors checks that each event on which the filter fails is counted once, however often it is read.
 func TestUnanswered(t *testing.T) {
 	for _, lanes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
@@ -317,7 +318,7 @@ func TestUnanswered(t *testing.T) {
 	}
 }
 
-// TestNoConsumer holds that a subscription says when nobody is there to take its events.
+// TestNoConsumer checks that the status reports missing consumers and slow acknowledgments.
 func TestNoConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -353,7 +354,8 @@ func TestNoConsumer(t *testing.T) {
 	})
 }
 
-// TestSummaries holds that counters never fall when a subscription is declared anew, and that names are bounded.
+// TestSummaries checks that counters never decrease when a subscription is reapplied, and that the number of names is
+// limited.
 func TestSummaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -386,7 +388,7 @@ func TestPace(t *testing.T) {
 	}
 }
 
-// TestOrderOfNobody holds that what could not begin while somebody waited for it is not done later.
+// TestAbandonedCommand checks that a command that could not start before its caller gave up is not executed later.
 func TestOrderOfNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
@@ -405,7 +407,7 @@ func TestOrderOfNobody(t *testing.T) {
 	})
 }
 
-// fullLog takes no writes while its disk is full.
+// fullLog rejects writes while its disk is full.
 type fullLog struct {
 	*memLog
 	full atomic.Bool
@@ -418,9 +420,9 @@ func (l *fullLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, e
 	return l.memLog.Append(ctx, c)
 }
 
-// TestCursorOnAFullDisk holds that people learn why the place of a subscription is not written, and that it is as soon as
+// TestCursorOnAFullDisk checks that the status explains why the checkpoint cannot be written, and that it is written as
+// soon as there is space.
 
-// there is room.
 func TestCursorOnAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := &fullLog{memLog: newMemLog()}, &pickySink{}
@@ -440,7 +442,7 @@ func TestCursorOnAFullDisk(t *testing.T) {
 	})
 }
 
-// TestLagCountsEventsOfUsers: what the server itself writes into a shard's log waits for nobody.
+// TestLagCountsEventsOfUsers checks that internal events do not count as lag.
 func TestLagCountsEventsOfUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &declared{}, newMemLog()
@@ -454,7 +456,7 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 	})
 }
 
-// TestStoppedSaysHowToGoOn: a receiver that stops a subscription says itself what to do, and nothing contradicts it.
+// TestStopReasonHasRemedy checks that the stop reason contains the sink's own remedy and no contradictory one.
 func TestStoppedSaysHowToGoOn(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
 	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + thenResume} {

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// inLanes serves a subscription with a strict order in four lanes; more is what else it declares.
+// inLanes serves a subscription with strict order and four lanes. more holds additional JSON fields.
 func inLanes(t *testing.T, log Log, sink Sink, more string) *Server {
 	store := newMemStore()
 	spec := `{"topic":"orders","lanes":4,"order":"strict","from":"start","to":{"http":{"url":"http://mail.example"}}` + more + "}"
@@ -48,7 +48,7 @@ func (s *Server) lane(t *testing.T, number uint32) *gestav1.SubscriptionLane {
 	return list.GetLanes()[0]
 }
 
-// keyIn gives a key of a lane of four.
+// keyIn returns a key that maps to the given lane out of four.
 func keyIn(lane int) string {
 	for i := 0; ; i++ {
 		if key := "k" + strconv.Itoa(i); LaneOf([]byte(key), 4) == lane {
@@ -57,8 +57,8 @@ func keyIn(lane int) string {
 	}
 }
 
-// TestPoliciesInOrder holds what becomes of an event that its receiver refuses where nothing may overtake it, that its lane alone is
-// concerned, and that what was left behind is seen and replayed.
+// TestPoliciesInOrder checks each error policy in strict order. Only the failing event's lane is affected, and a parked
+// event is listed and can be replayed.
 func TestPoliciesInOrder(t *testing.T) {
 	for policy, want := range map[string]struct {
 		state          string
@@ -104,7 +104,7 @@ func TestPoliciesInOrder(t *testing.T) {
 	}
 }
 
-// TestReplayThatFailsInOrder holds that what is replayed in vain is parked again, and holds up nobody.
+// TestReplayThatFailsInOrder checks that an event whose replay fails is parked again and blocks nothing.
 func TestReplayThatFailsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
@@ -123,7 +123,7 @@ func TestReplayThatFailsInOrder(t *testing.T) {
 	})
 }
 
-// TestOneLane pauses, resumes, restarts and skips in one lane, while the others go on.
+// TestOneLane pauses, resumes, restarts and skips in one lane while the others continue.
 func TestOneLane(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{}
@@ -162,7 +162,7 @@ func TestOneLane(t *testing.T) {
 	})
 }
 
-// TestSkipWhatFails holds that a skip passes over the event that fails, also while it is tried again, and nothing else.
+// TestSkipFailing checks that a skip affects only the failing event, even during a retry.
 func TestSkipWhatFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
@@ -188,7 +188,7 @@ func TestSkipWhatFails(t *testing.T) {
 	})
 }
 
-// hangingSink keeps the first event until it is told to let go.
+// hangingSink blocks on a stream's first event until the delivery is canceled.
 type hangingSink struct {
 	pickySink
 	hung chan struct{}
@@ -203,7 +203,7 @@ func (h *hangingSink) Deliver(ctx context.Context, events []Event) error {
 	return h.pickySink.Deliver(ctx, events)
 }
 
-// TestSkipWithoutAnswer skips an event for which the receiver has no answer.
+// TestSkipUnresponsive checks that an event can be skipped while the sink is not responding to it.
 func TestSkipWithoutAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink, lane := newMemLog(), &hangingSink{hung: make(chan struct{})}, uint32(1)
@@ -221,7 +221,7 @@ func TestSkipWithoutAnswer(t *testing.T) {
 	})
 }
 
-// TestPolicyHeldBack holds that a policy which is held back stops nothing, until somebody resumes the subscription with it.
+// TestPolicySuspended checks that a suspended error policy does not apply until the subscription is resumed with it.
 func TestPolicyHeldBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink, no, yes := newMemLog(), &pickySink{refuses: "*"}, false, true
@@ -247,7 +247,7 @@ func TestPolicyHeldBack(t *testing.T) {
 	})
 }
 
-// TestDisabled holds that a subscription which is declared as disabled delivers nothing, and says why it cannot be resumed.
+// TestDisabled checks that a disabled subscription delivers nothing and cannot be resumed.
 func TestDisabled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{}
@@ -261,7 +261,7 @@ func TestDisabled(t *testing.T) {
 	})
 }
 
-// watchedLog counts what is asked of it.
+// watchedLog counts the calls to a log.
 type watchedLog struct {
 	*memLog
 	calls atomic.Int64
@@ -288,7 +288,7 @@ func (r *watchedReader) Next(ctx context.Context) (event.Batch, error) {
 	return r.Reader.Next(ctx)
 }
 
-// TestIdleLanesCostNothing holds that lanes without events neither read nor write.
+// TestIdleLanesCostNothing checks that lanes without events neither read nor write.
 func TestIdleLanesCostNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := &watchedLog{memLog: newMemLog()}, &pickySink{}

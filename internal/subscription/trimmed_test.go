@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestGoneWhileWaiting stops a subscription whose events go since nobody takes them, although it has read them.
+// TestTrimmedWhileBuffered checks that a lane stops if retention deletes events that it has read but not delivered.
 func TestGoneWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, one := newMemLog(), usual
@@ -33,7 +33,7 @@ func TestGoneWhileWaiting(t *testing.T) {
 	})
 }
 
-// TestGoneOnTheWay does not pass over events that have waited for too long as if they had been erased.
+// TestTrimmedIsNotErased checks that trimmed events are not skipped as if they had been erased.
 func TestGoneOnTheWay(t *testing.T) {
 	log := newMemLog()
 	log.append("orders", "a", "Paid", 1)

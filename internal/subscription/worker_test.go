@@ -14,15 +14,15 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// memTable is a Ledger in memory: a row, and a count for each event.
+// memTable is an in-memory TxSink with one checkpoint row and a count per event.
 type memTable struct {
 	mu     sync.Mutex
 	row    Row
 	counts map[string]int
 	refuse func(*Event) error
-	// lose says of a transaction that its answer is lost, though it holds.
+	// lose reports whether to drop the response to a committed transaction.
 	lose func() bool
-	// replaced: the row stands for another table.
+	// replaced simulates a checkpoint whose table has been replaced.
 	replaced bool
 }
 
@@ -35,7 +35,7 @@ func (m *memTable) Load(context.Context, Lane) (Row, error) {
 	return m.row, nil
 }
 
-// Peek gives the row, as a file's Ledger does.
+// Peek returns the row, like the SQLite sink.
 func (m *memTable) Peek(context.Context, Lane) (Row, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,7 +76,7 @@ func (m *memTable) Commit(_ context.Context, _ Lane, known Row, next []byte, eve
 
 func (m *memTable) Close() {}
 
-// times gives how often an event has had its effect.
+// times returns how often an event has been applied.
 func (m *memTable) times(event string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -101,7 +101,7 @@ func ordersOf(s Source) Source {
 	return s
 }
 
-// start runs a worker; the returned function ends it, as a handover does.
+// start runs a worker. The returned function stops it, as a leadership transfer does.
 func start(t *testing.T, src Source, log Log) (*worker, func()) { return startBy(t, src, usual, log) }
 
 func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) {
@@ -120,7 +120,8 @@ func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) 
 	}
 }
 
-// TestTableFollows is the thin path: workers come and go, answers are lost, and the table has each event once.
+// TestTableFollows checks the runtime end to end: despite worker restarts and lost responses, the table has each event
+// once.
 func TestTableFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, table, n := newMemLog(), &memTable{counts: map[string]int{}}, 0
@@ -149,7 +150,7 @@ func TestTableFollows(t *testing.T) {
 	})
 }
 
-// memHook is a Sink in memory.
+// memHook is an in-memory Sink.
 type memHook struct {
 	mu  sync.Mutex
 	got []Event
@@ -164,7 +165,8 @@ func (m *memHook) Deliver(_ context.Context, events []Event) error {
 
 func (m *memHook) Close() {}
 
-// TestSinkGoesOn holds that a planned end repeats nothing, that at rest nothing is written, and what a restart says.
+// TestSinkResumes checks that a graceful stop redelivers nothing, that an idle lane writes nothing, and that a restart
+// marks events as repeated.
 func TestSinkGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, hook := newMemLog(), &memHook{}
@@ -197,7 +199,7 @@ func TestSinkGoesOn(t *testing.T) {
 	})
 }
 
-// stuckSink never answers for one key.
+// stuckSink never responds for the key "stuck".
 type stuckSink struct{ pickySink }
 
 func (s *stuckSink) Deliver(ctx context.Context, events []Event) error {
@@ -208,7 +210,7 @@ func (s *stuckSink) Deliver(ctx context.Context, events []Event) error {
 	return s.pickySink.Deliver(ctx, events)
 }
 
-// TestEndWhileOneIsOut holds that a planned end repeats what is out, and nothing that was done before it.
+// TestStopWithDeliveryInFlight checks that a graceful stop redelivers only the events that were in flight.
 func TestEndWhileOneIsOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &stuckSink{}

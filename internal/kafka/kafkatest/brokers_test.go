@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 )
 
-// pair is one producer on both clusters, and what it believes.
+// pair is the state of one producer on both the simulated and the real cluster.
 type pair struct {
 	here, there Holder
 	next        map[kafka.Partition]int32
 }
 
-// TestAsARealBroker sends the same requests to Brokers and to a real broker: those of holders in the old protocol and in the new one, and of
-// such as have lost the id. The answers are the same, and so is what readers get.
+// TestAsARealBroker sends the same requests to Brokers and to a real broker, from current and fenced producers with
+// both protocols. The responses and the committed records must be identical.
 func TestAsARealBroker(t *testing.T) {
 	r := startReal(t)
 	for seed := range uint64(12) {
@@ -41,7 +41,7 @@ func TestAsARealBroker(t *testing.T) {
 	}
 }
 
-// expire lets a transaction take too long.
+// expire compares the behavior after a transaction timeout.
 func expire(t *testing.T, r *real, name string, old bool) {
 	b, p := NewBrokers(map[string]int32{name: 2}), kafka.Partition{Topic: name}
 	here, err := b.Take(name)
@@ -105,7 +105,7 @@ func compare(t *testing.T, r *real, name string, random *rand.Rand) {
 				same(t, what+"adds", b.Add(h.here, p), r.add(h.there, p))
 			}
 			value := fmt.Sprint(random.Uint32())
-			for range 1 + random.IntN(5)/4 { // it may come again
+			for range 1 + random.IntN(5)/4 { // sometimes sent twice
 				here, err := b.Produce(h.here, p, h.next[p], []Record{{Value: []byte(value)}})
 				there, other := r.produce(h.there, p, h.next[p], value)
 				same(t, fmt.Sprintf("%sproduces number %d in %d", what, h.next[p], p.Number), err, other)
@@ -125,14 +125,15 @@ func compare(t *testing.T, r *real, name string, random *rand.Rand) {
 			if here.Epoch != there.Epoch {
 				t.Fatalf("%sgets epoch %d, and %d from the real broker", what, here.Epoch, there.Epoch)
 			}
-			if !h.here.Old && err == nil && newest[h.here.ID] == h && random.IntN(5) > 0 { // else the answer is lost
+			// otherwise, the response is lost
+			if !h.here.Old && err == nil && newest[h.here.ID] == h && random.IntN(5) > 0 {
 				h.here, h.there = here, there
 				clear(h.next)
 			}
 		}
 		b.Settle()
 	}
-	for i := range 2 { // ends what is open
+	for i := range 2 { // aborts open transactions
 		holders = holders[:0]
 		for len(holders) == 0 || holders[0].here.ID != fmt.Sprint(name, "-", i) {
 			holders = holders[:0]

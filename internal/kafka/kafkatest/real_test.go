@@ -21,12 +21,12 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// real is a broker that is asked what Brokers are, request by request.
+// realBroker sends a real broker the individual requests that Brokers models.
 type real struct {
 	t       *testing.T
 	ctx     context.Context
 	cluster *kafka.Cluster
-	// old speaks as clients did before Kafka 4.0.
+	// old uses the protocol from before Kafka 4.0.
 	old, young *kgo.Client
 	topic      [16]byte
 }
@@ -72,12 +72,12 @@ func (r *real) speaks(h Holder) *kgo.Client {
 	return r.young
 }
 
-// settled repeats a request until the transaction before has its markers, as Settle does for Brokers.
+// settled retries a request until the previous transaction's markers are written, like Brokers.Settle.
 func (r *real) settled(ask func() (int16, error)) error {
 	for {
 		code, err := ask()
 		if err != nil {
-			r.t.Fatal(err) // not an answer
+			r.t.Fatal(err) // a transport error, not a response
 		}
 		err = kerr.ErrorForCode(code)
 		if !kerr.IsRetriable(err) && !errors.Is(err, kerr.ConcurrentTransactions) {
@@ -139,7 +139,7 @@ func (r *real) produce(h Holder, p kafka.Partition, first int32, value string) (
 	return offset, err
 }
 
-// encode gives a batch of one record.
+// encode returns a batch with one record.
 func encode(h Holder, first int32, value string) []byte {
 	r := kmsg.Record{Value: []byte(value)}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
@@ -171,7 +171,7 @@ func (r *real) end(h Holder, commit bool) (Holder, error) {
 	return h, err
 }
 
-// settle waits until a transaction has ended, and its markers are written.
+// settle waits until a transaction has ended and its markers are written.
 func (r *real) settle(id string) {
 	for r.ctx.Err() == nil {
 		all, err := kadm.NewClient(r.young).DescribeTransactions(r.ctx, id)
@@ -182,7 +182,7 @@ func (r *real) settle(id string) {
 	r.t.Fatal(r.ctx.Err())
 }
 
-// read gives what is committed in a partition up to its end, which must be stable, each record with its offset.
+// read returns a partition's committed records and their offsets up to upTo, which must be stable.
 func (r *real) read(p kafka.Partition, upTo int64) (all []string) {
 	reader, err := r.cluster.Read(p.Topic, map[int32]kafka.Place{p.Number: kafka.Start})
 	if err != nil {

@@ -18,7 +18,7 @@ var (
 	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
 )
 
-// copier writes numbers to a topic, and in the same transactions how far it is, as a sink does.
+// copier writes numbers to a topic and its checkpoint in the same transactions, like a sink.
 type copier struct {
 	*Process
 	done bool
@@ -74,7 +74,7 @@ func (c *copier) cursor(ctx context.Context, mark kafka.Mark) (at int, err error
 	}
 }
 
-// play has copiers take over from each other, and gives what readers see in the end.
+// simulate lets copiers take over from each other, and returns the values that readers finally see.
 func play(t *testing.T, seed uint64, old bool, say func(string, ...any)) (seen string) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewWorld(seed, map[string]int32{"target": 1, "cursors": 1})
@@ -91,7 +91,7 @@ func play(t *testing.T, seed uint64, old bool, say func(string, ...any)) (seen s
 		}
 		lead()
 		for range 100 + w.Random.IntN(300) {
-			if w.Forgot() { // should the next one to take the id fail, then nobody knows how the transaction has ended
+			if w.Forgot() { // a failed takeover now would lose the transaction's outcome
 				w.Step()
 				continue
 			}
@@ -127,7 +127,7 @@ func play(t *testing.T, seed uint64, old bool, say func(string, ...any)) (seen s
 	return seen
 }
 
-// TestOnceInOrder: whoever takes over, readers see each number once, in order.
+// TestOnceInOrder checks that readers see each number once and in order, across all takeovers.
 func TestOnceInOrder(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprint("old ", old), func(t *testing.T) {
@@ -155,7 +155,7 @@ func once(seen string) bool {
 	return len(all) >= limit
 }
 
-// TestSameSeedSameRun: a seed that has failed fails again.
+// TestSameSeedSameRun checks that the simulation is deterministic.
 func TestSameSeedSameRun(t *testing.T) {
 	for seed := range uint64(20) {
 		var runs [2][]string

@@ -68,7 +68,7 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestRemovals has entities hear of removed streams only where the type of such events was asked for.
+// TestRemovals checks that a tombstone produces a command only if the subscription selects its type.
 func TestRemovals(t *testing.T) {
 	c := event.NewRemoval("orders", "o-7", "e1", event.Expect{}, time.Unix(1, 0))
 	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, c.Streams[0].Events[0].Bytes, 1, 1, []byte("orders"), []byte("o-7"), 1)}

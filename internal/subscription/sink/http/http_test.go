@@ -24,7 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// receiver answers requests, and keeps them.
+// receiver is a webhook that records its requests.
 type receiver struct {
 	*httptest.Server
 	mu     sync.Mutex
@@ -121,7 +121,7 @@ func TestBodies(t *testing.T) {
 	}
 }
 
-// TestRemovedStream tells receivers of a stream that was removed, unless their body is made of data alone.
+// TestRemovedStream checks that tombstones are posted, unless the custom body needs their data.
 func TestRemovedStream(t *testing.T) {
 	r := receive(t, nil)
 	one, gone := at(t, 1, `{"total":1.50}`), at(t, 2, "")
@@ -300,10 +300,10 @@ func TestOldConnectionsAreGivenUp(t *testing.T) {
 	}
 }
 
-// embedded is what a program with a node inside may have made of all its requests.
+// embedded stands for a custom http.DefaultTransport in a program that embeds a node.
 type embedded struct{ http.RoundTripper }
 
-// TestTransportOfTheProgram holds that events go out whatever a program with a node inside has made of http.DefaultTransport.
+// TestCustomDefaultTransport checks that delivery works if the embedding program has replaced http.DefaultTransport.
 func TestTransportOfTheProgram(t *testing.T) {
 	usual := http.DefaultTransport
 	t.Cleanup(func() { http.DefaultTransport = usual })
@@ -326,7 +326,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A receiver gets a Protobuf message as JSON, where a schema describes it.
+// A Protobuf message is sent as JSON if a schema describes it.
 func TestMessagesAreSentAsJSON(t *testing.T) {
 	r := receive(t, nil)
 	one := at(t, 1, "\x08\x01")

@@ -12,9 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// BenchmarkTransactions writes events by a ledger, and the records that these become by a bare loop of the client
-// library, on the same broker, ten transactions of the same size after another in turns. ratio is what the ledger
-// reaches of the loop.
+// BenchmarkTransactions compares the sink with a plain client loop that writes the same records to the same broker.
+// They alternate in runs of ten equal transactions. The ratio metric is the sink's throughput relative to the loop.
 func BenchmarkTransactions(b *testing.B) {
 	k, topic, bare := shared(b), fresh(), fresh()
 	s := k.open("topic: " + topic + ", partitions: 6")
@@ -84,7 +83,7 @@ func BenchmarkTransactions(b *testing.B) {
 					})
 				},
 			}
-			for i := range turns { // who comes first pays for what the events left behind
+			for i := range turns { // rotate, since the first pays for the setup's garbage
 				turns[(i+round)%len(turns)]()
 			}
 		}
@@ -95,7 +94,7 @@ func BenchmarkTransactions(b *testing.B) {
 	b.ReportMetric(took["bare"].Seconds()/took["ledger"].Seconds(), "ratio")
 }
 
-// BenchmarkRecords makes records of events.
+// BenchmarkRecords measures the conversion of events to records.
 func BenchmarkRecords(b *testing.B) {
 	m, err := newRecordBuilder((&kafkaFor{t: b, address: "k:9092"}).subscription("topic: t").To.Kafka, false)
 	if err != nil {

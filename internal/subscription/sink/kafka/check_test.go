@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// check asks what an apply would.
+// check runs the checks of an apply.
 func (k *kafkaFor) check(declared string, text func(resource.Text) (string, error)) ([]string, error) {
 	k.t.Helper()
 	r, err := Open(k.subscription(declared), text)
@@ -32,7 +32,7 @@ func (k *kafkaFor) check(declared string, text func(resource.Text) (string, erro
 	return r.Ledger.(*Ledger).Check(ctx)
 }
 
-// TestCheck: what would not work is said when it is declared, and nothing is made then.
+// TestCheck checks that unusable configurations are reported at apply time, and that the check creates nothing.
 func TestCheck(t *testing.T) {
 	k, topic, compacted, small := shared(t), fresh(), fresh(), fresh()
 	for name, settings := range map[string]map[string]*string{
@@ -64,7 +64,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestRights: users have none but those that they are given, and every one that is missing is named.
+// TestPermissions grants ACLs one by one and checks that each missing permission is named.
 func TestRights(t *testing.T) {
 	b, err := servers.StartKafka(secured...)
 	servers.Need(t, err)
@@ -81,7 +81,7 @@ func TestRights(t *testing.T) {
 	admin := k.as("admin", "admin-pw")
 	try := func(want string) {
 		t.Helper()
-		for begun := time.Now(); ; <-time.After(50 * time.Millisecond) { // rights hold a moment after they were given
+		for begun := time.Now(); ; <-time.After(50 * time.Millisecond) { // ACLs take effect after a short delay
 			_, err := k.check("topic: t"+as, text)
 			if err != nil && strings.Contains(err.Error(), password) {
 				t.Fatalf("the password is shown: %v", err)
@@ -116,7 +116,7 @@ func TestRights(t *testing.T) {
 	allow(kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral), kadm.OpWrite, kadm.OpDescribe, kadm.OpCreate)
 	try("")
 
-	// The brokers end each session after four seconds: logging in again is no failure.
+	// The brokers expire each session after four seconds. Reauthentication must not cause a failure.
 	r, err := Open(k.subscription("topic: t"+as), text)
 	if err != nil {
 		t.Fatal(err)
@@ -128,7 +128,7 @@ func TestRights(t *testing.T) {
 		s.commit(fact{"A", "a", fmt.Sprint(n)})
 	}
 
-	// They forget an id that is idle for some seconds: a worker that was only quiet reads its cursor, and goes on.
+	// The brokers expire an ID that is idle for a few seconds. The worker must then reload its checkpoint and continue.
 	for there := true; there; <-time.After(100 * time.Millisecond) {
 		found, err := admin.DescribeTransactions(t.Context(), idOf(s.lane))
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TestFaults: Kafka's codes say whose fault a failure is, and what a person can do.
+// TestFaults checks the classification and the hint for Kafka error codes.
 func TestFaults(t *testing.T) {
 	k := &kafkaFor{t: t, address: "k:9092"}
 	for _, c := range []struct {

@@ -21,7 +21,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// broker is one for all tests here that do not end it, each with topics of its own.
+// broker is shared by all tests that do not stop it. Each test uses its own topics.
 var (
 	broker = sync.OnceValues(func() (*servers.Kafka, error) {
 		k, err := servers.StartKafka("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
@@ -34,7 +34,7 @@ var (
 	serial  int
 )
 
-// begin waits until a broker gives transactional ids, which it does some time after it has begun.
+// waitForTransactions waits until a newly started broker can initialize transactional IDs.
 func begin(address string) error {
 	c, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, plainText)
 	if err != nil {
@@ -63,7 +63,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// kafkaFor is the broker as a test sees it.
+// kafkaFor is a test's handle to the broker.
 type kafkaFor struct {
 	t       testing.TB
 	address string
@@ -88,7 +88,7 @@ func at(t testing.TB, address string) *kafkaFor {
 	return &kafkaFor{t, address, kadm.NewClient(client)}
 }
 
-// secured are settings of a broker whose users log in, and may do only what they are allowed to.
+// secured configures a broker with authentication and ACLs.
 var secured = []string{
 	"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",
 	"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "connections.max.reauth.ms=4000",
@@ -98,7 +98,7 @@ var secured = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
 }
 
-// as is a client for a user who logs in.
+// as returns an admin client that authenticates as the given user.
 func (k *kafkaFor) as(user, password string) *kadm.Client {
 	k.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))
@@ -109,13 +109,13 @@ func (k *kafkaFor) as(user, password string) *kadm.Client {
 	return kadm.NewClient(client)
 }
 
-// fresh gives a name that no other test uses.
+// fresh returns a unique topic name.
 func fresh() string {
 	serial++
 	return fmt.Sprint("topic-", serial)
 }
 
-// records gives all that readers of committed records see of a topic now.
+// records returns all records of a topic that are visible to read_committed consumers.
 func (k *kafkaFor) records(topic string) (all []*kgo.Record) {
 	k.t.Helper()
 	ctx, cancel := context.WithTimeout(k.t.Context(), time.Minute)
@@ -159,7 +159,7 @@ func (k *kafkaFor) records(topic string) (all []*kgo.Record) {
 	return all
 }
 
-// texts are records as key=value.
+// texts formats records as key=value pairs.
 func texts(all []*kgo.Record) string {
 	var lines []string
 	for _, r := range all {
@@ -177,7 +177,7 @@ func header(r *kgo.Record, name string) string {
 	return ""
 }
 
-// subscription is one to the broker; declared is the rest of it, as JSON.
+// subscription returns a subscription to the broker. declared holds the other Kafka sink fields, as YAML.
 func (k *kafkaFor) subscription(declared string) *resource.Subscription {
 	k.t.Helper()
 	text := fmt.Sprintf(`kind: subscription
@@ -193,7 +193,7 @@ to:
 	return all[0].Body.(*resource.Subscription)
 }
 
-// sink is a ledger with one lane under test.
+// sink is the TxSink under test, with one lane.
 type sink struct {
 	*Ledger
 	t    testing.TB
@@ -242,7 +242,7 @@ func (s *sink) load() {
 	}
 }
 
-// fact is an event of the topic orders: type, key, data.
+// fact is the type, key and data of an event in the topic orders.
 type fact [3]string
 
 func (s *sink) events(all ...fact) (out []subscription.Event) {
@@ -266,7 +266,7 @@ func made(t testing.TB, offset uint64, of eventwire.Event, key string) subscript
 	return d
 }
 
-// try writes events; the cursor is the offset of the last one.
+// try commits events, with the last offset as the cursor.
 func (s *sink) try(all ...fact) error {
 	before := s.next
 	events := s.events(all...)

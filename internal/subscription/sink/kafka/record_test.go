@@ -15,7 +15,7 @@ import (
 
 var now = time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 
-// record is what a declaration makes of an event.
+// record returns the record that a sink configuration builds from an event.
 func record(t *testing.T, declared string, e subscription.Event) (*kgo.Record, error) {
 	t.Helper()
 	s := (&kafkaFor{t: t, address: "k:9092"}).subscription(declared)
@@ -31,7 +31,7 @@ func record(t *testing.T, declared string, e subscription.Event) (*kgo.Record, e
 	return all[0], nil
 }
 
-// TestRecord: the value is the data as it is, and headers say what event it is.
+// TestRecord checks that the value is the unmodified data and that the headers hold the event's attributes.
 func TestRecord(t *testing.T) {
 	e := made(t, 7, eventwire.Event{
 		ID: "e-1", Type: "Placed", ContentType: "application/json", Data: []byte(`{"total": 1.50}`), Tags: []string{"eu"},
@@ -63,14 +63,15 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// TestBack: an event that a record of Kafka became is that record again.
+// TestRoundTrip checks that an event that was ingested from Kafka is written as the original record.
 func TestBack(t *testing.T) {
 	list := []byte(nil)
 	headers := []kgo.RecordHeader{{Key: "x", Value: []byte("1")}, {Key: "x", Value: nil}, {Key: "__value_schema_id", Value: []byte{1, 0xff}}, {Key: "x", Value: []byte{}}}
 	for i := range headers {
 		list = kafka.AppendHeader(list, &headers[i])
 	}
-	list = kafka.AppendHeader(list, &kgo.RecordHeader{Key: "ce_id", Value: []byte("another event's")}) // is left out
+	// must be dropped
+	list = kafka.AppendHeader(list, &kgo.RecordHeader{Key: "ce_id", Value: []byte("another event's")})
 	metadata := map[string]string{
 		"kafka_partition": "3", "kafka_offset": "9", kafka.HeadersName: string(list) + "]", kafka.OriginName: "other/shop", "gestarestart": "1", "gestarepeated": "true",
 	}
@@ -114,7 +115,7 @@ func TestBack(t *testing.T) {
 	}
 }
 
-// TestRemovedStream deletes the key of a stream that was removed, where the key and the topic need no data.
+// TestRemovedStream checks that a tombstone deletes its key, provided that the key and topic do not depend on data.
 func TestRemovedStream(t *testing.T) {
 	gone := made(t, 7, eventwire.Event{Type: event.Tombstone, Metadata: map[string]string{event.RemovesHistoryName: "true"}}, "a")
 	for declared, want := range map[string]int{

@@ -21,7 +21,7 @@ var (
 	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
 )
 
-// inMemory is a cluster whose topics are there.
+// inMemory is a simulated cluster in which all topics exist.
 type inMemory struct {
 	configuredCluster
 	of *kafkatest.World
@@ -34,10 +34,10 @@ func (m inMemory) Topic(_ context.Context, name string) (*kafka.Topic, error) {
 
 var simulated = subscription.Lane{Subscription: "orders", Shard: 1}
 
-// mostEvents is how many events the shard has.
+// simEvents is the number of events in the simulated shard.
 const mostEvents = 12
 
-// leader is a worker as each leader of the shard has one. The one before may not know yet that it was replaced.
+// leader is the worker of one shard leader. Its predecessor may not know yet that it has been replaced.
 type leader struct {
 	*kafkatest.Process
 	t      *testing.T
@@ -61,7 +61,7 @@ func (l *leader) run(ctx context.Context) {
 	for ctx.Err() == nil && !l.done {
 		row, err := l.ledger.Load(ctx, simulated)
 		var f *subscription.Failure
-		if errors.As(err, &f) && f.Fault == subscription.FaultStop { // a person goes on
+		if errors.As(err, &f) && f.Fault == subscription.FaultStop { // an operator resumes the lane
 			row.Lost, err = true, nil
 		}
 		if err != nil {
@@ -93,12 +93,12 @@ func (l *leader) deliver(ctx context.Context, row subscription.Row) {
 	l.done = true
 }
 
-// worlds are those in which leaders take over from each other.
+// simulation models leaders that take over from each other.
 type worlds struct {
 	*kafkatest.World
 	t      *testing.T
 	k      *kafkaFor
-	topic  string // as it is declared
+	topic  string // as configured
 	events []subscription.Event
 }
 
@@ -117,7 +117,7 @@ func (w *worlds) play() (seen []string) {
 		}
 		w.Step()
 	}
-	for _, l := range all { // all but one notice that they do not lead
+	for _, l := range all { // the deposed leaders stop
 		l.Kill()
 	}
 	w.Calm = true
@@ -139,8 +139,8 @@ func (w *worlds) play() (seen []string) {
 	return seen
 }
 
-// TestWorlds: whatever happens between leaders of the shard and brokers, who reads what is committed sees each event
-// once, in order, and all come when failures stop.
+// TestSimulation checks that under any interleaving of leader and broker faults, read_committed consumers see each
+// event once and in order, and that all events arrive once the faults stop.
 func TestWorlds(t *testing.T) {
 	k := &kafkaFor{t: t, address: "nowhere:1"}
 	var events []subscription.Event
@@ -175,7 +175,7 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// foreign writes to the target, or moves the cursor of another lane in the same partition.
+// foreign returns a record for the destination topic, or another lane's checkpoint in the same partition.
 func (w *worlds) foreign() (kafka.Partition, kafkatest.Record) {
 	if w.Random.IntN(2) == 0 {
 		return kafka.Partition{Topic: "target"}, kafkatest.Record{Value: []byte("foreign")}

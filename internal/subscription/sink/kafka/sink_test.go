@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TestWithoutTransactions: a record that is refused has none pass that comes behind it in its partition.
+// TestWithoutTransactions checks that no record overtakes a rejected one in its partition.
 func TestWithoutTransactions(t *testing.T) {
 	k, topic := shared(t), fresh()
 	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
@@ -38,7 +38,7 @@ func TestWithoutTransactions(t *testing.T) {
 	}
 }
 
-// TestQuota: brokers that answer late, since the user has written much, are no failure.
+// TestQuota checks that throttling by the brokers does not cause a failure.
 func TestQuota(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic + ", compression: none")
@@ -55,7 +55,7 @@ func TestQuota(t *testing.T) {
 	quota(false)
 	defer quota(true)
 	noise := rand.New(rand.NewPCG(1, 2))
-	for range 4 { // each is worth four seconds
+	for range 4 { // each uses four seconds of the quota
 		data := make([]byte, 400_000)
 		for i := range data {
 			data[i] = 'a' + byte(noise.IntN(26))

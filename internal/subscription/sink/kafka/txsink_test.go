@@ -18,7 +18,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TestOnce: records and cursor move together, and the next worker goes on where the last one was.
+// TestExactlyOnce checks that records and checkpoint are committed together, and that the next worker resumes from the
+// checkpoint.
 func TestOnce(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -41,7 +42,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// TestPaused: no batch begins while a person has paused the lane, also of a worker that has not heard of it.
+// TestPaused checks that no batch starts while the lane is paused, even from a worker that is unaware of the pause.
 func TestPaused(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s, person := k.open("topic: "+topic), k.ledger("topic: "+topic)
@@ -53,7 +54,7 @@ func TestPaused(t *testing.T) {
 		}
 	}
 	pause(false)
-	s.commit(fact{"A", "a", "2"}) // nobody took the id
+	s.commit(fact{"A", "a", "2"}) // the ID was not taken over
 	pause(true)
 	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
 		t.Errorf("a batch began: %v", err)
@@ -72,7 +73,7 @@ func TestPaused(t *testing.T) {
 	}
 }
 
-// TestMadeAnew: a topic that somebody deleted does not have what the cursor stands for.
+// TestTopicDeleted checks that the lane stops if its topic is deleted, because the checkpoint no longer describes it.
 func TestMadeAnew(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -101,7 +102,7 @@ func TestMadeAnew(t *testing.T) {
 	}
 }
 
-// TestMadeAnewAtOnce: somebody else makes the topic again before the next event.
+// TestTopicRecreated checks that the lane also stops if the topic is recreated before the next event.
 func TestMadeAnewAtOnce(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -123,7 +124,7 @@ func TestMadeAnewAtOnce(t *testing.T) {
 	stopped(t, err)
 }
 
-// TestDeletedAmongSeveral: where events name the topics, one that was deleted does not keep the others waiting.
+// TestDeletedAmongSeveral checks that with computed topic names, a deleted topic does not block the others.
 func TestDeletedAmongSeveral(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open(`topic: "` + topic + `-{type}"`)
@@ -131,7 +132,7 @@ func TestDeletedAmongSeveral(t *testing.T) {
 	if _, err := k.admin.DeleteTopic(t.Context(), topic+"-a"); err != nil {
 		t.Fatal(err)
 	}
-	for { // the brokers may show it a little longer
+	for { // the metadata may list the topic for a short while
 		if all, err := k.admin.ListTopics(t.Context(), topic+"-a"); err != nil || !all.Has(topic+"-a") {
 			break
 		}
@@ -152,7 +153,7 @@ func stopped(t *testing.T, err error) *subscription.Failure {
 	return f
 }
 
-// TestRivals: the id is taken back once. When somebody else writes again, a person must end that.
+// TestFencing checks that the ID is reacquired once, and that the lane stops if another producer writes again.
 func TestRivals(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -173,7 +174,7 @@ func TestRivals(t *testing.T) {
 	}
 }
 
-// TestNoLeaderAnyMore: a worker whose shard has another leader ends before it takes the id back.
+// TestDeposedLeader checks that a deposed leader's worker stops before it reacquires the ID.
 func TestNoLeaderAnyMore(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -189,7 +190,8 @@ func TestNoLeaderAnyMore(t *testing.T) {
 	next.commit(fact{"A", "a", "1"})
 }
 
-// TestOpenTransactions: a cursor counts only when nobody before it can write any more.
+// TestOpenTransactions checks that a checkpoint is read only after all earlier transactions in its partition have
+// ended.
 func TestOpenTransactions(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
@@ -206,7 +208,7 @@ func TestOpenTransactions(t *testing.T) {
 	if err := foreign.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	s.commit(fact{"A", "a", "2"}) // behind the open one: readers of committed records do not see it yet
+	s.commit(fact{"A", "a", "2"}) // hidden from read_committed consumers by the open transaction
 	read := make(chan *sink, 1)
 	go func() { read <- k.openAs(s.lane, "topic: "+topic) }()
 	select {
@@ -222,7 +224,8 @@ func TestOpenTransactions(t *testing.T) {
 	}
 }
 
-// TestForgetful: a topic that would lose cursors is refused, and a missing one is made so that it keeps them.
+// TestCheckpointTopicSettings checks that a topic that would lose checkpoints is rejected, and that a missing one is
+// created with the right settings.
 func TestForgetful(t *testing.T) {
 	k := shared(t)
 	for want, make := range map[string]func(name string) (kadm.CreateTopicResponse, error){
@@ -256,7 +259,7 @@ func TestForgetful(t *testing.T) {
 	}
 }
 
-// TestManyWait: where many streams wait, each is a record of its own, and only what changed is written.
+// TestManyHolds checks that many holds are stored as separate records, and that only the changed ones are written.
 func TestManyWait(t *testing.T) {
 	lane := subscription.Lane{Subscription: "a", Shard: 1, Number: 2}
 	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.Place]subscription.Hold{}}
@@ -306,7 +309,7 @@ func TestManyWait(t *testing.T) {
 	move(1)
 }
 
-// TestTooLarge: the topic judges sizes, and what it refuses leaves no trace.
+// TestTooLarge checks that the broker enforces the size limit, and that a rejected batch leaves no records.
 func TestTooLarge(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic + ", compression: none")
@@ -322,11 +325,11 @@ func TestTooLarge(t *testing.T) {
 	if got := texts(k.records(topic)); got != "a=1" {
 		t.Errorf("%.100s", got)
 	}
-	packed := k.openAs(s.lane, "topic: "+topic) // what counts is the size after compression
+	packed := k.openAs(s.lane, "topic: "+topic) // the limit applies after compression
 	packed.commit(large)
 }
 
-// TestManyTopics: a topic that an event names is made before its batch.
+// TestManyTopics checks that computed topics are created before their batch.
 func TestManyTopics(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open(`topic: "` + topic + `.{data.region}", partitions: 2`)
@@ -343,7 +346,7 @@ func TestManyTopics(t *testing.T) {
 	}
 }
 
-// TestCompacted: a compacted topic takes no record without a key, and that is the event's fault.
+// TestCompacted checks that a keyless record for a compacted topic is classified as FaultEvent.
 func TestCompacted(t *testing.T) {
 	k, topic := shared(t), fresh()
 	if _, err := k.admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact")}, topic); err != nil {

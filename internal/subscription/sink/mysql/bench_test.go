@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// BenchmarkUpsert writes the same rows by a ledger and by bare loops of the driver, round by round on the same server:
-// a statement for each row, and one for all. ratio is what the ledger reaches of a loop.
+// BenchmarkUpsert compares the sink with two plain driver loops that write the same rows to the same server: one
+// statement per row, and one for all rows. The ratio metrics are the sink's throughput relative to each loop.
 func BenchmarkUpsert(b *testing.B) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		b.Run(kind, func(b *testing.B) { benchUpsert(b, kind) })
@@ -61,7 +61,7 @@ func benchUpsert(b *testing.B, kind string) {
 				func() { measure("each", func() error { return db.each(ready, totals) }) },
 				func() { measure("together", func() error { return db.together(ready, totals) }) },
 			}
-			for i := range turns { // who comes first pays for what the events left behind
+			for i := range turns { // rotate, since the first pays for the setup's garbage
 				turns[(i+round)%len(turns)]()
 			}
 		}
@@ -75,7 +75,7 @@ func benchUpsert(b *testing.B, kind string) {
 
 const change = " on duplicate key update paid_at = values(paid_at), total = values(total)"
 
-// each has a statement for every row.
+// each writes one statement per row.
 func (d *database) each(events []subscription.Event, given []string) error {
 	tx, err := d.Begin()
 	if err != nil {
@@ -95,7 +95,7 @@ func (d *database) each(events []subscription.Event, given []string) error {
 	return tx.Commit()
 }
 
-// together has one statement, and so each key once.
+// together writes a single statement, with each key once.
 func (d *database) together(events []subscription.Event, given []string) error {
 	tx, err := d.Begin()
 	if err != nil {

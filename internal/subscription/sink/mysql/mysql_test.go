@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// product is a server that all tests share, each of which has databases of its own.
+// product is a server that all tests share. Each test has its own databases.
 type product struct {
 	kind    string
 	start   func() (*servers.MySQL, error)
@@ -33,7 +33,7 @@ func sharedOf(kind string) *product {
 	})}
 }
 
-// unsynced has a server leave its writes to the system, which survives the server.
+// unsynced disables fsync. The operating system keeps the writes if only the server is killed.
 var unsynced = []string{"--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0"}
 
 var (
@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// database is one that was made for a test.
+// database is a database that was created for one test.
 type database struct {
 	*sql.DB
 	t         testing.TB
@@ -61,7 +61,7 @@ type database struct {
 	maria     bool
 }
 
-// onBoth runs a test on a database of either product.
+// onBoth runs a test against both MySQL and MariaDB.
 func onBoth(t *testing.T, f func(t *testing.T, db *database)) {
 	for _, p := range products {
 		t.Run(p.kind, func(t *testing.T) { f(t, p.fresh(t)) })
@@ -105,7 +105,7 @@ func (d *database) exec(sql string) {
 	}
 }
 
-// rows gives what a query finds: a | b; c | d.
+// rows returns a query's result in the form "a | b; c | d".
 func (d *database) rows(query string) string {
 	d.t.Helper()
 	found, err := d.Query(query)
@@ -144,7 +144,7 @@ func (d *database) expect(query, want string) {
 	}
 }
 
-// sink is a ledger with one lane under test.
+// sink is the TxSink under test, with one lane.
 type sink struct {
 	*Ledger
 	t    testing.TB
@@ -183,7 +183,7 @@ func try(t testing.TB, url, declared string) (*Ledger, error) {
 	return l, err
 }
 
-// load does as a worker does while another session has the row: it tries again.
+// load loads the row. Like a worker, it retries while another session has locked it.
 func (s *sink) load() {
 	s.t.Helper()
 	row, err := s.Load(s.t.Context(), s.lane)
@@ -196,7 +196,7 @@ func (s *sink) load() {
 	s.row = row
 }
 
-// event is one of the topic orders: type, key, data.
+// event is the type, key and data of an event in the topic orders.
 type event [3]string
 
 func (s *sink) events(all ...event) (out []subscription.Event) {
@@ -210,7 +210,7 @@ func (s *sink) events(all ...event) (out []subscription.Event) {
 func made(t testing.TB, offset uint64, e event) subscription.Event {
 	t.Helper()
 	of := eventwire.Event{ID: fmt.Sprint("e", offset), Type: e[0], Data: []byte(e[2]), Tags: []string{"eu", `a"b`}}
-	if of.Type == "gesta.deleted" { // with all that the stream had
+	if of.Type == "gesta.deleted" { // also deletes the stream's history
 		of.Data, of.Metadata = nil, map[string]string{"removes_history": "true"}
 	}
 	recorded := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC).Add(time.Duration(offset))
@@ -237,7 +237,7 @@ func (s *sink) commit(all ...event) {
 	}
 }
 
-// failure expects one with a fault and a code.
+// failure asserts that err is a Failure with the given fault and code.
 func failure(t testing.TB, err error, fault subscription.Fault, code string) *subscription.Failure {
 	t.Helper()
 	var f *subscription.Failure

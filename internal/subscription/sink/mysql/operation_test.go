@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// with opens a sink whose sessions have other variables.
+// with opens a sink with one session variable overridden.
 func with(t *testing.T, url, declared, name, value string) *sink {
 	t.Helper()
 	before := variables[name]
@@ -55,7 +55,7 @@ func TestPause(t *testing.T) {
 		if s.load(); !s.row.Paused {
 			t.Error("the row is not paused")
 		}
-		s.commit() // a person moves the cursor
+		s.commit() // an operator moves the checkpoint
 		if s.load(); !s.row.Paused {
 			t.Error("a moved cursor is not paused")
 		}
@@ -75,7 +75,7 @@ func TestATableThatIsLost(t *testing.T) {
 		s := open(t, db.url, orders)
 		s.commit(event{"", "a", `{"total": 1}`})
 		db.exec("create table other like orders; truncate orders; alter table orders add index (paid_at); rename table orders to o, o to orders")
-		s.commit(event{"", "a", `{"total": 1}`}) // changes of the same table
+		s.commit(event{"", "a", `{"total": 1}`}) // still the same table
 		for _, lose := range []string{"drop table orders", "create table orders (id varchar(99) primary key, total int, paid_at datetime(6))"} {
 			db.exec(lose)
 			if err := s.try(event{"", "b", `{"total": 1}`}); !errors.Is(err, subscription.ErrMoved) {
@@ -87,8 +87,8 @@ func TestATableThatIsLost(t *testing.T) {
 			}
 			s.row = row
 		}
-		// A resume after a pause does not mean the table; a person who has seen the stop does, also when it is gone
-		// again.
+		// Resuming from a pause does not accept the replaced table. Resuming from the stop does, even if the table is
+		// dropped again.
 		if err := s.Pause(t.Context(), s.lane, false); err != nil {
 			t.Fatal(err)
 		}
@@ -112,7 +112,7 @@ func TestATableThatIsLost(t *testing.T) {
 	})
 }
 
-// TestATableReplacedWithinABatch: between the lock and the batch's first row somebody can still replace the table.
+// TestATableReplacedWithinABatch checks that a table that is replaced between the lock and the first write is detected.
 func TestATableReplacedWithinABatch(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
@@ -131,7 +131,7 @@ func TestATableReplacedWithinABatch(t *testing.T) {
 	})
 }
 
-// proxy stands between a sink and its server, and can keep the answer to a COMMIT for itself.
+// proxy sits between a sink and its server, and can drop the response to a COMMIT.
 type proxy struct {
 	net.Listener
 	server string
@@ -171,7 +171,7 @@ func (p *proxy) accept() {
 	}
 }
 
-// forward ends the client's connection as soon as a COMMIT is with the server, if it is asked to.
+// forward copies requests to the server. If cut is set, it closes the client's connection when it sees a COMMIT.
 func (p *proxy) forward(client, server net.Conn) {
 	defer server.Close()
 	part := make([]byte, 1<<20)
@@ -187,7 +187,7 @@ func (p *proxy) forward(client, server net.Conn) {
 		if _, err := server.Write(part[:n]); err != nil {
 			return
 		}
-		if cut { // the server finds nobody to answer
+		if cut { // discard the server's response
 			_, _ = io.Copy(io.Discard, server)
 			return
 		}
@@ -204,14 +204,14 @@ func TestCommitWithoutAnAnswer(t *testing.T) {
 			t.Fatal(err)
 		}
 		counter := s.row.Counter
-		s.load() // waits for the session that nobody listens to
+		s.load() // waits for the abandoned session
 		total := map[uint64]string{counter: "1", counter + 1: "2"}[s.row.Counter]
 		db.expect("select total from orders", total)
 		s.commit(event{"", "a", `{"total": 3}`})
 	})
 }
 
-// TestALockThatIsHeld: the server gives up one statement, and the rest of the batch must not stay.
+// TestALockThatIsHeld checks that the whole batch is rolled back if the server aborts one statement on a lock timeout.
 func TestALockThatIsHeld(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := with(t, db.url, orders, "innodb_lock_wait_timeout", "1")
@@ -234,7 +234,7 @@ func TestALockThatIsHeld(t *testing.T) {
 	})
 }
 
-// TestADeadLeader: a session that has the cursor's row and says nothing more ends by itself.
+// TestADeadLeader checks that the server ends a silent session that has locked the checkpoint row.
 func TestADeadLeader(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := with(t, db.url, orders, "wait_timeout", "2")
@@ -265,7 +265,8 @@ func TestAProcedureThatCommits(t *testing.T) {
 				t.Error(f.Words)
 			}
 			s.load()
-			db.expect("select n, `cursor` from sums join gesta_cursors", fmt.Sprint(of.counted, " | ", of.cursor)) // what stands is not done again, where that can be
+			// committed statements are not repeated, where possible
+			db.expect("select n, `cursor` from sums join gesta_cursors", fmt.Sprint(of.counted, " | ", of.cursor))
 		}
 		c, err := s.session(t.Context())
 		if err != nil {
@@ -279,8 +280,8 @@ func TestAProcedureThatCommits(t *testing.T) {
 	})
 }
 
-// TestAnOlderCursor: after a failover the row can be older than what the worker knows. It is right for the table beside
-// it.
+// TestAnOlderCursor checks that after a database failover, the worker adopts an older checkpoint row, which matches the
+// table on that server.
 func TestAnOlderCursor(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
@@ -315,7 +316,7 @@ func TestAServerThatOnlyReads(t *testing.T) {
 	})
 }
 
-// TestSettingsOfTheServer: what a server lets pass, and how it names times, changes nothing.
+// TestSettingsOfTheServer checks that the server's SQL mode and time zone do not affect the results.
 func TestSettingsOfTheServer(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		db.exec("set @mode = @@global.sql_mode; create table t (id int auto_increment primary key, note varchar(3), at timestamp(0) null)")
@@ -323,7 +324,7 @@ func TestSettingsOfTheServer(t *testing.T) {
 		defer db.exec("set global sql_mode = @mode, global time_zone = 'SYSTEM'")
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"note": "data.note", "at": "recorded"}}`)
 		failure(t, s.try(event{"", "", `{"id": 1, "note": "toolong"}`}), subscription.FaultEvent, "1406")
-		for range 2 { // the second changes nothing
+		for range 2 { // the second round changes nothing
 			s.commit(event{"", "", `{"id": 0, "note": "\\'"}`})
 		}
 		db.expect("select id, note, at from t", `0 | \' | 2026-01-02 03:04:05`)
@@ -340,7 +341,7 @@ func TestSettingsOfTheServer(t *testing.T) {
 	})
 }
 
-// TestLargeBatches: the server takes a mebibyte at once.
+// TestLargeBatches checks batches that exceed the server's 1 MiB packet limit.
 func TestLargeBatches(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`)
@@ -390,8 +391,8 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 	}
 }
 
-// TestShardsShareConnections: workers of many shards write the same rows over few connections, and none is lost to a
-// deadlock.
+// TestShardsShareConnections checks that workers of many shards can write the same rows over a few connections without
+// losing a batch to a deadlock.
 func TestShardsShareConnections(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		pools := new(Pools)
@@ -430,8 +431,7 @@ func TestShardsShareConnections(t *testing.T) {
 	})
 }
 
-// TestKilledServer: the server is killed again and again while batches are committed, and every event has its effect
-// once.
+// TestKilledServer kills the server repeatedly during commits, and checks that every event is applied exactly once.
 func TestKilledServer(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) { killServer(t, kind) })
@@ -482,7 +482,7 @@ func killServer(t *testing.T, kind string) {
 		if errors.Is(err, subscription.ErrUnknown) {
 			unknown++
 		}
-		_ = server.Start() // it says that it runs already when it does
+		_ = server.Start() // fails harmlessly if the server is running
 		for s.row, err = s.Load(t.Context(), s.lane); err != nil; s.row, err = s.Load(t.Context(), s.lane) {
 			if t.Context().Err() != nil {
 				t.Fatal(err)

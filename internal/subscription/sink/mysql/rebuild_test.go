@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// reach commits events, with the cursor that their worker would have.
+// reach commits events with the checkpoint that a worker would write.
 func (s *sink) reach(all ...event) {
 	s.t.Helper()
 	events := s.events(all...)
@@ -25,7 +25,7 @@ func (s *sink) reach(all ...event) {
 	s.load()
 }
 
-// shadow opens the ledger that rebuilds a table.
+// shadow opens the sink that rebuilds a table.
 func shadow(t *testing.T, url, declared, name string) *sink {
 	t.Helper()
 	l, err := try(t, url, declared)
@@ -48,7 +48,7 @@ func (s *sink) replace(want bool) {
 
 const leftOver = "select table_name from information_schema.tables where table_schema = database() and table_name like 'orders\\_%'"
 
-// TestRebuild holds that a table gets what its rebuild made, and keeps what knows it, twice in a row.
+// TestRebuild rebuilds a table twice, and checks that it gets the rebuilt rows and keeps its dependent objects.
 func TestRebuild(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		live := open(t, db.url, orders)
@@ -69,7 +69,7 @@ func TestRebuild(t *testing.T) {
 			s.replace(true)
 			db.expect("select * from totals order by id", "a | 1.00; b | 2.00; d | 4.50")
 			db.expect("select id from orders where note = 'by hand' order by id", "a; b")
-			s.replace(true) // as a node asks that has not heard
+			s.replace(true) // repeated by a node that is unaware of the switch
 			if s.load(); !s.row.Paused {
 				t.Error("a late worker of the rebuild may go on")
 			}
@@ -84,8 +84,8 @@ func TestRebuild(t *testing.T) {
 	})
 }
 
-// TestRebuildIsBehind holds that the live table waits a moment for the last events, and is left alone when they are
-// far.
+// TestRebuildIsBehind checks that the live table is blocked briefly for the last events, and not at all if the lag is
+// large.
 func TestRebuildIsBehind(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		live := open(t, db.url, orders)
@@ -116,7 +116,7 @@ func TestRebuildIsBehind(t *testing.T) {
 	})
 }
 
-// TestRebuildByTwoNodes: both ask at once, and it is done once.
+// TestRebuildByTwoNodes checks that two concurrent calls perform the switch once.
 func TestRebuildByTwoNodes(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		live := open(t, db.url, orders)
@@ -134,7 +134,7 @@ func TestRebuildByTwoNodes(t *testing.T) {
 	})
 }
 
-// TestRebuildOfOtherTables goes through the depths and kinds of tables.
+// TestRebuildOfOtherTables rebuilds each kind of table mapping.
 func TestRebuildOfOtherTables(t *testing.T) {
 	for name, declared := range map[string]string{
 		"each event": `{"table": "orders"}`,

@@ -12,7 +12,8 @@ func TestMadeColumnsHaveTheTypesOfTheirValues(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "Order Log", "upsert": {"id": "data.id"}, "columns": {"userId": "data.user", "n": "data.n", "paid": "data.paid", "at": "recorded",
 			"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "decimal(8,2)"}, "later": "data.later"}}`)
-		db.expect("select count(*) from information_schema.tables where table_schema = database() and table_name = 'Order Log'", "0") // the key's type is known with the first event
+		// the key's type is unknown until the first event
+		db.expect("select count(*) from information_schema.tables where table_schema = database() and table_name = 'Order Log'", "0")
 		s.commit(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1, "paid": true, "items": [1], "price": 3.1, "later": null}`})
 		s.commit(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800", "n": 1.50}`})
 		document := map[bool]string{false: "json", true: "longtext"}[db.maria]
@@ -22,7 +23,7 @@ func TestMadeColumnsHaveTheTypesOfTheirValues(t *testing.T) {
 		db.expect("select userId, n, later, length(whole), paid from `Order Log`", "Ada | 1.50 | x | 57 | 1")
 		s.commit(event{"A", "k", `{"id": 7, "n": 0.125}`}, event{"A", "k", `{"id": 8, "n": 123456789012345678901234567890}`})
 		db.expect("select id, cast(n as char) from `Order Log` order by id", "7 | 0.1250; 8 | 123456789012345678901234567890.0000")
-		// A column that somebody removed does not come back by itself.
+		// A dropped column is not recreated.
 		db.exec("alter table `Order Log` drop column later")
 		s.load()
 		failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultReceiver, "1054")
@@ -40,14 +41,14 @@ func TestARowForEachEvent(t *testing.T) {
 	})
 }
 
-// TestRemovedStreams deletes all rows of a stream that was deleted, and no other's, where a stream has several.
+// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
 func TestRemovedStreams(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		db.exec("create table folded (id varchar(20), line int, n int, primary key (id, line))")
 		lines := openAs(t, db.url, `{"table": "folded", "upsert": {"id": "key", "line": "data.line"}, "columns": {"n": "data.n"}}`, subscription.Lane{Subscription: "lines", Shard: 1})
 		log := openAs(t, db.url, `{"table": "log"}`, subscription.Lane{Subscription: "log", Shard: 1})
 		for _, s := range []*sink{lines, log} {
-			s.commit(event{"gesta.deleted", "a", ""}) // before there is a row
+			s.commit(event{"gesta.deleted", "a", ""}) // before any row exists
 			s.commit(event{"A", "a", `{"line": 1, "n": 1}`}, event{"A", "a", `{"line": 2, "n": 2}`}, event{"A", "A", `{"line": 9, "n": 3}`})
 			s.commit(event{"A", "a", `{"line": 3, "n": 4}`}, event{"gesta.deleted", "a", ""}, event{"A", "a", `{"line": 2, "n": 5}`}, event{"A", "b", `{"line": 2, "n": 6}`})
 		}
@@ -56,7 +57,7 @@ func TestRemovedStreams(t *testing.T) {
 	})
 }
 
-// TestTablesOfOthers: what a user's own table asks for is held, and nothing more.
+// TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
 func TestTablesOfOthers(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		sales := db.name + "_sales"
@@ -66,7 +67,7 @@ func TestTablesOfOthers(t *testing.T) {
 			latin varchar(9) character set latin1, flag bit(3), constraint no_x check (total is null or customer <> 'x'))`)
 		s := open(t, db.url, `{"table": "`+sales+`.orders", "upsert": {"id": "key"}, "columns": "data"}`)
 		db.exec("insert into " + sales + ".orders (id, customer) values (1, 'Ada')")
-		s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row is there
+		s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
 		s.commit(event{"", "2", `{"customer": "Bob's \\ \"", "tags": ["a b", "c"], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "\\x00ff0000",
 			"raw_": "\\x00ff", "feeling": "ok", "day": "2026-01-02T03:04:05Z", "n": 1e2, "twice": 7, "latin": "é", "flag": 5}`})
 		db.expect("select id, customer, total, note, tags, info, at, hex(token), hex(raw_), feeling, day, n, twice, latin, flag + 0 from "+sales+".orders order by id",
@@ -77,7 +78,7 @@ func TestTablesOfOthers(t *testing.T) {
 			key, data, code string
 			fault           subscription.Fault
 		}{
-			{"3", `{"total": 1}`, "1364", subscription.FaultEvent}, // a new row needs a customer
+			{"3", `{"total": 1}`, "1364", subscription.FaultEvent}, // a new row requires a customer
 			{"3", `{"customer": "x", "total": 1}`, check, subscription.FaultEvent},
 			{"3", `{"customer": "c", "note": "too long"}`, "1406", subscription.FaultEvent},
 			{"3", `{"customer": null}`, "1048", subscription.FaultEvent},
@@ -89,7 +90,8 @@ func TestTablesOfOthers(t *testing.T) {
 			{"3", `{"customer": "c", "feeling": "so"}`, "1265", subscription.FaultEvent},
 			{"3", `{"customer": "c", "latin": "中"}`, "1366", subscription.FaultEvent},
 			{"3", `{"customer": "c\ud800"}`, "", subscription.FaultEvent},
-			{"3", `{"customer": "c", "other": 1}`, "1054", subscription.FaultUnclear}, // nobody's table is changed
+			// a user's table is never altered
+			{"3", `{"customer": "c", "other": 1}`, "1054", subscription.FaultUnclear},
 			{"3", `{"customer": "c", "` + strings.Repeat("x", 65) + `": 1}`, "", subscription.FaultEvent},
 			{"3", `{"customer": "c", "n": 1, "N": 2}`, "", subscription.FaultEvent},
 			{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
@@ -100,8 +102,7 @@ func TestTablesOfOthers(t *testing.T) {
 				t.Errorf("%s %s: no column is named: %v", c.key, c.data, f)
 			}
 		}
-		// A second unique column is no key: the row of somebody else stays, whether the change would make a row or
-		// change one.
+		// A second unique column is not a key. The conflicting row is left unchanged, for both inserts and updates.
 		s.commit(event{"", "2", `{"mail": "b@x"}`})
 		failure(t, s.try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "1062")
 		failure(t, s.try(event{"", "44", `{"mail": "b@x", "customer": "c"}`}), subscription.FaultEvent, "1062")
@@ -109,7 +110,7 @@ func TestTablesOfOthers(t *testing.T) {
 	})
 }
 
-// TestKeysThatAreTheSameRow: streams never vanish in a row of another one.
+// TestKeysThatAreTheSameRow checks that one stream never silently overwrites another stream's row.
 func TestKeysThatAreTheSameRow(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "made", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`)
@@ -123,8 +124,8 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 		n.commit(event{"", "", `{"id": 1.50, "v": 1}`}, event{"", "", `{"id": 1.5, "v": 2}`}, event{"", "", `{"id": "1.500", "v": 3}`})
 		db.expect("select v from n", "3")
 
-		// A column that takes different texts for one keeps the first, and the second is refused: with others, and
-		// alone.
+		// If the collation treats two keys as equal, the first is kept and the second is rejected, both in a batch and
+		// on its own.
 		for _, collation := range []string{"utf8mb4_general_ci", "utf8mb4_bin"} {
 			table := "of_" + collation
 			db.exec("create table " + table + " (id varchar(9) collate " + collation + " primary key, v int)")
@@ -136,7 +137,7 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 			}
 			c.commit(event{"", "a", `{"v": 1}`}, event{"", "b", `{"v": 2}`})
 			failure(t, c.try(event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
-			c.commit(event{"Gone", same, `{}`}) // a row that is another one's stays
+			c.commit(event{"Gone", same, `{}`}) // another stream's row is not deleted
 			db.expect("select id, v from "+table+" order by id", "a | 1; b | 2")
 			c.commit(event{"Gone", "a", `{}`})
 			db.expect("select id, v from "+table+" order by id", "b | 2")
@@ -144,7 +145,7 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 	})
 }
 
-// TestKeysOfOtherTypes: a key is found again as the server gives it, whatever its type is.
+// TestKeysOfOtherTypes checks that keys of every type match the form in which the server returns them.
 func TestKeysOfOtherTypes(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		for kind, keys := range map[string][2]string{
@@ -152,7 +153,8 @@ func TestKeysOfOtherTypes(t *testing.T) {
 			"binary(2)": {`"\\x00ff"`, `"\\x00FF"`}, "decimal(9,2)": {"1.5", "1.50"}, "bigint unsigned": {"18446744073709551615", `"18446744073709551615"`},
 			"enum('a','b') collate utf8mb4_bin": {`"a"`, `"a"`}, "boolean": {"true", "1"},
 		} {
-			db.exec("drop table if exists t; create table t (id " + kind + " primary key, v int, w int unique, x int)") // with w, keys are looked up first
+			// w forces a key lookup
+			db.exec("drop table if exists t; create table t (id " + kind + " primary key, v int, w int unique, x int)")
 			s := openAs(t, db.url, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"v": "data.v", "x": "data.x"}, "version": "x", "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: kind})
 			s.commit(event{"", "", `{"id": ` + keys[0] + `, "v": 1, "x": 5}`})
 			s.commit(event{"", "", `{"id": ` + keys[1] + `, "v": 2, "x": 4}`})
@@ -165,7 +167,7 @@ func TestKeysOfOtherTypes(t *testing.T) {
 	})
 }
 
-// TestAnIndexThatComesLater changes no row of another key: somebody gives the table a unique index after its first rows.
+// TestIndexAddedLater checks that a unique index that is added later does not cause another key's row to be updated.
 func TestAnIndexThatComesLater(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"mail": "data.mail"}}`)
@@ -181,7 +183,7 @@ func TestAnIndexThatComesLater(t *testing.T) {
 	})
 }
 
-// TestRowsAreFoundByTheirIndex: in a large table nothing looks at all rows.
+// TestRowsAreFoundByTheirIndex checks that no statement scans the whole table.
 func TestRowsAreFoundByTheirIndex(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		const rows = 5000
@@ -207,7 +209,7 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 	})
 }
 
-// TestNamesInCapitals: a table elsewhere may write its columns as it likes.
+// TestNamesInCapitals checks that field names match columns regardless of case.
 func TestNamesInCapitals(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "data.key.ID"}, "columns": "data.after"}`)
@@ -217,7 +219,7 @@ func TestNamesInCapitals(t *testing.T) {
 	})
 }
 
-// TestKeysAlone: a table may have nothing but the columns that name its rows; and keys may be as long as events have them.
+// TestKeysAlone checks tables that have only key columns, and very long keys.
 func TestKeysAlone(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		db.exec("create table others (id varchar(9) primary key, n int unique)")
@@ -233,7 +235,7 @@ func TestKeysAlone(t *testing.T) {
 		for i := range 2000 {
 			all = append(all, event{"", fmt.Sprint(i, strings.Repeat("x", 700)), `{"v": 1}`})
 		}
-		failure(t, s.try(all...), subscription.FaultSize, "") // the server takes a mebibyte at once
+		failure(t, s.try(all...), subscription.FaultSize, "") // exceeds the server's 1 MiB packet limit
 		s.commit(all[:1000]...)
 	})
 }
@@ -247,10 +249,10 @@ func TestDeleteAndInsertInABatch(t *testing.T) {
 	})
 }
 
-// copied is the declaration that takes the rows of a table elsewhere.
+// copied is the mapping that replicates a captured table.
 const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
 
-// A large value that a change left as it was stays in the table, also where the column must have one.
+// A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
 func TestRowsOfATableElsewhere(t *testing.T) {
 	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total decimal(9,0) not null)"} {
 		onBoth(t, func(t *testing.T, db *database) {
@@ -283,7 +285,7 @@ func TestVersion(t *testing.T) {
 		db.expect("select v, a, b, (select count(*) from gesta_deleted where `key` <> '') from t", "8 | 9 | null | 0")
 		failure(t, one.try(event{"", "", `{"id": "x", "part": 1, "a": 9}`}), subscription.FaultEvent, "")
 
-		// Times are kept in microseconds: in a tie the later event counts.
+		// Times are stored in microseconds. In a tie, the later event wins.
 		by := openAs(t, db.url, `{"table": "r", "upsert": {"id": "key"}, "columns": {"a": "data.a"}, "version": "recorded"}`, subscription.Lane{Subscription: "r"})
 		by.commit(event{"", "k", `{"a": 1}`})
 		by.commit(event{"", "k", `{"a": 2}`})
@@ -294,7 +296,7 @@ func TestVersion(t *testing.T) {
 	})
 }
 
-// A question mark is a parameter unless it stands in a text, a name or a comment.
+// A question mark is a parameter unless it is in a string, an identifier or a comment.
 func TestParameters(t *testing.T) {
 	for statement, want := range map[string]int{
 		"select ?, '?', \"?\", `?` -- ?": 1, "select ? --\n, ?": 2, "select ?--?": 2, "select /* ? \n ? */ ? # ?\n, ?;\n": 2, `select 'it''s \'?', ?`: 1,
@@ -320,7 +322,7 @@ func TestStatements(t *testing.T) {
 			t.Error(f.Words)
 		}
 		failure(t, s.try(event{"Added", "a", `{"n": 1}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062")
-		s.commit(event{"Added", "a", `{"n": 1}`}) // nothing of the failed batch is left
+		s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
 		db.expect("select total from totals where id = 'a'", "0.12345678901234567890")
 	})
 }
@@ -364,7 +366,8 @@ func TestReach(t *testing.T) {
 				t.Errorf("%s: %s", c.declared, f.Words)
 			}
 		}
-		db.expect("select table_name from information_schema.tables where table_schema = database() and table_name regexp 'gesta|orders|log2|made'", "") // a check leaves nothing
+		// a check creates nothing
+		db.expect("select table_name from information_schema.tables where table_schema = database() and table_name regexp 'gesta|orders|log2|made'", "")
 		db.exec("create user if not exists guest@'127.0.0.1'; grant select on " + db.name + ".* to guest@'127.0.0.1'")
 		l, err := try(t, strings.Replace(db.url, "root@", "guest@", 1), orders)
 		if err != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// BenchmarkUpsert writes the same rows by a ledger and by bare loops of the driver, round by round on the same server: a statement for each
-// row sent in one go, and arrays. ratio is what the ledger reaches of a loop.
+// BenchmarkUpsert compares the sink with two plain driver loops that write the same rows to the same server: one
+// pipelined statement per row, and one statement with arrays. The ratio metrics are the sink's throughput relative to
+// each loop.
 func BenchmarkUpsert(b *testing.B) {
 	server, err := servers.StartPostgres("max_wal_size=4GB")
 	servers.Need(b, err)
@@ -55,7 +56,7 @@ func BenchmarkUpsert(b *testing.B) {
 				func() { measure("each", func() error { return db.each(ready, totals) }) },
 				func() { measure("arrays", func() error { return db.arrays(ready, totals) }) },
 			}
-			for i := range turns { // who comes first pays for what the events left behind
+			for i := range turns { // rotate, since the first pays for the setup's garbage
 				turns[(i+round)%len(turns)]()
 			}
 		}
@@ -67,7 +68,7 @@ func BenchmarkUpsert(b *testing.B) {
 	b.ReportMetric(took["arrays"].Seconds()/took["ledger"].Seconds(), "ratio-arrays")
 }
 
-// each has a statement for every row.
+// each writes one statement per row.
 func (d *database) each(events []subscription.Event, given []string) error {
 	return pgx.BeginFunc(d.t.Context(), d.Conn, func(tx pgx.Tx) error {
 		var all pgx.Batch
@@ -79,7 +80,7 @@ func (d *database) each(events []subscription.Event, given []string) error {
 	})
 }
 
-// arrays has one statement, and so each key once.
+// arrays writes a single statement, with each key once.
 func (d *database) arrays(events []subscription.Event, given []string) error {
 	return pgx.BeginFunc(d.t.Context(), d.Conn, func(tx pgx.Tx) error {
 		at := map[string]int{}

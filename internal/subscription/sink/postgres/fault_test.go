@@ -8,7 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TestFaults holds whose fault each answer of a server is: one that parks good events while a disk is full loses them.
+// TestFaults checks the classification of SQLSTATE codes. A wrong one could park valid events, for example while the
+// disk is full.
 func TestFaults(t *testing.T) {
 	for fault, codes := range map[subscription.Fault][]string{
 		subscription.FaultEvent:   {"22001", "22003", "22P02", "22P05", "23502", "23503", "23505", "23514", "54000"},

@@ -45,7 +45,7 @@ func TestPause(t *testing.T) {
 	if s.load(); !s.row.Paused {
 		t.Error("the row is not paused")
 	}
-	s.commit() // a person moves the cursor
+	s.commit() // an operator moves the checkpoint
 	if s.load(); !s.row.Paused {
 		t.Error("a moved cursor is not paused")
 	}
@@ -74,7 +74,8 @@ func TestATableThatIsLost(t *testing.T) {
 		}
 		s.row = row
 	}
-	// A resume after a pause does not mean the table; a person who has seen the stop does, also when it is gone again.
+	// Resuming from a pause does not accept the replaced table. Resuming from the stop does, even if the table is
+	// dropped again.
 	if err := s.Pause(t.Context(), s.lane, false); err != nil {
 		t.Fatal(err)
 	}
@@ -104,14 +105,14 @@ func TestALockOfSomebodyElse(t *testing.T) {
 	s := open(t, db.url, orders)
 	s.commit(event{"", "a", `{}`})
 	db.exec("begin; lock table orders")
-	db.exec("set lock_timeout = '1s'") // of this session, not of the sink's
+	db.exec("set lock_timeout = '1s'") // for this session, not the sink's
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 	defer cancel()
 	if err := s.Commit(ctx, s.lane, s.row, []byte("x"), s.events(event{"", "a", `{}`})); !errors.Is(err, subscription.ErrUnknown) {
 		t.Fatalf("the table is locked: %v", err)
 	}
 	db.exec("rollback")
-	s.load() // waits for the session that nobody listens to, whatever becomes of it
+	s.load() // waits for the abandoned session to end
 	s.commit(event{"", "a", `{}`})
 }
 
@@ -147,7 +148,7 @@ func TestAServerThatOnlyReads(t *testing.T) {
 		return f
 	}
 	var f *subscription.Failure
-	for f == nil { // until the server has read its settings
+	for f == nil { // until the server has reloaded its settings
 		f = fault()
 	}
 	if f.Fault != subscription.FaultReceiver || !strings.Contains(f.Words, "read only") {
@@ -174,7 +175,7 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 	}
 }
 
-// TestAllModes: what a URL can choose for statements changes no value.
+// TestAllModes checks that the URL's query execution mode does not affect values.
 func TestAllModes(t *testing.T) {
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		db := fresh(t)
@@ -186,7 +187,8 @@ func TestAllModes(t *testing.T) {
 	}
 }
 
-// TestBehindAPooler: each transaction has another session, and what one leaves behind would meet the next.
+// TestBehindAPooler runs through a transaction pooler, where any leftover session state would affect the next
+// transaction.
 func TestBehindAPooler(t *testing.T) {
 	db := fresh(t)
 	server, err := shared()
@@ -217,7 +219,8 @@ func TestBehindAPooler(t *testing.T) {
 	}
 }
 
-// TestShardsShareConnections: workers of many shards write the same rows over few connections, and none is lost to a deadlock.
+// TestShardsShareConnections checks that workers of many shards can write the same rows over a few connections without
+// losing a batch to a deadlock.
 func TestShardsShareConnections(t *testing.T) {
 	db := fresh(t)
 	pools := new(Pools)
@@ -257,7 +260,7 @@ func TestShardsShareConnections(t *testing.T) {
 	}
 }
 
-// TestKilledServer: the server is killed again and again while batches are committed, and every event has its effect once.
+// TestKilledServer kills the server repeatedly during commits, and checks that every event is applied exactly once.
 func TestKilledServer(t *testing.T) {
 	server, err := servers.StartPostgres("fsync=off")
 	servers.Need(t, err)
@@ -300,7 +303,7 @@ func TestKilledServer(t *testing.T) {
 		if errors.Is(err, subscription.ErrUnknown) {
 			unknown++
 		}
-		_ = server.Start() // it says that it runs already when it does
+		_ = server.Start() // fails harmlessly if the server is running
 		for s.row, err = s.Load(t.Context(), s.lane); err != nil; s.row, err = s.Load(t.Context(), s.lane) {
 			if t.Context().Err() != nil {
 				t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// shared is one server for all tests, each of which has a database of its own.
+// shared is the server for all tests. Each test has its own database.
 var (
 	shared  = sync.OnceValues(func() (*servers.Postgres, error) { return servers.StartPostgres("fsync=off", "max_connections=50") })
 	started bool
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// database is one that was made for a test.
+// database is a database that was created for one test.
 type database struct {
 	*pgx.Conn
 	t   testing.TB
@@ -71,7 +71,7 @@ func (d *database) exec(sql string) {
 	}
 }
 
-// rows gives what a query finds, as JSON.
+// rows returns a query's result as JSON.
 func (d *database) rows(sql string) string {
 	d.t.Helper()
 	var text string
@@ -81,7 +81,7 @@ func (d *database) rows(sql string) string {
 	return strings.ReplaceAll(text, ", \n ", ",")
 }
 
-// sink is a ledger with one lane under test.
+// sink is the TxSink under test, with one lane.
 type sink struct {
 	*Ledger
 	t    testing.TB
@@ -129,7 +129,7 @@ func (s *sink) load() {
 	s.row = row
 }
 
-// event is one of the topic orders: type, key, data.
+// event is the type, key and data of an event in the topic orders.
 type event [3]string
 
 func (s *sink) events(all ...event) (out []subscription.Event) {
@@ -143,7 +143,7 @@ func (s *sink) events(all ...event) (out []subscription.Event) {
 func made(t testing.TB, offset uint64, e event) subscription.Event {
 	t.Helper()
 	of := eventwire.Event{ID: fmt.Sprint("e", offset), Type: e[0], Data: []byte(e[2]), Tags: []string{"eu", `a"b`}}
-	if of.Type == "gesta.deleted" { // with all that the stream had
+	if of.Type == "gesta.deleted" { // also deletes the stream's history
 		of.Data, of.Metadata = nil, map[string]string{"removes_history": "true"}
 	}
 	recorded := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC).Add(time.Duration(offset))

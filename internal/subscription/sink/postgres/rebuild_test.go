@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// reach commits events, with the cursor that their worker would have.
+// reach commits events with the checkpoint that a worker would write.
 func (s *sink) reach(all ...event) {
 	s.t.Helper()
 	events := s.events(all...)
@@ -25,7 +25,7 @@ func (s *sink) reach(all ...event) {
 	s.load()
 }
 
-// shadow opens the ledger that rebuilds a table.
+// shadow opens the sink that rebuilds a table.
 func shadow(t *testing.T, url, declared, name string) *sink {
 	t.Helper()
 	l, err := try(t, url, declared)
@@ -46,7 +46,7 @@ func (s *sink) replace(want bool) {
 	}
 }
 
-// TestRebuild holds that a table gets what its rebuild made, and keeps what knows it, twice in a row.
+// TestRebuild rebuilds a table twice, and checks that it gets the rebuilt rows and keeps its dependent objects.
 func TestRebuild(t *testing.T) {
 	db := fresh(t)
 	live := open(t, db.url, orders)
@@ -77,7 +77,7 @@ func TestRebuild(t *testing.T) {
 		if got := db.rows("select has_table_privilege('public', 'orders', 'select') as granted"); got != `[{"granted":true}]` {
 			t.Error(got)
 		}
-		s.replace(true) // as a node asks that has not heard
+		s.replace(true) // repeated by a node that is unaware of the switch
 		if s.load(); !s.row.Paused {
 			t.Error("a late worker of the rebuild may go on")
 		}
@@ -95,7 +95,8 @@ func TestRebuild(t *testing.T) {
 	}
 }
 
-// TestRebuildIsBehind holds that the live table waits a moment for the last events, and is left alone when they are far.
+// TestRebuildIsBehind checks that the live table is blocked briefly for the last events, and not at all if the lag is
+// large.
 func TestRebuildIsBehind(t *testing.T) {
 	db := fresh(t)
 	live := open(t, db.url, orders)
@@ -127,7 +128,7 @@ func TestRebuildIsBehind(t *testing.T) {
 	}
 }
 
-// TestRebuildOfOtherTables goes through the depths and kinds of tables.
+// TestRebuildOfOtherTables rebuilds each kind of table mapping.
 func TestRebuildOfOtherTables(t *testing.T) {
 	for name, declared := range map[string]string{
 		"each event": `{"table": "orders"}`,

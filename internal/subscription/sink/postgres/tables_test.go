@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// failure expects one with a fault and a code.
+// failure asserts that err is a Failure with the given fault and code.
 func failure(t testing.TB, err error, fault subscription.Fault, code string) *subscription.Failure {
 	t.Helper()
 	var f *subscription.Failure
@@ -34,7 +34,7 @@ func TestMadeColumnsHaveTheTypesOfTheirValues(t *testing.T) {
 	if got := db.rows(`select "userId", n, later, length(whole::text) as size from "Order Log"`); got != `[{"userId":"Ada","n":1.50,"later":"x","size":46}]` {
 		t.Error(got)
 	}
-	// A column that somebody removed does not come back by itself.
+	// A dropped column is not recreated.
 	db.exec(`alter table "Order Log" drop column later`)
 	s.load()
 	failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultReceiver, "42703")
@@ -53,13 +53,13 @@ func TestARowForEachEvent(t *testing.T) {
 	}
 }
 
-// TestRemovedStreams deletes all rows of a stream that was deleted, and no other's, where a stream has several.
+// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
 func TestRemovedStreams(t *testing.T) {
 	db := fresh(t)
 	lines := open(t, db.url, `{"table": "lines", "upsert": {"id": {"value": "key", "type": "int"}, "line": "data.line"}, "columns": {"n": "data.n"}}`)
 	log := openAs(t, db.url, `{"table": "log"}`, subscription.Lane{Subscription: "log", Shard: 1})
 	for _, s := range []*sink{lines, log} {
-		s.commit(event{"gesta.deleted", "1", ""}) // before there is a table
+		s.commit(event{"gesta.deleted", "1", ""}) // before the table exists
 		s.commit(event{"A", "1", `{"line": 1, "n": 1}`}, event{"A", "1", `{"line": 2, "n": 2}`}, event{"A", "2", `{"line": 1, "n": 3}`})
 		s.commit(event{"A", "1", `{"line": 3, "n": 4}`}, event{"gesta.deleted", "1", ""}, event{"A", "1", `{"line": 2, "n": 5}`}, event{"A", "2", `{"line": 2, "n": 6}`})
 		s.commit(event{"gesta.deleted", "none", ""})
@@ -72,7 +72,7 @@ func TestRemovedStreams(t *testing.T) {
 	}
 }
 
-// TestTablesOfOthers: what a user's own table asks for is held, and nothing more.
+// TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
 func TestTablesOfOthers(t *testing.T) {
 	db := fresh(t)
 	db.exec(`create schema sales; create type mood as enum ('sad', 'ok'); create domain plz as text check (value ~ '^[0-9]+$');
@@ -80,7 +80,7 @@ func TestTablesOfOthers(t *testing.T) {
 			tags text[], info jsonb, at timestamp, token uuid, raw bytea, feeling mood, zip plz, n int, twice int generated always as (n * 2) stored, check (total is null or customer <> 'x'))`)
 	s := open(t, db.url, `{"table": "sales.orders", "upsert": {"id": "key"}, "columns": "data"}`)
 	db.exec(`insert into sales.orders (id, customer) values (1, 'Ada')`)
-	s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row is there
+	s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
 	s.commit(event{"", "2", `{"customer": "Bob", "tags": ["a b", "c\"d\\", null, 5], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11",
 		"raw": "\\x00ff", "feeling": "ok", "zip": "123", "n": 1e2, "twice": 7}`})
 	want := `[{"id":1,"customer":"Ada","total":1.00,"note":null,"mail":null,"tags":null,"info":null,"at":null,"token":null,"raw":null,"feeling":null,"zip":null,"n":null,"twice":null},` +
@@ -95,7 +95,7 @@ func TestTablesOfOthers(t *testing.T) {
 		key, data, code string
 		fault           subscription.Fault
 	}{
-		{"3", `{"total": 1}`, "23502", subscription.FaultEvent}, // a new row needs a customer
+		{"3", `{"total": 1}`, "23502", subscription.FaultEvent}, // a new row requires a customer
 		{"3", `{"customer": "x", "total": 1}`, "23514", subscription.FaultEvent},
 		{"3", `{"customer": "c", "note": "too long"}`, "22001", subscription.FaultEvent},
 		{"3", `{"customer": "c", "n": 1.5}`, "22P02", subscription.FaultEvent},
@@ -103,7 +103,7 @@ func TestTablesOfOthers(t *testing.T) {
 		{"3", `{"customer": "c", "info": "\u0000"}`, "22P05", subscription.FaultEvent},
 		{"3", `{"customer": "c\u0000"}`, "", subscription.FaultEvent},
 		{"3", `{"customer": "c", "zip": "x"}`, "23514", subscription.FaultEvent},
-		{"3", `{"customer": "c", "other": 1}`, "42703", subscription.FaultUnclear}, // nobody's table is changed
+		{"3", `{"customer": "c", "other": 1}`, "42703", subscription.FaultUnclear}, // a user's table is never altered
 		{"3", `{"customer": "c", "` + strings.Repeat("x", 64) + `": 1}`, "", subscription.FaultEvent},
 		{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
 		{"x", `{"customer": "c"}`, "", subscription.FaultEvent},
@@ -113,7 +113,7 @@ func TestTablesOfOthers(t *testing.T) {
 			t.Errorf("%s %s: no column is named: %v", c.key, c.data, f)
 		}
 	}
-	// A second unique column is no key: the row of somebody else stays.
+	// A second unique column is not a key. The conflicting row is left unchanged.
 	s.commit(event{"", "2", `{"mail": "b@x"}`})
 	failure(t, s.try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "23505")
 	if got := db.rows("select id, mail from sales.orders order by id"); got != `[{"id":1,"mail":null},{"id":2,"mail":"b@x"}]` {
@@ -132,10 +132,10 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 	if got := db.rows("select v from n union all select v from u"); got != `[{"v":3},{"v":2}]` {
 		t.Error(got)
 	}
-	// What only the server can know makes a smaller batch.
+	// A collision that only the server can detect splits the batch.
 	c := openAs(t, db.url, `{"table": "c", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`, subscription.Lane{Subscription: "c"})
 	failure(t, c.try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
-	db.exec("alter table c add check (v > 0)") // updates come first, and would take any of the two
+	db.exec("alter table c add check (v > 0)") // forces UPDATE first, which would pick either row
 	c.load()
 	failure(t, c.try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
 	c.commit(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "b", "v": 2}`})
@@ -153,10 +153,10 @@ func TestDeleteAndInsertInABatch(t *testing.T) {
 	}
 }
 
-// copied is the declaration that takes the rows of a table elsewhere.
+// copied is the mapping that replicates a captured table.
 const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
 
-// A large value that a change left as it was stays in the table, also where the column must have one.
+// A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
 func TestRowsOfATableElsewhere(t *testing.T) {
 	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total numeric not null)"} {
 		db := fresh(t)
@@ -194,7 +194,7 @@ func TestVersion(t *testing.T) {
 	}
 	failure(t, one.try(event{"", "", `{"id": "x", "part": 1, "a": 9}`}), subscription.FaultEvent, "")
 
-	// Times are kept in microseconds: in a tie the later event counts.
+	// Times are stored in microseconds. In a tie, the later event wins.
 	by := openAs(t, db.url, `{"table": "r", "upsert": {"id": "key"}, "columns": {"a": "data.a"}, "version": "recorded"}`, subscription.Lane{Subscription: "r"})
 	by.commit(event{"", "k", `{"a": 1}`})
 	by.commit(event{"", "k", `{"a": 2}`})
@@ -217,7 +217,7 @@ func TestStatements(t *testing.T) {
 	if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "23505"); !strings.Contains(f.Words, "to.postgres.statements.Placed") {
 		t.Error(f.Words)
 	}
-	s.commit(event{"Added", "a", `{"n": 1}`}) // nothing of the failed batch is left
+	s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
 }
 
 func TestReach(t *testing.T) {
@@ -273,7 +273,7 @@ func TestNamesThatAreCut(t *testing.T) {
 	}
 }
 
-// TestMembersNamedLikeSystemColumns refuses the event alone whose member no table can have as a column, and takes the others.
+// TestMembersNamedLikeSystemColumns checks that only the event with a field named like a system column is rejected.
 func TestMembersNamedLikeSystemColumns(t *testing.T) {
 	db := fresh(t)
 	s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)

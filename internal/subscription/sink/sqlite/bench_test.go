@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// BenchmarkUpsert writes the same rows by a ledger and by a bare loop of the same driver, round by round. ratio is what the ledger reaches
-// of the loop.
+// BenchmarkUpsert compares the sink with a plain driver loop that writes the same rows. The ratio metric is the sink's
+// throughput relative to the loop.
 func BenchmarkUpsert(b *testing.B) {
 	const batch, keys, rounds = 1000, 50_000, 20
 	files := &Files{Folder: b.TempDir()}
@@ -40,7 +40,7 @@ func BenchmarkUpsert(b *testing.B) {
 			}
 			ready := s.events(events...)
 			count += batch
-			for turn := range 2 { // who comes first pays for what the events left behind
+			for turn := range 2 { // alternate, since the first pays for the setup's garbage
 				begin := time.Now()
 				if turn == round%2 {
 					if err := s.Commit(b.Context(), s.lane, s.row, nil, ready); err != nil {

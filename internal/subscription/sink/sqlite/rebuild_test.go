@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// reach commits events, with the cursor that their worker would have.
+// reach commits events with the checkpoint that a worker would write.
 func (s *sink) reach(all ...event) {
 	s.t.Helper()
 	events := s.events(all...)
@@ -24,7 +24,7 @@ func (s *sink) reach(all ...event) {
 	s.load()
 }
 
-// shadow opens the ledger that rebuilds a table.
+// shadow opens the sink that rebuilds a table.
 func shadow(t *testing.T, files *Files, declared, name string) *sink {
 	t.Helper()
 	l, err := try(t, files, declared)
@@ -45,7 +45,7 @@ func (s *sink) replace(want bool) {
 	}
 }
 
-// TestRebuild holds that a table gets what its rebuild made, and keeps what knows it, twice in a row.
+// TestRebuild rebuilds a table twice, and checks that it gets the rebuilt rows and keeps its dependent objects.
 func TestRebuild(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	live := open(t, files, orders, "o")
@@ -72,7 +72,7 @@ func TestRebuild(t *testing.T) {
 		if got := live.rows(`select count(*) from "Order s" where note = 'by hand'`); got != "{2}" {
 			t.Error(got)
 		}
-		s.replace(true) // as a worker asks that has not heard
+		s.replace(true) // repeated by a worker that is unaware of the switch
 		if s.load(); !s.row.Paused {
 			t.Error("a late worker of the rebuild may go on")
 		}
@@ -90,7 +90,7 @@ func TestRebuild(t *testing.T) {
 	}
 }
 
-// TestRebuildIsBehind holds that the live table waits a moment for the last events.
+// TestRebuildIsBehind checks that the live table is blocked briefly for the last events.
 func TestRebuildIsBehind(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	live := open(t, files, orders, "o")
@@ -114,7 +114,7 @@ func TestRebuildIsBehind(t *testing.T) {
 	}
 }
 
-// TestRebuildOfOtherTables goes through the depths and kinds of tables.
+// TestRebuildOfOtherTables rebuilds each kind of table mapping.
 func TestRebuildOfOtherTables(t *testing.T) {
 	for name, declared := range map[string]string{
 		"each event": `{"table": "t"}`,

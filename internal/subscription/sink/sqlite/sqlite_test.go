@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// sink is a ledger with one lane under test.
+// sink is the TxSink under test, with one lane.
 type sink struct {
 	*Ledger
 	t    testing.TB
@@ -64,7 +64,7 @@ func (s *sink) events(all ...event) (out []subscription.Event) {
 	for _, e := range all {
 		s.next++
 		of := eventwire.Event{ID: fmt.Sprint("e", s.next), Type: e[0], Data: []byte(e[2]), Tags: []string{"eu"}}
-		if of.Type == "gesta.deleted" { // with all that the stream had
+		if of.Type == "gesta.deleted" { // also deletes the stream's history
 			of.Data, of.Metadata = nil, map[string]string{"removes_history": "true"}
 		}
 		recorded := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC).Add(time.Duration(s.next))
@@ -100,7 +100,7 @@ func (s *sink) exec(text string) {
 	}
 }
 
-// rows gives what another program of the process sees: values with their types.
+// rows returns a query's typed values, as an embedding program sees them through Files.Reader.
 func (s *sink) rows(text string) string {
 	s.t.Helper()
 	db, err := s.files.Reader(s.to.File)
@@ -170,7 +170,7 @@ func TestARowForEachEvent(t *testing.T) {
 	}
 }
 
-// TestRemovedStreams deletes all rows of a stream that was deleted, and no other's, where a stream has several.
+// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
 func TestRemovedStreams(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	lines := open(t, files, `{"table": "lines", "upsert": {"id": {"value": "key", "type": "integer"}, "line": "data.line"}, "columns": {"n": "data.n"}}`, "lines")
@@ -244,7 +244,7 @@ func TestTablesOfOthers(t *testing.T) {
 	failure1(t, w.try(event{"", "007", `{"v": 1}`}), subscription.FaultEvent, "id")
 }
 
-// TestPeek holds that to look at a cursor makes no file, and sees what was committed.
+// TestPeek checks that Peek creates no file and sees the committed checkpoint.
 func TestPeek(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	lane := subscription.Lane{Subscription: "s", Shard: 1}
@@ -313,7 +313,7 @@ func TestTwoWorkersAndAPause(t *testing.T) {
 	if err := old.try(event{"", "a", `{}`}); !errors.Is(err, subscription.ErrMoved) || !old.row.Paused {
 		t.Fatal(err)
 	}
-	old.commit() // a person moves the cursor
+	old.commit() // an operator moves the checkpoint
 	if err := old.Pause(t.Context(), old.lane, false); err != nil {
 		t.Fatal(err)
 	}

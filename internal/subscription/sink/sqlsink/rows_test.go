@@ -61,7 +61,7 @@ func changes(t testing.TB, p *Plan, known map[string]*Version, events ...subscri
 	return b, c
 }
 
-// shown writes a change like o-1: clear write total=5.
+// shown formats changes like "o-1: clear write total=5".
 func shown(b *Batch, all []*Change) string {
 	var lines []string
 	for _, c := range all {
@@ -184,7 +184,7 @@ func TestCalls(t *testing.T) {
 	}
 }
 
-// table is a plain fold: rows by key, columns by name.
+// table is a model of a SQL table: rows by key, and columns by name.
 type table map[string]map[string]string
 
 func (tb table) apply(b *Batch, all []*Change) {
@@ -207,7 +207,7 @@ func (tb table) apply(b *Batch, all []*Change) {
 	}
 }
 
-// TestBatchesAreWhatEventsAre: however events are cut into batches, the table is the one that they make one by one.
+// TestBatchingIsTransparent checks that any split into batches yields the same table as applying the events one by one.
 func TestBatchesAreWhatEventsAre(t *testing.T) {
 	for _, version := range []string{"", "v"} {
 		p := compile(t, `{"table": "t", "upsert": {"id": "data.id"}, "columns": "data.set", "delete": "type == \"Gone\"", "version": "`+version+`"}`)
@@ -228,7 +228,7 @@ func TestBatchesAreWhatEventsAre(t *testing.T) {
 			}
 			want, got := table{}, table{}
 			versions := map[string]int{}
-			for _, e := range events { // the plain fold, without what is tested
+			for _, e := range events { // the model, independent of the code under test
 				var data struct {
 					ID  int
 					Set map[string]any
@@ -272,7 +272,7 @@ func TestBatchesAreWhatEventsAre(t *testing.T) {
 	}
 }
 
-// TestRemovedStreamsInBatches deletes streams that have several rows: however events are cut into batches, the rows are those that they make one by one.
+// TestRemovedStreamsInBatches checks that batching is also transparent for tombstones of streams with several rows.
 func TestRemovedStreamsInBatches(t *testing.T) {
 	type row struct{ name, stream, event string }
 	for _, declared := range []string{
@@ -386,7 +386,8 @@ func TestState(t *testing.T) {
 	}
 }
 
-// TestRemoved deletes the row of a stream that was deleted, whatever version it has, and lets a later event make another. What data name stays.
+// TestRemoved checks that a tombstone deletes its stream's row regardless of the version, and that a later event
+// recreates it. Rows that are not keyed by the stream are kept.
 func TestRemoved(t *testing.T) {
 	gone := removal(t, 3, "1")
 	byKey := compile(t, `{"table":"t","upsert":{"id":"key"},"columns":{"name":"data.name","version":"data.version"},"version":"version"}`)
@@ -398,7 +399,7 @@ func TestRemoved(t *testing.T) {
 	if len(all) != 1 || !all[0].Clear || !all[0].Write {
 		t.Errorf("%+v", all[0])
 	}
-	for _, id := range []string{"data.id", "topic", "type", `\"all\"`} { // the row may be other streams' too
+	for _, id := range []string{"data.id", "topic", "type", `\"all\"`} { // the row may belong to other streams too
 		if b, _ := changes(t, compile(t, `{"table":"t","upsert":{"id":"`+id+`"},"columns":{"name":"data.name"}}`), nil, gone); !b.Empty() {
 			t.Errorf("%s: %+v", id, b)
 		}
