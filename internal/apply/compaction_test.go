@@ -49,7 +49,7 @@ func (l *newestLog) Read(_ context.Context, of event.ReadSpec) (event.Reader, er
 
 // TestKeyCompactionIsRejected checks that compaction by key is rejected if the newest event does not supersede earlier
 // ones.
-func TestNewestIsRefused(t *testing.T) {
+func TestKeyCompactionIsRejected(t *testing.T) {
 	plain, decided := &event.Event{ID: "1", Type: "Price"}, &event.Event{ID: "1", Type: "Price", Metadata: map[string]string{event.CausationID: "c"}}
 	for _, c := range []struct {
 		log     newestLog
@@ -78,7 +78,7 @@ func TestNewestIsRefused(t *testing.T) {
 }
 
 // TestSnapshotMismatchIsNoted checks the note for compaction by a snapshot type that the handler does not write.
-func TestOtherStateIsNoted(t *testing.T) {
+func TestSnapshotMismatchIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
 		s := New(Options{Writes: func(string) (string, uint32) { return "order", 4 }})
 		if got := s.snapshotMismatch("orders", &resource.Keep{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {

@@ -39,7 +39,7 @@ func TestWhereIsOneLanguage(t *testing.T) {
 			refused := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
 			x, err := worker.Compile(text)
 			if (refused == nil) != (err == nil) {
-				t.Errorf("%.60s: an apply says %v, a worker %v", text, refused, err)
+				t.Errorf("%.60s: apply returned %v, but the worker returned %v", text, refused, err)
 			}
 			if err != nil || withState {
 				continue

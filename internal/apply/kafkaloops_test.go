@@ -21,7 +21,7 @@ func (o one) Declared(kind string) (all []resource.Resource, change uint64, chan
 	return all, 0, nil
 }
 
-func TestEchoesAreNoted(t *testing.T) {
+func TestKafkaLoopsAreNoted(t *testing.T) {
 	made := func(kind, name, spec string) resource.Resource {
 		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 	}

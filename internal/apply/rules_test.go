@@ -20,7 +20,7 @@ func (r ruled) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
 }
 
 // The lockout check for a deletion must see the remaining rules. Deleting an issuer removes its subjects.
-func TestWhoIsLeftWithoutAnIssuer(t *testing.T) {
+func TestLockoutCheckOnDeletion(t *testing.T) {
 	var left []authz.Rule
 	s := New(Options{
 		Store: ruled{spec: `{"subjects":["token:ops","user:corp/ann","group:corp/admins","user:corporate/bob"],"actions":["admin"]}`},

@@ -19,7 +19,7 @@ func TestTablesThatFeedThemselves(t *testing.T) {
 			t.Errorf("%s: %v", table, err)
 		}
 		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Unchanged, Now: out}}); err != nil {
-			t.Errorf("what is there already holds up other changes: %v", err)
+			t.Errorf("an existing loop blocks unrelated changes: %v", err)
 		}
 	}
 }

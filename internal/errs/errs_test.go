@@ -43,7 +43,7 @@ func TestCodeSurvivesWrapping(t *testing.T) {
 	}
 }
 
-func TestCodeOfWhatHasNone(t *testing.T) {
+func TestCodeOfPlainErrors(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want Code
@@ -72,7 +72,7 @@ func TestNewKeepsWhatItWraps(t *testing.T) {
 		t.Error("one of two causes is lost")
 	}
 	if New(Corrupt, "plain").Unwrap() != nil {
-		t.Error("a cause out of nothing")
+		t.Error("unexpected cause")
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // TestBoundedDecompression checks that a highly compressed response is returned in parts of limited size.
-func TestUnpackedInParts(t *testing.T) {
+func TestBoundedDecompression(t *testing.T) {
 	const topic, partitions, each, size = "packed", 3, 60, 900 << 10
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -61,7 +61,7 @@ func TestUnpackedInParts(t *testing.T) {
 			held += len(one.Value)
 		}
 		if held > 2*maxDecompressedBytes {
-			t.Errorf("%d MiB came at once", held>>20)
+			t.Errorf("received %d MiB in one call", held>>20)
 		}
 	}
 

@@ -8,7 +8,7 @@ import (
 )
 
 // Headers are ordered, may repeat a name, and may hold null or invalid UTF-8.
-func TestHeadersComeBack(t *testing.T) {
+func TestHeadersRoundTrip(t *testing.T) {
 	headers := []kgo.RecordHeader{
 		{Key: "b", Value: []byte("2")}, {Key: "a", Value: nil}, {Key: "b", Value: []byte{}}, {Key: "", Value: []byte(`"<&`)},
 		{Key: "__value_schema_id", Value: []byte{1, 0xff, 0, 7}},

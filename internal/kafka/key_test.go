@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestKeysComeBack(t *testing.T) {
+func TestKeysRoundTrip(t *testing.T) {
 	for want, key := range map[string][]byte{
 		"": {}, "a": []byte("a"), "\x00": {0}, `a\\b`: []byte(`a\b`), `\N3`: nil, `\xff\xfeé`: []byte("\xff\xfeé"), `\\N3`: []byte(`\N3`),
 	} {

@@ -10,7 +10,7 @@ import (
 )
 
 // TestSASLNotSupported checks the error if SASL is configured for a listener that does not support it.
-func TestNoLogins(t *testing.T) {
+func TestSASLNotSupported(t *testing.T) {
 	open := cluster(t)
 	sasl := &resource.KafkaSASL{Mechanism: "PLAIN", User: "gesta", Password: resource.Text{Value: "word"}}
 	c, err := New(&resource.KafkaCluster{Brokers: open.config.Brokers, SASL: sasl}, func(of resource.Text) (string, error) { return of.Value, nil })

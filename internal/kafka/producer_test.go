@@ -11,7 +11,7 @@ import (
 
 // TestTakeFencesPreviousOwner checks that the new owner of an ID finds all earlier commits before its marker, and that
 // the previous owner can commit nothing more.
-func TestTakenFromWhoeverHasIt(t *testing.T) {
+func TestTakeFencesPreviousOwner(t *testing.T) {
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -48,7 +48,7 @@ func TestTakenFromWhoeverHasIt(t *testing.T) {
 	}
 	defer second.Close()
 	if err := one(first, "late"); err == nil || !first.Over() {
-		t.Errorf("who was fenced commits: %v, over: %v", err, first.Over())
+		t.Errorf("commit by a fenced producer: %v, over: %v", err, first.Over())
 	}
 	if err := one(second, "c"); err != nil {
 		t.Error(err)

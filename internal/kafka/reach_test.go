@@ -54,8 +54,8 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 		if version > 0 {
 			resp.ErrorCode = kerr.UnsupportedVersion.Code // the client retries with version 0
 		}
-		for key, bestCount := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
-			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: bestCount})
+		for key, maxVersion := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: maxVersion})
 		}
 		return resp
 	case int16(kmsg.Metadata):
@@ -95,24 +95,24 @@ func announce(t *testing.T, others ...string) *Cluster {
 
 // TestUnreachableAdvertisedAddress checks the error if the bootstrap connection works but an advertised address does
 // not.
-func TestAnnouncedElsewhere(t *testing.T) {
+func TestUnreachableAdvertisedAddress(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	nobody, err := net.Listen("tcp", "127.0.0.1:0")
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody.Close()
+	closed.Close()
 	c := announce(t)
 	if err := c.Reach(ctx); err != nil {
-		t.Errorf("a broker that is where it says: %v", err)
+		t.Errorf("broker with a valid advertised address: %v", err)
 	}
 	if _, _, err := c.Take(ctx, "id", nil); err == nil {
-		t.Error("a broker without transactions has given an id")
+		t.Error("acquired an ID from a broker without transactions")
 	}
-	c = announce(t, nobody.Addr().String())
+	c = announce(t, closed.Addr().String())
 	err = c.Reach(ctx)
-	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+nobody.Addr().String()) ||
+	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+closed.Addr().String()) ||
 		!strings.Contains(err.Error(), "advertised.listeners") {
 		t.Errorf("%v", err)
 	}

@@ -16,9 +16,9 @@ import (
 )
 
 // endTxnHook is called when a client sends an EndTxn request.
-type ends func()
+type endTxnHook func()
 
-func (f ends) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+func (f endTxnHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if key == int16(kmsg.EndTxn) {
 		f()
 	}
@@ -26,7 +26,7 @@ func (f ends) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Du
 
 // TestBrokerRestart repeatedly kills the only broker while it ends a transaction in two partitions. The checkpoint in
 // one partition must always match the events in the other.
-func TestBrokerThatBeginsAgain(t *testing.T) {
+func TestBrokerRestart(t *testing.T) {
 	// A killed broker can rejoin once its session has expired.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
 	servers.Need(t, err)
@@ -48,14 +48,14 @@ func TestBrokerThatBeginsAgain(t *testing.T) {
 			k.Kill()
 			return k.Start()
 		})
-		p, mark := takeAgain(t, c, parts, kgo.WithHooks(ends(func() {
+		p, mark := takeWithRetry(t, c, parts, kgo.WithHooks(endTxnHook(func() {
 			if asked.Add(1) == 3 {
 				time.AfterFunc(time.Duration(2*round)*time.Millisecond, func() { _ = again() })
 			}
 		})))
 		events, places := committedUpTo(t, c, "events", mark), committedUpTo(t, c, "places", mark)
 		if strings.Join(events, " ") != strings.Join(places, " ") {
-			t.Fatalf("there are the events %s, and the places %s", events, places)
+			t.Fatalf("events %s do not match checkpoints %s", events, places)
 		}
 		for n := len(places); err == nil; n++ {
 			value := fmt.Append(nil, n)
@@ -68,7 +68,7 @@ func TestBrokerThatBeginsAgain(t *testing.T) {
 }
 
 // takeWithRetry acquires an ID from brokers that may have just started.
-func takeAgain(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) (*Producer, Mark) {
+func takeWithRetry(t *testing.T, c *Cluster, parts []Partition, options ...kgo.Opt) (*Producer, Mark) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; {
 		p, mark, err := c.TakeOver(t.Context(), "id", parts, options...)

@@ -13,10 +13,10 @@ func TestTopics(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	if none, err := c.Topic(ctx, "made"); none != nil || err != nil {
-		t.Fatalf("a topic that nobody made: %v, %v", none, err)
+		t.Fatalf("missing topic: %v, %v", none, err)
 	}
 	if none, err := c.Topic(ctx, "made"); none != nil || err != nil {
-		t.Fatalf("asking for a topic has made it: %v, %v", none, err)
+		t.Fatalf("describing the topic created it: %v, %v", none, err)
 	}
 	for range 2 { // the topic exists in the second round
 		if err := c.Create(ctx, "made", 3, map[string]string{"cleanup.policy": "compact"}); err != nil {
@@ -28,12 +28,12 @@ func TestTopics(t *testing.T) {
 		t.Errorf("%+v, %v", made, err)
 	}
 	if err := c.Create(ctx, "refused", 1, map[string]string{"cleanup.policy": "nothing"}); err == nil {
-		t.Error("a setting that there is not was taken")
+		t.Error("an invalid setting was accepted")
 	}
 }
 
 // TestPartitioners checks that keys map to the same partitions as in other clients, unless the partition is forced.
-func TestPlaces(t *testing.T) {
+func TestPartitioners(t *testing.T) {
 	for name, want := range map[string]int{"java": 6, "librdkafka": 9, "sarama": 9} {
 		of := Partitioner(name).ForTopic("t")
 		if got := of.Partition(&kgo.Record{Key: []byte("order-1")}, 10); got != want {

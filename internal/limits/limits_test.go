@@ -47,7 +47,7 @@ func TestValidateRefusesEveryFieldOutOfRange(t *testing.T) {
 	}
 }
 
-func TestValidateRefusesWhatContradicts(t *testing.T) {
+func TestValidateRejectsInconsistentLimits(t *testing.T) {
 	for name, change := range map[string]func(*Limits){
 		"event_bytes":       func(l *Limits) { l.EventBytes = l.CommitBytes + 1 },
 		"state_bytes":       func(l *Limits) { l.StateBytes = l.CommitBytes + 1 },

@@ -35,7 +35,7 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-func TestWordsOfOthersStay(t *testing.T) {
+func TestOtherTextIsKept(t *testing.T) {
 	w := Of("postgres://shop:x1y2z3@db:5432/shop", "Bearer abc")
 	for text, want := range map[string]string{
 		"relation shopping does not exist": "relation shopping does not exist",

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestCircles(t *testing.T) {
+func TestCycles(t *testing.T) {
 	var c Circles
 	for _, s := range []struct{ name, from, to string }{
 		{"one", "a", "b"}, {"two", "b", "c"}, {"three", "c", "d-1"}, {"back", "d-*", "a"},

@@ -2,7 +2,7 @@ package resource
 
 import "testing"
 
-func TestWhatFeedsItself(t *testing.T) {
+func TestFeeds(t *testing.T) {
 	const my, pg = "mysql: {url: 'mysql://a:x@db/shop', tables: [orders]}", "postgres: {url: 'postgres://a@db/shop', tables: [orders]}"
 	for _, c := range []struct {
 		source, subscription string

@@ -35,7 +35,7 @@ func TestIssuers(t *testing.T) {
 		case err != nil:
 			t.Errorf("%s\ngives %v", text, err)
 		case found[0].Body.(*Issuer).User == "" || found[0].Body.(*Issuer).Keys == nil:
-			t.Errorf("%s\nlacks what it has by default: %+v", text, found[0].Body)
+			t.Errorf("%s\nlacks its defaults: %+v", text, found[0].Body)
 		}
 	}
 }

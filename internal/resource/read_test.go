@@ -197,7 +197,7 @@ func TestReadRefuses(t *testing.T) {
 }
 
 // Common typing and copy-and-paste mistakes must get a correction on the right line.
-func TestSlips(t *testing.T) {
+func TestCommonMistakes(t *testing.T) {
 	begin := "kind: subscription\nname: a\ntopic: b\n"
 	for _, c := range []struct{ text, want string }{
 		{begin + "to:\n  http:\n\t\turl: http://x", "f.yaml:6: invalid YAML (found character that cannot start any token): indent with spaces, not tabs"},

@@ -49,7 +49,7 @@ func TestPasswordsAreHidden(t *testing.T) {
 			t.Errorf("%v\n%s\n%s", problems, kept.Spec, full.Spec)
 		}
 		if _, problems := again.Reveal(nil); len(problems) == 0 || !strings.Contains(problems.Err().Error(), "{secret: NAME}") {
-			t.Errorf("where nothing was declared: %v", problems)
+			t.Errorf("without a stored version: %v", problems)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestKeep(t *testing.T) {
 
 // TestGracePeriod applies a series of policies. A stricter one takes effect an hour after it is applied, and the
 // previously effective one applies until then.
-func TestRulesComeToHold(t *testing.T) {
+func TestGracePeriod(t *testing.T) {
 	begin := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	var r *Resource
 	declare := func(minute int, keep string, now bool) *Keeping {
@@ -108,8 +108,8 @@ func TestRulesComeToHold(t *testing.T) {
 		if g.From != begin.Add(time.Duration(step.from)*time.Minute) || before != step.before {
 			t.Errorf("at %d, %s: %+v", step.minute, step.keep, g)
 		}
-		if said := begin.Add(140 * time.Minute); step.minute >= 140 && g.Said != said {
-			t.Errorf("at %d somebody has let events go at %s", step.minute, g.Said)
+		if skippedAt := begin.Add(140 * time.Minute); step.minute >= 140 && g.Said != skippedAt {
+			t.Errorf("at minute %d, the grace period was last skipped at %s", step.minute, g.Said)
 		}
 	}
 	if g := declare(170, "", false); g != nil {

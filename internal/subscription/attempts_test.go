@@ -21,12 +21,12 @@ import (
 
 // simConsumers simulates the consumers of both workers. They disconnect while holding events, and respond late or after
 // their leases expire.
-type crowd struct {
-	*world
-	attempts map[*seat]*attempts
+type simConsumers struct {
+	*simulation
+	attempts map[*simWorker]*attempts
 }
 
-func (c *crowd) deliver(s *seat, d *Delivery) {
+func (c *simConsumers) deliver(s *simWorker, d *Delivery) {
 	a := c.attempts[s]
 	if a == nil {
 		n := newAttempts(fmt.Sprintf("%d-%d-", s.number, len(c.attempts)))
@@ -47,7 +47,7 @@ func (c *crowd) deliver(s *seat, d *Delivery) {
 	s.ops = append(s.ops, take)
 }
 
-func (c *crowd) finish(a *attempts, t *attempt) {
+func (c *simConsumers) finish(a *attempts, t *attempt) {
 	switch {
 	case c.chance(10):
 		a.leave(t.consumer, c.r.IntN(2) == 0)
@@ -65,7 +65,7 @@ func (c *crowd) finish(a *attempts, t *attempt) {
 }
 
 // TestRestartReclaimsEvents checks that a rewind reclaims a consumer's event, so that it is never in flight twice.
-func TestRestartTakesBack(t *testing.T) {
+func TestRestartReclaimsEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
 		log.append("orders", "a", "Paid", 1)
@@ -80,18 +80,18 @@ func TestRestartTakesBack(t *testing.T) {
 		synctest.Wait()
 		after := h.give("c", 5, time.Minute)
 		if len(before) != 1 || len(after) != 1 || h.settle(before[0].name, nil) || !h.settle(after[0].name, nil) {
-			t.Errorf("%d events were out, then %d", len(before), len(after))
+			t.Errorf("%d events in flight before the restart, %d after", len(before), len(after))
 		}
 	})
 }
 
 // TestSimulationConsumers checks that no event is lost, that a stream's next event starts only after the previous one
 // is complete, and that late verdicts have no effect.
-func TestWorldsOfConsumers(t *testing.T) {
+func TestSimulationConsumers(t *testing.T) {
 	for n := uint64(1); n <= uint64(*seeds); n++ {
-		w := newWorld(t, cmp.Or(*seed, n), false)
+		w := newSimulation(t, cmp.Or(*seed, n), false)
 		w.set.Batch, w.set.Strict, w.set.OnError, w.restarted = 1, false, ParkStream, true
-		w.consumers = (&crowd{w, map[*seat]*attempts{}}).deliver
+		w.consumers = (&simConsumers{w, map[*simWorker]*attempts{}}).deliver
 		for range cmp.Or(w.r.IntN(600), 1) {
 			w.step()
 		}
@@ -106,7 +106,7 @@ func TestWorldsOfConsumers(t *testing.T) {
 func TestManyConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const consumers, streams = 50, 2000
-		d, log, handled := &declared{}, newMemLog(), atomic.Int64{}
+		d, log, handled := &fakeResources{}, newMemLog(), atomic.Int64{}
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
 		for i := range streams {
@@ -144,16 +144,16 @@ func TestManyConsumers(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		if took, alone := time.Since(began), streams*100*time.Millisecond; took > alone/consumers*4 {
-			t.Errorf("%d consumers took %v for what one does in %v", consumers, took, alone)
+			t.Errorf("%d consumers took %v; a single consumer takes %v", consumers, took, alone)
 		}
 	})
 }
 
 // TestEventThatCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
 // other events in the same batches complete.
-func TestEventThatKills(t *testing.T) {
+func TestEventThatCrashesConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, handled := &declared{}, newMemLog(), map[string]bool{}
+		d, log, handled := &fakeResources{}, newMemLog(), map[string]bool{}
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
 		for i := range 30 {
@@ -183,17 +183,17 @@ func TestEventThatKills(t *testing.T) {
 			}
 		}
 		if s := one(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 10 {
-			t.Errorf("%d streams were done, %d programs killed: %+v", len(handled), killed, s)
+			t.Errorf("%d streams completed, %d consumers crashed: %+v", len(handled), killed, s)
 		}
 	})
 }
 
 // TestParkInStrictOrder checks that a park verdict in strict order stops the lane, unless the error policy skips the
 // event.
-func TestGivenUpInOrder(t *testing.T) {
+func TestParkInStrictOrder(t *testing.T) {
 	for onError, want := range map[string]string{"wait": Stopped, "stop": Stopped, "skip": Running} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+			d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 			d.set(hook("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
 			m := lead(t, d, log, sink)
 			log.append("orders", "bad", "Paid", 1)
@@ -215,7 +215,7 @@ func TestGivenUpInOrder(t *testing.T) {
 // TestDeletedWithConsumers checks that deleting a subscription frees its state and notifies its consumers.
 func TestDeletedWithConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &topicsChanged{}
+		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", `{"topic":"orders"}`)
@@ -232,7 +232,7 @@ func TestDeletedWithConsumers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := <-ended; errs.CodeOf(err) != errs.NotFound {
-			t.Errorf("the consumer heard %v", err)
+			t.Errorf("the consumer got %v", err)
 		}
 		<-time.After(time.Minute)
 		if hubs, totals := len(s.local.hubs), len(s.local.totals); hubs+totals != 0 {
@@ -262,7 +262,7 @@ func (f *memFrames) Recv() (*gestav1.ConsumeRequest, error) {
 
 // TestIsolation checks that a suspect event goes to an idle consumer, even if all are busy at first, and that the other
 // consumers continue.
-func TestAlone(t *testing.T) {
+func TestIsolation(t *testing.T) {
 	a, until := newAttempts("0-x-"), time.Now()
 	offer := func(offsets ...uint64) {
 		for _, o := range offsets {
@@ -332,7 +332,7 @@ func TestFramesOfConsumers(t *testing.T) {
 // disconnect is not a failure of the subscription.
 func TestConsumerThatLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
 		for i := range 20 {
@@ -342,7 +342,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 		for range 2 {
 			c := m.newConsumer(t.Context(), "mails_1", time.Minute)
 			if taken := c.take(20); len(taken) != 20 {
-				t.Fatalf("%d events were there", len(taken))
+				t.Fatalf("took %d events", len(taken))
 			}
 			c.leave(false)
 			synctest.Wait()
@@ -355,7 +355,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 }
 
 // TestShortLeaseWithLongLease checks that a short lease expires on time while another consumer holds a long one.
-func TestShortLeaseBesideALongOne(t *testing.T) {
+func TestShortLeaseWithLongLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &hub{attempts: newAttempts("0-x-")}
 		for range 2 {
@@ -369,7 +369,7 @@ func TestShortLeaseBesideALongOne(t *testing.T) {
 		<-time.After(streamLease + 2*expiryInterval)
 		synctest.Wait()
 		if lost == nil {
-			t.Error("the events of a node that died are still not free")
+			t.Error("the expired lease was not reclaimed")
 		}
 		h.disconnect("long", false)
 	})

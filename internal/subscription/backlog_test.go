@@ -10,11 +10,11 @@ import (
 )
 
 // forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.
-func idleStatus(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
+func forEachPausedSink(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, log, to := &declared{}, newMemLog(), Receiver{Ledger: newMemTable()}
+				d, log, to := &fakeResources{}, newMemLog(), Receiver{Ledger: newMemTable()}
 				if name == "http" {
 					to = Receiver{Sink: &memHook{}}
 				}
@@ -41,10 +41,10 @@ func backlog(t *testing.T, m *Subscriptions, log *memLog) Backlog {
 
 // TestTrimmedBeforeFirstEvent checks that a subscription that was paused before its first event stops if retention
 // deletes its pending events.
-func TestGoneBeforeTheFirst(t *testing.T) {
-	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
+func TestTrimmedBeforeFirstEvent(t *testing.T) {
+	forEachPausedSink(t, func(t *testing.T, m *Subscriptions, log *memLog, resume func()) {
 		if b := backlog(t, m, log); b.Position != 0 {
-			t.Errorf("it has had nothing: %+v", b)
+			t.Errorf("want a backlog at position 0, got %+v", b)
 		}
 		log.trim(3)
 		resume()
@@ -57,7 +57,7 @@ func TestGoneBeforeTheFirst(t *testing.T) {
 // TestBacklogAfterARestart checks that the backlog of a paused subscription starts at the position to which an operator
 // has rewound it.
 func TestBacklogAfterARestart(t *testing.T) {
-	idleStatus(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
+	forEachPausedSink(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
 		for _, at := range []uint64{3, 0} {
 			from := event.Point{Kind: event.AtPosition, Position: log.position(int(at))}
 			if _, err := m.Restart(t.Context(), "mails", nil, Restarting{From: from}); err != nil {

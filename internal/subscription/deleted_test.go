@@ -15,9 +15,9 @@ import (
 )
 
 // funcSink is a Sink that calls a function for each event.
-type picky func(*Event) error
+type funcSink func(*Event) error
 
-func (p picky) Deliver(_ context.Context, events []Event) error {
+func (p funcSink) Deliver(_ context.Context, events []Event) error {
 	for i := range events {
 		if err := p(&events[i]); err != nil {
 			return err
@@ -26,17 +26,17 @@ func (p picky) Deliver(_ context.Context, events []Event) error {
 	return nil
 }
 
-func (picky) Close() {}
+func (funcSink) Close() {}
 
 // TestRemovedWhileParked checks that deleting a parked stream unparks it, so that the sink receives the tombstone and
 // later events.
 func TestRemovedWhileParked(t *testing.T) {
 	for _, policy := range []Policy{ParkStream, ParkEvent} {
 		synctest.Test(t, func(t *testing.T) {
-			log, set := newMemLog(), usual
+			log, set := newMemLog(), testSettings
 			set.OnError = policy
 			var got []string
-			sink := picky(func(e *Event) error {
+			sink := funcSink(func(e *Event) error {
 				if string(e.View.Type) == "Bad" {
 					return &Failure{Fault: FaultEvent, Words: "Ann Example is no number"}
 				}
@@ -59,7 +59,7 @@ func TestRemovedWhileParked(t *testing.T) {
 			<-time.After(time.Minute)
 			synctest.Wait()
 			if s := w.status(t.Context(), 0); len(s.Held) != 0 || !slices.Equal(got, []string{"b/1", "a/2", "a/3"}) || s.LastError != "refused" {
-				t.Errorf("%v went out, and held is %+v after %q", got, s.Held, s.LastError)
+				t.Errorf("delivered %v; holds %+v; last error %q", got, s.Held, s.LastError)
 			}
 		})
 	}
@@ -71,7 +71,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		log := newMemLog()
 		var open atomic.Bool
 		var got []string
-		door := picky(func(e *Event) error {
+		sink := funcSink(func(e *Event) error {
 			if !open.Load() {
 				return &Failure{Fault: FaultReceiver, Words: "nobody is there"}
 			}
@@ -82,9 +82,9 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		for _, key := range []string{"a", "b", "c"} {
 			log.append("orders", key, "Paid", 1)
 		}
-		_, stop := start(t, ordersOf(Source{Sink: door}), log)
+		_, stop := start(t, ordersOf(Source{Sink: sink}), log)
 		defer stop()
-		one := usual
+		one := testSettings
 		one.Batch, one.Shared = 1, true
 		_, end := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), one, log)
 		defer end()
@@ -94,7 +94,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		<-time.After(time.Hour)
 		synctest.Wait()
 		if slices.Sort(got); !slices.Equal(got, []string{"a", "c"}) {
-			t.Errorf("the receiver got %v", got)
+			t.Errorf("the sink got %v", got)
 		}
 		var taken []string
 		for range 4 {
@@ -104,15 +104,15 @@ func TestRemovedWhileWaiting(t *testing.T) {
 			}
 		}
 		if slices.Sort(taken); !slices.Equal(taken, []string{"a", "c"}) {
-			t.Errorf("the program got %v", taken)
+			t.Errorf("the consumer got %v", taken)
 		}
 	})
 }
 
 // failingCondition is a Condition that always fails, as if a field were missing.
-type noAnswer struct{}
+type failingCondition struct{}
 
-func (noAnswer) Answer([]byte, *eventwire.View) (bool, error) {
+func (failingCondition) Answer([]byte, *eventwire.View) (bool, error) {
 	return false, errors.New("no such field")
 }
 
@@ -126,7 +126,7 @@ func TestRemovedPassesConditions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, wants := range []bool{true, false} {
-		is := &condition{all: true, where: noAnswer{}, removals: wants}
+		is := &condition{all: true, where: failingCondition{}, removals: wants}
 		if got, err := is.Match(recorded, &v); got != wants || err != nil || is.filterErrors.Count != 0 {
 			t.Errorf("wanted %v: %v, %v, %+v", wants, got, err, is.filterErrors)
 		}

@@ -17,19 +17,19 @@ import (
 )
 
 // fakeResources is a mutable list of resources.
-type declared struct {
+type fakeResources struct {
 	mu      sync.Mutex
 	all     []resource.Resource
 	changed chan struct{}
 }
 
-func (d *declared) list(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (d *fakeResources) list(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return append([]resource.Resource(nil), d.all...), 1, d.changed
 }
 
-func (d *declared) set(all ...resource.Resource) {
+func (d *fakeResources) set(all ...resource.Resource) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.all = all; d.changed != nil {
@@ -46,11 +46,11 @@ func hook(name string, change uint64, paused bool, spec string) resource.Resourc
 const mails = `{"topic":"orders","to":{"http":{"url":"http://mail.example"}}}`
 
 // lead runs subscriptions on an in-memory log.
-func lead(t *testing.T, d *declared, log *memLog, sink Sink) *Subscriptions {
+func lead(t *testing.T, d *fakeResources, log *memLog, sink Sink) *Subscriptions {
 	return leadTo(t, d, log, Receiver{Sink: sink})
 }
 
-func leadTo(t *testing.T, d *declared, log *memLog, to Receiver) *Subscriptions {
+func leadTo(t *testing.T, d *fakeResources, log *memLog, to Receiver) *Subscriptions {
 	open := func(*resource.Subscription) (Receiver, error) { return to, nil }
 	m := NewSubscriptions(Options{
 		Declared: d.list, Logger: slog.New(slog.DiscardHandler),
@@ -73,7 +73,7 @@ func upTo(offset uint64) position.List { return position.List{{Shard: 1, Offset:
 // after a fix a replay delivers the whole stream in order.
 func TestOnePoisonedStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
 		log.append("orders", "bad", "Paid", 3)
@@ -104,7 +104,7 @@ func TestOnePoisonedStream(t *testing.T) {
 // names the event so that it can be skipped.
 func TestOneStreamAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
 		log.append("orders", "bad", "Paid", 2)
@@ -118,7 +118,7 @@ func TestOneStreamAlone(t *testing.T) {
 		<-time.After(15 * time.Second)
 		synctest.Wait()
 		if lanes, _ = m.Lanes(t.Context(), "mails"); !lanes[0].Held[0].Parked() {
-			t.Fatalf("another stream has passed, and nothing is parked: %+v", lanes[0])
+			t.Fatalf("another stream succeeded, but nothing is parked: %+v", lanes[0])
 		}
 		at := Place{Topic: "orders", Key: "bad"}
 		if err := m.Skip(t.Context(), "mails", at, 2); errs.CodeOf(err) != errs.Conflict {
@@ -135,10 +135,10 @@ func TestOneStreamAlone(t *testing.T) {
 }
 
 // TestSinkOutage checks that hours of sink outage or authentication failures park nothing.
-func TestReceiverAway(t *testing.T) {
+func TestSinkOutage(t *testing.T) {
 	for _, f := range []*Failure{{Fault: FaultReceiver, Code: "401"}, {Code: "500"}} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: f}
+			d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: f}
 			d.set(hook("mails", 1, false, mails))
 			m := lead(t, d, log, sink)
 			for i := range 40 {
@@ -150,7 +150,7 @@ func TestReceiverAway(t *testing.T) {
 				t.Fatalf("%+v", lanes[0])
 			}
 			if tries := sink.tried(); tries > 3*3600/20 {
-				t.Errorf("it was tried %d times in three hours", tries)
+				t.Errorf("%d attempts in three hours", tries)
 			}
 			sink.accept()
 			if err := m.Wait(t.Context(), "mails", upTo(40)); err != nil || sink.total() != 40 {
@@ -162,9 +162,9 @@ func TestReceiverAway(t *testing.T) {
 
 // TestPauseAndReapply checks that a pause stops delivery, and that a reapplied subscription resumes from its
 // checkpoint.
-func TestDeclaredAgain(t *testing.T) {
+func TestPauseAndReapply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("mails", 1, false, mails))
 		lead(t, d, log, sink)
 		log.append("orders", "a", "Paid", 10)
@@ -175,12 +175,12 @@ func TestDeclaredAgain(t *testing.T) {
 		<-time.After(time.Hour)
 		synctest.Wait()
 		if sink.total() != 10 {
-			t.Fatalf("%d events went out", sink.total())
+			t.Fatalf("%d events were delivered", sink.total())
 		}
 		d.set(hook("mails", 2, false, mails))
 		synctest.Wait()
 		if sink.total() != 20 {
-			t.Fatalf("%d events went out", sink.total())
+			t.Fatalf("%d events were delivered", sink.total())
 		}
 	})
 }
@@ -245,15 +245,15 @@ func (p *pickySink) total() (n int) {
 }
 
 // TestRetryAfterInStrictOrder checks that a sink's RetryAfter is honored in strict order too.
-func TestLaterInOrder(t *testing.T) {
+func TestRetryAfterInStrictOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultEvent, RetryAfter: time.Hour}}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultEvent, RetryAfter: time.Hour}}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"order":"strict",`, 1)))
 		lead(t, d, log, sink)
 		log.append("orders", "a", "Paid", 1)
 		<-time.After(90 * time.Minute)
 		if n := sink.tried(); n != 2 {
-			t.Errorf("it was tried %d times in 90 minutes", n)
+			t.Errorf("%d attempts in 90 minutes", n)
 		}
 	})
 }

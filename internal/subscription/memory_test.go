@@ -14,10 +14,10 @@ import (
 
 // TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block
 // a healthy lane.
-func TestCommonMemory(t *testing.T) {
+func TestSharedMemoryBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lanes, total = 50, 2 << 20
-		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		all := []resource.Resource{hook("well", 1, false, mails)}
 		for i := range lanes {
 			all = append(all, hook(fmt.Sprint("away-", i), 1, false, strings.Replace(mails, "mail.", "away.", 1)))
@@ -41,16 +41,16 @@ func TestCommonMemory(t *testing.T) {
 			<-time.After(time.Minute)
 			// each lane may exceed it by an event, and some by a batch
 			if held := m.memory.held.Load(); held > total+total/4 {
-				t.Fatalf("%d lanes hold %d bytes; %d are meant for all", lanes, held, total)
+				t.Fatalf("%d lanes hold %d bytes; the budget is %d", lanes, held, total)
 			}
 		}
 		if well.total() != 2000 {
-			t.Errorf("%d events went to the receiver that is there", well.total())
+			t.Errorf("the healthy sink got %d events", well.total())
 		}
 		cancel()
 		synctest.Wait()
 		if held, lanes := m.memory.held.Load(), m.memory.lanes.Load(); held != 0 || lanes != 0 {
-			t.Errorf("after the end %d lanes hold %d bytes", lanes, held)
+			t.Errorf("after shutdown, %d lanes hold %d bytes", lanes, held)
 		}
 	})
 }

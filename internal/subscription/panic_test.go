@@ -76,7 +76,7 @@ func (b *buggy) Write(line []byte) (int, error) {
 }
 
 // lead runs the subscription "broken" on b, next to a healthy subscription.
-func (b *buggy) lead(t *testing.T, d *declared, log *memLog, healthy Sink) *Subscriptions {
+func (b *buggy) lead(t *testing.T, d *fakeResources, log *memLog, healthy Sink) *Subscriptions {
 	m := NewSubscriptions(Options{
 		Declared: d.list, Logger: slog.New(slog.NewTextHandler(b, nil)),
 		Factories: map[string]Factory{
@@ -118,7 +118,7 @@ func TestPanicStopsOnlyItsSubscription(t *testing.T) {
 
 func testPanicAt(t *testing.T, at, spec string) {
 	const events = 6
-	d, log, healthy := &declared{}, newMemLog(), &pickySink{}
+	d, log, healthy := &fakeResources{}, newMemLog(), &pickySink{}
 	b := &buggy{memTable: &memTable{counts: map[string]int{}}, at: at}
 	d.set(hook("broken", 1, false, spec), hook("mails", 1, false, mails))
 	for i := range events {
@@ -155,7 +155,7 @@ func testPanicAt(t *testing.T, at, spec string) {
 func TestPanicInAdministrativeCall(t *testing.T) {
 	for _, at := range []string{"pause", "close"} {
 		synctest.Test(t, func(t *testing.T) {
-			d, b := &declared{}, &buggy{memTable: &memTable{counts: map[string]int{}}, at: at}
+			d, b := &fakeResources{}, &buggy{memTable: &memTable{counts: map[string]int{}}, at: at}
 			d.set(hook("broken", 1, false, buggyTable))
 			m := b.lead(t, d, newMemLog(), nil)
 			synctest.Wait()
@@ -173,7 +173,7 @@ func TestPanicInAdministrativeCall(t *testing.T) {
 // An operator can move a stopped subscription past the event that causes the panic.
 func TestRestartAfterPanic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, b := &declared{}, newMemLog(), &buggy{at: "deliver"}
+		d, log, b := &fakeResources{}, newMemLog(), &buggy{at: "deliver"}
 		d.set(hook("broken", 1, false, buggyHook))
 		log.append("orders", "a", "Paid", 1)
 		m := b.lead(t, d, log, nil)

@@ -27,7 +27,7 @@ func stateOf(t *testing.T, m *Subscriptions, name string) Status {
 // delivery continues after a resume.
 func TestPauseInTheRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("orders", 1, false, orderTable))
 		m := leadTo(t, d, log, Receiver{Ledger: table})
 		log.append("orders", "a", "Paid", 2)
@@ -41,7 +41,7 @@ func TestPauseInTheRow(t *testing.T) {
 			t.Fatalf("%d events, %+v", table.len(), s)
 		}
 		if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict {
-			t.Errorf("a replay ends the pause: %v", err)
+			t.Errorf("Replay must not end the pause: %v", err)
 		}
 		if err := m.Resume(t.Context(), "orders", nil); err != nil {
 			t.Fatal(err)
@@ -58,7 +58,7 @@ func TestPauseInTheRow(t *testing.T) {
 func TestAReplacedTable(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+			d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 			d.set(hook("orders", 1, false, orderTable))
 			m := leadTo(t, d, log, Receiver{Ledger: table})
 			log.append("orders", "a", "Paid", 2)
@@ -69,7 +69,7 @@ func TestAReplacedTable(t *testing.T) {
 			log.append("orders", "a", "Paid", 1)
 			synctest.Wait()
 			if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict || table.len() != 2 {
-				t.Fatalf("%d events; a replay says %v", table.len(), err)
+				t.Fatalf("%d events; Replay returned %v", table.len(), err)
 			}
 			want := 1
 			if restarts {
@@ -90,9 +90,9 @@ func TestAReplacedTable(t *testing.T) {
 
 // TestRewindWithStatements checks that custom statements are never applied twice. A rewind is allowed only before the
 // first event, or after the tables were emptied during a pause.
-func TestStatementsGoBack(t *testing.T) {
+func TestRewindWithStatements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, table := &declared{}, newMemLog(), &memTable{counts: map[string]int{}}
+		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("balances", 1, false, balances))
 		m := leadTo(t, d, log, Receiver{Ledger: table})
 		back := func(to Restarting, want errs.Code) {

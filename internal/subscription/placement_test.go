@@ -16,19 +16,19 @@ import (
 )
 
 // fakeTopics is a mutable map of topics to their shards.
-type topicsChanged struct {
+type fakeTopics struct {
 	mu      sync.Mutex
 	all     map[string][]uint32
 	changed chan struct{}
 }
 
-func (l *topicsChanged) list() (map[string][]uint32, <-chan struct{}) {
+func (l *fakeTopics) list() (map[string][]uint32, <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all, l.changed
 }
 
-func (l *topicsChanged) set(all map[string][]uint32) {
+func (l *fakeTopics) set(all map[string][]uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.all = all; l.changed != nil {
@@ -38,7 +38,7 @@ func (l *topicsChanged) set(all map[string][]uint32) {
 }
 
 // placed returns a Server for the store and topics, and a function that starts leading a shard.
-func placed(t *testing.T, store *memStore, topics *topicsChanged) (*Server, func(shard uint32) (end func())) {
+func placed(t *testing.T, store *memStore, topics *fakeTopics) (*Server, func(shard uint32) (end func())) {
 	hook := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: &memHook{}}, nil }
 	m := NewSubscriptions(Options{
 		Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": hook},
@@ -71,9 +71,9 @@ func (s *Server) shards(t *testing.T, name string) (states map[uint32]string) {
 
 // TestLanePlacement checks that a subscription has lanes only on the shards of its topics, including a matching topic
 // that is created later. A subscription without topics is listed and idle.
-func TestLanesWhereTopicsAre(t *testing.T) {
+func TestLanePlacement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &topicsChanged{}
+		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {2, 3}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", mails)
@@ -94,7 +94,7 @@ func TestLanesWhereTopicsAre(t *testing.T) {
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {2, 3}, "eu-orders": {2, 3}})
 		synctest.Wait()
 		if got := s.shards(t, "eu"); len(got) != 2 || got[2] != Running || got[3] != Running {
-			t.Errorf("eu-orders came in shards 2 and 3, and lanes are %v", got)
+			t.Errorf("eu-orders was created on shards 2 and 3, but the lanes are %v", got)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func TestLanesWhereTopicsAre(t *testing.T) {
 // TestShardWithoutLeader checks that a leaderless shard is listed and waited for, not skipped.
 func TestShardWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &topicsChanged{}
+		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
 		declare(store, "mails", mails)
@@ -112,7 +112,7 @@ func TestShardWithoutLeader(t *testing.T) {
 		}
 		again := &gestav1.RestartSubscriptionRequest{Name: "mails", From: "start"}
 		if _, err := s.RestartSubscription(t.Context(), again); errs.CodeOf(err) != errs.NoLeader {
-			t.Errorf("a part was restarted: %v", err)
+			t.Errorf("want NoLeader instead of a partial restart, got %v", err)
 		}
 		began, done := time.Now(), make(chan error)
 		go func() {
@@ -128,9 +128,9 @@ func TestShardWithoutLeader(t *testing.T) {
 }
 
 // TestUnreachableNode checks that an unreachable node matters only for shards that no other node covers.
-func TestNodeAway(t *testing.T) {
+func TestUnreachableNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &topicsChanged{}
+		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
 		s.others = func(context.Context, string, []byte) []Answer {
@@ -143,7 +143,7 @@ func TestNodeAway(t *testing.T) {
 			return err
 		}
 		if err := replay(); err == nil || !strings.Contains(err.Error(), "node 3") {
-			t.Errorf("nobody answers for shard 2: %v", err)
+			t.Errorf("no node covers shard 2: %v", err)
 		}
 		done := make(chan error)
 		go func() {
@@ -165,7 +165,7 @@ func TestNodeAway(t *testing.T) {
 // subscription is paused.
 func TestLagOfAWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics := newMemStore(), &topicsChanged{}
+		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}, "sent": {2}})
 		log := newMemLog()
 		m := NewSubscriptions(Options{
@@ -204,7 +204,7 @@ func TestLagOfAWiderScope(t *testing.T) {
 // already reads and on a new one.
 func TestWiderScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, topics, sink, table := newMemStore(), &topicsChanged{}, &pickySink{}, &laneTables{}
+		store, topics, sink, table := newMemStore(), &fakeTopics{}, &pickySink{}, &laneTables{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {1}, "sent": {2}})
 		m := NewSubscriptions(Options{
 			Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler),

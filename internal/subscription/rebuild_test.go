@@ -139,12 +139,12 @@ type memDatabase struct {
 }
 
 // memTxSink writes to one table of a memDatabase.
-type memLedger struct {
+type memTxSink struct {
 	*memDatabase
 	table string
 }
 
-func (m *memLedger) Load(_ context.Context, lane Lane) (Row, error) {
+func (m *memTxSink) Load(_ context.Context, lane Lane) (Row, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.rows[lane]; !r.Paused && m.tables[m.table] == nil {
@@ -153,7 +153,7 @@ func (m *memLedger) Load(_ context.Context, lane Lane) (Row, error) {
 	return m.rows[lane], nil
 }
 
-func (m *memLedger) Commit(_ context.Context, lane Lane, known Row, next []byte, events []Event) error {
+func (m *memTxSink) Commit(_ context.Context, lane Lane, known Row, next []byte, events []Event) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.rows[lane]; r.Counter != known.Counter || r.Paused && len(events) > 0 {
@@ -166,15 +166,15 @@ func (m *memLedger) Commit(_ context.Context, lane Lane, known Row, next []byte,
 	return nil
 }
 
-func (m *memLedger) Pause(context.Context, Lane, bool) error { return nil }
+func (m *memTxSink) Pause(context.Context, Lane, bool) error { return nil }
 
-func (m *memLedger) Close() {}
+func (m *memTxSink) Close() {}
 
-func (m *memLedger) Rebuildable(context.Context) ([]string, error) { return []string{"a note"}, nil }
+func (m *memTxSink) Rebuildable(context.Context) ([]string, error) { return []string{"a note"}, nil }
 
-func (m *memLedger) Shadow(name string) { m.table = name }
+func (m *memTxSink) Shadow(name string) { m.table = name }
 
-func (m *memLedger) Replace(_ context.Context, r Replacement) (bool, error) {
+func (m *memTxSink) Replace(_ context.Context, r Replacement) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	live, rebuilt := Lane{Subscription: r.Live, Shard: 1}, Lane{Subscription: r.Rebuilt, Shard: 1}
@@ -188,14 +188,14 @@ func (m *memLedger) Replace(_ context.Context, r Replacement) (bool, error) {
 	return true, nil
 }
 
-func (m *memLedger) Abandon(_ context.Context, subscription string) error {
+func (m *memTxSink) Abandon(_ context.Context, subscription string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.remove(Lane{Subscription: subscription, Shard: 1})
 	return nil
 }
 
-func (m *memLedger) remove(lane Lane) {
+func (m *memTxSink) remove(lane Lane) {
 	m.rows[lane] = Row{Counter: m.rows[lane].Counter + 1, Paused: true}
 	delete(m.tables, m.table)
 }
@@ -223,7 +223,7 @@ func rebuilding(t *testing.T, with ...func(*Options)) (*Server, *memStore, *memD
 	o := Options{
 		Declared: store.Declared, Store: store, Logger: slog.New(slog.DiscardHandler),
 		Factories: map[string]Factory{"postgres": func(*resource.Subscription) (Receiver, error) {
-			return Receiver{Ledger: &memLedger{db, "orders"}}, nil
+			return Receiver{Ledger: &memTxSink{db, "orders"}}, nil
 		}},
 		Shard: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
@@ -274,7 +274,7 @@ func TestRebuild(t *testing.T) {
 		log.append("orders", "a", "Paid", 5)
 		synctest.Wait()
 		if a := s.rebuild(t, &gestav1.RebuildSubscriptionRequest{DryRun: true}); a.GetEvents() < 5 || len(a.GetNotes()) != 1 || len(store.all) != 1 {
-			t.Errorf("%v, and %d are declared", a, len(store.all))
+			t.Errorf("%v; %d resources exist", a, len(store.all))
 		}
 		for n := range 2 {
 			db.spoil()
@@ -285,7 +285,7 @@ func TestRebuild(t *testing.T) {
 			synctest.Wait()
 			db.has(t, 10+5*n)
 			if len(store.all) != 1 {
-				t.Errorf("%d are declared", len(store.all))
+				t.Errorf("%d resources exist", len(store.all))
 			}
 		}
 		log.append("orders", "a", "Paid", 5)
@@ -296,7 +296,7 @@ func TestRebuild(t *testing.T) {
 
 // TestRebuildAfterChange checks that a table never receives rows from an older definition, and that a canceled rebuild
 // leaves nothing behind.
-func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
+func TestRebuildAfterChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
 		db.slow = true
@@ -320,23 +320,23 @@ func TestRebuildOfWhatIsDeclaredAnew(t *testing.T) {
 }
 
 // fakeReading is an event.Reading that migrates nothing. since is the resource version at which it last changed.
-type applySchemas struct {
+type fakeReading struct {
 	change func() uint64
 	since  atomic.Uint64
 }
 
-func (r *applySchemas) Change() uint64                                         { return r.change() }
-func (r *applySchemas) Mark(func(string) bool) uint64                          { return r.since.Load() }
-func (r *applySchemas) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
-func (r *applySchemas) Names(_ []byte, types [][]byte) [][]byte                { return types }
-func (r *applySchemas) Is(*eventwire.View, [][]byte) bool                      { return true }
-func (r *applySchemas) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
-func (r *applySchemas) Data(*eventwire.View) []byte                            { return nil }
+func (r *fakeReading) Change() uint64                                         { return r.change() }
+func (r *fakeReading) Mark(func(string) bool) uint64                          { return r.since.Load() }
+func (r *fakeReading) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
+func (r *fakeReading) Names(_ []byte, types [][]byte) [][]byte                { return types }
+func (r *fakeReading) Is(*eventwire.View, [][]byte) bool                      { return true }
+func (r *fakeReading) Latest(event []byte, _ *eventwire.View) ([]byte, error) { return event, nil }
+func (r *fakeReading) Data(*eventwire.View) []byte                            { return nil }
 
 // A rebuilt table must never mix rows from an older and a newer migration.
-func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
+func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		by := &applySchemas{}
+		by := &fakeReading{}
 		s, store, db, log := rebuilding(t, func(o *Options) {
 			by.change = func() uint64 { _, change, _ := o.Store.Declared(""); return change }
 			o.Reading = func() event.Reading { return by }
@@ -357,13 +357,13 @@ func TestRebuildBeginsAgainWhenEventsAreReadOtherwise(t *testing.T) {
 		<-time.After(5 * time.Second)
 		synctest.Wait()
 		if third, _ := store.Resource("", rebuild); third.ID != second.ID {
-			t.Error("it began again for nothing")
+			t.Error("the rebuild restarted without a change")
 		}
 	})
 }
 
 // Events that are appended after Taken returns must be delivered under the new definition.
-func TestTakenEndsWhatWasDeclaredBefore(t *testing.T) {
+func TestTakenStopsOldWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
 		log.append("orders", "a", "Paid", 1)
@@ -379,23 +379,23 @@ func TestTakenEndsWhatWasDeclaredBefore(t *testing.T) {
 	})
 }
 
-func TestMayRebuild(t *testing.T) {
+func TestValidateRebuild(t *testing.T) {
 	shared := hook("payments", 1, false, strings.Replace(orderTable, `"topic":"orders"`, `"topic":"payments"`, 1))
 	for _, c := range []struct {
-		live   resource.Resource
-		others []resource.Resource
-		says   string
+		live    resource.Resource
+		others  []resource.Resource
+		wantErr string
 	}{
 		{live: hook("orders", 1, false, orderTable)},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{hook("orders@rebuild", 2, false, orderTable), hook("mails", 3, false, mails)}},
-		{live: hook("orders", 1, true, orderTable), says: "paused"},
-		{live: hook("mails", 1, false, mails), says: "does not write to a table"},
-		{live: hook("balances", 1, false, balances), says: "statements"},
-		{live: hook("orders@rebuild", 1, false, orderTable), says: "itself a rebuild"},
-		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, says: "payments"},
+		{live: hook("orders", 1, true, orderTable), wantErr: "paused"},
+		{live: hook("mails", 1, false, mails), wantErr: "does not write to a table"},
+		{live: hook("balances", 1, false, balances), wantErr: "statements"},
+		{live: hook("orders@rebuild", 1, false, orderTable), wantErr: "itself a rebuild"},
+		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, wantErr: "payments"},
 	} {
 		err := validateRebuild(&c.live, append(c.others, c.live))
-		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
+		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("%s: %v", c.live.Name, err)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 400, "how many worlds of each kind to play")
-	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+	seeds = flag.Int("seeds", 400, "number of seeds to run per simulation")
+	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
 
 // simulation models a shard's log, a sink, and the workers of an old and a new leader, each of which believes that it
 // is the only one. A seed decides the order of all events: responses are lost or late, workers crash, the sink goes
 // down, and operators replay, skip and restart.
-type world struct {
+type simulation struct {
 	t     *testing.T
 	r     *rand.Rand
 	set   Settings
@@ -32,7 +32,7 @@ type world struct {
 	poison  map[uint64]bool // offsets that the sink rejects
 	refused map[uint64]bool // offsets that it has ever rejected
 	outage  bool
-	workers [2]*seat
+	workers [2]*simWorker
 	late    []func() // in-flight requests whose sender has given up
 
 	// row is the checkpoint of a TxSink.
@@ -46,7 +46,7 @@ type world struct {
 
 	calm, restarted bool
 	// consumers, if not nil, handles deliveries as a consumer group.
-	consumers func(*seat, *Delivery)
+	consumers func(*simWorker, *Delivery)
 }
 
 // newest is the per-stream state of a sink that discards stale deliveries.
@@ -55,7 +55,7 @@ type newest struct {
 	revision uint64
 }
 
-type seat struct {
+type simWorker struct {
 	number  int
 	core    *Core
 	version int // the checkpoint version that this worker knows
@@ -67,9 +67,9 @@ type seat struct {
 
 const simHistory = 7
 
-func newWorld(t *testing.T, seed uint64, exact bool) *world {
+func newSimulation(t *testing.T, seed uint64, exact bool) *simulation {
 	r := rand.New(rand.NewPCG(seed, 1))
-	w := &world{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, receiver: map[string]newest{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
+	w := &simulation{t: t, r: r, now: time.Unix(1_700_000_000, 0), poison: map[uint64]bool{}, receiver: map[string]newest{}, effects: map[uint64]int{}, skipped: map[uint64]bool{}}
 	w.set = Settings{Exact: exact, Concurrency: 1 + r.IntN(4), Batch: 1 + r.IntN(5), BatchBytes: 1 << 20, Attempts: 4 + r.IntN(2), AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 4 + r.IntN(20)}
 	w.set.OnError = []Policy{ParkStream, ParkStream, ParkEvent}[r.IntN(3)]
 	w.set.Strict = r.IntN(6) == 0
@@ -85,7 +85,7 @@ func newWorld(t *testing.T, seed uint64, exact bool) *world {
 	return w
 }
 
-func (w *world) grow(n int) {
+func (w *simulation) grow(n int) {
 	streams := 1 + w.r.IntN(5)
 	revisions := map[string]uint64{}
 	for _, e := range w.log {
@@ -102,16 +102,16 @@ func (w *world) grow(n int) {
 // selects omits some events, like a filter.
 func selects(e *Event) bool { return e.View.Offset%7 != 3 }
 
-func (w *world) logger(format string, args ...any) {
+func (w *simulation) logf(format string, args ...any) {
 	if *seed != 0 {
 		w.t.Logf("%s "+format, append([]any{w.now.Format("04:05.000")}, args...)...)
 	}
 }
 
-func (w *world) chance(n int) bool { return !w.calm && w.r.IntN(n) == 0 }
+func (w *simulation) chance(n int) bool { return !w.calm && w.r.IntN(n) == 0 }
 
 // step performs one random action and checks the invariants.
-func (w *world) step() {
+func (w *simulation) step() {
 	w.steps++
 	s := w.workers[w.r.IntN(2)]
 	switch {
@@ -119,9 +119,9 @@ func (w *world) step() {
 		w.begin()
 	case w.chance(80):
 		w.outage = !w.outage
-		w.logger("outage %v", w.outage)
+		w.logf("outage %v", w.outage)
 	case w.chance(100):
-		w.person(s)
+		w.operate(s)
 	case len(w.late) > 0 && w.r.IntN(10) == 0:
 		i := w.r.IntN(len(w.late))
 		op := w.late[i]
@@ -140,23 +140,23 @@ func (w *world) step() {
 }
 
 // begin replaces a worker. The old worker's requests remain in flight.
-func (w *world) begin() {
+func (w *simulation) begin() {
 	i := w.r.IntN(2)
-	s := &seat{number: i, core: NewCore(w.set)}
+	s := &simWorker{number: i, core: NewCore(w.set)}
 	w.workers[i] = s
-	w.logger("worker %d begins", i)
+	w.logf("worker %d begins", i)
 	w.work(s)
 }
 
 // pass advances the clock to the worker's next wakeup.
-func (w *world) pass(s *seat) {
+func (w *simulation) pass(s *simWorker) {
 	if w.now = w.now.Add(time.Duration(w.r.IntN(1000)) * time.Millisecond); s.wake.After(w.now) {
 		w.now = s.wake
 	}
 	w.work(s)
 }
 
-func (w *world) read(s *seat) bool {
+func (w *simulation) read(s *simWorker) bool {
 	at, epoch, ok := s.core.From()
 	if !ok || !s.core.Wants() {
 		return false
@@ -181,7 +181,7 @@ func (w *world) read(s *seat) bool {
 }
 
 // work queues the core's next actions as pending operations.
-func (w *world) work(s *seat) {
+func (w *simulation) work(s *simWorker) {
 	for {
 		k := s.core.Next(w.now)
 		s.wake = k.Wake
@@ -192,7 +192,7 @@ func (w *world) work(s *seat) {
 			s.ops = append(s.ops, func() { w.load(s) })
 		}
 		for _, d := range k.Deliver {
-			w.logger("%d sends%s", s.number, offsets(d))
+			w.logf("%d sends%s", s.number, offsets(d))
 			s.ops = append(s.ops, func() { w.deliver(s, d) })
 		}
 		for _, ask := range k.Streams {
@@ -211,7 +211,7 @@ func offsets(d *Delivery) (s string) {
 	return s
 }
 
-func (w *world) load(s *seat) {
+func (w *simulation) load(s *simWorker) {
 	if w.outage && w.set.Exact || w.chance(20) {
 		s.core.LoadFailed(w.now, &Failure{Fault: FaultReceiver})
 		return
@@ -222,7 +222,7 @@ func (w *world) load(s *seat) {
 }
 
 // cursor returns the stored checkpoint.
-func (w *world) cursor() Cursor {
+func (w *simulation) cursor() Cursor {
 	if !w.set.Exact {
 		return w.kept.clone()
 	}
@@ -235,7 +235,7 @@ func (w *world) cursor() Cursor {
 	return c
 }
 
-func (w *world) stream(s *seat, ask StreamRead) {
+func (w *simulation) stream(s *simWorker, ask StreamRead) {
 	if w.chance(20) {
 		s.core.ReplayFailed(w.now, ask)
 		return
@@ -254,7 +254,7 @@ func (w *world) stream(s *seat, ask StreamRead) {
 	s.core.Replayed(w.now, ask, events, more)
 }
 
-func (w *world) write(s *seat, k *Write) {
+func (w *simulation) write(s *simWorker, k *Write) {
 	switch {
 	case w.chance(10):
 		s.core.Written(w.now, k, fmt.Errorf("not written"))
@@ -264,13 +264,13 @@ func (w *world) write(s *seat, k *Write) {
 		w.version++
 		s.version = w.version
 		w.kept = k.Cursor
-		w.logger("%d writes %s", s.number, k.Cursor.Encode())
+		w.logf("%d writes %s", s.number, k.Cursor.Encode())
 		s.core.Written(w.now, k, nil)
 	}
 }
 
 // deliver simulates the sink's response, or its loss.
-func (w *world) deliver(s *seat, d *Delivery) {
+func (w *simulation) deliver(s *simWorker, d *Delivery) {
 	if w.consumers != nil {
 		w.consumers(s, d)
 		return
@@ -280,7 +280,7 @@ func (w *world) deliver(s *seat, d *Delivery) {
 		return
 	}
 	if err := w.refusal(d); err != nil {
-		w.logger("%d is refused%s: %v", s.number, offsets(d), err)
+		w.logf("%d is refused%s: %v", s.number, offsets(d), err)
 		s.core.Delivered(w.now, d.ID, err)
 		return
 	}
@@ -293,7 +293,7 @@ func (w *world) deliver(s *seat, d *Delivery) {
 	s.core.Delivered(w.now, d.ID, nil)
 }
 
-func (w *world) refusal(d *Delivery) error {
+func (w *simulation) refusal(d *Delivery) error {
 	if w.outage {
 		return []error{fmt.Errorf("away"), &Failure{Fault: FaultReceiver, Code: "503"}}[w.r.IntN(2)]
 	}
@@ -305,7 +305,7 @@ func (w *world) refusal(d *Delivery) error {
 	return nil
 }
 
-func (w *world) commit(d *Delivery) error {
+func (w *simulation) commit(d *Delivery) error {
 	if d.Known.Counter != w.row.Counter {
 		return ErrMoved
 	}
@@ -316,7 +316,7 @@ func (w *world) commit(d *Delivery) error {
 		return err
 	}
 	w.row = Row{Counter: w.row.Counter + 1, Cursor: d.Next}
-	w.logger("row%s %s", offsets(d), d.Next)
+	w.logf("row%s %s", offsets(d), d.Next)
 	for _, e := range d.Events {
 		w.effect(&e)
 	}
@@ -326,7 +326,7 @@ func (w *world) commit(d *Delivery) error {
 	return nil
 }
 
-func (w *world) arrive(d *Delivery) {
+func (w *simulation) arrive(d *Delivery) {
 	for _, e := range d.Events {
 		n := w.receiver[string(e.View.Key)]
 		if e.Restart > n.restart {
@@ -346,23 +346,25 @@ func (w *world) arrive(d *Delivery) {
 }
 
 // effect records the delivery of an event and checks the order of its stream.
-func (w *world) effect(e *Event) {
+func (w *simulation) effect(e *Event) {
 	w.effects[e.View.Offset]++
 	if e.Late {
 		return
 	}
 	for _, b := range w.log[:e.View.Offset-1] {
-		if string(b.View.Key) == string(e.View.Key) && selects(&b) && w.effects[b.View.Offset] == 0 && !w.skipped[b.View.Offset] && !w.apart(&b) {
-			w.t.Fatalf("step %d: %s%d had its effect before revision %d", w.steps, e.View.Key, e.View.Revision, b.View.Revision)
+		if string(b.View.Key) == string(e.View.Key) && selects(&b) && w.effects[b.View.Offset] == 0 && !w.skipped[b.View.Offset] && !w.parkedSingly(&b) {
+			w.t.Fatalf("step %d: %s%d was applied before revision %d", w.steps, e.View.Key, e.View.Revision, b.View.Revision)
 		}
 	}
 }
 
 // parkedSingly reports whether the error policy may have parked the event individually.
-func (w *world) apart(e *Event) bool { return w.set.OnError == ParkEvent && w.refused[e.View.Offset] }
+func (w *simulation) parkedSingly(e *Event) bool {
+	return w.set.OnError == ParkEvent && w.refused[e.View.Offset]
+}
 
 // check compares the stored checkpoint with the sink's contents.
-func (w *world) check() {
+func (w *simulation) check() {
 	c := w.cursor()
 	for _, e := range w.log {
 		o := e.View.Offset
@@ -371,7 +373,7 @@ func (w *world) check() {
 		}
 		finished := finished(&c, &e)
 		if w.set.Exact && w.effects[o] != map[bool]int{true: 1}[finished] {
-			w.t.Fatalf("step %d: event %d (%s%d) had its effect %d times, and the cursor says %s", w.steps, o, e.View.Key, e.View.Revision, w.effects[o], c.Encode())
+			w.t.Fatalf("step %d: event %d (%s%d) was applied %d times; checkpoint: %s", w.steps, o, e.View.Key, e.View.Revision, w.effects[o], c.Encode())
 		}
 		if !w.set.Exact && finished && w.effects[o] == 0 && w.receiver[string(e.View.Key)].restart <= c.Restart {
 			w.t.Fatalf("step %d: the cursor has passed event %d, which has not arrived: %s", w.steps, o, c.Encode())
@@ -379,7 +381,7 @@ func (w *world) check() {
 	}
 	for p, h := range c.Holds {
 		if h.Parked() && !w.poison[h.Offset] && !w.calm {
-			w.t.Fatalf("step %d: %s is parked at revision %d, which the receiver takes", w.steps, p, h.Revision)
+			w.t.Fatalf("step %d: %s is parked at revision %d, which the sink accepts", w.steps, p, h.Revision)
 		}
 	}
 }
@@ -397,20 +399,20 @@ func holds(c *Cursor, e *Event) bool {
 }
 
 // operate performs a random operator command, or appends events.
-func (w *world) person(s *seat) {
+func (w *simulation) operate(s *simWorker) {
 	if !s.core.Ready() {
 		return
 	}
 	switch w.r.IntN(3) {
 	case 0:
-		w.logger("replays all")
+		w.logf("replays all")
 		if err := s.core.Replay(w.now, Place{}); err != nil {
 			w.t.Fatal(err)
 		}
 	case 1:
 		if !w.set.Exact && !w.restarted {
 			w.restarted = true
-			w.logger("restarts")
+			w.logf("restarts")
 			s.core.Restart(w.now, position.Position{Shard: 1, History: simHistory})
 		}
 	case 2:
@@ -420,14 +422,14 @@ func (w *world) person(s *seat) {
 }
 
 // settle ends all faults and runs a new worker until it has caught up.
-func (w *world) settle() {
+func (w *simulation) settle() {
 	w.calm, w.outage = true, false
 	w.poison = map[uint64]bool{}
 	for _, op := range w.late {
 		op()
 	}
-	s := &seat{core: NewCore(w.set)}
-	w.workers = [2]*seat{s, s}
+	s := &simWorker{core: NewCore(w.set)}
+	w.workers = [2]*simWorker{s, s}
 	w.work(s)
 	for n := 0; ; n++ {
 		w.step()
@@ -442,7 +444,7 @@ func (w *world) settle() {
 			break
 		}
 		if n > 20_000 {
-			w.t.Fatalf("it does not come to an end: the cursor is %s, the core has %+v", c.Encode(), s.core.health)
+			w.t.Fatalf("delivery did not finish: checkpoint %s, health %+v", c.Encode(), s.core.health)
 		}
 	}
 	for _, e := range w.log {
@@ -452,25 +454,25 @@ func (w *world) settle() {
 	}
 }
 
-func play(t *testing.T, exact bool) {
+func simulate(t *testing.T, exact bool) {
 	first, last := uint64(1), uint64(*seeds)
 	if *seed != 0 {
 		first, last = *seed, *seed
 	}
 	for n := first; n <= last; n++ {
 		ok := t.Run(fmt.Sprint(n), func(t *testing.T) {
-			w := newWorld(t, n, exact)
+			w := newSimulation(t, n, exact)
 			for range cmp.Or(w.r.IntN(600), 1) {
 				w.step()
 			}
 			w.settle()
 		})
 		if !ok {
-			t.Fatalf("play it again: go test -run '%s' -seed %d", t.Name(), n)
+			t.Fatalf("reproduce with: go test -run '%s' -seed %d", t.Name(), n)
 		}
 	}
 }
 
-func TestWorldsOfLedgers(t *testing.T) { play(t, true) }
+func TestSimulationTxSink(t *testing.T) { simulate(t, true) }
 
-func TestWorldsOfSinks(t *testing.T) { play(t, false) }
+func TestSimulationSink(t *testing.T) { simulate(t, false) }

@@ -30,7 +30,7 @@ func (evenRevisions) Answer(_ []byte, v *eventwire.View) (bool, error) {
 }
 
 // observe runs subscriptions on an in-memory log, with the given sink for each sink type.
-func observe(t *testing.T, d *declared, log *memLog, receivers map[string]Receiver) (*Subscriptions, func()) {
+func observe(t *testing.T, d *fakeResources, log *memLog, receivers map[string]Receiver) (*Subscriptions, func()) {
 	factories := map[string]Factory{}
 	for name, r := range receivers {
 		factories[name] = func(*resource.Subscription) (Receiver, error) { return r, nil }
@@ -72,11 +72,11 @@ const table = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table
 
 // TestLagWhilePaused checks that the lag of a paused subscription grows, and is known to a leader that has never run
 // it.
-func TestLagAtRest(t *testing.T) {
+func TestLagWhilePaused(t *testing.T) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, log := &declared{}, newMemLog()
+				d, log := &fakeResources{}, newMemLog()
 				receivers := map[string]Receiver{"http": {Sink: &memHook{}}, "postgres": {Ledger: newMemTable()}, "sqlite": {Ledger: newMemTable()}}
 				d.set(hook("mails", 1, false, spec))
 				m, stop := observe(t, d, log, receivers)
@@ -132,9 +132,9 @@ func (f *fragileTable) Commit(ctx context.Context, lane Lane, known Row, next []
 
 // TestLagDuringOutage checks that the lag is known while the sink that stores the checkpoint is down, even to a new
 // leader.
-func TestLagWithoutReceiver(t *testing.T) {
+func TestLagDuringOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, broken := &declared{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
+		d, log, broken := &fakeResources{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
 		receivers := map[string]Receiver{"postgres": {Ledger: broken}}
 		m, stop := observe(t, d, log, receivers)
@@ -160,7 +160,7 @@ func TestLagWithoutReceiver(t *testing.T) {
 // checkpoint.
 func TestRefusedFromTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, full := &declared{}, newMemLog(), newMemTable()
+		d, log, full := &fakeResources{}, newMemLog(), newMemTable()
 		full.refuse = func(*Event) error { return &Failure{Fault: FaultReceiver, Code: "53100"} }
 		d.set(hook("mails", 1, false, table))
 		receivers := map[string]Receiver{"postgres": {Ledger: full}}
@@ -179,7 +179,7 @@ func TestRefusedFromTheStart(t *testing.T) {
 
 // TestCursorNotWritten checks that failing checkpoint writes are retried and reported in the status.
 func TestCursorNotWritten(t *testing.T) {
-	c, now := NewCore(usual), time.Now()
+	c, now := NewCore(testSettings), time.Now()
 	c.Next(now)
 	c.Loaded(now, Cursor{}, Row{}, 1)
 	c.writes.must = true
@@ -201,8 +201,8 @@ func TestCursorNotWritten(t *testing.T) {
 
 // TestSinkRecovers checks that the status stops reporting an outage once the checkpoint has been loaded, even if no
 // event is pending.
-func TestReceiverBack(t *testing.T) {
-	c, now := NewCore(usual), time.Now()
+func TestSinkRecovers(t *testing.T) {
+	c, now := NewCore(testSettings), time.Now()
 	c.Next(now)
 	c.LoadFailed(now, errors.New("connection refused"))
 	if s := c.Status(now); s.State != Retrying {
@@ -227,9 +227,9 @@ func (silent) Deliver(ctx context.Context, _ []Event) error {
 func (silent) Close() {}
 
 // TestUnresponsiveSink checks that the status reports a sink that has not responded for a long time.
-func TestNoAnswer(t *testing.T) {
+func TestUnresponsiveSink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: silent{}}})
 		log.append("orders", "a", "Paid", 1)
@@ -248,7 +248,7 @@ func TestNoAnswer(t *testing.T) {
 // TestSkipIsNamed checks that the status contains a skip command that can be pasted into a shell.
 func TestSkipIsNamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &pickySink{refuses: "Ann's"}}})
 		log.append("orders", "Ann's", "Paid", 1)
@@ -262,7 +262,7 @@ func TestSkipIsNamed(t *testing.T) {
 // TestUndelivered checks that the age of parked events counts, although the position has passed them.
 func TestUndelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad"}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: sink}})
 		began := time.Now()
@@ -282,10 +282,10 @@ func TestUndelivered(t *testing.T) {
 }
 
 // TestFilterErrors checks that each event on which the filter fails is counted once, however often it is read.
-func TestUnanswered(t *testing.T) {
+func TestFilterErrors(t *testing.T) {
 	for _, lanes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, sink := &declared{}, newMemLog(), &memHook{}
+			d, log, sink := &fakeResources{}, newMemLog(), &memHook{}
 			spec := `{"topic":"orders","where":"data.total > 1","lanes":%d,"to":{"http":{"url":"http://m.example"}}}`
 			d.set(hook("mails", 1, false, fmt.Sprintf(spec, lanes)))
 			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: sink}})
@@ -309,7 +309,7 @@ func TestUnanswered(t *testing.T) {
 				last += s.Unanswered.Last + "\n"
 			}
 			if count != 6 || !strings.Contains(last, "revision 3 of orders/k5: no such key: total\n") {
-				t.Errorf("%d events had no answer, the last: %s", count, last)
+				t.Errorf("%d filter errors, last: %s", count, last)
 			}
 			if s := m.Summaries(t.Context(), 1)[1]; s.Unanswered != 6 || s.Delivered != 6 {
 				t.Errorf("%+v", s)
@@ -321,7 +321,7 @@ func TestUnanswered(t *testing.T) {
 // TestNoConsumer checks that the status reports missing consumers and slow acknowledgments.
 func TestNoConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
 		log.append("orders", "a", "Paid", 1)
@@ -358,7 +358,7 @@ func TestNoConsumer(t *testing.T) {
 // limited.
 func TestSummaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set()
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &memHook{}}})
 		for change := range uint64(3) {
@@ -377,7 +377,7 @@ func TestSummaries(t *testing.T) {
 	})
 }
 
-func TestPace(t *testing.T) {
+func TestRateMeter(t *testing.T) {
 	p, now := rateMeter{}, time.Now()
 	for range 600 {
 		now = now.Add(100 * time.Millisecond)
@@ -389,7 +389,7 @@ func TestPace(t *testing.T) {
 }
 
 // TestAbandonedCommand checks that a command that could not start before its caller gave up is not executed later.
-func TestOrderOfNobody(t *testing.T) {
+func TestAbandonedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		table.unreachable.Store(true)
@@ -402,7 +402,7 @@ func TestOrderOfNobody(t *testing.T) {
 		table.unreachable.Store(false)
 		<-time.After(time.Hour)
 		if errs.CodeOf(err) != errs.Unavailable || done {
-			t.Errorf("it was done: %v; the caller heard %v", done, err)
+			t.Errorf("executed: %v; the caller got %v", done, err)
 		}
 	})
 }
@@ -445,7 +445,7 @@ func TestCursorOnAFullDisk(t *testing.T) {
 // TestLagCountsEventsOfUsers checks that internal events do not count as lag.
 func TestLagCountsEventsOfUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log := &declared{}, newMemLog()
+		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, true, file))
 		m, _ := observe(t, d, log, map[string]Receiver{"sqlite": {Ledger: newMemTable()}})
 		log.append("orders", "a", "Paid", 1)
@@ -457,13 +457,13 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 }
 
 // TestStopReasonHasRemedy checks that the stop reason contains the sink's own remedy and no contradictory one.
-func TestStoppedSaysHowToGoOn(t *testing.T) {
+func TestStopReasonHasRemedy(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
 	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + thenResume} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log := &declared{}, newMemLog()
+			d, log := &fakeResources{}, newMemLog()
 			d.set(hook("mails", 1, false, strings.TrimSuffix(mails, "}")+policy+"}"))
-			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: picky(func(e *Event) error {
+			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: funcSink(func(e *Event) error {
 				switch {
 				case policy == "":
 					return &Failure{Fault: FaultStop, Words: gone}

@@ -89,7 +89,7 @@ func TestPoliciesInOrder(t *testing.T) {
 					t.Errorf("%v; %d and %d were delivered", lane, sink.count(next), sink.count(other))
 				}
 				if tries := sink.tried() - sink.total(); tries != want.tries {
-					t.Errorf("it was tried %d times", tries)
+					t.Errorf("%d attempts", tries)
 				}
 				sink.accept()
 				if _, err := s.ReplaySubscription(t.Context(), &gestav1.ReplaySubscriptionRequest{Name: "Mails"}); err != nil {
@@ -97,7 +97,7 @@ func TestPoliciesInOrder(t *testing.T) {
 				}
 				<-time.After(time.Second)
 				if want.held > 0 && (sink.count(bad) != want.replayed || len(s.lane(t, 1).GetHeld()) > 0) {
-					t.Errorf("the replay gave %d; %v", sink.count(bad), s.lane(t, 1))
+					t.Errorf("the replay delivered %d; %v", sink.count(bad), s.lane(t, 1))
 				}
 			})
 		})
@@ -163,7 +163,7 @@ func TestOneLane(t *testing.T) {
 }
 
 // TestSkipFailing checks that a skip affects only the failing event, even during a retry.
-func TestSkipWhatFails(t *testing.T) {
+func TestSkipFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
 		s := inLanes(t, log, sink, "")
@@ -175,7 +175,7 @@ func TestSkipWhatFails(t *testing.T) {
 		log.append("orders", keyIn(2), "Paid", 1)
 		<-time.After(3 * time.Second)
 		if code := skip(2); code != errs.NotFound {
-			t.Errorf("where nothing fails, a skip gives %s", code)
+			t.Errorf("a skip without a failing event returned %s", code)
 		}
 		if code := skip(1); code != "" {
 			t.Fatal(code)
@@ -204,7 +204,7 @@ func (h *hangingSink) Deliver(ctx context.Context, events []Event) error {
 }
 
 // TestSkipUnresponsive checks that an event can be skipped while the sink is not responding to it.
-func TestSkipWithoutAnswer(t *testing.T) {
+func TestSkipUnresponsive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink, lane := newMemLog(), &hangingSink{hung: make(chan struct{})}, uint32(1)
 		s := inLanes(t, log, sink, "")
@@ -222,7 +222,7 @@ func TestSkipWithoutAnswer(t *testing.T) {
 }
 
 // TestPolicySuspended checks that a suspended error policy does not apply until the subscription is resumed with it.
-func TestPolicyHeldBack(t *testing.T) {
+func TestPolicySuspended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink, no, yes := newMemLog(), &pickySink{refuses: "*"}, false, true
 		s := inLanes(t, log, sink, `,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`)

@@ -10,9 +10,9 @@ import (
 )
 
 // TestTrimmedWhileBuffered checks that a lane stops if retention deletes events that it has read but not delivered.
-func TestGoneWhileWaiting(t *testing.T) {
+func TestTrimmedWhileBuffered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, one := newMemLog(), usual
+		log, one := newMemLog(), testSettings
 		one.Batch, one.Shared = 1, true
 		for range 3 {
 			log.append("orders", "a", "Paid", 1)
@@ -34,7 +34,7 @@ func TestGoneWhileWaiting(t *testing.T) {
 }
 
 // TestTrimmedIsNotErased checks that trimmed events are not skipped as if they had been erased.
-func TestGoneOnTheWay(t *testing.T) {
+func TestTrimmedIsNotErased(t *testing.T) {
 	log := newMemLog()
 	log.append("orders", "a", "Paid", 1)
 	log.append("orders", "b", "Paid", 1)

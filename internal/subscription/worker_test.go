@@ -89,11 +89,11 @@ func (m *memTable) len() int {
 	return len(m.counts)
 }
 
-type noTurns struct{}
+type noThrottle struct{}
 
-func (noTurns) Take(context.Context, uint32) error { return nil }
+func (noThrottle) Take(context.Context, uint32) error { return nil }
 
-var usual = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
+var testSettings = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
 
 func ordersOf(s Source) Source {
 	s.Lane = Lane{Subscription: "table_1", Shard: 1}
@@ -102,10 +102,12 @@ func ordersOf(s Source) Source {
 }
 
 // start runs a worker. The returned function stops it, as a leadership transfer does.
-func start(t *testing.T, src Source, log Log) (*worker, func()) { return startBy(t, src, usual, log) }
+func start(t *testing.T, src Source, log Log) (*worker, func()) {
+	return startBy(t, src, testSettings, log)
+}
 
 func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) {
-	w := newWorker(src, set, log, noTurns{}, slog.New(slog.DiscardHandler))
+	w := newWorker(src, set, log, noThrottle{}, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
@@ -144,7 +146,7 @@ func TestTableFollows(t *testing.T) {
 		}
 		for e, n := range table.counts {
 			if n != 1 {
-				t.Errorf("%s is there %d times", e, n)
+				t.Errorf("%s was applied %d times", e, n)
 			}
 		}
 	})
@@ -167,7 +169,7 @@ func (m *memHook) Close() {}
 
 // TestSinkResumes checks that a graceful stop redelivers nothing, that an idle lane writes nothing, and that a restart
 // marks events as repeated.
-func TestSinkGoesOn(t *testing.T) {
+func TestSinkResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, hook := newMemLog(), &memHook{}
 		log.append("orders", "a", "Paid", 10)
@@ -211,7 +213,7 @@ func (s *stuckSink) Deliver(ctx context.Context, events []Event) error {
 }
 
 // TestStopWithDeliveryInFlight checks that a graceful stop redelivers only the events that were in flight.
-func TestEndWhileOneIsOut(t *testing.T) {
+func TestStopWithDeliveryInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &stuckSink{}
 		log.append("orders", "a", "Paid", 10)
@@ -224,7 +226,7 @@ func TestEndWhileOneIsOut(t *testing.T) {
 		defer stop()
 		synctest.Wait()
 		if n := sink.count("a"); n != 10 {
-			t.Errorf("10 events went out %d times", n)
+			t.Errorf("%d deliveries for 10 events", n)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func TestAsARealBroker(t *testing.T) {
 }
 
 // expire compares the behavior after a transaction timeout.
-func expire(t *testing.T, r *real, name string, old bool) {
+func expire(t *testing.T, r *realBroker, name string, old bool) {
 	b, p := NewBrokers(map[string]int32{name: 2}), kafka.Partition{Topic: name}
 	here, err := b.Take(name)
 	there, other := r.take(name, time.Second)
@@ -68,11 +68,11 @@ func expire(t *testing.T, r *real, name string, old bool) {
 	here, err = b.Take(name)
 	there, other = r.take(name, time.Second)
 	if same(t, "take again", err, other); here.Epoch != there.Epoch {
-		t.Errorf("it is taken with epoch %d, and from the real broker with %d", here.Epoch, there.Epoch)
+		t.Errorf("got epoch %d; the real broker returned %d", here.Epoch, there.Epoch)
 	}
 }
 
-func compare(t *testing.T, r *real, name string, random *rand.Rand) {
+func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 	b := NewBrokers(map[string]int32{name: 2})
 	parts := []kafka.Partition{{Topic: name}, {Topic: name, Number: 1}}
 	var holders []*pair

@@ -22,7 +22,7 @@ import (
 )
 
 // realBroker sends a real broker the individual requests that Brokers models.
-type real struct {
+type realBroker struct {
 	t       *testing.T
 	ctx     context.Context
 	cluster *kafka.Cluster
@@ -31,11 +31,11 @@ type real struct {
 	topic      [16]byte
 }
 
-func startReal(t *testing.T) *real {
+func startReal(t *testing.T) *realBroker {
 	k, err := servers.StartKafka("transaction.abort.timed.out.transaction.cleanup.interval.ms=100")
 	servers.Need(t, err)
 	t.Cleanup(k.Stop)
-	r := &real{t: t}
+	r := &realBroker{t: t}
 	if r.cluster, err = kafka.New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func startReal(t *testing.T) *real {
 	return r
 }
 
-func (r *real) create(topic string) {
+func (r *realBroker) create(topic string) {
 	err := r.cluster.Create(r.ctx, topic, 2, nil)
 	if err != nil {
 		r.t.Fatal(err)
@@ -65,7 +65,7 @@ func (r *real) create(topic string) {
 	r.topic = about.ID
 }
 
-func (r *real) speaks(h Holder) *kgo.Client {
+func (r *realBroker) speaks(h Holder) *kgo.Client {
 	if h.Old {
 		return r.old
 	}
@@ -73,7 +73,7 @@ func (r *real) speaks(h Holder) *kgo.Client {
 }
 
 // settled retries a request until the previous transaction's markers are written, like Brokers.Settle.
-func (r *real) settled(ask func() (int16, error)) error {
+func (r *realBroker) settled(ask func() (int16, error)) error {
 	for {
 		code, err := ask()
 		if err != nil {
@@ -91,7 +91,7 @@ func (r *real) settled(ask func() (int16, error)) error {
 	}
 }
 
-func (r *real) take(id string, within time.Duration) (h Holder, err error) {
+func (r *realBroker) take(id string, within time.Duration) (h Holder, err error) {
 	ask := kmsg.NewPtrInitProducerIDRequest()
 	ask.TransactionalID, ask.TransactionTimeoutMillis = &id, int32(within.Milliseconds())
 	err = r.settled(func() (int16, error) {
@@ -105,7 +105,7 @@ func (r *real) take(id string, within time.Duration) (h Holder, err error) {
 	return h, err
 }
 
-func (r *real) add(h Holder, p kafka.Partition) error {
+func (r *realBroker) add(h Holder, p kafka.Partition) error {
 	ask := kmsg.NewPtrAddPartitionsToTxnRequest()
 	ask.TransactionalID, ask.ProducerID, ask.ProducerEpoch = h.ID, h.Producer, h.Epoch
 	topic := kmsg.NewAddPartitionsToTxnRequestTopic()
@@ -120,7 +120,7 @@ func (r *real) add(h Holder, p kafka.Partition) error {
 	})
 }
 
-func (r *real) produce(h Holder, p kafka.Partition, first int32, value string) (offset int64, err error) {
+func (r *realBroker) produce(h Holder, p kafka.Partition, first int32, value string) (offset int64, err error) {
 	ask := kmsg.NewPtrProduceRequest()
 	ask.TransactionID, ask.Acks, ask.TimeoutMillis = &h.ID, -1, 10_000
 	topic, part := kmsg.NewProduceRequestTopic(), kmsg.NewProduceRequestTopicPartition()
@@ -155,7 +155,7 @@ func encode(h Holder, first int32, value string) []byte {
 	return raw
 }
 
-func (r *real) end(h Holder, commit bool) (Holder, error) {
+func (r *realBroker) end(h Holder, commit bool) (Holder, error) {
 	ask := kmsg.NewPtrEndTxnRequest()
 	ask.TransactionalID, ask.ProducerID, ask.ProducerEpoch, ask.Commit = h.ID, h.Producer, h.Epoch, commit
 	err := r.settled(func() (int16, error) {
@@ -172,7 +172,7 @@ func (r *real) end(h Holder, commit bool) (Holder, error) {
 }
 
 // settle waits until a transaction has ended and its markers are written.
-func (r *real) settle(id string) {
+func (r *realBroker) settle(id string) {
 	for r.ctx.Err() == nil {
 		all, err := kadm.NewClient(r.young).DescribeTransactions(r.ctx, id)
 		if one := all[id]; err == nil && one.Err == nil && one.State != "Ongoing" && !strings.HasPrefix(one.State, "Prepare") {
@@ -183,7 +183,7 @@ func (r *real) settle(id string) {
 }
 
 // read returns a partition's committed records and their offsets up to upTo, which must be stable.
-func (r *real) read(p kafka.Partition, upTo int64) (all []string) {
+func (r *realBroker) read(p kafka.Partition, upTo int64) (all []string) {
 	reader, err := r.cluster.Read(p.Topic, map[int32]kafka.Place{p.Number: kafka.Start})
 	if err != nil {
 		r.t.Fatal(err)
@@ -209,7 +209,7 @@ func line(offset int64, epoch int16, marker bool, value string) string {
 	return fmt.Sprintf("%d %s of epoch %d", offset, value, epoch)
 }
 
-func (r *real) ends(p kafka.Partition) (stable, end int64) {
+func (r *realBroker) ends(p kafka.Partition) (stable, end int64) {
 	admin := kadm.NewClient(r.young)
 	of := func(all kadm.ListedOffsets, err error) int64 {
 		one, found := all.Lookup(p.Topic, p.Number)

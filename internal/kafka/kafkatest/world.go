@@ -27,7 +27,7 @@ type World struct {
 	Calm bool
 	// Foreign, if not nil, returns the next record of another producer and its partition.
 	Foreign func() (kafka.Partition, Record)
-	// Say, if not nil, logs each step.
+	// Logf, if not nil, logs each step.
 	Say func(format string, args ...any)
 
 	mu      sync.Mutex
@@ -132,7 +132,7 @@ func (w *World) Then(who, what string, do func()) {
 func (w *World) Step() {
 	synctest.Wait()
 	ready := w.ready()
-	if w.Forgot() && len(ready) > 0 { // another fault now would lose the transaction's outcome for good
+	if w.Forgot() && len(ready) > 0 { // another fault now would lose the transaction's outcome permanently
 		w.serve(ready[w.Random.IntN(len(ready))])
 		return
 	}

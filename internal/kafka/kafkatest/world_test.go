@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 300, "how many worlds of each kind to play")
-	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+	seeds = flag.Int("seeds", 300, "number of seeds to run per simulation")
+	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
 
 // copier writes numbers to a topic and its checkpoint in the same transactions, like a sink.
@@ -75,11 +75,11 @@ func (c *copier) cursor(ctx context.Context, mark kafka.Mark) (at int, err error
 }
 
 // simulate lets copiers take over from each other, and returns the values that readers finally see.
-func play(t *testing.T, seed uint64, old bool, say func(string, ...any)) (seen string) {
+func simulate(t *testing.T, seed uint64, old bool, logf func(string, ...any)) (seen string) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewWorld(seed, map[string]int32{"target": 1, "cursors": 1})
 		defer w.Stop()
-		w.Old, w.Say = old, say
+		w.Old, w.Say = old, logf
 		w.Foreign = func() (kafka.Partition, Record) {
 			return []kafka.Partition{cursors, {Topic: "target"}}[w.Random.IntN(2)], Record{Value: []byte("f")}
 		}
@@ -111,7 +111,7 @@ func play(t *testing.T, seed uint64, old bool, say func(string, ...any)) (seen s
 		last := all[len(all)-1]
 		for steps := 0; !last.done; steps++ {
 			if steps > 5000 {
-				t.Fatal("it does not end")
+				t.Fatal("the copier did not finish")
 			}
 			w.Step()
 			synctest.Wait()
@@ -132,12 +132,12 @@ func TestOnceInOrder(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprint("old ", old), func(t *testing.T) {
 			first, count := uint64(1), *seeds
-			var say func(string, ...any)
+			var logf func(string, ...any)
 			if *seed != 0 {
-				first, count, say = *seed, 1, t.Logf
+				first, count, logf = *seed, 1, t.Logf
 			}
 			for i := range uint64(count) {
-				if seen := play(t, first+i, old, say); !once(seen) || t.Failed() {
+				if seen := simulate(t, first+i, old, logf); !once(seen) || t.Failed() {
 					t.Fatalf("seed %d: readers see %s", first+i, seen)
 				}
 			}
@@ -160,7 +160,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	for seed := range uint64(20) {
 		var runs [2][]string
 		for i := range runs {
-			play(t, seed, false, func(format string, args ...any) { runs[i] = append(runs[i], fmt.Sprintf(format, args...)) })
+			simulate(t, seed, false, func(format string, args ...any) { runs[i] = append(runs[i], fmt.Sprintf(format, args...)) })
 		}
 		for i, step := range runs[0] {
 			if i >= len(runs[1]) || runs[1][i] != step {

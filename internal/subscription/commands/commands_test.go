@@ -56,7 +56,7 @@ func TestCommand(t *testing.T) {
 	to.Data = ""
 	again := send(open(t, "s_1", to, execute), e)
 	if again.ID != c.ID || string(again.Payload.Data) != `{"region":"eu","customer":42,"total":0.10}` {
-		t.Errorf("declared otherwise, the same event sends %+v, and sent %s", again, c.ID)
+		t.Errorf("after a definition change, the event sends %+v; it sent %s before", again, c.ID)
 	}
 	other, restarted := paid(t, "e2", `{"region":"eu","customer":42}`), e
 	restarted.Restart = 5
@@ -64,7 +64,7 @@ func TestCommand(t *testing.T) {
 	ids[send(open(t, "s_1", to, execute), other).ID] = true
 	ids[send(open(t, "s_1", to, execute), restarted).ID] = true
 	if len(ids) != 4 {
-		t.Errorf("another subscription, another event and a restart have ids of their own: %v", ids)
+		t.Errorf("want distinct IDs for another subscription, another event and a restart: %v", ids)
 	}
 }
 

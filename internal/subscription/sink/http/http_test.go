@@ -234,7 +234,7 @@ func TestStatuses(t *testing.T) {
 	}
 }
 
-func TestNobodyThere(t *testing.T) {
+func TestConnectionRefused(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -275,7 +275,7 @@ func TestTimeouts(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := o.Deliver(ctx, []subscription.Event{at(t, 1, `{}`)}); err == nil {
-		t.Error("the delivery was to end")
+		t.Error("want the delivery to be canceled")
 	}
 }
 
@@ -287,16 +287,16 @@ func TestReach(t *testing.T) {
 	secure := httptest.NewTLSServer(nil)
 	defer secure.Close()
 	if err := open(t, secure.URL, `{}`, false).Reach(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
-		t.Errorf("nobody knows who signed its certificate: %v", err)
+		t.Errorf("untrusted certificate: %v", err)
 	}
 }
 
-func TestOldConnectionsAreGivenUp(t *testing.T) {
+func TestOldConnectionsAreClosed(t *testing.T) {
 	var c client
 	now := time.Now()
 	first := c.current(now)
 	if c.current(now.Add(maxConnAge)) != first || c.current(now.Add(maxConnAge+1)) == first {
-		t.Error("a connection is used for 5 minutes")
+		t.Error("want connections to be reused for exactly 5 minutes")
 	}
 }
 
@@ -304,7 +304,7 @@ func TestOldConnectionsAreGivenUp(t *testing.T) {
 type embedded struct{ http.RoundTripper }
 
 // TestCustomDefaultTransport checks that delivery works if the embedding program has replaced http.DefaultTransport.
-func TestTransportOfTheProgram(t *testing.T) {
+func TestCustomDefaultTransport(t *testing.T) {
 	usual := http.DefaultTransport
 	t.Cleanup(func() { http.DefaultTransport = usual })
 	http.DefaultTransport = embedded{usual}

@@ -60,12 +60,12 @@ func TestCheck(t *testing.T) {
 	}
 	all, err := k.admin.ListTopics(t.Context(), topic)
 	if err != nil || all[topic].Err == nil {
-		t.Errorf("the topic was made: %+v, %v", all, err)
+		t.Errorf("the check created the topic: %+v, %v", all, err)
 	}
 }
 
 // TestPermissions grants ACLs one by one and checks that each missing permission is named.
-func TestRights(t *testing.T) {
+func TestPermissions(t *testing.T) {
 	b, err := servers.StartKafka(secured...)
 	servers.Need(t, err)
 	defer b.Stop()
@@ -137,7 +137,7 @@ func TestRights(t *testing.T) {
 		there = found[idOf(s.lane)].Err == nil
 	}
 	if err := s.try(fact{"A", "a", "late"}); !errors.Is(err, subscription.ErrMoved) {
-		t.Errorf("a worker whose id is forgotten: %v", err)
+		t.Errorf("worker with an expired ID: %v", err)
 	}
 	s.load()
 	s.commit(fact{"A", "a", "late"})

@@ -27,7 +27,7 @@ func TestFaults(t *testing.T) {
 		{", timestamp: time", kerr.InvalidTimestamp, subscription.FaultEvent, ""},
 		{"", kerr.UnsupportedForMessageFormat, subscription.FaultReceiver, "compression: none"},
 		{"", kerr.UnsupportedCompressionType, subscription.FaultReceiver, "compression: none"},
-		{"", kerr.TopicAuthorizationFailed, subscription.FaultReceiver, "rights"},
+		{"", kerr.TopicAuthorizationFailed, subscription.FaultReceiver, "needs Write and Describe"},
 		{"", kerr.NotEnoughReplicas, subscription.FaultReceiver, ""},
 		{"", kerr.RequestTimedOut, subscription.FaultReceiver, ""},
 		{"", errors.New("no route to pa55word"), subscription.FaultReceiver, "no route to ***"},

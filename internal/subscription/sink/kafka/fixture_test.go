@@ -26,7 +26,7 @@ var (
 	broker = sync.OnceValues(func() (*servers.Kafka, error) {
 		k, err := servers.StartKafka("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
 		if err == nil {
-			err = begin(k.Addr)
+			err = waitForTransactions(k.Addr)
 		}
 		return k, err
 	})
@@ -35,7 +35,7 @@ var (
 )
 
 // waitForTransactions waits until a newly started broker can initialize transactional IDs.
-func begin(address string) error {
+func waitForTransactions(address string) error {
 	c, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, plainText)
 	if err != nil {
 		return err
@@ -210,12 +210,12 @@ func (k *kafkaFor) open(declared string) *sink {
 
 func (k *kafkaFor) openAs(lane subscription.Lane, declared string) *sink {
 	k.t.Helper()
-	s := &sink{Ledger: k.ledger(declared), t: k.t, lane: lane}
+	s := &sink{Ledger: k.txSink(declared), t: k.t, lane: lane}
 	s.load()
 	return s
 }
 
-func (k *kafkaFor) ledger(declared string) *Ledger {
+func (k *kafkaFor) txSink(declared string) *Ledger {
 	k.t.Helper()
 	r, err := Open(k.subscription(declared), plainText)
 	if err != nil {

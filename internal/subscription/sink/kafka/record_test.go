@@ -64,7 +64,7 @@ func TestRecord(t *testing.T) {
 }
 
 // TestRoundTrip checks that an event that was ingested from Kafka is written as the original record.
-func TestBack(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	list := []byte(nil)
 	headers := []kgo.RecordHeader{{Key: "x", Value: []byte("1")}, {Key: "x", Value: nil}, {Key: "__value_schema_id", Value: []byte{1, 0xff}}, {Key: "x", Value: []byte{}}}
 	for i := range headers {
@@ -104,14 +104,14 @@ func TestBack(t *testing.T) {
 		seen := map[string]bool{}
 		for _, h := range r.Headers[:len(r.Headers)-len(headers)] {
 			if seen[h.Key] {
-				t.Errorf("%s comes twice, and is no attribute then", h.Key)
+				t.Errorf("%s is duplicated, so it is not an attribute", h.Key)
 			}
 			seen[h.Key] = true
 		}
 	}
 	r, err := record(t, "topic: orders", made(t, 1, eventwire.Event{Type: "A", Metadata: map[string]string{kafka.HeadersName: "mine"}}, "a"))
 	if err != nil || header(r, "ce_gestametadata") != `{"kafka_headers":"mine"}` {
-		t.Errorf("an entry that is somebody's own: %v, %v", r, err)
+		t.Errorf("user metadata with the same name: %v, %v", r, err)
 	}
 }
 
@@ -189,6 +189,6 @@ func TestExpressions(t *testing.T) {
 		}
 	}
 	if r, err := record(t, "topic: t, data: state", gone); err != nil || r.Value != nil {
-		t.Errorf("a stream that has ended: %v, %v", r, err)
+		t.Errorf("deleted stream: %v, %v", r, err)
 	}
 }

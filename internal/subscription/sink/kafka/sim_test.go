@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 200, "how many worlds of each kind to play")
-	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+	seeds = flag.Int("seeds", 200, "number of seeds to run per simulation")
+	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
 
 // inMemory is a simulated cluster in which all topics exist.
@@ -35,21 +35,21 @@ func (m inMemory) Topic(_ context.Context, name string) (*kafka.Topic, error) {
 var simulated = subscription.Lane{Subscription: "orders", Shard: 1}
 
 // simEvents is the number of events in the simulated shard.
-const mostEvents = 12
+const simEvents = 12
 
 // leader is the worker of one shard leader. Its predecessor may not know yet that it has been replaced.
 type leader struct {
 	*kafkatest.Process
 	t      *testing.T
-	ledger *Ledger
+	txSink *Ledger
 	events []subscription.Event
 	done   bool
 }
 
-func (w *worlds) lead(number int) *leader {
+func (w *simulation) lead(number int) *leader {
 	l := &leader{Process: w.Process(fmt.Sprint("leader ", number)), t: w.t, events: w.events}
 	var err error
-	if l.ledger, err = New(w.k.subscription("topic: "+w.topic), inMemory{configuredCluster{Cluster: l.Cluster()}, w.World}); err != nil {
+	if l.txSink, err = New(w.k.subscription("topic: "+w.topic), inMemory{configuredCluster{Cluster: l.Cluster()}, w.World}); err != nil {
 		w.t.Fatal(err)
 	}
 	l.Go(l.run)
@@ -57,9 +57,9 @@ func (w *worlds) lead(number int) *leader {
 }
 
 func (l *leader) run(ctx context.Context) {
-	defer l.ledger.Close()
+	defer l.txSink.Close()
 	for ctx.Err() == nil && !l.done {
-		row, err := l.ledger.Load(ctx, simulated)
+		row, err := l.txSink.Load(ctx, simulated)
 		var f *subscription.Failure
 		if errors.As(err, &f) && f.Fault == subscription.FaultStop { // an operator resumes the lane
 			row.Lost, err = true, nil
@@ -82,10 +82,10 @@ func (l *leader) deliver(ctx context.Context, row subscription.Row) {
 			l.t.Error(err)
 		}
 	}
-	for at < mostEvents {
-		next := min(at+1+at%3, mostEvents)
+	for at < simEvents {
+		next := min(at+1+at%3, simEvents)
 		cursor := fmt.Append(nil, next)
-		if l.ledger.Commit(ctx, simulated, row, cursor, l.events[at:next]) != nil {
+		if l.txSink.Commit(ctx, simulated, row, cursor, l.events[at:next]) != nil {
 			return
 		}
 		at, row = next, subscription.Row{Counter: row.Counter + 1, Cursor: cursor}
@@ -94,7 +94,7 @@ func (l *leader) deliver(ctx context.Context, row subscription.Row) {
 }
 
 // simulation models leaders that take over from each other.
-type worlds struct {
+type simulation struct {
 	*kafkatest.World
 	t      *testing.T
 	k      *kafkaFor
@@ -102,7 +102,7 @@ type worlds struct {
 	events []subscription.Event
 }
 
-func (w *worlds) play() (seen []string) {
+func (w *simulation) run() (seen []string) {
 	all := []*leader{w.lead(1)}
 	for range 100 + w.Random.IntN(300) {
 		if w.Forgot() {
@@ -124,7 +124,7 @@ func (w *worlds) play() (seen []string) {
 	last := w.lead(len(all) + 1)
 	for steps := 0; !last.done; steps++ {
 		if steps > 5000 {
-			w.t.Fatal("events wait for ever")
+			w.t.Fatal("delivery did not finish")
 		}
 		w.Step()
 		synctest.Wait()
@@ -141,11 +141,11 @@ func (w *worlds) play() (seen []string) {
 
 // TestSimulation checks that under any interleaving of leader and broker faults, read_committed consumers see each
 // event once and in order, and that all events arrive once the faults stop.
-func TestWorlds(t *testing.T) {
+func TestSimulation(t *testing.T) {
 	k := &kafkaFor{t: t, address: "nowhere:1"}
 	var events []subscription.Event
 	var want []string
-	for i := range mostEvents {
+	for i := range simEvents {
 		value := fmt.Sprint(i + 1)
 		want = append(want, value)
 		events = append(events, made(t, uint64(i+1), eventwire.Event{Type: "made", Data: []byte(value)}, "k"))
@@ -161,13 +161,13 @@ func TestWorlds(t *testing.T) {
 		for i := range uint64(count) {
 			name := fmt.Sprintf("old brokers %t, topic %s, seed %d", kind.old, kind.topic, first+i)
 			synctest.Test(t, func(t *testing.T) {
-				w := &worlds{kafkatest.NewWorld(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
+				w := &simulation{kafkatest.NewWorld(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
 				defer w.Stop()
 				if w.Old = kind.old; *seed != 0 {
 					w.Say = t.Logf
 				}
 				w.Foreign = w.foreign
-				if seen := w.play(); strings.Join(seen, " ") != strings.Join(want, " ") {
+				if seen := w.run(); strings.Join(seen, " ") != strings.Join(want, " ") {
 					t.Fatalf("%s: readers see %s", name, seen)
 				}
 			})
@@ -176,7 +176,7 @@ func TestWorlds(t *testing.T) {
 }
 
 // foreign returns a record for the destination topic, or another lane's checkpoint in the same partition.
-func (w *worlds) foreign() (kafka.Partition, kafkatest.Record) {
+func (w *simulation) foreign() (kafka.Partition, kafkatest.Record) {
 	if w.Random.IntN(2) == 0 {
 		return kafka.Partition{Topic: "target"}, kafkatest.Record{Value: []byte("foreign")}
 	}

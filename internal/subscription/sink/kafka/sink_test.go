@@ -26,7 +26,7 @@ func TestWithoutTransactions(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if got := texts(k.records(topic)); got != "" {
-		t.Errorf("some have passed: %.100s", got)
+		t.Errorf("records overtook the rejected one: %.100s", got)
 	}
 	for _, events := range [][]subscription.Event{first[:1], first[2:], made.events(fact{"A", "b", "4"}, fact{"A", "c", "5"})} {
 		if err := r.Sink.Deliver(t.Context(), events); err != nil {
@@ -44,12 +44,12 @@ func TestQuota(t *testing.T) {
 	s := k.open("topic: " + topic + ", compression: none")
 	quota := func(remove bool) {
 		t.Helper()
-		kafkaErr, err := k.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		resp, err := k.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: kadm.StringPtr("gesta")}},
 			Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 100_000, Remove: remove}},
 		}})
-		if err != nil || kafkaErr[0].Err != nil {
-			t.Fatal(err, kafkaErr)
+		if err != nil || resp[0].Err != nil {
+			t.Fatal(err, resp)
 		}
 	}
 	quota(false)

@@ -20,11 +20,11 @@ import (
 
 // TestExactlyOnce checks that records and checkpoint are committed together, and that the next worker resumes from the
 // checkpoint.
-func TestOnce(t *testing.T) {
+func TestExactlyOnce(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	if s.row.Counter != 0 || len(s.row.Cursor) > 0 {
-		t.Errorf("a cursor that nobody wrote: %+v", s.row)
+		t.Errorf("want an empty checkpoint, got %+v", s.row)
 	}
 	s.commit(fact{"Placed", "a", "1"}, fact{"Placed", "b", "2"})
 	s.commit()
@@ -34,7 +34,7 @@ func TestOnce(t *testing.T) {
 		t.Errorf("%d %s", next.row.Counter, next.row.Cursor)
 	}
 	if err := s.try(fact{"Late", "a", "4"}); !errors.Is(err, subscription.ErrMoved) {
-		t.Errorf("a worker whose id was taken: %v", err)
+		t.Errorf("fenced worker: %v", err)
 	}
 	next.commit(fact{"Paid", "b", "4"})
 	if got := texts(k.records(topic)); got != "a=1 b=2 a=3 b=4" {
@@ -45,11 +45,11 @@ func TestOnce(t *testing.T) {
 // TestPaused checks that no batch starts while the lane is paused, even from a worker that is unaware of the pause.
 func TestPaused(t *testing.T) {
 	k, topic := shared(t), fresh()
-	s, person := k.open("topic: "+topic), k.ledger("topic: "+topic)
+	s, operator := k.open("topic: "+topic), k.txSink("topic: "+topic)
 	s.commit(fact{"A", "a", "1"})
 	pause := func(paused bool) {
 		t.Helper()
-		if err := person.Pause(t.Context(), s.lane, paused); err != nil {
+		if err := operator.Pause(t.Context(), s.lane, paused); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -57,13 +57,13 @@ func TestPaused(t *testing.T) {
 	s.commit(fact{"A", "a", "2"}) // the ID was not taken over
 	pause(true)
 	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
-		t.Errorf("a batch began: %v", err)
+		t.Errorf("a batch started while paused: %v", err)
 	}
 	if s.load(); !s.row.Paused || string(s.row.Cursor) != "2" {
 		t.Errorf("%+v", s.row)
 	}
 	if err := s.try(fact{"A", "a", "3"}); !errors.Is(err, subscription.ErrMoved) {
-		t.Errorf("a batch began: %v", err)
+		t.Errorf("a batch started while paused: %v", err)
 	}
 	pause(false)
 	s.load()
@@ -74,7 +74,7 @@ func TestPaused(t *testing.T) {
 }
 
 // TestTopicDeleted checks that the lane stops if its topic is deleted, because the checkpoint no longer describes it.
-func TestMadeAnew(t *testing.T) {
+func TestTopicDeleted(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	s.commit(fact{"A", "a", "1"})
@@ -82,7 +82,7 @@ func TestMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.try(fact{"A", "a", "2"}); err == nil {
-		t.Error("an event was written to a topic that is gone")
+		t.Error("an event was written to a deleted topic")
 	}
 	row, err := s.Load(t.Context(), s.lane)
 	f := stopped(t, err)
@@ -91,7 +91,7 @@ func TestMadeAnew(t *testing.T) {
 	}
 	s.row = row
 	if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
-		t.Errorf("it went on, though nobody said so: %v", err)
+		t.Errorf("the lane continued without a resume: %v", err)
 	}
 	s.row.Lost = true
 	s.commit(fact{"A", "a", "2"})
@@ -103,7 +103,7 @@ func TestMadeAnew(t *testing.T) {
 }
 
 // TestTopicRecreated checks that the lane also stops if the topic is recreated before the next event.
-func TestMadeAnewAtOnce(t *testing.T) {
+func TestTopicRecreated(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	s.commit(fact{"A", "a", "1"})
@@ -118,7 +118,7 @@ func TestMadeAnewAtOnce(t *testing.T) {
 		}
 	}
 	if err := s.try(fact{"A", "a", "2"}); err == nil {
-		t.Fatal("an event went to another topic than the ones before it")
+		t.Fatal("an event was written to a recreated topic")
 	}
 	_, err := s.Load(t.Context(), s.lane)
 	stopped(t, err)
@@ -140,7 +140,7 @@ func TestDeletedAmongSeveral(t *testing.T) {
 	s.load()
 	s.commit(fact{"b", "k", "3"})
 	if s.next != 3 {
-		t.Errorf("it is at %d", s.next)
+		t.Errorf("the checkpoint is at %d", s.next)
 	}
 }
 
@@ -148,13 +148,13 @@ func stopped(t *testing.T, err error) *subscription.Failure {
 	t.Helper()
 	var f *subscription.Failure
 	if !errors.As(err, &f) || f.Fault != subscription.FaultStop {
-		t.Fatalf("it has not stopped: %v", err)
+		t.Fatalf("want FaultStop, got %v", err)
 	}
 	return f
 }
 
 // TestFencing checks that the ID is reacquired once, and that the lane stops if another producer writes again.
-func TestRivals(t *testing.T) {
+func TestFencing(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	s.commit(fact{"A", "a", "1"})
@@ -175,7 +175,7 @@ func TestRivals(t *testing.T) {
 }
 
 // TestDeposedLeader checks that a deposed leader's worker stops before it reacquires the ID.
-func TestNoLeaderAnyMore(t *testing.T) {
+func TestDeposedLeader(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	next := k.openAs(s.lane, "topic: "+topic)
@@ -185,7 +185,7 @@ func TestNoLeaderAnyMore(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	if _, err := s.Load(ctx, s.lane); err == nil {
-		t.Error("it has taken the id back")
+		t.Error("the deposed worker reacquired the ID")
 	}
 	next.commit(fact{"A", "a", "1"})
 }
@@ -226,7 +226,7 @@ func TestOpenTransactions(t *testing.T) {
 
 // TestCheckpointTopicSettings checks that a topic that would lose checkpoints is rejected, and that a missing one is
 // created with the right settings.
-func TestForgetful(t *testing.T) {
+func TestCheckpointTopicSettings(t *testing.T) {
 	k := shared(t)
 	for want, make := range map[string]func(name string) (kadm.CreateTopicResponse, error){
 		"cleanup.policy=delete": func(name string) (kadm.CreateTopicResponse, error) {
@@ -240,7 +240,7 @@ func TestForgetful(t *testing.T) {
 		if _, err := make(name); err != nil {
 			t.Fatal(err)
 		}
-		_, err := k.ledger("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
+		_, err := k.txSink("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
 		var f *subscription.Failure
 		if !errors.As(err, &f) || f.Fault != subscription.FaultReceiver || !strings.Contains(f.Words, want) {
 			t.Errorf("%v, want %s", err, want)
@@ -260,7 +260,7 @@ func TestForgetful(t *testing.T) {
 }
 
 // TestManyHolds checks that many holds are stored as separate records, and that only the changed ones are written.
-func TestManyWait(t *testing.T) {
+func TestManyHolds(t *testing.T) {
 	lane := subscription.Lane{Subscription: "a", Shard: 1, Number: 2}
 	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.Place]subscription.Hold{}}
 	for i := range 1000 {
@@ -291,10 +291,10 @@ func TestManyWait(t *testing.T) {
 		}
 		row, err := read.row()
 		if err != nil || row.Counter != now.Counter || string(row.Cursor) != string(cursor.Encode()) {
-			t.Fatalf("the cursor that was read is another one: %d, %v", row.Counter, err)
+			t.Fatalf("the checkpoint changed in a round trip: %d, %v", row.Counter, err)
 		}
 		if !reflect.DeepEqual(read, now) && len(now.splitHolds)+len(read.splitHolds) > 0 {
-			t.Errorf("the worker knows something else than what is there: %d and %d streams", len(now.splitHolds), len(read.splitHolds))
+			t.Errorf("cached and stored holds differ: %d and %d streams", len(now.splitHolds), len(read.splitHolds))
 		}
 	}
 	move(1001)

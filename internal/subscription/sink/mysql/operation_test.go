@@ -194,7 +194,7 @@ func (p *proxy) forward(client, server net.Conn) {
 	}
 }
 
-func TestCommitWithoutAnAnswer(t *testing.T) {
+func TestCommitWithoutResponse(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		p, url := cutting(t, db.url)
 		s := open(t, url, orders)
@@ -275,7 +275,7 @@ func TestAProcedureThatCommits(t *testing.T) {
 		defer c.release()
 		results, err := c.query(t.Context(), begin+"select @@sql_mode, @@time_zone, @@autocommit")
 		if err != nil || !strings.Contains(results[0][0][0].String, "STRICT") || results[0][0][1].String != "+00:00" || results[0][0][2].String != "1" {
-			t.Errorf("what the procedure has set is still there: %v %v", results, err)
+			t.Errorf("the procedure's session settings were not reset: %v %v", results, err)
 		}
 	})
 }
@@ -299,7 +299,7 @@ func TestAnOlderCursor(t *testing.T) {
 	})
 }
 
-func TestAServerThatOnlyReads(t *testing.T) {
+func TestReadOnlyServer(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		db.exec("create user app_" + db.name + "@'127.0.0.1'; grant all on " + db.name + ".* to app_" + db.name + "@'127.0.0.1'")
 		s := open(t, strings.Replace(db.url, "root@", "app_"+db.name+"@", 1), orders)
@@ -381,7 +381,7 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 			err = l.Reach(t.Context())
 		}
 		if err == nil {
-			t.Fatalf("%s leads nowhere", url)
+			t.Fatalf("%s: want a connection error", url)
 		}
 		for _, word := range []string{"pa%", "ss@word", "%40word", "\n"} {
 			if strings.Contains(err.Error(), word) {
@@ -503,9 +503,9 @@ func killServer(t *testing.T, kind string) {
 }
 
 func TestOldServers(t *testing.T) {
-	for dbErr, is := range map[string]bool{"8.0.16": true, "8.0.17": false, "9.6.0": false, "5.7.44-log": true, "whatever": false} {
-		if older(dbErr, minVersion[false]) != is {
-			t.Error(dbErr)
+	for serverVersion, is := range map[string]bool{"8.0.16": true, "8.0.17": false, "9.6.0": false, "5.7.44-log": true, "whatever": false} {
+		if older(serverVersion, minVersion[false]) != is {
+			t.Error(serverVersion)
 		}
 	}
 	if !older("10.4.34-MariaDB", minVersion[true]) || older("10.11.6-MariaDB-0+deb12u1", minVersion[true]) {

@@ -71,7 +71,7 @@ func TestRebuild(t *testing.T) {
 			db.expect("select id from orders where note = 'by hand' order by id", "a; b")
 			s.replace(true) // repeated by a node that is unaware of the switch
 			if s.load(); !s.row.Paused {
-				t.Error("a late worker of the rebuild may go on")
+				t.Error("the rebuild's checkpoint is not paused after the switch")
 			}
 			db.expect(leftOver, "")
 			if err := live.try(event{"", "e", `{}`}); !errors.Is(err, subscription.ErrMoved) {
@@ -107,7 +107,7 @@ func TestRebuildIsBehind(t *testing.T) {
 		s.reach(event{"", "a", `{}`})
 		began := time.Now()
 		if s.replace(false); time.Since(began) > sqlsink.ReplaceTimeout {
-			t.Error("the live table was held up")
+			t.Error("the live table was blocked")
 		}
 		if err := s.Abandon(t.Context(), s.lane.Subscription); err != nil {
 			t.Fatal(err)

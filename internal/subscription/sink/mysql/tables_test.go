@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-func TestMadeColumnsHaveTheTypesOfTheirValues(t *testing.T) {
+func TestColumnTypesAreInferred(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "Order Log", "upsert": {"id": "data.id"}, "columns": {"userId": "data.user", "n": "data.n", "paid": "data.paid", "at": "recorded",
 			"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "decimal(8,2)"}, "later": "data.later"}}`)
@@ -58,7 +58,7 @@ func TestRemovedStreams(t *testing.T) {
 }
 
 // TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
-func TestTablesOfOthers(t *testing.T) {
+func TestExistingTables(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		sales := db.name + "_sales"
 		db.exec("create database " + sales)
@@ -168,7 +168,7 @@ func TestKeysOfOtherTypes(t *testing.T) {
 }
 
 // TestIndexAddedLater checks that a unique index that is added later does not cause another key's row to be updated.
-func TestAnIndexThatComesLater(t *testing.T) {
+func TestIndexAddedLater(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"mail": "data.mail"}}`)
 		s.commit(event{"", "a", `{"mail":"ann@example.com"}`})
@@ -190,7 +190,7 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 		db.exec("create table t (a bigint, b varchar(99), v int, w int unique, primary key (a, b))")
 		db.exec("insert into t (a, b) with recursive n(i) as (select 1 union all select i + 1 from n where i < 1000) select x.i + 1000 * y.i, 'k' from n x join n y on y.i <= 5")
 		s := open(t, db.url, `{"table": "t", "upsert": {"a": "data.a", "b": "data.b"}, "columns": {"v": "data.v"}, "version": "v", "delete": "type == \"Gone\""}`)
-		looked := func() (n int) {
+		rowsScanned := func() (n int) {
 			t.Helper()
 			if err := db.QueryRow("select sum(variable_value) from " + map[bool]string{false: "performance_schema", true: "information_schema"}[db.maria] +
 				".global_status where variable_name in ('handler_read_next', 'handler_read_rnd_next')").Scan(&n); err != nil {
@@ -199,12 +199,12 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 			return n
 		}
 		s.commit(event{"", "", `{"a": 1001, "b": "k", "v": 1}`})
-		before := looked()
+		before := rowsScanned()
 		s.commit(event{"", "", `{"a": 1001, "b": "k", "v": 2}`})
 		s.commit(event{"Gone", "", `{"a": 1001, "b": "k", "v": 3}`})
 		s.commit(event{"", "", `{"a": 1002, "b": "k", "v": 2}`}, event{"", "", `{"a": 1003, "b": "k", "v": 2}`}, event{"Gone", "", `{"a": 1004, "b": "k", "v": 2}`})
-		if n := looked() - before; n >= rows {
-			t.Errorf("%d rows were looked at", n)
+		if n := rowsScanned() - before; n >= rows {
+			t.Errorf("%d rows were scanned", n)
 		}
 	})
 }
@@ -253,7 +253,7 @@ func TestDeleteAndInsertInABatch(t *testing.T) {
 const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
 
 // A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
-func TestRowsOfATableElsewhere(t *testing.T) {
+func TestCapturedRows(t *testing.T) {
 	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total decimal(9,0) not null)"} {
 		onBoth(t, func(t *testing.T, db *database) {
 			if made != "" {
@@ -379,7 +379,7 @@ func TestReach(t *testing.T) {
 	})
 }
 
-func TestDeclarationsThatAreRefused(t *testing.T) {
+func TestInvalidDefinitions(t *testing.T) {
 	long := strings.Repeat("x", 65)
 	for declared, words := range map[string]string{
 		`{"table": "` + long + `"}`: "at most 64",

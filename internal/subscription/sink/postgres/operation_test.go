@@ -100,7 +100,7 @@ func TestATableThatIsLost(t *testing.T) {
 	}
 }
 
-func TestALockOfSomebodyElse(t *testing.T) {
+func TestLockedTable(t *testing.T) {
 	db := fresh(t)
 	s := open(t, db.url, orders)
 	s.commit(event{"", "a", `{}`})
@@ -128,7 +128,7 @@ func TestAColumnThatIsAltered(t *testing.T) {
 	}
 }
 
-func TestAServerThatOnlyReads(t *testing.T) {
+func TestReadOnlyServer(t *testing.T) {
 	db := fresh(t)
 	s := open(t, db.url, orders)
 	s.commit(event{"", "a", `{"total": 1}`})
@@ -165,7 +165,7 @@ func TestErrorsShowNoSecrets(t *testing.T) {
 			err = l.Reach(t.Context())
 		}
 		if err == nil {
-			t.Fatalf("%s leads nowhere", url)
+			t.Fatalf("%s: want a connection error", url)
 		}
 		for _, word := range []string{"pa%", "ss@word", "%40word", "\n"} {
 			if strings.Contains(err.Error(), word) {

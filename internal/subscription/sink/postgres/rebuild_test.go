@@ -79,7 +79,7 @@ func TestRebuild(t *testing.T) {
 		}
 		s.replace(true) // repeated by a node that is unaware of the switch
 		if s.load(); !s.row.Paused {
-			t.Error("a late worker of the rebuild may go on")
+			t.Error("the rebuild's checkpoint is not paused after the switch")
 		}
 		if got := db.rows("select tablename from pg_tables where tablename like 'orders_%'"); got != `[]` {
 			t.Errorf("left: %s", got)
@@ -118,7 +118,7 @@ func TestRebuildIsBehind(t *testing.T) {
 	s.reach(event{"", "a", `{}`})
 	began := time.Now()
 	if s.replace(false); time.Since(began) > sqlsink.ReplaceTimeout {
-		t.Error("the live table was held up")
+		t.Error("the live table was blocked")
 	}
 	if err := s.Abandon(t.Context(), s.lane.Subscription); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func failure(t testing.TB, err error, fault subscription.Fault, code string) *su
 	return f
 }
 
-func TestMadeColumnsHaveTheTypesOfTheirValues(t *testing.T) {
+func TestColumnTypesAreInferred(t *testing.T) {
 	db := fresh(t)
 	s := open(t, db.url, `{"table": "Order Log", "upsert": {"id": "data.id"}, "columns": {"userId": "data.user", "n": "data.n", "paid": "data.paid", "at": "recorded",
 		"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "numeric(8,2)"}, "later": "data.later"}}`)
@@ -73,7 +73,7 @@ func TestRemovedStreams(t *testing.T) {
 }
 
 // TestExistingTables checks that the constraints of a user's own table are enforced, and no others.
-func TestTablesOfOthers(t *testing.T) {
+func TestExistingTables(t *testing.T) {
 	db := fresh(t)
 	db.exec(`create schema sales; create type mood as enum ('sad', 'ok'); create domain plz as text check (value ~ '^[0-9]+$');
 		create table sales.orders (id bigint primary key, customer text not null, total numeric(6,2) default 9.5, note varchar(5), mail text unique,
@@ -157,7 +157,7 @@ func TestDeleteAndInsertInABatch(t *testing.T) {
 const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
 
 // A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
-func TestRowsOfATableElsewhere(t *testing.T) {
+func TestCapturedRows(t *testing.T) {
 	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total numeric not null)"} {
 		db := fresh(t)
 		db.exec(made)
@@ -264,7 +264,7 @@ func TestReach(t *testing.T) {
 	}
 }
 
-func TestNamesThatAreCut(t *testing.T) {
+func TestNamesTooLong(t *testing.T) {
 	long := strings.Repeat("x", 64)
 	for _, declared := range []string{`{"table": "` + long + `"}`, `{"table": "t", "upsert": {"id": "key"}, "columns": {"` + long + `": "key"}}`} {
 		if _, err := try(t, "postgres://127.0.0.1/x", declared); err == nil || !strings.Contains(err.Error(), "at most 63") {

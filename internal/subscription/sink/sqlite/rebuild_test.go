@@ -74,7 +74,7 @@ func TestRebuild(t *testing.T) {
 		}
 		s.replace(true) // repeated by a worker that is unaware of the switch
 		if s.load(); !s.row.Paused {
-			t.Error("a late worker of the rebuild may go on")
+			t.Error("the rebuild's checkpoint is not paused after the switch")
 		}
 		if got := live.rows(`select count(*) from sqlite_schema where name like 'orders_rebuild%'`); got != "{0}" {
 			t.Errorf("left: %s", got)

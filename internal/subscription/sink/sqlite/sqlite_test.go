@@ -198,7 +198,7 @@ func TestMembers(t *testing.T) {
 	failure1(t, s.try(event{"", "", `{"key": {"id": 7}, "after": {"": "x"}}`}), subscription.FaultEvent, "")
 }
 
-func TestTablesOfOthers(t *testing.T) {
+func TestExistingTables(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	s := open(t, files, `{"table": "log"}`, "x")
 	s.exec(`create table customers (id text primary key, name text not null, mail text unique, n integer, check (n is null or n > 0));
@@ -375,7 +375,7 @@ func TestAnotherProgramHoldsTheFile(t *testing.T) {
 	s.commit(event{"", "a", `{}`})
 }
 
-func TestTheLogIsEmptied(t *testing.T) {
+func TestWALIsTruncated(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	s := open(t, files, orders, "o")
 	for range 20 {
@@ -388,7 +388,7 @@ func TestTheLogIsEmptied(t *testing.T) {
 	}
 }
 
-func TestFilesThatCannotBe(t *testing.T) {
+func TestInvalidFiles(t *testing.T) {
 	for _, name := range []string{"", "..", "../x.db", "a/b.db"} {
 		if _, err := (&Files{Folder: t.TempDir()}).acquire(name); err == nil {
 			t.Errorf("%q is a file's name", name)
@@ -399,18 +399,18 @@ func TestFilesThatCannotBe(t *testing.T) {
 	}
 }
 
-func TestColumnsOfAMadeTable(t *testing.T) {
+func TestManagedTableColumns(t *testing.T) {
 	files := &Files{Folder: t.TempDir()}
 	open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a"}}`, "o").commit(event{"E", "1", `{"a": 1, "b": 2}`})
 	more := open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a", "b": "data.b"}}`, "o")
 	more.commit(event{"E", "2", `{"a": 1, "b": 2}`})
 	if got, want := more.rows("select id, b from t order by id"), `{"1", interface {}(nil)} {"2", 2}`; got != want {
-		t.Errorf("a column that is new in the declaration: %s, want %s", got, want)
+		t.Errorf("newly configured column: %s, want %s", got, want)
 	}
 	more.exec("alter table t drop column b")
 	failure1(t, more.try(event{"E", "3", `{"b": 3}`}), subscription.FaultReceiver, "")
 	if err := more.Reach(t.Context()); err == nil {
-		t.Error("a column that somebody has removed is missing")
+		t.Error("want a failure for a dropped column")
 	}
 }
 

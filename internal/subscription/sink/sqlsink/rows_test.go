@@ -208,7 +208,7 @@ func (tb table) apply(b *Batch, all []*Change) {
 }
 
 // TestBatchingIsTransparent checks that any split into batches yields the same table as applying the events one by one.
-func TestBatchesAreWhatEventsAre(t *testing.T) {
+func TestBatchingIsTransparent(t *testing.T) {
 	for _, version := range []string{"", "v"} {
 		p := compile(t, `{"table": "t", "upsert": {"id": "data.id"}, "columns": "data.set", "delete": "type == \"Gone\"", "version": "`+version+`"}`)
 		rapid.Check(t, func(rt *rapid.T) {

@@ -57,7 +57,7 @@ func (n *narrowSink) Close() {}
 func TestBatchesThatAreTooLarge(t *testing.T) {
 	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			d, log, sink := &declared{}, newMemLog(), &narrowSink{limit: limit, fault: FaultSize}
+			d, log, sink := &fakeResources{}, newMemLog(), &narrowSink{limit: limit, fault: FaultSize}
 			d.set(hook("mails", 1, false, strings.Replace(mails, `example"`, `example","batch":40`, 1)))
 			log.append("orders", "a", "Paid", 40)
 			m := lead(t, d, log, sink)
@@ -74,9 +74,9 @@ func TestBatchesThatAreTooLarge(t *testing.T) {
 
 // TestSlowStartAfterOutage checks that a sink gets one request at a time after an outage, and that concurrency then
 // increases.
-func TestSlowlyAfterAnOutage(t *testing.T) {
+func TestSlowStartAfterOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &narrowSink{limit: 1, unreachable: true}
+		d, log, sink := &fakeResources{}, newMemLog(), &narrowSink{limit: 1, unreachable: true}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"concurrency":8,`, 1)))
 		lead(t, d, log, sink)
 		for i := range 2000 {
@@ -97,7 +97,7 @@ func TestSlowlyAfterAnOutage(t *testing.T) {
 			}
 		}
 		if len(sink.widest) == 0 || slices.Max(widths(sink.widest)) != 8 {
-			t.Error("it never came to 8 at a time")
+			t.Error("concurrency never reached 8")
 		}
 	})
 }
@@ -110,9 +110,9 @@ func widths(of map[time.Time]int) (all []int) {
 }
 
 // TestSinkPanicIsIsolated checks that a sink's panic stops only its own subscription and appears in the status.
-func TestPanicOfOne(t *testing.T) {
+func TestSinkPanicIsIsolated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: well}, "postgres": {Ledger: panicking{}}})
 		log.append("orders", "a", "Paid", 10)
@@ -122,7 +122,7 @@ func TestPanicOfOne(t *testing.T) {
 			t.Errorf("%+v %v", lanes, err)
 		}
 		if well.total() != 10 {
-			t.Errorf("the other one got %d events", well.total())
+			t.Errorf("the healthy subscription got %d events", well.total())
 		}
 	})
 }
@@ -133,9 +133,9 @@ func (panicking) Load(context.Context, Lane) (Row, error) { panic("no such drive
 func (panicking) Close()                                  {}
 
 // TestOpenFailureIsIsolated checks that a subscription whose sink cannot be opened does not block others.
-func TestOneThatCannotStart(t *testing.T) {
+func TestOpenFailureIsIsolated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, well := &declared{}, newMemLog(), &pickySink{}
+		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
 		m := NewSubscriptions(Options{
 			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Shard: func(uint32) (uint64, bool) { return 0, false },
@@ -145,7 +145,7 @@ func TestOneThatCannotStart(t *testing.T) {
 		log.append("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
 		if lanes, _ := m.Lanes(t.Context(), "broken"); len(lanes) != 1 || lanes[0].State != Retrying || !strings.Contains(lanes[0].Reason, "postgres") || well.total() != 10 {
-			t.Errorf("%+v, and the other one got %d events", lanes, well.total())
+			t.Errorf("%+v; the healthy subscription got %d events", lanes, well.total())
 		}
 	})
 }
@@ -154,7 +154,7 @@ func TestOneThatCannotStart(t *testing.T) {
 // definition restarts nothing.
 func TestChangedWhileParked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
 		log.append("orders", "bad", "Paid", 2)
@@ -163,7 +163,7 @@ func TestChangedWhileParked(t *testing.T) {
 		d.set(hook("mails", 1, false, mails))
 		synctest.Wait()
 		if after, _ := m.localLanes("mails", nil)[0].state(); after != before {
-			t.Error("the same declaration began a new worker")
+			t.Error("an identical definition restarted the worker")
 		}
 		d.set(hook("mails", 2, false, strings.Replace(mails, "{", `{"concurrency":2,`, 1)))
 		<-time.After(time.Minute)
@@ -177,7 +177,7 @@ func TestChangedWhileParked(t *testing.T) {
 // that delivery then continues from the checkpoint.
 func TestGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultStop, Code: "410"}}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultStop, Code: "410"}}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
 		log.append("orders", "a", "Paid", 10)
@@ -199,7 +199,7 @@ func TestGone(t *testing.T) {
 // a rejected one, and that retries back off.
 func TestSessionThatDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, db := &declared{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
+		d, log, db := &fakeResources{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
 		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {Ledger: db}})
 		log.append("orders", "bad", "Paid", 2)
@@ -231,9 +231,9 @@ func (f *fatalTable) Commit(ctx context.Context, lane Lane, known Row, next []by
 }
 
 // TestLongHeldLock checks that a lane waits for another session's lock, reports it in the status and parks nothing.
-func TestLockOfSomebodyElse(t *testing.T) {
+func TestLongHeldLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, locked := &declared{}, newMemLog(), newMemTable()
+		d, log, locked := &fakeResources{}, newMemLog(), newMemTable()
 		tries := 0
 		locked.refuse = func(*Event) error { tries++; return &Failure{Fault: FaultPassing, Code: "55P03"} }
 		d.set(hook("mails", 1, false, table))
@@ -258,7 +258,7 @@ func TestLockOfSomebodyElse(t *testing.T) {
 
 func TestParkedEventsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, log, sink := &declared{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"on_error":"park_event",`, 1)))
 		before := Cursor{Holds: map[Place]Hold{}}
 		for i := range uint64(maxHolds - 10) {
@@ -274,10 +274,10 @@ func TestParkedEventsAreBounded(t *testing.T) {
 		<-time.After(time.Hour)
 		s := one(t, m)
 		if len(s.Held) != maxHolds || s.State != Retrying || !strings.Contains(s.Reason, "which is the maximum") {
-			t.Errorf("%d places are held; it is %s: %s", len(s.Held), s.State, s.Reason)
+			t.Errorf("%d holds; state %s: %s", len(s.Held), s.State, s.Reason)
 		}
 		if sink.count("good") != 10 {
-			t.Errorf("%d events of the other stream went out", sink.count("good"))
+			t.Errorf("%d events of the other stream were delivered", sink.count("good"))
 		}
 	})
 }
