@@ -16,13 +16,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// over is a call with this message as body and as answer.
+// callFor returns a call that uses m's type as both request body and response.
 func over(m proto.Message) *Call {
 	fields := fieldsOf(m.ProtoReflect().Descriptor())
 	return &Call{InBody: fields, body: shapeOf(unwrapped(fields)), answer: shapeOf(unwrapped(fields))}
 }
 
-// An event that was delivered is a CloudEvent, so that its data can be read.
+// A delivered event is encoded as a CloudEvent, so that its data is readable.
 func TestDeliveredEvent(t *testing.T) {
 	e := &gestav1.RecordedEvent{Topic: "orders", Key: "7", Revision: 2, Event: &gestav1.Event{Id: "x", Type: "Paid", ContentType: "application/json", Data: []byte(`{"a":1}`)}}
 	m := &gestav1.PullResponse{Deliveries: []*gestav1.Delivery{{Attempt: "1-a-2", Event: e}}}
@@ -32,7 +32,7 @@ func TestDeliveredEvent(t *testing.T) {
 	}
 }
 
-// The state that comes with an event is JSON where it is JSON.
+// JSON state data that accompanies an event is embedded unchanged.
 func TestDeliveredState(t *testing.T) {
 	for _, c := range []struct {
 		state *gestav1.EntityState
@@ -53,7 +53,7 @@ func TestDeliveredState(t *testing.T) {
 	}
 }
 
-// Messages of all kinds of fields are the JSON that people would write, and come back from it.
+// Messages with every kind of field encode to natural JSON and round-trip.
 func TestJSON(t *testing.T) {
 	for _, c := range []struct {
 		m    proto.Message
@@ -126,7 +126,7 @@ func TestComments(t *testing.T) {
 	}
 }
 
-// What a document says stays; what it leaves out of a call that it describes is added.
+// Existing descriptions are preserved, and missing parts of described calls are added.
 func TestDescribe(t *testing.T) {
 	document := func() (d map[string]any) {
 		text := `{"paths":{"/v1/status":{"get":{"responses":{"200":{"$ref":"#/components/r"}}}}},

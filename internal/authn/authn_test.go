@@ -22,14 +22,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// memory is a Store that several nodes share.
+// memory is an in-memory Store shared by several nodes.
 type memory struct {
 	mu        sync.Mutex
 	state     authz.State
 	rules     []resource.Resource
 	changed   chan struct{}
 	refreshed atomic.Int32
-	away      error // what Refresh gives
+	away      error // returned by Refresh
 }
 
 func (m *memory) Refresh(context.Context) error { m.refreshed.Add(1); return m.away }
@@ -60,7 +60,7 @@ func (m *memory) allow(t *testing.T, name, spec string) {
 
 const ownToken = "gesta_own"
 
-// stranger is an issuer whose tokens are those that begin with ey, of which bad ones end with a dot.
+// fakeIssuer accepts tokens that start with "ey", unless they end with a dot.
 type stranger struct{}
 
 func (stranger) Set([]resource.Resource) {}
@@ -72,7 +72,7 @@ func (stranger) Identify(_ context.Context, t authz.Token, _ bool) (*authz.Ident
 	return &authz.Identity{Subject: "user:corp/ann", Groups: []string{"group:corp/finance"}}, string(t), nil
 }
 
-// node is a Server over the memory, whose clock is moved by hand.
+// node returns a Server over m with a manual clock.
 func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
 	t.Helper()
 	if m.changed == nil {
@@ -127,7 +127,7 @@ func TestIdentify(t *testing.T) {
 	cases := map[string]struct {
 		c       authz.Credential
 		subject string
-		code    errs.Code // in a closed cluster
+		code    errs.Code // in enforced mode
 	}{
 		"nothing":                   {authz.Credential{Addr: "10.0.0.1"}, "", ""},
 		"a token":                   {authz.Credential{Bearer: token}, "token:billing", ""},
@@ -165,7 +165,7 @@ func TestIdentify(t *testing.T) {
 	}
 }
 
-// A token is used at once at another node, which has not heard of it; wrong ones come in any number.
+// A new token works immediately on a node that has not seen it, and invalid tokens may arrive in any number.
 func TestTokensAreLookedUpWhereTheyWereMade(t *testing.T) {
 	m := &memory{}
 	first, _ := node(t, m)
@@ -203,13 +203,13 @@ func TestLookupsAreShared(t *testing.T) {
 		synctest.Wait()
 		close(end)
 		synctest.Wait()
-		if runs != 2 { // those who came while one was under way may have been made after it looked
+		if runs != 2 { // callers that arrive during a run need another, because their tokens may be newer
 			t.Errorf("%d look-ups", runs)
 		}
 	})
 }
 
-// Closing is refused while it would shut somebody out, and says why.
+// Enabling enforced mode fails with the reasons if it would lock out a caller.
 func TestClosing(t *testing.T) {
 	m := &memory{}
 	s, _ := node(t, m)
@@ -225,7 +225,7 @@ func TestClosing(t *testing.T) {
 	}
 	refused("no subject has the admin permission")
 	m.allow(t, "admins", "subjects: [token:ops, user:corp/ann]\nactions: [admin]")
-	refused("no subject has the admin permission") // there is neither such a token nor such an issuer
+	refused("no subject has the admin permission") // neither the token nor the issuer exists
 	create(t, s, "ops", 0)
 	orders, _ := s.Identify(t.Context(), authz.Credential{Addr: "10.0.0.7", Program: "orders"})
 	_ = s.Judge.Allow(orders, authz.Append, []byte("orders"))
@@ -254,14 +254,14 @@ func TestClosing(t *testing.T) {
 	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Judge.Allow(orders, authz.Read, []byte("orders")) != nil {
 		t.Error("the cluster is open", err)
 	}
-	for i := range 1001 { // more than are remembered
+	for i := range 1001 { // more than are tracked
 		_ = s.Judge.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
 	}
 	m.allow(t, "many", "subjects: [token:many]\nactions: [read]\ntopics: ['*']")
 	refused("than the nodes can track")
 }
 
-// A restart forgets whom the rules would refuse, which is no sign that there is nobody.
+// A restart loses the record of would-be denials, so an empty record is not proof that there are none.
 func TestClosingAfterARestart(t *testing.T) {
 	m := &memory{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
@@ -280,7 +280,7 @@ func TestClosingAfterARestart(t *testing.T) {
 	}
 }
 
-// Nobody shuts out himself by a rule or a block.
+// Admins cannot lock themselves out with a rule or a block.
 func TestAdminsStay(t *testing.T) {
 	m := &memory{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// What a rule gives to everybody, or to whoever comes by a name, is said when it is declared.
+// Applying a rule warns if it grants access to all callers or to a token that does not exist yet.
 func TestRulesComeWithWarnings(t *testing.T) {
 	s, _ := node(t, &memory{})
 	create(t, s, "billing", 0)
@@ -29,7 +29,7 @@ func TestRulesComeWithWarnings(t *testing.T) {
 	}
 }
 
-// All clients may come through one proxy: wrong tokens from an address keep no right one out, however many they are.
+// All clients may share one proxy, so invalid tokens from an address must never block valid ones.
 func TestWrongTokensKeepNobodyOut(t *testing.T) {
 	s, _ := node(t, &memory{})
 	right := create(t, s, "billing", 0)

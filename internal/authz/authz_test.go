@@ -32,7 +32,7 @@ func TestDecide(t *testing.T) {
 		identity *Identity
 		does     Action
 		target   string
-		by       string // empty: it is refused
+		by       string // empty if denied
 		code     errs.Code
 	}{
 		{known("token:billing"), Append, "invoices", "rule billing", ""},
@@ -70,7 +70,7 @@ func TestDecide(t *testing.T) {
 		{&Identity{Subject: "admin.token", By: "admin.token", Admin: true}, Admin, "", "admin.token", ""},
 		{Server(), Append, "orders", "internal server identity", ""},
 	} {
-		for range 2 { // the second answer is remembered
+		for range 2 { // the second decision comes from the cache
 			d := p.Decide(c.identity, c.does, []byte(c.target))
 			if d.Allowed != (c.by != "") || d.Allowed && d.By != c.by || errs.CodeOf(d.Err(c.identity, c.does, []byte(c.target))) != c.code {
 				t.Errorf("%s, %s %q: %v by %q, %v", c.identity, c.does, c.target, d.Allowed, d.By, d.err)
@@ -82,7 +82,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// A refusal says who, what and where.
+// A denial names the caller, the action and the topic.
 func TestRefusalsNameTheCaller(t *testing.T) {
 	var j Judge
 	j.Set(NewPolicy(Facts{Closed: true}))
@@ -94,7 +94,7 @@ func TestRefusalsNameTheCaller(t *testing.T) {
 	}
 }
 
-// A topic that is made of others can be read by whom the others are closed to.
+// A subject may be able to read a derived topic without being able to read its inputs.
 func TestReadersOf(t *testing.T) {
 	for _, c := range []struct {
 		topic, want string
@@ -126,7 +126,7 @@ func TestMatches(t *testing.T) {
 	}
 }
 
-// While a cluster is open nobody is refused, and it is known who would be.
+// Permissive mode denies nothing, but records the would-be denials.
 func TestOpenNotesWhomRulesWouldRefuse(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
@@ -182,7 +182,7 @@ func TestRefusalsAreReportedByTheMinute(t *testing.T) {
 	}
 }
 
-// Wrong tokens may come in any number: what is kept of them is bounded, and the rest is counted.
+// The number of tracked denials is limited, and the rest are only counted.
 func TestRefusalsAreBounded(t *testing.T) {
 	var j Judge
 	for i := range maxDenials + 10 {
@@ -200,7 +200,8 @@ func TestRefusalsAreBounded(t *testing.T) {
 	}
 }
 
-// Rules for all that are listed make room for the others, so that a cluster is not closed while some were never seen.
+// Adding rules for the listed callers frees entries for untracked ones, so that all are seen before enforcement is
+// enabled.
 func TestRoomForMoreRefusals(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
@@ -224,7 +225,7 @@ func TestRoomForMoreRefusals(t *testing.T) {
 	}
 }
 
-// A name that nothing can have is not kept whole.
+// Overlong names are truncated before they are recorded.
 func TestLongNamesAreNotRemembered(t *testing.T) {
 	var j Judge
 	_ = j.Allow(known("token:a"), Read, []byte(strings.Repeat("x", 1<<20)))
@@ -233,7 +234,7 @@ func TestLongNamesAreNotRemembered(t *testing.T) {
 	}
 }
 
-// Whose credential has ended would be shut out by closing the cluster, whatever the rules say.
+// A caller with expired credentials would be denied in enforced mode, regardless of the rules.
 func TestOpenNotesWhoseTimeIsOver(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
@@ -256,7 +257,7 @@ func TestOpenNotesWhoseTimeIsOver(t *testing.T) {
 	}
 }
 
-// An open call ends with its right, whatever ends that.
+// A grant is revoked whenever its permission is lost, whatever the cause.
 func TestGrantsEnd(t *testing.T) {
 	token := Issued{ID: "1", Name: "a", Hash: "h"}
 	read := []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}
@@ -300,7 +301,7 @@ func TestGrantsEnd(t *testing.T) {
 	}
 }
 
-// Who was found by an issuer that is declared anew is identified again, and is nobody to be refused.
+// After its issuer is modified, a caller must authenticate again, which is not recorded as a denial.
 func TestAnIssuerDeclaredAnew(t *testing.T) {
 	var j Judge
 	identity := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
@@ -352,7 +353,7 @@ func TestTokensAreNotPrinted(t *testing.T) {
 	}
 }
 
-// A hundred rules cost an append nothing that can be measured: the decision is remembered.
+// Decisions are cached, so a hundred rules add no measurable cost to an append.
 func TestADecisionIsRemembered(t *testing.T) {
 	var many []Rule
 	for i := range 100 {

@@ -22,7 +22,7 @@ func TestShownHeaders(t *testing.T) {
 		"Bearer":                   {Scheme: "Bearer"},
 		"Basic dXNlcjpwYXNzd29yZA": {Scheme: "Basic"},
 		"negotiate YII":            {Scheme: "Negotiate"},
-		"gesta_x":                  {Scheme: unknownScheme}, // somebody forgot the scheme: what is there is the secret
+		"gesta_x":                  {Scheme: unknownScheme}, // the scheme is missing, so the first word is the secret
 		"Token gesta_x":            {Scheme: unknownScheme},
 	} {
 		get := func(name string) string { return map[string]string{"Authorization": header}[name] }
@@ -61,7 +61,7 @@ func TestShownCertificate(t *testing.T) {
 	}
 }
 
-// TestCredentialIsNotPrinted prints one in all ways that logs do.
+// No logging format reveals the token.
 func TestCredentialIsNotPrinted(t *testing.T) {
 	c := Credential{Bearer: "gesta_marked"}
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
@@ -71,7 +71,7 @@ func TestCredentialIsNotPrinted(t *testing.T) {
 	}
 }
 
-// TestWhile ends a context with a right, and says why.
+// Revoking a grant cancels its context with the reason.
 func TestWhile(t *testing.T) {
 	var j Judge
 	g, err := j.Grant(&Identity{Subject: "token:a"}, Read, []byte("orders"))
@@ -92,7 +92,7 @@ func TestWhile(t *testing.T) {
 	}
 }
 
-// An open call that waits costs no goroutine: there may be many.
+// Waiting for a revocation uses no goroutine, because there may be many open calls.
 func TestWaitingForTheEndOfARight(t *testing.T) {
 	var j Judge
 	before := runtime.NumGoroutine()

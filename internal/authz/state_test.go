@@ -22,7 +22,7 @@ func TestState(t *testing.T) {
 	for i, c := range []struct {
 		change *Change
 		code   errs.Code
-		want   string // closed, tokens, blocked
+		want   string // mode, tokens and blocked subjects
 	}{
 		{token("a", 0), "", "false 1 0"},
 		{token("a", 0), errs.Exists, "false 1 0"},
@@ -51,7 +51,7 @@ func TestState(t *testing.T) {
 	}
 }
 
-// A token whose time is over can be issued anew, and the state before a change stays as it was.
+// An expired token's name can be reused, and a change does not modify the previous state.
 func TestATokenAfterItsTime(t *testing.T) {
 	now := time.Unix(1000, 0)
 	first, _ := State{}.Apply(&Change{Time: now, Issue: &Issued{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})

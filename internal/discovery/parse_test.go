@@ -25,7 +25,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// Each refusal names what is wrong with it.
+// Each error names its cause.
 func TestParseRefuses(t *testing.T) {
 	for _, c := range []struct{ setting, says string }{
 		{"", "invalid peer discovery setting"},

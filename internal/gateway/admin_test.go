@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// Every call of the admin API is asked for by who may not, and is served to who may. Some are served by what the node registers here.
+// Every admin API call is denied without permission and served with it. Some are served by servers that the node
+// registers.
 func TestAdminCalls(t *testing.T) {
 	caller := gateway.Caller{Name: "eve"}
 	for _, c := range admin.Calls() {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Calls of the admin API, as tests of the gateway make them.
+// Helpers that call the admin API through the gateway.
 
 func (f fixture) topicsOf(caller gateway.Caller) gestav1.TopicsClient {
 	return gestav1.NewTopicsClient(f.As(caller))

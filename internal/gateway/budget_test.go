@@ -60,7 +60,7 @@ func TestBudgetWaits(t *testing.T) {
 	}
 }
 
-// What one connection takes, the others of the node cannot have.
+// Bytes reserved by one connection are unavailable to the node's other connections.
 func TestBudgetsShareAWhole(t *testing.T) {
 	shared := newSharedBudget(10)
 	l := limits.Default()
@@ -86,7 +86,7 @@ func TestBudgetsShareAWhole(t *testing.T) {
 	}
 }
 
-// Stretches that have landed do not pile up behind the one that is open.
+// Completed epochs do not accumulate behind the current one.
 func TestFlightsAreForgotten(t *testing.T) {
 	g := &Gateway{epoch: newAppendEpoch(nil)}
 	for range 100 {

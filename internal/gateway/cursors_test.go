@@ -19,7 +19,7 @@ func TestCursorsInMemoryKeepTheContract(t *testing.T) {
 	gatewaytest.CursorsContract(t, gatewaytest.NewCursors())
 }
 
-// withCursors opens a gateway over a shard of some events.
+// withCursors opens a gateway over a shard with the given number of events.
 func withCursors(t *testing.T, o gateway.Options, events int) fixture {
 	t.Helper()
 	o.Cursors = gatewaytest.NewCursors()
@@ -32,7 +32,7 @@ func withCursors(t *testing.T, o gateway.Options, events int) fixture {
 	return f
 }
 
-// token is a position of the shard in memory.
+// token returns the position token for an offset of the in-memory shard.
 func token(offset uint64) string {
 	return position.Position{Shard: gateway.FirstShard, History: gatewaytest.History, Offset: offset}.String()
 }
@@ -50,7 +50,7 @@ func TestCursorMoves(t *testing.T) {
 	if e := errs.As(err); e == nil || e.Code != errs.Conflict || e.Details["actual_position"] != first {
 		t.Fatal(err)
 	}
-	// Who wants to read again moves it back.
+	// A cursor can be moved backward to reread events.
 	for _, to := range []string{second, first, token(0)} {
 		if c, _, err := f.SetCursor(t.Context(), nobody, "billing", to, nil); err != nil || c.Position != to {
 			t.Fatal(c, err)
@@ -87,7 +87,7 @@ func TestCursorNames(t *testing.T) {
 	}
 }
 
-// A cursor is never where no read could go on.
+// A cursor cannot be set to a position from which no read could resume.
 func TestCursorPositions(t *testing.T) {
 	f := withCursors(t, gateway.Options{}, 3)
 	other := position.Position{Shard: gateway.FirstShard, History: gatewaytest.History + 1, Offset: 1}
@@ -131,7 +131,7 @@ func TestCursorPages(t *testing.T) {
 	}
 }
 
-// While there is no space, or the node is about to stop, cursors can be looked at and not changed.
+// While the disk is full or the node is draining, cursors can be read but not changed.
 func TestCursorsAreRefused(t *testing.T) {
 	f := withCursors(t, gateway.Options{}, 2)
 	set := func() error { _, _, err := f.SetCursor(t.Context(), nobody, "c", token(2), nil); return err }
@@ -194,7 +194,7 @@ func TestCursorsAreAuthorised(t *testing.T) {
 	}
 }
 
-// withOne has one cursor, and everybody may do everything.
+// withOne returns a fixture with one cursor and no access control.
 func withOne(t *testing.T) fixture {
 	t.Helper()
 	f := withCursors(t, gateway.Options{}, 1)
@@ -204,7 +204,7 @@ func withOne(t *testing.T) fixture {
 	return f
 }
 
-// What the keeper of the cursors says reaches the caller with its code.
+// Errors from the cursor store reach the caller with their codes.
 func TestCursorsThatFail(t *testing.T) {
 	broken, cursors := errs.New(errs.UnknownOutcome, "perhaps"), gatewaytest.NewCursors()
 	f := open(t, gateway.Options{Cursors: cursors})
@@ -217,7 +217,7 @@ func TestCursorsThatFail(t *testing.T) {
 	}
 }
 
-// late topics hear of changes when they are refreshed.
+// laggingTopics receives changes only when it is refreshed.
 type late struct {
 	known
 	hear func() error
@@ -225,7 +225,7 @@ type late struct {
 
 func (l *late) Refresh(context.Context) error { return l.hear() }
 
-// A node that is behind neither denies a cursor nor tells where it was: who asks would read again what is done.
+// A lagging node never reports a cursor as missing or returns a stale position, which would cause duplicate processing.
 func TestCursorsAreToldAsTheyAre(t *testing.T) {
 	l, cursors, topics := limits.Default(), gatewaytest.NewCursors(), &late{known: gatewaytest.NewTopics()}
 	g := fixture{Gateway: gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: cursors, Limits: &l})}

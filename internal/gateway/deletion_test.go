@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// overtaken is a log in which an earlier attempt of a deletion is written after it was first looked for.
+// racingShard is a log in which an earlier attempt of a deletion commits just after the first lookup.
 type overtaken struct {
 	*gatewaytest.Shard
 	looks int
@@ -29,7 +29,7 @@ func (*overtaken) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{Deleted: true}, nil
 }
 
-// A repeat finds what its first attempt came to, also when that is written while the repeat is under way.
+// A retry returns the outcome of its first attempt, even if that attempt commits while the retry is in flight.
 func TestADeletionIsNotRefusedForItself(t *testing.T) {
 	for name, d := range map[string]gateway.Deletion{
 		"gone": {Kind: "a", Key: "k"}, "conflict": {Kind: "a", Key: "k", Expects: true, Expected: 9},
@@ -50,12 +50,12 @@ func TestADeletionIsNotRefusedForItself(t *testing.T) {
 	}
 }
 
-// alive is a log whose entities are not deleted yet.
+// liveShard is a log whose entities have not been deleted.
 type alive struct{ *gatewaytest.Shard }
 
 func (alive) Load(context.Context, event.LoadSpec) (event.Loaded, error) { return event.Loaded{}, nil }
 
-// Who may send commands to entities may delete them, without the right to append.
+// Deleting an entity requires the Execute permission, but not Append.
 func TestADeletionNeedsTheRightToExecute(t *testing.T) {
 	l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), alive{gatewaytest.NewShard()}
 	guard := gatewaytest.Closed(authz.Rule{Name: "commands", Subjects: []string{"token:commands"}, Actions: []authz.Action{authz.Execute}, Topics: []string{"a"}},

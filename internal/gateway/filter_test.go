@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// asked is a shard that tells what was asked of it.
+// spyShard reports the reads that it receives.
 type asked struct {
 	*gatewaytest.Shard
 	specs chan event.ReadSpec
@@ -26,7 +26,7 @@ func (a asked) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, err
 	return a.Shard.Read(ctx, spec)
 }
 
-// A shard that is elsewhere needs a condition's text.
+// A where filter keeps its source text, which a remote shard needs.
 func TestConditionsKeepTheirText(t *testing.T) {
 	s, l := asked{gatewaytest.NewShard(), make(chan event.ReadSpec, 1)}, limits.Default()
 	topics := gatewaytest.NewTopics("a")
@@ -71,7 +71,7 @@ func TestNarrow(t *testing.T) {
 	}
 }
 
-// A condition that matches nothing is not held against events that nobody waits for any more, and failures are told.
+// A filter that matches nothing stops being evaluated when its call ends, and evaluation errors are reported.
 func TestAConditionEndsWithItsCall(t *testing.T) {
 	var failed []error
 	f := open(t, gateway.Options{Listener: &gateway.Listener{ReadFailed: func(err error) { failed = append(failed, err) }}}, "a")

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// others are nodes of which one runs all entities.
+// remoteNodes is a fake cluster in which another node runs all entities.
 type others struct {
 	owner    uint64
 	response func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error)
@@ -41,7 +41,7 @@ func refusal(code errs.Code, reason string) *gestav1.ExecuteReply {
 	return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Error{Error: &gestav1.Error{Code: string(code), Details: map[string]string{"reason": reason}}}}
 }
 
-// send gives the gateway commands by name, and waits for their errors.
+// send executes the named commands and returns their error codes.
 func (o *others) send(names ...string) (codes []errs.Code) {
 	g := &Gateway{placement: o, nodes: o, clock: clock.System()}
 	calls, done := make([]*entity.Call, len(names)), make(chan struct{}, len(names))
@@ -58,7 +58,7 @@ func (o *others) send(names ...string) (codes []errs.Code) {
 	return codes
 }
 
-// Commands that a node leaves to another one, or that did not get there, are sent to whoever runs the entity then, in their order.
+// Commands that a node redirects, or that were not delivered, are resent in order to the entity's current owner.
 func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &others{owner: 1}
@@ -83,7 +83,7 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 	})
 }
 
-// What may have been executed, and what a handler refused, is not sent again.
+// Commands that may have been executed, or that a handler rejected, are not resent.
 func TestOutcomesOfOtherNodesAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		times := 0
@@ -95,7 +95,8 @@ func TestOutcomesOfOtherNodesAreTold(t *testing.T) {
 			case "full":
 				return nil, errs.New(errs.Busy, "too much")
 			}
-			return refusal(errs.Rejected, entity.Moved), nil // in the handler's own words
+			// a handler's rejection that happens to use the same reason
+			return refusal(errs.Rejected, entity.Moved), nil
 		}}
 		if codes := o.send("lost", "full", "refused"); fmt.Sprint(codes) != "[unknown_outcome busy rejected]" || times != 3 {
 			t.Error(codes, times)

@@ -21,7 +21,7 @@ import (
 
 var nobody gateway.Caller
 
-// patience is how long a test waits for what must come.
+// testTimeout is how long a test waits for an expected result.
 const patience = 10 * time.Second
 
 type fixture struct {
@@ -88,7 +88,7 @@ func TestNoCreate(t *testing.T) {
 	}
 }
 
-// A frame whose second call needs a topic made keeps its order: the first call reaches the log first, the third last.
+// Calls stay in order when the second of three has to create a topic.
 func TestOrderIsKeptAroundACreation(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	done := make(chan *gateway.Call, 3)
@@ -169,7 +169,7 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// A call ends a little before its caller gives up, who so learns what it waited for.
+// A call times out slightly before its caller, so that the caller learns the cause.
 func TestAhead(t *testing.T) {
 	now := time.Unix(100, 0)
 	for wait, want := range map[time.Duration]time.Duration{10 * time.Second: 9750 * time.Millisecond, 800 * time.Millisecond: 700 * time.Millisecond, -time.Second: -time.Second} {
@@ -256,7 +256,7 @@ func TestEverythingIsAuthorised(t *testing.T) {
 	}
 }
 
-// A list of topics leaves out those with which the caller may do nothing.
+// The topic list omits topics on which the caller has no permission.
 func TestTopicsThatMayNotBeSeenAreLeftOut(t *testing.T) {
 	f := open(t, gateway.Options{Authorizer: blinker{hidden: "payroll"}}, "orders", "payroll")
 	topics, _, err := f.ListTopics(nobody, "", "", 0)
@@ -274,7 +274,7 @@ func (b blinker) Sees(_ gateway.Caller, _ gateway.Action, topic []byte) bool {
 	return string(topic) != b.hidden
 }
 
-// behind are topics of a node that cannot ask whether there are others.
+// The following types fake the topic catalog of a node that cannot refresh it.
 type (
 	behind struct{ known }
 	known  interface{ gateway.Topics }
@@ -284,7 +284,7 @@ func (behind) Refresh(context.Context) error {
 	return errs.New(errs.NoLeader, "nobody answers")
 }
 
-// A topic may have been made through another node: it is not denied while that cannot be told.
+// Another node may have created a topic, so it is not reported as missing while the catalog cannot be refreshed.
 func TestUnsureTopicsAreNotDenied(t *testing.T) {
 	l, topics := limits.Default(), behind{gatewaytest.NewTopics()}
 	g := fixture{Gateway: gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l})}
@@ -348,7 +348,7 @@ func TestDeleteTopic(t *testing.T) {
 	}
 }
 
-// A deletion waits for appends that saw the topic, and then finds their events; appends that come later wait for it.
+// A deletion waits for appends that saw the topic, and then finds their events. Later appends wait for the deletion.
 func TestDeletionAndAppendsUnderWay(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	f.shard.Hold()
@@ -356,7 +356,8 @@ func TestDeletionAndAppendsUnderWay(t *testing.T) {
 	f.Submit(t.Context(), nobody, []*gateway.Call{call(early, gatewaytest.Commit(event.Expect{}, [2]string{"a", "1"}))})
 	deleted := make(chan error, 1)
 	go func() { deleted <- f.DeleteTopic(t.Context(), nobody, "a") }()
-	// The next append holds up until the deletion has ended: it can only be held by the shard before, so wait for the mark first.
+	// The next append blocks until the deletion ends, but only once the deletion has locked the name, so wait for that
+	// first.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	testkit.Eventually(t, "the deletion has begun", func() bool {
@@ -389,7 +390,7 @@ func expired(t *testing.T) context.Context {
 	return ctx
 }
 
-// Whatever appends and deletions do to each other, events never stand in a topic that is not there.
+// However appends and deletions interleave, a deleted topic never has events.
 func TestDeletionsAgainstAppends(t *testing.T) {
 	f := open(t, gateway.Options{})
 	var wg sync.WaitGroup

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// only sets these variables of OpenTelemetry and no others.
+// setOTelEnv sets these OpenTelemetry variables and clears all others.
 func only(t *testing.T, set map[string]string) {
 	t.Helper()
 	for _, pair := range os.Environ() {
@@ -49,7 +49,7 @@ func TestWhatTheEnvironmentAsksFor(t *testing.T) {
 	}
 }
 
-// What cannot be done is said, and does not keep a node from starting.
+// Unsupported settings cause warnings and do not prevent a node from starting.
 func TestWhatCannotBeDoneIsLeftOut(t *testing.T) {
 	none := filepath.Join(t.TempDir(), "none.pem")
 	for name, c := range map[string]struct {

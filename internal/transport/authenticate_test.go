@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// TestEveryCallIsForNodesAlone makes each call that the description of the nodes' protocol has, as a node and as a client: one whose certificate the
-// same authority signed, and who sends an admin's token and the hello of a node.
+// Every method of the peer protocol is called both as a node and as a client. The client has a certificate from the
+// same CA, and sends an admin token and a node's handshake.
 func TestEveryCallIsForNodesAlone(t *testing.T) {
 	t.Parallel()
 	ca, known := newAuthority(t), newBook()
@@ -36,7 +36,7 @@ func TestEveryCallIsForNodesAlone(t *testing.T) {
 			ctx, cancel := context.WithCancel(from.withHello(within(t), to.opts.Self.Incarnation))
 			s, err := conn.NewStream(metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer admin"), &bidiStreamDesc, "/gesta.peer.v1.Peer/"+string(calls.Get(i).Name()))
 			if err == nil {
-				_ = s.SendMsg(&peerv1.CallRequest{}) // empty is a request of any call
+				_ = s.SendMsg(&peerv1.CallRequest{}) // an empty message is a valid request for every method
 				_ = s.CloseSend()
 				err = s.RecvMsg(&peerv1.Pong{})
 			}

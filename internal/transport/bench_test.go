@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// BenchmarkMessages sends small messages one way, as a node with many groups does.
+// BenchmarkMessages sends small messages in one direction, as a node with many groups does.
 func BenchmarkMessages(b *testing.B) {
 	a, to := pair(b)
 	var got atomic.Int64
@@ -25,7 +25,7 @@ func BenchmarkMessages(b *testing.B) {
 	a.connectTo(b, 2)
 	b.ResetTimer()
 	for i := 0; i < b.N; i++ {
-		for int64(i)-got.Load() > 20_000 { // below the queue's bound
+		for int64(i)-got.Load() > 20_000 { // stay below the queue limit
 			<-time.After(50 * time.Microsecond)
 		}
 		a.Send(uint32(i%64), []*raftpb.Message{beat(1, 2, uint64(i+1))})
@@ -34,8 +34,8 @@ func BenchmarkMessages(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
 }
 
-// BenchmarkHeartbeatBesideBulk measures how long a heartbeat takes to arrive while nothing else is on its way, and while a file and a
-// flood of entries are.
+// BenchmarkHeartbeatDuringBulk measures heartbeat latency on an idle link, and during a file transfer and a flood of
+// entries.
 func BenchmarkHeartbeatBesideBulk(b *testing.B) {
 	for _, loaded := range []bool{false, true} {
 		b.Run(fmt.Sprintf("loaded=%v", loaded), func(b *testing.B) { benchmarkHeartbeat(b, loaded) })
@@ -85,7 +85,7 @@ func benchmarkHeartbeat(b *testing.B, loaded bool) {
 
 const floodBytes = 256 << 10
 
-// flood sends entries as fast as they are taken in.
+// flood sends entries as fast as the peer receives them.
 func flood(ctx context.Context, a *node, got *atomic.Int64) {
 	for i := uint64(1); ctx.Err() == nil; i++ {
 		for int64(i)-got.Load() > 100 && ctx.Err() == nil {
@@ -117,7 +117,7 @@ func fetchAll(ctx context.Context, b *testing.B, a *node, got *atomic.Int64) {
 	}
 }
 
-// BenchmarkForward forwards commits of one event of 256 bytes with many in flight, to a leader that answers at once.
+// BenchmarkForward forwards many concurrent commits of one 256-byte event to a leader that responds immediately.
 func BenchmarkForward(b *testing.B) {
 	a, to := pair(b)
 	to.h.submit = func(_ Peer, _ uint32, calls []*event.Call) {

@@ -91,7 +91,7 @@ func TestCallsTellWhetherTheyMayHaveBeenDone(t *testing.T) {
 	receive(t, began)
 	b.kill(t)
 	wantCode(t, receive(t, ended), errs.UnknownOutcome)
-	_, err = a.Call(within(t), 2, "m", nil) // nobody listens any more
+	_, err = a.Call(within(t), 2, "m", nil) // the peer has stopped
 	wantCode(t, err, errs.Unavailable)
 }
 
@@ -122,7 +122,7 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 	wantCode(t, err, errs.Unavailable)
 }
 
-// An address is easily taken for another of the same node.
+// Operators easily confuse a node's client ports with its peer port.
 func TestPortsForClientsAreRecognised(t *testing.T) {
 	t.Parallel()
 	a := start(t, newBook(), 1, "127.0.0.1:0")

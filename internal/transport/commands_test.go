@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// notify is what came of a command.
+// commandResult is the result of a command.
 type notify struct {
 	answer string
 	err    error
 }
 
-// execute sends commands; their ends come on the channel.
+// execute sends commands and returns a channel of their results.
 func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan notify {
 	ends := make(chan notify, 2*len(bodies))
 	for _, body := range bodies {
@@ -24,14 +24,14 @@ func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan n
 	return ends
 }
 
-// holding makes a host keep commands until they are asked for.
+// holdCommands leaves commands pending and returns a channel of their done callbacks.
 func (n *node) holding() <-chan func([]byte, error) {
 	held := make(chan func([]byte, error), 100)
 	n.h.execute = func(_ []byte, _ time.Time, done func([]byte, error)) { held <- done }
 	return held
 }
 
-// Commands arrive in their order; each is answered as soon as it can be, also one that waits for none of those before it.
+// Commands arrive in order, but each is answered as soon as it completes, without waiting for earlier ones.
 func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -66,7 +66,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 	}
 }
 
-// The answers to what was sent at once may come to more than a message may have.
+// The responses to one frame of commands may together exceed the message size limit.
 func TestLargeAnswersToCommands(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -89,7 +89,7 @@ func TestLargeAnswersToCommands(t *testing.T) {
 	}
 }
 
-// What did not get there was not executed, what did and was not answered may have been.
+// An undelivered command was not executed. A delivered command without a reply may have been.
 func TestCommandsTellWhetherTheyMayHaveBeenExecuted(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -108,7 +108,7 @@ func TestCommandsTellWhetherTheyMayHaveBeenExecuted(t *testing.T) {
 	}
 }
 
-// Commands that hang do not take the room of commits, nor beyond their own.
+// Stalled commands stay within their own in-flight limit and do not block commits.
 func TestCommandsOnTheirWayAreBounded(t *testing.T) {
 	t.Parallel()
 	l := limits.Default()

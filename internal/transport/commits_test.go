@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// commitOf is a commit of one event for a/k.
+// commitOf returns a commit of one event for a/k.
 func commitOf(id string, expect event.Expect, size int) *event.Commit {
 	b := eventwire.AppendEvent(nil, &eventwire.Event{ID: id, Type: "T", Data: make([]byte, size)})
 	eid, typ, err := eventwire.ViewEvent(b)
@@ -29,7 +29,7 @@ func commitOf(id string, expect event.Expect, size int) *event.Commit {
 
 func exactly(n uint64) event.Expect { return event.Expect{Kind: event.Exact, Revision: n} }
 
-// calls makes calls whose ends come on a channel.
+// calls returns a call for each commit, and a channel that receives them as they complete.
 func calls(commits ...*event.Commit) ([]*event.Call, <-chan *event.Call) {
 	done := make(chan *event.Call, 2*len(commits))
 	list := make([]*event.Call, len(commits))
@@ -58,7 +58,7 @@ func TestCommitsAreForwarded(t *testing.T) {
 			}
 		}
 	}
-	// What arrived is what was sent, byte for byte.
+	// The stored events match the sent ones byte for byte.
 	r, err := b.h.shard.Read(within(t), event.ReadSpec{Scope: event.ScopeAll})
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestCommitsAreForwarded(t *testing.T) {
 	}
 }
 
-// A commit arrives with everything it has.
+// Every field of a commit arrives.
 func TestCommitsArriveWhole(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -140,7 +140,7 @@ func TestNoOneToForwardTo(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	list, done := calls(commitOf("1", event.Expect{}, 1))
-	a.Submit(9, 1, list) // nobody knows 9
+	a.Submit(9, 1, list) // incarnation 9 is unknown
 	wantCode(t, receive(t, done).Err, errs.NoLeader)
 	b.kill(t)
 	list, done = calls(commitOf("1", event.Expect{}, 1), commitOf("2", event.Expect{}, 1))
@@ -150,7 +150,7 @@ func TestNoOneToForwardTo(t *testing.T) {
 	}
 }
 
-// When the stream is lost, what was sent is unknown, and what was not was not written.
+// When the stream is lost, sent commits have an unknown outcome, and unsent commits are reported as not written.
 func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -207,13 +207,13 @@ func TestWhatIsOnItsWayIsBounded(t *testing.T) {
 	}
 }
 
-// limit is how many commits of a size may be on their way.
+// limit returns how many commits of a size may be in flight.
 func (n *node) limit(from *node, size int) int {
 	c := commitOf("10", event.Expect{}, size)
 	return int(from.opts.Limits.InFlightBytes) / (c.Bytes + callOverhead)
 }
 
-// A commit is forwarded once: the one who gets it does not pass it on.
+// A commit is forwarded at most once.
 func TestForwardedCommitsAreNotForwardedAgain(t *testing.T) {
 	t.Parallel()
 	known := newBook()
@@ -236,7 +236,7 @@ func TestTheLeadersNameComesBack(t *testing.T) {
 	}
 }
 
-// A leader that is silent does not keep a caller beyond its deadline for long.
+// A call to an unresponsive leader fails soon after its deadline.
 func TestDeadlinesHoldWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -245,10 +245,10 @@ func TestDeadlinesHoldWithoutAnAnswer(t *testing.T) {
 	list[0].Deadline = time.Now().Add(20 * time.Millisecond)
 	a.Submit(2, 1, list)
 	wantCode(t, receive(t, done).Err, errs.UnknownOutcome)
-	b.kill(t) // it never answers
+	b.kill(t) // it never responds
 }
 
-// A node that stops answers what it took on, and asks for no more; the other side's new commits are told at once that nothing was
+// A stopping node answers the calls that it accepted and asks the sender to stop. New commits fail immediately as not
 // written.
 func TestAStoppingLeaderAnswersWhatItTook(t *testing.T) {
 	t.Parallel()
@@ -273,7 +273,7 @@ func TestAStoppingLeaderAnswersWhatItTook(t *testing.T) {
 	receive(t, closed)
 }
 
-// What a leader does not answer is taken back when the shard has another one, and what it answers later is nobody's.
+// Unanswered commits are recalled when the leader changes, and late replies to them are ignored.
 func TestCommitsAreRecalled(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -300,7 +300,7 @@ func TestCommitsAreRecalled(t *testing.T) {
 	}
 }
 
-// A node that stops waits for the answers to what it sent.
+// A stopping node waits for the replies to the commits that it sent.
 func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -321,7 +321,7 @@ func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 	receive(t, closed)
 }
 
-// Many callers at once, while the connection is cut now and then: every call is done once.
+// With concurrent callers and repeated disconnects, every call completes exactly once.
 func TestEveryCallIsDoneOnce(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)

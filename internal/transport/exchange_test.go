@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// inOrder fails unless the numbers of a class ascend.
+// inOrder fails the test unless the message numbers of a class are ascending.
 func inOrder(t *testing.T, ms []*raftpb.Message, class Class, number func(*raftpb.Message) uint64) (n int) {
 	t.Helper()
 	last := uint64(0)
@@ -63,7 +63,7 @@ func TestMessagesArriveInOrder(t *testing.T) {
 	}
 }
 
-// What is sent before the connection stands is sent when it does.
+// Messages sent before the connection is established are delivered afterward.
 func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -71,7 +71,7 @@ func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 	testkit.Eventually(t, "both", func() bool { return b.count(1) == 2 })
 }
 
-// ahead is a clock that is wrong.
+// skewedClock is a clock that runs ahead.
 type ahead struct{ creds time.Duration }
 
 func (c ahead) Now() time.Time { return time.Now().Add(c.creds) }
@@ -139,7 +139,7 @@ func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
 	testkit.Eventually(t, "the next message", func() bool { return again.count(4) == 1 })
 }
 
-// A folder that came back empty is another replica: what is for the lost one does not reach it.
+// A node with a recreated data directory is a different replica, and gets no messages meant for the old one.
 func TestAnotherIncarnationGetsNothing(t *testing.T) {
 	t.Parallel()
 	var refused sync.Map
@@ -164,7 +164,7 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 	}
 }
 
-// What is misdirected inside a frame is left out: addressed to another, from another, or not for travelling.
+// Messages with the wrong addressee, the wrong sender or a local type are dropped from a frame.
 func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	t.Parallel()
 	known := newBook()
@@ -186,7 +186,7 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	}
 }
 
-// A peer that is stopped, or behind a lost route, is noticed without the help of its kernel, in either direction.
+// A frozen or partitioned peer is detected without help from its kernel, in either direction.
 func TestSilentPeersAreNoticed(t *testing.T) {
 	for _, directions := range [][]int{{found}, {back}, {found, back}} {
 		t.Run(fmt.Sprint(directions), func(t *testing.T) {
@@ -214,7 +214,7 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 	}
 }
 
-// A receiver that does not take entries in stops neither the sender nor the heartbeats, and costs a bounded queue.
+// A peer that stops reading entries blocks neither the sender nor heartbeats, and its queue stays bounded.
 func TestAPeerThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	dropped := make(chan Class, 1000)
@@ -266,7 +266,7 @@ func TestMessagesForNobodyAreDropped(t *testing.T) {
 	}
 }
 
-// A connection that is cut over and over loses messages, and never reorders those that come.
+// Repeated disconnects lose messages but never reorder them.
 func TestOrderOverReconnections(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -314,7 +314,7 @@ func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
 	}
 	a.Send(1, []*raftpb.Message{beat(1, 3, 1)})
 	testkit.Eventually(t, "the message", func() bool { return c.count(1) == 1 })
-	known.remove(3) // a member that was removed
+	known.remove(3) // a removed member
 	a.link(3).control.abort(errSilent)
 	testkit.Eventually(t, "retired", func() bool { return len(a.Peers()) == 0 })
 	known.remove(2)
@@ -323,7 +323,7 @@ func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
 	}
 }
 
-// The meta group's state travels in one message, however small the nodes' limits are; a shard's messages keep to them.
+// The meta group's snapshot is sent in one message regardless of the configured limits, which still apply to shards.
 func TestAWholeStateArrives(t *testing.T) {
 	t.Parallel()
 	small := func(o *Options) {

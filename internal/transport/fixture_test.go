@@ -23,10 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come.
+// testTimeout is how long a test waits for an expected result.
 const patience = 15 * time.Second
 
-// host is what a node does with what comes in; its shard is in memory.
+// host is a Handler with an in-memory shard.
 type host struct {
 	shard *gatewaytest.Shard
 
@@ -35,7 +35,7 @@ type host struct {
 	unreachable map[lostKey]int
 	health      []byte
 	files       map[string]*file
-	// the functions take the place of what would be done; nil: it is
+	// Each function, if not nil, replaces the default behavior.
 	deliver func(group uint32, ms []*raftpb.Message)
 	call    func(ctx context.Context, from Peer, method string, body []byte) ([]byte, error)
 	submit  func(from Peer, shard uint32, calls []*event.Call)
@@ -85,7 +85,7 @@ func (h *host) Call(ctx context.Context, from Peer, method string, body []byte) 
 	return answer, err
 }
 
-// countedShard counts one event in every part of a time.
+// countedShard reports one event in every bucket.
 type countedShard struct{ *gatewaytest.Shard }
 
 func (countedShard) Counts(_ context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
@@ -99,7 +99,7 @@ func (countedShard) Counts(_ context.Context, topic []byte, from, to time.Time, 
 	return counts, nil
 }
 
-// Load gives an entity that says what was asked for.
+// Load returns an entity that echoes the request.
 func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error) {
 	h, at, err := s.Head(ctx, spec.Topic, spec.Key)
 	if err != nil {
@@ -111,7 +111,7 @@ func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Load
 	}, nil
 }
 
-// Look knows every other command.
+// Look finds every second command.
 func (s countedShard) Look(ctx context.Context, looks []*event.Look) error {
 	for _, l := range looks {
 		h, at, err := s.Head(ctx, l.Topic, l.Key)
@@ -179,7 +179,7 @@ func (h *host) notify(group uint32, to uint64, snapshot bool) int {
 	return h.unreachable[lostKey{group, to, snapshot}]
 }
 
-// file is a Source in memory.
+// file is an in-memory Source.
 type file struct {
 	data     []byte
 	identity []byte
@@ -195,7 +195,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	return bytes.NewReader(f.data).ReadAt(p, offset)
 }
 
-// book knows where the incarnations listen.
+// addressBook maps incarnations to addresses.
 type book struct {
 	mu   sync.Mutex
 	addr map[uint64]string
@@ -220,7 +220,7 @@ func (b *book) remove(incarnation uint64) {
 	delete(b.addr, incarnation)
 }
 
-// node is a transport that serves on loopback, and its host.
+// node is a transport that serves on loopback, with its handler.
 type node struct {
 	*Transport
 	h      *host
@@ -231,7 +231,7 @@ type node struct {
 	once   sync.Once
 }
 
-// text is a log that tests look into.
+// logBuffer captures log output for assertions.
 type text struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -249,7 +249,7 @@ func (w *text) count(s string) int {
 	return bytes.Count(w.b.Bytes(), []byte(s))
 }
 
-// start serves node n<id> at addr (any when empty).
+// start serves node n<id> at addr, or at any address if addr is empty.
 func start(t testing.TB, b *book, id uint64, addr string, change ...func(*Options)) *node {
 	t.Helper()
 	l := limits.Default()
@@ -293,7 +293,7 @@ func (n *node) stop(t testing.TB) {
 	})
 }
 
-// kill ends a node without a word to its peers.
+// kill stops a node without notifying its peers.
 func (n *node) kill(t testing.TB) {
 	t.Helper()
 	n.once.Do(func() {
@@ -309,7 +309,7 @@ func (n *node) notify(group uint32, to uint64, snap bool) int { return n.h.notif
 
 func newBook() *book { return &book{addr: map[uint64]string{}} }
 
-// pair is two nodes that know each other.
+// pair returns two nodes that know each other's addresses.
 func pair(t testing.TB, change ...func(*Options)) (a, b *node) {
 	t.Helper()
 	known := newBook()
@@ -362,7 +362,7 @@ func (n *node) connectTo(t testing.TB, others ...uint64) {
 	}
 }
 
-// beat and app make messages that carry their number.
+// beat and app return numbered heartbeat and append messages.
 func beat(from, to, number uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: new(uint64(1)), Commit: &number}
 }

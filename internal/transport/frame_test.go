@@ -23,7 +23,7 @@ import (
 
 func sum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// same holds that bytes written by hand are those of a generated message.
+// same checks that a hand-written encoding matches the generated one.
 func same(t *testing.T, got []byte, m proto.Message) {
 	t.Helper()
 	back := m.ProtoReflect().New().Interface()
@@ -88,7 +88,7 @@ func TestClasses(t *testing.T) {
 	}
 }
 
-// whole is a commit with everything.
+// fullCommit returns a commit with every field set.
 func whole() *event.Commit {
 	c := commitOf("1", exactly(0), 500)
 	for _, kind := range []event.ExpectKind{event.Any, event.None, event.Exists} {
@@ -140,7 +140,7 @@ func TestFieldsOfNewerReleasesAreRefused(t *testing.T) {
 	wantCode(t, err, errs.Unsupported)
 }
 
-// TestWhatCallsAreRefusedFor: a call that is not understood whole is refused alone.
+// A call with an unknown or malformed field is rejected without affecting the others.
 func TestWhatCallsAreRefusedFor(t *testing.T) {
 	in := func(number byte, b ...byte) []byte { return append([]byte{number<<3 | 2, byte(len(b))}, b...) }
 	for name, c := range map[string]struct {
@@ -212,7 +212,7 @@ func TestErrorsOnTheWire(t *testing.T) {
 	}
 }
 
-// decodes holds that a decoder says invalid, or unsupported, to what it does not understand.
+// checkDecodeError checks that a decoding error is Invalid or Unsupported.
 func decodes(t *testing.T, err error) {
 	t.Helper()
 	if err != nil && errs.CodeOf(err) != errs.Invalid && errs.CodeOf(err) != errs.Unsupported && errs.CodeOf(err) != errs.TooLarge {

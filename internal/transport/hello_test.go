@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// knock opens an exchange with a hello of its own making, and gives how it is refused.
+// handshake opens an exchange with a modified hello, and returns the rejection.
 func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
 	t.Helper()
 	conn, err := n.dial(to.addr, Control)
@@ -103,7 +103,7 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 	}
 }
 
-// A member that gesta recover made a cluster of its own tells the others by refusing them. They are the old ones, and say so once.
+// A member that gesta recover turned into a new cluster rejects the other members, which detect that and log it once.
 func TestAMemberSecedes(t *testing.T) {
 	t.Parallel()
 	known := newBook()
@@ -123,7 +123,7 @@ func TestAMemberSecedes(t *testing.T) {
 	}
 }
 
-// A node that nobody has heard of yet is named by its address.
+// Logs identify a peer by its address until its node ID is known.
 func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
 	t.Parallel()
 	known := newBook()
@@ -136,7 +136,7 @@ func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
 	}
 }
 
-// Of two clusters that were both recovered nobody knows which is the newer one.
+// If both clusters were created by recovery, neither is the successor.
 func TestSuccessors(t *testing.T) {
 	for _, c := range [][3]string{{"c", "c-1", "c-1"}, {"c-1", "c", "c-1"}, {"c-1", "c-2", ""}} {
 		if got := successorOf(c[0], c[1]); got != c[2] {

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// ears count what a listener hears.
+// recorder counts Listener callbacks.
 type ears struct {
 	mu    sync.Mutex
 	heard map[string]int

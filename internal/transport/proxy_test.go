@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// proxy is a wire between two nodes that can be held in one direction or both, as one to a stopped process or through a lost
-// route is, or cut.
+// proxy sits between two nodes. It can stall either direction, to simulate a frozen process or a partition, or close
+// its connections.
 type proxy struct {
 	listener net.Listener
 	target   string
@@ -15,7 +15,7 @@ type proxy struct {
 
 	mu    sync.Mutex
 	cond  *sync.Cond
-	held  [2]bool // towards the target, and back
+	held  [2]bool // to the target, and from it
 	conns map[net.Conn]bool
 	over  bool
 }
@@ -96,7 +96,7 @@ func (p *proxy) wait(direction int) {
 	}
 }
 
-// hold lets nothing through in the directions, until let.
+// hold blocks the given directions until resume is called.
 func (p *proxy) hold(directions ...int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -22,7 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// filled writes n events of a/k to a node's shard.
+// fill writes events of a/k to a node's shard.
 func (n *node) filled(t testing.TB, count int) {
 	t.Helper()
 	for i := range count {
@@ -112,12 +112,12 @@ func TestReadsAreRefusedAtTheirBeginning(t *testing.T) {
 	_, err = a.Read(within(t), 9, 1, event.ReadSpec{Scope: event.ScopeAll})
 	wantCode(t, err, errs.Unavailable)
 	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("x")})
-	wantCode(t, err, errs.Unsupported) // the other node has no hook
+	wantCode(t, err, errs.Unsupported) // the other node has no filter compiler
 	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: wordless{}})
 	wantCode(t, err, errs.Unsupported)
 }
 
-// condition is one that has a text.
+// condition is a predicate with a source text.
 type condition string
 
 func (c condition) String() string                            { return string(c) }
@@ -154,7 +154,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	cancel() // it was for the beginning
+	cancel() // the context applies only to starting the read
 	var got []uint64
 	for live := false; !live; {
 		batch, err := r.Next(within(t))
@@ -170,7 +170,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.filled(t, 1)
-	batch, err := r.Next(within(t)) // a Next that ended with its context lost nothing
+	batch, err := r.Next(within(t)) // the canceled Next lost no batch
 	if got = append(got, offsets(t, batch)...); err != nil || fmt.Sprint(got) != "[1 2 3 4 5]" || batch.Position.Offset != 5 || batch.Position.History == 0 {
 		t.Fatalf("%v %+v %v", got, batch.Position, err)
 	}
@@ -179,7 +179,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 	wantCode(t, err, errs.Unavailable)
 }
 
-// A node that stops lets those who follow go.
+// A stopping node ends its remote follows.
 func TestFollowersAreLetGo(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -253,7 +253,7 @@ func TestFetchesResume(t *testing.T) {
 		got = append(got, chunk...)
 	}
 	wire.cut()
-	for err == nil { // what was on its way still comes
+	for err == nil { // chunks already in flight still arrive
 		var chunk []byte
 		chunk, err = f.Next()
 		got = append(got, chunk...)
@@ -265,7 +265,8 @@ func TestFetchesResume(t *testing.T) {
 		t.Fatalf("it came to %d of %d, with %d bytes", from.Offset, f.Size(), len(got))
 	}
 	size := f.Size()
-	testkit.Eventually(t, "the rest comes", func() bool { // in several parts, should the node notice the cut only after it has begun again
+	// may take several attempts if the node notices the disconnect only after resuming
+	testkit.Eventually(t, "the rest comes", func() bool {
 		if f, err = a.Fetch(within(t), 2, 4, "x", from); err != nil {
 			return false
 		}
@@ -289,7 +290,7 @@ func TestFetchesResume(t *testing.T) {
 	wantCode(t, err, errs.NotFound)
 }
 
-// What is not asked for is not read from the other node's disk, but for what is on its way.
+// The peer reads only a bounded amount ahead of the receiver.
 func TestFetchesArePacedByTheReceiver(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
@@ -299,7 +300,8 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "it begins", func() bool { return src.reads.Load() > 0 })
-	if _, err := a.Call(within(t), 2, "shard.events", nil); errs.CodeOf(err) != errs.NotFound { // meanwhile others go on
+	// other calls still work
+	if _, err := a.Call(within(t), 2, "shard.events", nil); errs.CodeOf(err) != errs.NotFound {
 		t.Error(err)
 	}
 	if n := src.reads.Load(); n > 30 {
@@ -309,7 +311,7 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 	testkit.Eventually(t, "closed there", func() bool { return src.open.Load() == 0 })
 }
 
-// frames is a stream that gives what it was given.
+// frames is a stream that returns predefined messages.
 type frames struct {
 	grpc.ClientStream
 	list [][]byte

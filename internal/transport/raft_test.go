@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// member is one replica of a group in memory, stepped by a goroutine, over a node's transport.
+// member is an in-memory Raft replica, driven by a goroutine over a node's transport.
 type member struct {
 	*node
 	id     uint64
@@ -29,7 +29,7 @@ type member struct {
 	once   sync.Once
 	leads  atomic.Bool
 	term   atomic.Uint64
-	stored atomic.Int64 // entries with data that were committed
+	stored atomic.Int64 // committed entries with data
 }
 
 func startMember(t *testing.T, known *book, id uint64, peers []uint64) *member {
@@ -71,7 +71,7 @@ func (m *member) run() {
 			return
 		case <-tick.C:
 			m.raft.Tick()
-			for _, to := range []uint64{1, 2, 3} { // what the transport told since
+			for _, to := range []uint64{1, 2, 3} { // losses that the transport has reported since the last pass
 				if n := m.notify(1, to, false); n > notify[to] {
 					notify[to] = n
 					m.raft.ReportUnreachable(to)
@@ -109,8 +109,8 @@ func (m *member) ready() {
 	}
 }
 
-// A group keeps its leader and its term while a file is fetched from the leader as fast as it goes and large entries are proposed,
-// finds another when the leader is gone, and goes on.
+// A group keeps its leader and term while a file is fetched from the leader at full speed and large entries are
+// proposed. When the leader stops, the group elects another and continues.
 func TestAGroupLivesBesideBulk(t *testing.T) {
 	t.Parallel()
 	known := newBook()

@@ -63,7 +63,7 @@ func TestRemoteShard(t *testing.T) {
 	wantCode(t, err, errs.Unavailable)
 }
 
-// TestRemoteEntities holds that what an entity is loaded from comes over whole, question and answer.
+// Every field of an entity load survives the round trip, in both the request and the response.
 func TestRemoteEntities(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)

@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// authority signs certificates of one test.
+// authority is the certificate authority of one test.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -87,10 +87,10 @@ func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
 		t.Errorf("the certificate says %q", name)
 	}
 	for id, change := range map[uint64]func(*Options){
-		3: func(*Options) {},                    // none
-		4: with(other.config(t, "node-4")),      // of another authority
-		5: with(&tls.Config{RootCAs: ca.pool}),  // trusts, and has none
-		6: with(expired(t, ca.config(t, "n6"))), // trusts another's
+		3: func(*Options) {},                    // no TLS
+		4: with(other.config(t, "node-4")),      // certificate from another CA
+		5: with(&tls.Config{RootCAs: ca.pool}),  // trusts the CA but has no certificate
+		6: with(expired(t, ca.config(t, "n6"))), // trusts a different CA
 	} {
 		n := start(t, known, id, "", change)
 		_, err := n.Call(within(t), 2, "x", nil)
@@ -103,7 +103,7 @@ func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
 	}
 }
 
-// What a connection must prove can change while it is open.
+// The authentication requirements can change while a connection is open.
 func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
 	t.Parallel()
 	ca, known := newAuthority(t), newBook()
@@ -125,19 +125,20 @@ func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
 	if _, err := stranger.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("the stranger is heard: %v", err)
 	}
-	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported { // it answers that it knows no such method
+	// the peer responds that the method is unknown
+	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported {
 		t.Errorf("the node is cut off: %v", err)
 	}
 }
 
-// expired trusts nobody that is here.
+// distrusting returns a configuration that trusts none of the test's nodes.
 func expired(t *testing.T, c *tls.Config) *tls.Config {
 	c = c.Clone()
 	c.RootCAs = newAuthority(t).pool
 	return c
 }
 
-// Certificates and authorities that change while nodes run hold for the connections that are made from then on, at both ends.
+// Rotated certificates and CAs apply to new connections, at both ends.
 func TestCertificatesAreRenewed(t *testing.T) {
 	t.Parallel()
 	ca, next := newAuthority(t), newAuthority(t)
@@ -149,7 +150,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	reaches := func(n *node, to uint64) func() bool {
 		return func() bool {
 			_, err := n.Call(within(t), to, "x", nil)
-			return errs.CodeOf(err) == errs.Unsupported // it answers that it knows no such method
+			return errs.CodeOf(err) == errs.Unsupported // the peer responds that the method is unknown
 		}
 	}
 	if reaches(fresh, 1)() {

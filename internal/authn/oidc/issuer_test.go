@@ -25,7 +25,7 @@ func TestWhatTokensProve(t *testing.T) {
 	for name, c := range map[string]struct {
 		spec   string
 		claims with
-		want   string // subject and groups, or a part of the refusal
+		want   string // subject and groups, or part of the error
 	}{
 		"one audience":            {"", with{}, "user:corp/u1"},
 		"several audiences":       {"", with{"aud": []string{"other", "gesta"}}, "user:corp/u1"},
@@ -76,7 +76,7 @@ func TestWhatTokensProve(t *testing.T) {
 	}
 }
 
-// warm has the issuer's keys fetched.
+// warm makes the issuer fetch its keys.
 func warm(t *testing.T, b *bench, token authz.Token) {
 	t.Helper()
 	if _, err := b.Find(t.Context(), token, true); errs.CodeOf(err) == errs.Unavailable {
@@ -84,7 +84,7 @@ func warm(t *testing.T, b *bench, token authz.Token) {
 	}
 }
 
-// A key counts for its own algorithms, and what is no public key's counts for none.
+// A key is accepted only with its own algorithms, and symmetric algorithms are never accepted.
 func TestSignatures(t *testing.T) {
 	var public []any
 	var pairs []pair
@@ -132,7 +132,7 @@ func TestSignatures(t *testing.T) {
 	}
 }
 
-// Who comes with a key that is not known waits for one fetch, and after it for a minute.
+// An unknown key triggers one fetch, and then no more for a minute.
 func TestKeysRotate(t *testing.T) {
 	first, second, third := newPair(t, "k1", "ES256"), newPair(t, "k2", "ES256"), newPair(t, "k3", "ES256")
 	p := newProvider(t, first.public())
@@ -159,7 +159,7 @@ func TestKeysRotate(t *testing.T) {
 		t.Errorf("%d fetches for 20 who wait", n)
 	}
 	for range 5 {
-		if err := find(third); errs.CodeOf(err) != errs.Unavailable { // it may be a new one
+		if err := find(third); errs.CodeOf(err) != errs.Unavailable { // the key may be new
 			t.Error(err)
 		}
 	}
@@ -171,7 +171,7 @@ func TestKeysRotate(t *testing.T) {
 		t.Error(err)
 	}
 
-	// A key that was withdrawn counts no longer, also for a token that was seen before.
+	// A withdrawn key is no longer accepted, even for a cached token.
 	p.set(func() { p.keys = []any{second.public()} })
 	b.clock.Advance(refreshInterval)
 	b.Tick()
@@ -194,7 +194,7 @@ func eventually(t *testing.T, holds func() bool) {
 	}
 }
 
-// An issuer that is away shuts out nobody for a day, also over a restart. Without keys nobody can be judged, which is no refusal.
+// Cached keys bridge a provider outage for one day, even across a restart. Without keys, tokens fail with Unavailable.
 func TestAnIssuerIsAway(t *testing.T) {
 	key := newPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
@@ -216,7 +216,7 @@ func TestAnIssuerIsAway(t *testing.T) {
 	}
 	p.set(func() { p.down = false })
 	b.clock.Advance(minFetchInterval)
-	b.Tick() // nobody needs to ask for that
+	b.Tick() // keys are refetched without a request
 	eventually(t, func() bool { return code(b.Issuers, false) == "" })
 
 	p.set(func() { p.down = true })
@@ -243,7 +243,7 @@ func TestAnIssuerIsAway(t *testing.T) {
 	}
 }
 
-// What an issuer says counts under its own name, and as it is declared now.
+// Subjects are scoped to their issuer and follow its current configuration.
 func TestIssuersAreApart(t *testing.T) {
 	one, other := newPair(t, "k", "ES256"), newPair(t, "k", "ES256")
 	corp, partner := newProvider(t, one.public()), newProvider(t, other.public())
@@ -301,7 +301,7 @@ func TestTry(t *testing.T) {
 		t.Error(err)
 	}
 
-	// Some show their keys to known callers alone.
+	// Some providers require authentication to fetch their keys.
 	own := string(key.sign(t, claims(p, nil)))
 	p.set(func() { p.token = own })
 	if err := try(of(p, "")); !strings.Contains(fmt.Sprint(err), "keys.token_file") {

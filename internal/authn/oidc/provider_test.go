@@ -28,14 +28,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// provider is an OpenID Connect provider, as far as nodes see one.
+// provider is a fake OpenID Connect provider.
 type provider struct {
 	*httptest.Server
 	mu      sync.Mutex
-	name    string // what it calls itself
+	name    string // issuer name in its discovery document
 	keys    []any
 	down    bool
-	token   string // without which it shows no keys
+	token   string // bearer token required to fetch the keys
 	fetches atomic.Int32
 }
 
@@ -77,7 +77,7 @@ func (p *provider) set(change func()) {
 	change()
 }
 
-// pair is a key of a provider.
+// pair is a provider's key pair.
 type pair struct {
 	id      string
 	method  jwt.SigningMethod
@@ -106,7 +106,7 @@ func newPair(t *testing.T, id, algorithm string) pair {
 	return p
 }
 
-// public is the key as the provider shows it.
+// public returns the public key as a JSON Web Key.
 func (p pair) public() map[string]any {
 	text := base64.RawURLEncoding.EncodeToString
 	k := map[string]any{"kid": p.id, "use": "sig"}
@@ -138,7 +138,7 @@ func (p pair) sign(t *testing.T, claims jwt.MapClaims) authz.Token {
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// bench is what Issuers are tried on.
+// harness is the test fixture for Issuers.
 type bench struct {
 	*Issuers
 	t     *testing.T
@@ -153,7 +153,7 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-// open is a node that starts.
+// open simulates a node start.
 func (b *bench) open() *Issuers {
 	return New(Options{
 		Now: b.clock.Now, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
@@ -172,7 +172,7 @@ func (b *bench) open() *Issuers {
 	})
 }
 
-// locked is a text that several may write to.
+// syncBuffer is a buffer that is safe for concurrent use.
 type locked struct {
 	mu sync.Mutex
 	w  strings.Builder
@@ -197,7 +197,7 @@ func of(p *provider, more string) string {
 	return fmt.Sprintf("issuer: %s\naudiences: [gesta]\n%s", p.name, more)
 }
 
-// claims are those of a token that holds, with some changed; nil: without it.
+// claims returns the claims of a valid token with overrides. A nil override removes the claim.
 func claims(p *provider, with jwt.MapClaims) jwt.MapClaims {
 	all := jwt.MapClaims{"iss": p.name, "aud": "gesta", "sub": "u1", "exp": start.Add(time.Hour).Unix()}
 	maps.Copy(all, with)

@@ -45,7 +45,7 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// A peer that comes is found by the next call.
+// A new peer is found by the next call.
 func TestHostIsAskedAgain(t *testing.T) {
 	z := zone{{"peers.test.", typeA}: {ip("10.0.0.1")}}
 	h := host(t, "peers.test.:7090", z)
@@ -67,9 +67,9 @@ func TestService(t *testing.T) {
 	}
 }
 
-// What cannot be found says what was looked for, and what may be wrong.
+// Errors state the name that was queried and the likely cause.
 func TestErrors(t *testing.T) {
-	many := func(context.Context) ([]string, error) { // by hand: one packet could not hold them
+	many := func(context.Context) ([]string, error) { // bypass DNS, because the records would not fit in one packet
 		addrs := make([]string, maxAddresses+1)
 		for i := range addrs {
 			addrs[i] = net.JoinHostPort("10.0.0."+strconv.Itoa(i), "7090")

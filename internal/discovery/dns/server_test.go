@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// zone is what a name server answers: the data of the records, by question, such as "a.test. 1".
+// zone maps each DNS question to the data of its records.
 type zone map[question][][]byte
 
 type question struct {
@@ -25,8 +25,8 @@ const (
 	refused    = 5
 )
 
-// serve answers questions by UDP until the test ends, and gives the resolver that asks here. Names that are not in the zone do not
-// exist; those with a nil list are refused, as by a server that is in trouble.
+// serve answers DNS queries over UDP until the test ends, and returns a resolver that uses it. Names outside the zone
+// do not exist. Names with a nil list get a server error.
 func serve(t *testing.T, z zone) *net.Resolver {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -54,12 +54,12 @@ func serve(t *testing.T, z zone) *net.Resolver {
 	}}
 }
 
-// answer is made of the question itself, and records whose name points back to it.
+// answer builds a response from the question and records whose names point back to it.
 func (z zone) answer(ask []byte) []byte {
 	q, end := readQuestion(ask)
 	data, known := z[q]
 	out := append([]byte{}, ask[:end]...)
-	flags := uint16(0x8180) // an answer, recursion asked for and available
+	flags := uint16(0x8180) // response, recursion desired and available
 	switch {
 	case known && data == nil:
 		flags |= refused
@@ -68,11 +68,11 @@ func (z zone) answer(ask []byte) []byte {
 	}
 	binary.BigEndian.PutUint16(out[2:], flags)
 	binary.BigEndian.PutUint16(out[6:], uint16(len(data)))
-	clear(out[8:12]) // no authority, nothing additional
+	clear(out[8:12]) // no authority or additional records
 	for _, d := range data {
-		out = append(out, 0xc0, 12) // the name at byte 12
+		out = append(out, 0xc0, 12) // pointer to the name at byte 12
 		out = binary.BigEndian.AppendUint16(out, q.kind)
-		out = append(out, 0, 1, 0, 0, 0, 1) // Internet, for a second
+		out = append(out, 0, 1, 0, 0, 0, 1) // class IN, TTL of one second
 		out = binary.BigEndian.AppendUint16(out, uint16(len(d)))
 		out = append(out, d...)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// strangersCertificate is of an authority that has signed nothing here.
+// unrelatedCertificate returns the certificate of a CA that has signed nothing in the test.
 func strangersCertificate(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

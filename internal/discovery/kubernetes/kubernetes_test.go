@@ -19,13 +19,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// api is a Kubernetes API that knows the pods of one namespace, and one token.
+// api is a fake Kubernetes API with one namespace and one valid token.
 type api struct {
 	t      *testing.T
 	server *httptest.Server
 	dir    string
 	token  string
-	resp   http.HandlerFunc // for those who show the token
+	resp   http.HandlerFunc // serves authenticated requests
 	asked  []*url.URL
 }
 
@@ -61,7 +61,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request) {
 	a.resp(w, r)
 }
 
-// status answers as the API does when it refuses.
+// status returns a handler that responds with a Kubernetes error status.
 func status(code int, message string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(code)
@@ -69,14 +69,14 @@ func status(code int, message string) http.HandlerFunc {
 	}
 }
 
-// list answers with pods.
+// list returns a handler that responds with the given pods.
 func list(pods ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"kind":"PodList","apiVersion":"v1","metadata":{"resourceVersion":"7"},"items":[%s]}`, strings.Join(pods, ","))
 	}
 }
 
-// described is a pod as the API writes it: much of this is passed over.
+// podJSON returns a pod as the API encodes it, including fields that are ignored.
 func described(name, ip, phase, ready string) string {
 	return fmt.Sprintf(`{"metadata":{"name":%q,"namespace":"prod","labels":{"app":"gesta"}},
 		"spec":{"containers":[{"name":"sidecar"},{"name":"gesta","ports":[{"name":"grpc","containerPort":7070},{"name":"peer","containerPort":7090,"protocol":"TCP"}]}]},
@@ -93,13 +93,13 @@ func (a *api) pods(text string) *Pods {
 	return p
 }
 
-// Ready or not, a pod that runs is found; one without an address, or that has ended, is not.
+// Running pods are found whether or not they are ready. Terminated pods and pods without an address are not.
 func TestSeeds(t *testing.T) {
 	a := newAPI(t, list(
 		described("gesta-1", "10.1.0.2", "Running", "False"),
 		described("gesta-0", "10.1.0.1", "Running", "True"),
 		described("gesta-2", "", "Pending", "False"),
-		described("gesta-3", "10.1.0.4", "Pending", "False"), // it is being started
+		described("gesta-3", "10.1.0.4", "Pending", "False"), // still starting
 		described("gesta-x", "10.1.0.9", "Failed", "False"),
 		described("gesta-y", "10.1.0.1", "Succeeded", "False"),
 		described("gesta-6", "fd00::6", "Running", "True"),
@@ -126,7 +126,7 @@ func TestNamespaceAndPort(t *testing.T) {
 	}
 }
 
-// Kubernetes replaces the token while the pod runs.
+// Kubernetes rotates the token while the pod runs.
 func TestTokenIsReadAgain(t *testing.T) {
 	a := newAPI(t, list(described("gesta-0", "10.1.0.1", "Running", "True")))
 	p := a.pods("app=gesta")
@@ -143,7 +143,7 @@ func TestTokenIsReadAgain(t *testing.T) {
 	}
 }
 
-// What the API refuses says what to do about it.
+// API errors include the remedy.
 func TestRefusals(t *testing.T) {
 	crowd := slices.Repeat([]string{described("p", "10.1.0.1", "Running", "True")}, maxPods+1)
 	for _, c := range []struct {
@@ -188,7 +188,7 @@ func refusal(t *testing.T, p *Pods, code errs.Code, says ...string) {
 	}
 }
 
-// What is missing around the pod is named.
+// Errors name the missing environment variable or file.
 func TestSurroundings(t *testing.T) {
 	for _, c := range []struct {
 		name  string

@@ -13,7 +13,7 @@ func TestSeeds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // who gets the list may change it
+	for range 2 { // callers may modify the returned list
 		got, err := a.Seeds(t.Context())
 		if want := []string{"[fd00::1]:7090", "a:7090", "b:7090"}; err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%v, %v; want %v", got, err, want)

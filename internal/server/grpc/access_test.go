@@ -18,7 +18,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// closed is a fixture of a closed cluster, where ann may append and read orders, and execute commands of accounts.
+// enforced returns a fixture in enforced mode, in which ann may append to and read orders, and send commands to
+// accounts.
 func closed(t *testing.T) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	guard, l := gatewaytest.Closed(annsRules()...), limits.Default()
@@ -42,7 +43,7 @@ func bearing(ctx context.Context, authorization string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "authorization", authorization)
 }
 
-// TestCallersAreFound: what a call shows decides, and nothing is tried beside it.
+// The presented credentials alone determine the caller, with no fallback.
 func TestCallersAreFound(t *testing.T) {
 	f, _ := closed(t)
 	for _, c := range []struct {
@@ -73,7 +74,7 @@ func TestCallersAreFound(t *testing.T) {
 	}
 }
 
-// TestOpenCallsEndWithTheirRight has each kind of call stand open when its caller is blocked: what was taken is answered, and the reason is given.
+// Each kind of streaming call ends when its caller is blocked. Accepted calls are answered, and the reason is reported.
 func TestOpenCallsEndWithTheirRight(t *testing.T) {
 	f, guard := closed(t)
 	if _, err := f.log.Append(bearing(within(t), "Bearer ann"), request("orders", "k")); err != nil {
@@ -110,7 +111,7 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 	}
 }
 
-// TestOpenClusterLooksAtNothing: an odd header is nobody's business while everybody may do everything.
+// A malformed Authorization header is ignored in permissive mode.
 func TestOpenClusterLooksAtNothing(t *testing.T) {
 	f := open(t, "orders")
 	for _, shown := range []string{"Basic YW5uOmFubg==", "Bearer", "Bearer wrong", "ann", " ", "Bearer a b c"} {
@@ -120,7 +121,7 @@ func TestOpenClusterLooksAtNothing(t *testing.T) {
 	}
 }
 
-// TestStartingComesFirst: a node that is not open yet cannot tell who may do what, and says that.
+// A node that is still starting cannot authorize calls, so it reports that it is starting.
 func TestStartingComesFirst(t *testing.T) {
 	l := limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: &l, served: make(chan error, 1)}

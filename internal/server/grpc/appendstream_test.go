@@ -40,7 +40,7 @@ func send(t *testing.T, s appendClient, calls ...*gestav1.AppendCall) {
 	}
 }
 
-// replies gathers n replies by call id.
+// replies collects n replies by call ID.
 func replies(t *testing.T, s appendClient, n int) map[uint64]*gestav1.AppendReply {
 	t.Helper()
 	got := map[uint64]*gestav1.AppendReply{}
@@ -138,7 +138,7 @@ func (f *fixture) waitHeld(t *testing.T, n int) {
 	}
 }
 
-// Beyond the budget the stream is not read, and goes on when replies are out.
+// At its budget, the stream is not read until replies have been sent.
 func TestAppendStreamStopsReadingAtItsBudget(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 64 * limits.KiB
@@ -162,7 +162,7 @@ func TestAppendStreamStopsReadingAtItsBudget(t *testing.T) {
 	replies(t, s, calls)
 }
 
-// A client that leaves gives back what its calls held, so that other streams of the connection go on.
+// A disconnect releases the budget of the stream's calls, so that other streams of the connection continue.
 func TestAppendStreamThatIsCutGivesItsBudgetBack(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 2048
@@ -224,14 +224,14 @@ func TestMalformedFramesEndTheStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A ReadRequest's bytes are no frame of calls.
+	// A ReadRequest is not a valid frame of calls.
 	if err := s.SendMsg(&gestav1.ReadRequest{Limit: 1}); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, s.RecvMsg(&gestav1.AppendStreamResponse{}), errs.Invalid, "field", "calls")
 }
 
-// TestAppendStreamsOfAConnectionAreBounded opens as many as a connection may have, is refused one more, and may again when one ends.
+// One stream beyond the connection's limit is rejected, and accepted once another has ended.
 func TestAppendStreamsOfAConnectionAreBounded(t *testing.T) {
 	f := open(t, "orders")
 	call := &gestav1.AppendCall{CallId: 1, Request: request("orders", "1")}

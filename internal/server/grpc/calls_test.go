@@ -123,7 +123,8 @@ func TestAnAppendWhoseTimeIsUpHasAnUnknownOutcome(t *testing.T) {
 	}
 	cancel()
 	if err := receive(t, result); err == nil {
-		t.Fatal("no error") // the client answers itself: canceled, without a reason, which it takes for an unknown outcome
+		// the error comes from the client: Canceled without a reason, which counts as an unknown outcome
+		t.Fatal("no error")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestDirect holds direct connections to what is promised of all: the tests of the services are run over one.
+// TestDirect runs the service tests over an in-process connection.
 func TestDirect(t *testing.T) {
 	direct = true
 	defer func() { direct = false }()
@@ -44,7 +44,7 @@ func TestDirectCallsEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Recv(); err != nil { // that it is live
+		if _, err := s.Recv(); err != nil { // the live marker
 			t.Fatal(err)
 		}
 		return s

@@ -20,10 +20,10 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// elsewhere is a node that runs all entities. It answers with a state when it is let.
+// remoteNode is a fake node that runs all entities. It responds with a state when the test allows it.
 type elsewhere struct {
 	state []byte
-	got   chan string // commands by name, as they come
+	got   chan string // names of the commands, in arrival order
 	let   chan struct{}
 	tasks sync.WaitGroup
 }
@@ -49,7 +49,7 @@ func (e *elsewhere) Execute(_ uint64, body []byte, _ time.Time, done func([]byte
 	})
 }
 
-// openEntities is a door whose commands are executed by e.
+// openEntities returns a server whose commands are executed by e.
 func openEntities(t *testing.T, l *limits.Limits, e *elsewhere) *fixture {
 	t.Helper()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: l, served: make(chan error, 1)}
@@ -71,7 +71,8 @@ func commands(name string, n int, state bool) *gestav1.ExecuteStreamRequest {
 	return q
 }
 
-// Commands that want states are let in as far as there is room for these, whether or not the client takes them.
+// Commands that request states are admitted only while there is budget for the states, even if the client stops
+// reading.
 func TestStatesOnTheirWayAreBounded(t *testing.T) {
 	l := limits.Default()
 	l.StateBytes, l.InFlightBytes = 64*limits.KiB, 4*limits.MiB
@@ -111,7 +112,7 @@ func TestStatesOnTheirWayAreBounded(t *testing.T) {
 	}
 }
 
-// What a hostile command has too much of costs little before it is refused.
+// An oversized command uses little memory before it is rejected.
 func TestCommandsAreDecodedWithinTheirLimits(t *testing.T) {
 	l := limits.Default()
 	q := &gestav1.ExecuteRequest{Kind: strings.Repeat("k", 129), Command: "Do", Metadata: map[string]string{}}

@@ -19,19 +19,19 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// patience is how long a test waits for what must come.
+// testTimeout is how long a test waits for an expected result.
 const patience = 10 * time.Second
 
-// connection is one to a door: over loopback, or direct.
+// connection is a loopback or in-process connection to a server.
 type connection interface {
 	grpc.ClientConnInterface
 	Close() error
 }
 
-// direct has fixtures use direct connections; see TestDirect.
+// direct makes fixtures use in-process connections; see TestDirect.
 var direct bool
 
-// fixture is a door on loopback over a gateway with a shard in memory, and a connection to it.
+// fixture is a loopback server over a gateway with an in-memory shard, and a connection to it.
 type fixture struct {
 	server *Door
 	gw     *gateway.Gateway
@@ -60,7 +60,7 @@ func openWith(t *testing.T, l *limits.Limits, topics ...string) *fixture {
 func (f *fixture) serve(t *testing.T, o Options) {
 	t.Helper()
 	o.Limits = f.limits
-	if f.server = New(o); o.Gateway == nil { // who gives one opens the door later
+	if f.server = New(o); o.Gateway == nil { // a test that sets Gateway calls Open itself
 		f.server.Open(f.gw)
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -114,7 +114,7 @@ func receive[T any](t *testing.T, from <-chan T) T {
 	}
 }
 
-// request appends one event to each "topic", "key" pair.
+// request returns a request that appends one event to each topic and key pair.
 func request(pairs ...string) *gestav1.AppendRequest {
 	q := &gestav1.AppendRequest{}
 	for i := 0; i < len(pairs); i += 2 {
@@ -132,7 +132,7 @@ func (f *fixture) append(t *testing.T, pairs ...string) *gestav1.AppendResponse 
 	return r
 }
 
-// codeOf gives the reason an error carries, and its details.
+// codeOf returns the code and details of a status error.
 func codeOf(t *testing.T, err error) (errs.Code, map[string]string) {
 	t.Helper()
 	s, ok := status.FromError(err)

@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// framesOf is what a framer sends for one batch.
+// framesOf returns the frames that a framer sends for one batch.
 func framesOf(t testing.TB, b event.Batch) (frames []*gestav1.ReadResponse) {
 	f := framer{send: func(m any) error {
 		r := new(gestav1.ReadResponse)
@@ -38,7 +38,7 @@ func framesOf(t testing.TB, b event.Batch) (frames []*gestav1.ReadResponse) {
 
 var details = rapid.MapOf(rapid.StringN(1, 5, 20), rapid.StringN(0, 300, 400))
 
-// What the door writes by hand is what the generated code writes.
+// The hand-written encoding matches that of the generated code.
 func TestRepliesAreProtobuf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var hand []byte
@@ -152,7 +152,7 @@ func FuzzSplitFrame(f *testing.F) {
 		calls, err := splitFrame(b, nil)
 		generated := new(gestav1.AppendStreamRequest)
 		if bad := proto.Unmarshal(b, generated); bad != nil && err == nil {
-			// The request's own bytes are looked at later.
+			// The request itself is decoded later.
 			for _, c := range calls {
 				if c.err == nil {
 					_, c.err = event.DecodeAppendRequest(c.request, &l, newID)
@@ -172,7 +172,7 @@ func FuzzSplitFrame(f *testing.F) {
 	})
 }
 
-// A frame of a read costs nothing per event, and a fixed few allocations in all.
+// A read frame needs a small, fixed number of allocations, and none per event.
 func TestReadFrameAllocations(t *testing.T) {
 	e := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "i", Type: "T", Data: make([]byte, 256)}), 1, 1, []byte("t"), nil, 1)
 	b := event.Batch{Events: make([][]byte, 800), Position: position.Position{Shard: 1, History: 1, Offset: 800}}
@@ -185,7 +185,7 @@ func TestReadFrameAllocations(t *testing.T) {
 	}
 }
 
-// On its way through the door and the gateway an append costs its commit's memory, and a share of the frame's.
+// In the server and the gateway, an append allocates only its commit and a share of the frame.
 func TestAppendFrameAllocations(t *testing.T) {
 	l := limits.Default()
 	topics := gatewaytest.NewTopics("orders")
@@ -210,13 +210,13 @@ func TestAppendFrameAllocations(t *testing.T) {
 		_, replies, _, _ := a.takeQueued(false)
 		pool.Put(replies)
 	})
-	// Of the commit: itself, its streams, its events, and their bytes. Topics made by the test's own shard cost one more.
+	// A commit allocates itself, its streams, its events and their bytes. The test's shard adds one more.
 	if each := n / calls; each > 6 {
 		t.Errorf("%.2f allocations for an append", each)
 	}
 }
 
-// Replies that gather are sent in order, in frames that every client takes: a reply may carry a state of some MiB.
+// Batched replies are sent in order, in frames that every client accepts, even with states of several MiB.
 func TestRepliesGatherInFramesThatClientsTake(t *testing.T) {
 	a := &replier{unsent: new(gateway.Budget), wake: make(chan struct{}, 1), open: 40}
 	for i := range 40 {
@@ -238,7 +238,7 @@ func TestRepliesGatherInFramesThatClientsTake(t *testing.T) {
 	}
 }
 
-// discard is a shard that accepts everything and keeps nothing.
+// discard is a shard that accepts every commit and stores nothing.
 type discard struct{ *gatewaytest.Shard }
 
 func (d discard) Submit(calls []*event.Call) {

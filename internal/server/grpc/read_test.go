@@ -223,7 +223,7 @@ func TestAReaderThatLeavesEndsTheRead(t *testing.T) {
 	}
 }
 
-// The bytes of the events of a frame on the wire are those that the shard's reader gave, untouched.
+// The event bytes on the wire are exactly those that the shard's reader returned.
 func TestReadFramesHoldTheReadersBytes(t *testing.T) {
 	f := open(t)
 	for range 50 {
@@ -270,7 +270,7 @@ func TestReadFramesHoldTheReadersBytes(t *testing.T) {
 	}
 }
 
-// eventsIn gives the bytes of field 1 of a ReadResponse.
+// eventsIn returns the values of field 1 of a ReadResponse.
 func eventsIn(t *testing.T, frame []byte) (events [][]byte) {
 	t.Helper()
 	for len(frame) > 0 {
@@ -288,7 +288,7 @@ func eventsIn(t *testing.T, frame []byte) (events [][]byte) {
 	return events
 }
 
-// A batch that is too large for a frame is cut where its position can be told, in both directions.
+// A batch that exceeds the frame size is split into frames with correct positions, in both directions.
 func TestLargeBatchesAreCut(t *testing.T) {
 	data := bytes.Repeat([]byte("x"), 200<<10)
 	for _, backwards := range []bool{false, true} {

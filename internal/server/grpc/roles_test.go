@@ -25,7 +25,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// needs is what the calls need that are not of the admin API, whose table says it. A call that is in neither fails the test.
+// needs lists the permissions of the calls that are not in the admin API's table. A call in neither fails the test.
 var needs = map[string]authz.Action{
 	gestav1.Log_Append_FullMethodName:             authz.Append,
 	gestav1.Log_AppendStream_FullMethodName:       authz.Append,
@@ -39,7 +39,7 @@ var needs = map[string]authz.Action{
 	gestav1.Subscriptions_Consume_FullMethodName:  authz.Consume,
 }
 
-// requests are for calls that look at theirs before they ask who may.
+// requests holds valid requests for calls that validate before they authorize.
 var requests = map[string]proto.Message{
 	gestav1.Log_Append_FullMethodName:       request("orders", "k"),
 	gestav1.Log_AppendStream_FullMethodName: &gestav1.AppendStreamRequest{Calls: []*gestav1.AppendCall{{Request: request("orders", "k")}}},
@@ -53,7 +53,7 @@ var requests = map[string]proto.Message{
 	gestav1.Subscriptions_Consume_FullMethodName: &gestav1.ConsumeRequest{Name: "orders", Max: proto.Uint32(1)},
 }
 
-// everyCall is what each call of gesta.v1 needs, by the descriptions of the API.
+// everyCall returns the required permission of each call in the gesta.v1 descriptors.
 func everyCall() map[string]authz.Action {
 	all := map[string]authz.Action{}
 	protoregistry.GlobalFiles.RangeFilesByPackage("gesta.v1", func(f protoreflect.FileDescriptor) bool {
@@ -73,8 +73,8 @@ func everyCall() map[string]authz.Action {
 	return all
 }
 
-// may is the rule behind the table: what a role whose one rule allows an action for everything may do besides. A role without a rule is a caller
-// that is known; no role is a stranger.
+// may is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
+// permission. A role without a rule is an authenticated caller, and no role is an anonymous one.
 func may(role string, needed authz.Action) bool {
 	switch needed {
 	case authz.Greet:
@@ -89,7 +89,7 @@ func may(role string, needed authz.Action) bool {
 	return role == "admin" || role == needed.String()
 }
 
-// TestEveryCallAgainstEveryRole: each call is let through to those who may, and to nobody else.
+// Each call is allowed for exactly the roles that have its permission.
 func TestEveryCallAgainstEveryRole(t *testing.T) {
 	roles := append(authz.Actions(), "known", "stranger")
 	var rules []authz.Rule
@@ -100,7 +100,8 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 	f := refusing(t, gatewaytest.Closed(rules...))
 	for name, needed := range everyCall() {
 		if needed == 0 {
-			if err := f.call(within(t), name); status.Code(err) != codes.Unimplemented { // otherwise no door has it
+			// otherwise the server does not implement it
+			if err := f.call(within(t), name); status.Code(err) != codes.Unimplemented {
 				t.Errorf("nothing says what %s needs: add it to internal/admin/calls.go, or here", name)
 			}
 			continue
@@ -119,7 +120,7 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 	}
 }
 
-// refusing is a fixture of a closed cluster with every service; who is let through mostly learns that there is nothing.
+// enforcedWithAllServices returns a fixture in enforced mode with every service. Allowed calls mostly find no data.
 func refusing(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	t.Helper()
 	l := limits.Default()
@@ -142,7 +143,8 @@ func refusing(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	return f
 }
 
-// call makes one with the request that it has here, or an empty one about orders, and gives the error of its first answer.
+// call invokes a method with its entry in requests, or an empty request about orders, and returns the first response's
+// error.
 func (f *fixture) call(ctx context.Context, name string) error {
 	d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(name[1:], "/", ".")))
 	if err != nil {
@@ -182,7 +184,7 @@ func newMessage(d protoreflect.MessageDescriptor) proto.Message {
 	return t.New().Interface()
 }
 
-// replied is the error of the first call of a stream of calls.
+// firstReplyError returns the error of the first reply on a call stream.
 func replied(answer proto.Message) error {
 	var e *gestav1.Error
 	switch a := answer.(type) {

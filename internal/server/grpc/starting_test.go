@@ -22,7 +22,7 @@ func (waits) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "starting", Reason: "it waits for n3"}}
 }
 
-// Until the log is open every call is told what the node waits for; then the same connection serves.
+// Until the log is open, every call fails with the reason. Afterward, the same connection works.
 func TestWhileStarting(t *testing.T) {
 	l := limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), limits: &l, served: make(chan error, 1)}
@@ -62,7 +62,7 @@ func TestWhileStarting(t *testing.T) {
 			t.Errorf("health of %q: %v %v", service, health, err)
 		}
 	}
-	// By this a node that takes the port for another's peer port knows that it is not.
+	// This is how a node detects that it has dialed a client port instead of a peer port.
 	if err := f.conn.Invoke(within(t), "/gesta.peer.v1.Peer/Call", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.Unimplemented {
 		t.Errorf("a service that is not there: %v", err)
 	}

@@ -20,7 +20,7 @@ import (
 
 const someTrace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
-// tracer writes down what was traced: "name parent code" when a span ends.
+// tracer records "name parent code" for each span that ends.
 type tracer struct {
 	mu    sync.Mutex
 	ended []string
@@ -64,7 +64,7 @@ func openTraced(t *testing.T, every uint64) (*fixture, *tracer) {
 	return f, r
 }
 
-// first is the shard's first event.
+// first returns the shard's first event.
 func (f *fixture) first(t *testing.T) *gestav1.RecordedEvent {
 	t.Helper()
 	s, err := f.log.Read(within(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Shard{Shard: 1}, From: "start", Limit: 1})
@@ -134,7 +134,7 @@ func TestReadsAreTraced(t *testing.T) {
 	}
 }
 
-// Without a tracer the caller's traceparent is kept all the same.
+// The caller's traceparent is stored even if tracing is disabled.
 func TestTheTraceparentIsKeptUntraced(t *testing.T) {
 	f := open(t, "orders")
 	ctx := metadata.AppendToOutgoingContext(within(t), "traceparent", someTrace)
@@ -160,7 +160,7 @@ func TestAppendStreamsAreSampled(t *testing.T) {
 	}
 }
 
-// Of a traced frame every append that belongs to a trace has a span in it, up to a bound.
+// In a sampled frame, every append that belongs to a trace gets a span in that trace, up to a limit.
 func TestATracedFramesAppendsAreInTheirTraces(t *testing.T) {
 	f, r := openTraced(t, 1)
 	s := f.stream(t)

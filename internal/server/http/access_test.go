@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// closed is a fixture of a closed cluster, where ann may append and read orders.
+// enforced returns a fixture in enforced mode, in which ann may append to and read orders.
 func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
@@ -27,7 +27,7 @@ func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 
 var annsRule = authz.Rule{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}}
 
-// TestCallersAreFound: 401 asks for a token, 403 names the caller, what it wanted and the topic.
+// Status 401 asks for a token. Status 403 names the caller, the action and the topic.
 func TestCallersAreFound(t *testing.T) {
 	f, _ := closed(t, Settings{})
 	for _, c := range []struct {
@@ -57,7 +57,7 @@ func TestCallersAreFound(t *testing.T) {
 	}
 }
 
-// TestWhatProbesLearn: in a closed cluster, reasons in words are for who may observe, and so are metrics when a setting says so.
+// In enforced mode, readiness reasons require the Observe permission, and so do metrics if they are private.
 func TestWhatProbesLearn(t *testing.T) {
 	f, guard := closed(t, Settings{MetricsPrivate: true})
 	guard.Declare(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
@@ -73,7 +73,7 @@ func TestWhatProbesLearn(t *testing.T) {
 	}
 }
 
-// TestPreflightNeedsNoToken: browsers ask before they send one.
+// Browsers send preflight requests without a token.
 func TestPreflightNeedsNoToken(t *testing.T) {
 	const page = "https://example.org"
 	f, _ := closed(t, Settings{CORSOrigins: []string{page}})
@@ -86,7 +86,7 @@ func TestPreflightNeedsNoToken(t *testing.T) {
 	}
 }
 
-// TestEventsEndWithTheirRight has somebody follow a topic when the rule goes: the stream says why, and coming back is refused.
+// A follow ends with the reason when its rule is removed, and reconnecting is denied.
 func TestEventsEndWithTheirRight(t *testing.T) {
 	f, guard := closed(t, Settings{})
 	address := f.listen(t) + "/v1/topics/orders/events"

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The caller of an admin call reads of JSON, not of the server's types.
+// Errors about an admin request's body use JSON terms, not Go type names.
 func TestABodyThatIsNoObject(t *testing.T) {
 	f := open(t)
 	for body, what := range map[string]string{`[]`: "array", `"a"`: "string", `1`: "number", `true`: "bool"} {

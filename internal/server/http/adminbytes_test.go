@@ -14,7 +14,7 @@ import (
 
 var record = flag.Bool("record", false, "write testdata/admin.txt anew: only for what is added to it")
 
-// asked are calls of the admin API, good ones and bad ones: a method, a path and a body.
+// adminRequests lists valid and invalid admin API requests, each as a method, a path and a body.
 const asked = `
 GET /v1/topics
 GET /v1/topics?limit=1
@@ -128,10 +128,10 @@ DELETE /v1/topics/a
 GET /v1/cluster/nodes
 `
 
-// changing are times that are another in each run.
+// volatileFields matches times that differ between runs.
 var changing = regexp.MustCompile(`("uptime_seconds": )[0-9.e-]+`)
 
-// play sends what is asked, and gives the answers with their headers.
+// replay sends adminRequests and returns the responses with their headers.
 func play(t *testing.T) string {
 	f := open(t, "a", "b")
 	f.must(t, "/v1/streams/a/k%3C/events", `{"events":[{"type":"T","id":"1"}]}`)
@@ -161,7 +161,7 @@ func play(t *testing.T) string {
 	return out.String()
 }
 
-// Programs read this JSON, and people compare it: it stays as it is to the byte, whatever writes it.
+// Programs parse this JSON and operators compare it, so it must stay the same byte for byte.
 func TestAdminAnswersStay(t *testing.T) {
 	got := strings.Split(play(t), "\n> ")
 	if *record {

@@ -33,7 +33,7 @@ func TestAppendToAStream(t *testing.T) {
 	}
 }
 
-// Every field arrives, and data keeps its bytes.
+// Every field is stored, and data keeps its exact bytes.
 func TestEveryField(t *testing.T) {
 	f := open(t)
 	const data = `{"b" : [1, 2,  3.0e1],"a":"\u00e9\n"}`
@@ -48,7 +48,7 @@ func TestEveryField(t *testing.T) {
 	}
 }
 
-// What is read can be posted again and is the same, whatever the data.
+// Any data that is read can be posted again unchanged.
 func TestDataComesBack(t *testing.T) {
 	f := open(t)
 	for i, c := range []struct{ member, contentType, want string }{
@@ -58,8 +58,8 @@ func TestDataComesBack(t *testing.T) {
 		{`"data":{"a":1}`, "text/plain", `"data":"{\"a\":1}"`},
 		{`"data_base64":"AAEC"`, "application/octet-stream", `"data_base64":"AAEC"`},
 		{`"data_base64":"eyJhIjoxfQ=="`, "", `"data":{"a":1}`},
-		{`"data_base64":"IDE="`, "", `"data":1`},     // a space before it
-		{`"data_base64":"77u/MQo="`, "", `"data":1`}, // a byte-order mark before it
+		{`"data_base64":"IDE="`, "", `"data":1`},     // leading space
+		{`"data_base64":"77u/MQo="`, "", `"data":1`}, // leading byte order mark
 		{`"data_base64":"/w=="`, "text/plain", `"data_base64":"/w=="`},
 		{`"data":12`, "", `"data":12`},
 		{`"data_base64":null`, "", `"type":"T","recorded_time"`},
@@ -161,7 +161,7 @@ func TestConditions(t *testing.T) {
 	wantProblem(t, f.post(t, "/v1/commits", `{"streams":[]}`, "If-Match", "*"), 400, "invalid", "If-Match")
 }
 
-// A conflict by the real shard tells the actual revision: it is also the ETag.
+// A conflict from the real shard reports the actual revision, which also becomes the ETag.
 func TestConflictTellsTheRevision(t *testing.T) {
 	f := open(t, "a")
 	f.shard.Fail(errs.New(errs.Conflict, "a/k is at revision 9").With("actual_revision", "9"))
@@ -198,7 +198,7 @@ func cloud(subject, kind string) string {
 	return fmt.Sprintf(`{"specversion":"1.0","source":"s","type":%q,"subject":%q}`, kind, subject)
 }
 
-// Events of one subject stay together in their order; all are one commit.
+// A batch is one commit, in which events with the same subject stay in order.
 func TestCloudEventsBatch(t *testing.T) {
 	f := open(t)
 	batch := "[" + cloud("a", "1") + "," + cloud("b", "2") + "," + cloud("a", "3") + "]"
@@ -226,7 +226,7 @@ func TestCloudEventsBatch(t *testing.T) {
 	wantProblem(t, f.do("POST", "/v1/topics/x/events", batch, "Content-Type", "application/cloudevents-batch+json", "If-Match", "*"), 400, "invalid", "If-Match")
 }
 
-// Binary mode: the data is the body, the rest is in headers.
+// In binary mode, the body is the data and the headers are the attributes.
 func TestBinary(t *testing.T) {
 	f := open(t)
 	a := f.do("POST", "/v1/streams/a/k/events", "\x00\xffraw", "Content-Type", "image/png", "Ce-Type", "Drawn", "Ce-Id", "e%201", "Ce-Source", "urn:x",
@@ -264,7 +264,7 @@ func TestBinary(t *testing.T) {
 	wantProblem(t, f.do("POST", "/v1/streams/a/k/events", strings.Repeat("x", 1<<20+1), "Ce-Type", "T"), 413, "too_large", "body")
 }
 
-// Fields are named as they stand in the body.
+// Errors name fields as they appear in the body.
 func TestFieldsAreNamed(t *testing.T) {
 	f := open(t)
 	long := strings.Repeat("x", 300)
@@ -371,14 +371,14 @@ func TestNoCreate(t *testing.T) {
 	}
 }
 
-// appends are the routes that take appends, each with a body.
+// appends maps each append route to a valid body.
 var appends = map[string]string{
 	"/v1/streams/a/k/events": events,
 	"/v1/topics/a/events":    events,
 	"/v1/commits":            `{"streams":[{"topic":"a","key":"k","events":[{"type":"T"}]}]}`,
 }
 
-// Every code that the gateway can give arrives with its status.
+// Every error code from the gateway is returned with its HTTP status.
 func TestEveryError(t *testing.T) {
 	f := open(t, "a")
 	for _, row := range errs.Table() {
@@ -408,7 +408,7 @@ func TestEveryError(t *testing.T) {
 	}
 }
 
-// again is a shard that has seen every commit before.
+// duplicateShard reports every commit as a duplicate.
 type again struct{ *gatewaytest.Shard }
 
 func (again) Submit(calls []*event.Call) {

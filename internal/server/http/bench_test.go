@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// quick is a shard that keeps nothing, so that a benchmark measures the door.
+// nullShard stores nothing, so that benchmarks measure only the server.
 type quick struct{ *gatewaytest.Shard }
 
 func (quick) Submit(calls []*event.Call) {
@@ -29,7 +29,7 @@ const benchPath = "/v1/streams/orders/o-1/events"
 
 var benchBody = []byte(`{"events":[{"type":"OrderPlaced","metadata":{"correlation_id":"c-17"},"data":{"order":"o-1","note":"` + strings.Repeat("x", 200) + `"}}]}`)
 
-// BenchmarkAppend is over loopback with 64 keep-alive connections, client and server sharing the machine.
+// BenchmarkAppend uses 64 keep-alive connections over loopback, with the client and server on one machine.
 func BenchmarkAppend(b *testing.B) {
 	l := limits.Default()
 	f := openOver(b, Settings{}, quick{gatewaytest.NewShard()}, &l, "orders")
@@ -67,14 +67,14 @@ func BenchmarkAppend(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "appends/s")
 }
 
-// discard is a response writer that keeps nothing.
+// discard is a response writer that drops its output.
 type discard struct{ h http.Header }
 
 func (d discard) Header() http.Header         { return d.h }
 func (d discard) Write(b []byte) (int, error) { return len(b), nil }
 func (d discard) WriteHeader(int)             {}
 
-// BenchmarkAppendHandler is the door alone, without net/http's server.
+// BenchmarkAppendHandler measures the handler alone, without the net/http server.
 func BenchmarkAppendHandler(b *testing.B) {
 	l := limits.Default()
 	f := openOver(b, Settings{}, quick{gatewaytest.NewShard()}, &l, "orders")
@@ -91,7 +91,7 @@ func BenchmarkAppendHandler(b *testing.B) {
 	}
 }
 
-// BenchmarkReadPage is a page of 100 events of 256 bytes.
+// BenchmarkReadPage reads a page of 100 events of 256 bytes.
 func BenchmarkReadPage(b *testing.B) {
 	f := open(b, "orders")
 	for range 100 {

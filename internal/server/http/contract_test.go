@@ -22,8 +22,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The contract is the OpenAPI document. Every response that a test of this package gets by fixture.do is held against it, and every
-// body that the door accepted; when all tests run, every response that openapi.yaml lists must have been seen.
+// contract validates traffic against the OpenAPI document. It checks every response obtained through fixture.do, and
+// every request body that the server accepted. In a full test run, every response in openapi.yaml must occur.
 
 type contract struct {
 	doc  map[string]any
@@ -36,7 +36,7 @@ var theContract = sync.OnceValue(func() *contract {
 	return &contract{doc: jsonLike(document).(map[string]any), seen: map[string]bool{}}
 })
 
-// written is what openapi.yaml alone says.
+// handWritten returns the contents of openapi.yaml, without generated additions.
 func written() (document map[string]any) {
 	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
@@ -48,7 +48,7 @@ func written() (document map[string]any) {
 	return document
 }
 
-// jsonLike turns what YAML gives into what JSON would: numbers are float64.
+// jsonLike converts decoded YAML to the types of decoded JSON, in which numbers are float64.
 func jsonLike(v any) any {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -61,7 +61,7 @@ func jsonLike(v any) any {
 	return out
 }
 
-// at walks down the document; nil when there is no such thing. References are followed.
+// at returns the value at a path in the document, following references, or nil if there is none.
 func (c *contract) at(from any, path ...string) any {
 	for _, name := range path {
 		m, ok := c.deref(from).(map[string]any)
@@ -85,7 +85,7 @@ func (c *contract) deref(v any) any {
 	return c.at(c.doc, strings.Split(strings.TrimPrefix(ref, "#/"), "/")...)
 }
 
-// check holds a response, and the body of the request if it was taken, against the contract. An empty string is fine.
+// check validates a response, and the request body if it was accepted. It returns the violation, or "".
 func (c *contract) check(pattern, method, contentType, body string, binary bool, a response) string {
 	operation := c.at(c.doc, "paths", pattern, strings.ToLower(method))
 	if operation == nil {
@@ -164,7 +164,7 @@ func (c *contract) json(schema any, text string) string {
 	return c.valid(schema, v)
 }
 
-// valid holds a value against a schema of the subset that the document uses; a word that is not known here is an error.
+// valid validates a value against a schema. It supports the keywords that the document uses, and fails on others.
 func (c *contract) valid(schema, v any) string {
 	rules, _ := c.deref(schema).(map[string]any)
 	for _, word := range sortedNames(rules) {
@@ -252,7 +252,8 @@ func (c *contract) properties(word string, rules map[string]any, object map[stri
 			}
 		}
 	}
-	if _, ceHeaders := rules["additionalProperties"]; !ceHeaders { // clients pass over what a later version adds; this one describes all that it has
+	// clients ignore members added later, but this version must describe all of its own
+	if _, ceHeaders := rules["additionalProperties"]; !ceHeaders {
 		return c.additional(false, rules, object)
 	}
 	return ""
@@ -304,7 +305,7 @@ func typeMatches(rule, v any) bool {
 	}
 }
 
-// missing gives the responses that are described and were never seen.
+// missing returns the documented responses that never occurred.
 func (c *contract) missing() (unseen []string) {
 	for pattern, item := range written()["paths"].(map[string]any) {
 		for method := range item.(map[string]any) {
@@ -322,7 +323,7 @@ func (c *contract) missing() (unseen []string) {
 	return unseen
 }
 
-// whole runs the tests, and then, if all ran and were fine, looks for responses that none of them got.
+// coverageRunner runs the tests and, after a complete and successful run, reports responses that never occurred.
 type whole struct{ *testing.M }
 
 func (w whole) Run() int {
@@ -363,7 +364,7 @@ func TestRoutesAndContractAreTheSame(t *testing.T) {
 	}
 }
 
-// The parameters that a route takes are those that are described.
+// A route accepts exactly the documented parameters.
 func TestParametersAreDescribed(t *testing.T) {
 	f, c := open(t, "a"), theContract()
 	for pattern, item := range c.at(c.doc, "paths").(map[string]any) {
@@ -399,7 +400,7 @@ func TestContractKnowsEveryCode(t *testing.T) {
 	}
 }
 
-// Both forms of the document say the same.
+// The JSON and YAML forms of the document are equivalent.
 func TestJSONIsTheSame(t *testing.T) {
 	f := open(t)
 	var inYAML, inJSON any
@@ -414,14 +415,14 @@ func TestJSONIsTheSame(t *testing.T) {
 	}
 }
 
-// describedByProtocol is the contract of the admin API as it is without a word in openapi.yaml.
+// generatedContract returns the contract of the admin API as generated without openapi.yaml.
 func describedByProtocol() *contract {
 	document := map[string]any{"components": written()["components"]}
 	admin.Describe(document)
 	return &contract{doc: jsonLike(document).(map[string]any), seen: map[string]bool{}}
 }
 
-// A small check that the check can fail.
+// The contract check is able to fail.
 func TestContractFindsFaults(t *testing.T) {
 	c := theContract()
 	schema := c.at(c.doc, "components", "schemas", "Outcome")

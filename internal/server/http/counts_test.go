@@ -9,8 +9,9 @@ func TestCounts(t *testing.T) {
 	f := open(t)
 	fill(t, f, 3) // six events, recorded at 1 to 6 nanoseconds
 	for query, want := range map[string]string{
-		"?from=1970-01-01&to=time:1970-01-01T00:00:00.000000008Z&buckets=2":      "[3 3] 4e-09",
-		"?from=1970-01-01T00:00:00Z&to=1970-01-01T00:00:00.000000007Z&buckets=2": "[3 3] 4e-09", // 7 parts into 8
+		"?from=1970-01-01&to=time:1970-01-01T00:00:00.000000008Z&buckets=2": "[3 3] 4e-09",
+		// 7 ns is rounded up to 8
+		"?from=1970-01-01T00:00:00Z&to=1970-01-01T00:00:00.000000007Z&buckets=2": "[3 3] 4e-09",
 		"?from=time:1970-01-01&to=1970-01-02&buckets=1":                          "[6] 86400",
 		"?buckets=3":                                "[0 0 0] 28800",
 		"?from=-2h&to=end&buckets=2":                "[0 0] 3600",

@@ -15,17 +15,17 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// token is a position of the shard in memory.
+// token returns the position token for an offset of the in-memory shard.
 func token(offset uint64) string {
 	return position.Position{Shard: gateway.FirstShard, History: gatewaytest.History, Offset: offset}.String()
 }
 
-// put asks for a cursor to be at a position.
+// put sets a cursor to a position.
 func (f *fixture) put(name, at string, headers ...string) response {
 	return f.do("PUT", "/v1/cursors/"+name, fmt.Sprintf(`{"position":%q}`, at), append([]string{"Content-Type", typeJSON}, headers...)...)
 }
 
-// wantCursor holds an answer to a cursor that is at a position.
+// wantCursor checks that a response describes a cursor at a position.
 func wantCursor(t *testing.T, a response, name, at string) {
 	t.Helper()
 	if a.StatusCode != 200 && a.StatusCode != 201 || a.Header.Get("ETag") != `"`+at+`"` {
@@ -36,7 +36,7 @@ func wantCursor(t *testing.T, a response, name, at string) {
 	}
 }
 
-// withEvents has a topic with some, so that there are positions.
+// withEvents returns a fixture with n events, so that valid positions exist.
 func withEvents(t *testing.T, n int) *fixture {
 	t.Helper()
 	f := open(t, "a")
@@ -59,7 +59,7 @@ func TestCursorIsMadeMovedAndDeleted(t *testing.T) {
 	}
 	wantCursor(t, f.do("GET", "/v1/cursors/billing", ""), "billing", first)
 	wantCursor(t, f.put("billing", second, "If-Match", `"`+first+`"`), "billing", second)
-	wantCursor(t, f.put("billing", first), "billing", first) // back, on no condition
+	wantCursor(t, f.put("billing", first), "billing", first) // move it back unconditionally
 	a := f.do("HEAD", "/v1/cursors/billing", "")
 	if a.StatusCode != 200 || a.Header.Get("ETag") != `"`+first+`"` {
 		t.Errorf("HEAD: %d %v", a.StatusCode, a.Header)
@@ -73,7 +73,8 @@ func TestCursorIsMadeMovedAndDeleted(t *testing.T) {
 	}
 }
 
-// What is expected in the body fails as a conflict, what is expected in a header as a precondition; both tell where the cursor is.
+// A failed expectation is status 409 if it is in the body, and 412 if it is in a header. Both report the cursor's
+// position.
 func TestCursorConditions(t *testing.T) {
 	f := withEvents(t, 3)
 	at, to := token(2), token(3)
@@ -147,7 +148,7 @@ func TestCursorRefusals(t *testing.T) {
 		{"c", good, []string{"If-Match", "*"}, 400, "invalid", "If-Match"},
 		{"c", good, []string{"If-Match", at}, 400, "invalid", "If-Match"},
 		{"c", good, []string{"If-Match", `""`}, 400, "invalid", "If-Match"},
-		{"c", good, []string{"If-Match", `W/"` + at + `"`}, 412, "conflict", ""}, // a proxy made it weak
+		{"c", good, []string{"If-Match", `W/"` + at + `"`}, 412, "conflict", ""}, // weakened by a proxy
 		{"c", good, []string{"If-None-Match", `"` + at + `"`}, 400, "invalid", "If-None-Match"},
 		{"c", good, []string{"Content-Encoding", "gzip"}, 415, "invalid", "Content-Encoding"},
 	} {
@@ -235,7 +236,7 @@ func TestCursorsWhenChangesAreRefused(t *testing.T) {
 	refused(503, "unavailable")
 }
 
-// Over a real connection, also a body that does not come.
+// This test uses a real connection, including for a body that never arrives.
 func TestCursorsOverTheWire(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 	address := f.listen(t)
@@ -270,7 +271,7 @@ func TestCursorsOverTheWire(t *testing.T) {
 	wantProblem(t, send("PUT", "/v1/cursors/c", r), http.StatusRequestTimeout, "unavailable", "body")
 }
 
-// Pages of allowed origins are told that they may put and delete.
+// CORS allows PUT and DELETE for allowed origins.
 func TestCursorsFromABrowser(t *testing.T) {
 	const page = "https://app.example"
 	f := openWith(t, Settings{CORSOrigins: []string{page}})

@@ -14,10 +14,10 @@ import (
 	"testing"
 )
 
-// example is a command of the documentation and what it says comes out.
+// example is a command from the documentation and its documented output.
 type example struct{ command, output string }
 
-// examples gives those of a page: lines that begin with "$ " in blocks for the console, and the lines behind each.
+// examples returns a page's examples: each line of a console block that starts with "$ ", and the lines after it.
 func examples(t *testing.T, file string) (list []example) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -39,7 +39,7 @@ func examples(t *testing.T, file string) (list []example) {
 	return list
 }
 
-// matches reports whether got is what the page says, where … stands for anything.
+// matches reports whether got matches the documented output, in which … is a wildcard.
 func (e example) matches(got string) bool {
 	want := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(e.output)), "…", "(?s:.*?)")
 	if open := strings.HasSuffix(want, "(?s:.*?)"); open {
@@ -50,7 +50,7 @@ func (e example) matches(got string) bool {
 	return regexp.MustCompile("^" + want).MatchString(strings.TrimSpace(got))
 }
 
-// words cuts a command as a shell does.
+// words splits a command as a shell does.
 func words(command string) (list []string) {
 	for _, m := range regexp.MustCompile(`'([^']*)'|(\S+)`).FindAllStringSubmatch(command, -1) {
 		list = append(list, m[1]+m[2])
@@ -58,7 +58,7 @@ func words(command string) (list []string) {
 	return list
 }
 
-// curl runs a command as curl would, for the options that the page uses.
+// curl emulates curl, for the options that the page uses.
 func curl(t *testing.T, address, command string) (*http.Request, string) {
 	t.Helper()
 	args := words(command)
@@ -129,8 +129,8 @@ func head(resp *http.Response) string {
 	return b.String() + "\n"
 }
 
-// Every example of the page does what it says, and every route and method that openapi.yaml describes has one. In commands POSITION stands for the position
-// that was told last.
+// Every example in the HTTP reference produces its documented output, and every route and method in openapi.yaml has an
+// example. In a command, POSITION is replaced with the most recently returned position.
 func TestDocumentedExamples(t *testing.T) {
 	f := open(t)
 	address := f.listen(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// bank does with entities what the commands' names say.
+// bank is a fake Entities whose behavior depends on the command name.
 type bank struct {
 	call     *entity.Call
 	revision uint64
@@ -28,7 +28,7 @@ var bankPosition = position.Position{Shard: 1, History: 7, Offset: 9}
 func (b *bank) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity.Call) (o entity.Outcome, err error) {
 	b.call = c
 	switch c.Command {
-	case "Deposit": // of the page
+	case "Deposit": // used in the documentation
 		o.Reply = &event.Payload{ContentType: "application/json", Data: []byte(`{"balance":50,"available":150}`)}
 	case "Refuse", "Withdraw":
 		return o, errs.New(errs.Rejected, "3 is available").With("rejection_code", "insufficient_funds").With("available", "3")
@@ -102,7 +102,7 @@ func TestExecute(t *testing.T) {
 	}
 }
 
-// A command's headers say the same of it as an event's do.
+// A command's headers become metadata in the same way as an event's.
 func TestMetadataOfCommands(t *testing.T) {
 	f := open(t)
 	const path = "/v1/entities/account/ann/commands/Do"
@@ -178,7 +178,7 @@ func TestDeleteEntity(t *testing.T) {
 	wantProblem(t, f.do("DELETE", "/v1/entities/account/ann?expect=x", ""), 400, "invalid", "expect")
 }
 
-// An Idempotency-Key is the same with quotes and without, whatever parameters stand behind it.
+// An Idempotency-Key is the same with or without quotes and parameters.
 func TestIdempotencyKeys(t *testing.T) {
 	for header, want := range map[string]string{
 		`abc`: "abc", `"abc"`: "abc", `"abc";x=1`: "abc", `"a\"b\\c"`: `a"b\c`, `"a" b`: `"a" b`, `"a`: `"a`, `a"b"`: `a"b"`,

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Proxies that compress answers make their ETags weak, or add to them; clients send back what they got.
+// Proxies that compress responses weaken their ETags or add suffixes, and clients send those tags back.
 func TestListedAndWeakTags(t *testing.T) {
 	f := open(t)
 	path := "/v1/streams/a/k/events"
@@ -20,12 +20,13 @@ func TestListedAndWeakTags(t *testing.T) {
 			t.Errorf("%d: %s: %d %s", i, c.value, a.StatusCode, a.body)
 		}
 	}
-	if a := f.post(t, path, events, "If-Match", `"1"`, "If-Match", `"6"`); a.StatusCode != 201 { // one list in two lines
+	// one list in two header lines
+	if a := f.post(t, path, events, "If-Match", `"1"`, "If-Match", `"6"`); a.StatusCode != 201 {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 }
 
-// What is read is compared with what the client has.
+// Reads evaluate If-Match and If-None-Match.
 func TestPreconditionsOfReads(t *testing.T) {
 	f := open(t)
 	f.must(t, "/v1/streams/a/k/events", events)
@@ -56,13 +57,13 @@ func TestPreconditionsOfReads(t *testing.T) {
 	if a := f.do("GET", state, "", "If-Match", `"99"`); a.StatusCode != 412 {
 		t.Errorf("a state: %d %s", a.StatusCode, a.body)
 	}
-	// A page that does not show the whole has no ETag, and nothing to compare.
+	// A partial page has no ETag, so preconditions do not apply.
 	if a := f.do("GET", "/v1/streams/a/k/events?limit=1", "", "If-None-Match", `"2"`); a.StatusCode != 200 {
 		t.Errorf("%d %s", a.StatusCode, a.body)
 	}
 }
 
-// HEAD tells what GET does, without the events; also where those could have no end.
+// HEAD returns the headers of GET without the events, even for streaming formats.
 func TestHeadOfEvents(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// tagged appends four events to a/k: tags eu, eu and vip, vip, none; data {"n": 1} to {"n": 4}.
+// tagged appends four events to a/k, with the tags {eu}, {eu, vip}, {vip} and {}, and the data {"n": 1} to {"n": 4}.
 func tagged(t testing.TB, f *fixture) {
 	t.Helper()
 	for i, tags := range []string{`["eu"]`, `["eu","vip"]`, `["vip"]`, `[]`} {
@@ -42,7 +42,7 @@ func TestFilters(t *testing.T) {
 	}
 }
 
-// Next links keep every part of the filter.
+// Next links preserve the whole filter.
 func TestNextKeepsFilters(t *testing.T) {
 	f := open(t)
 	for i := range 12 {
@@ -84,7 +84,7 @@ func TestFilterRefusals(t *testing.T) {
 	}
 }
 
-// An expression that takes too much ends the read where it is, with a problem, whatever the form.
+// An expression that exceeds its cost limit ends the read with a problem, in every format.
 func TestAnExpressionThatTakesTooMuch(t *testing.T) {
 	f := open(t)
 	tagged(t, f)

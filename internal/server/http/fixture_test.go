@@ -23,10 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(whole{m}) }
 
-// longEnough is how long a test waits for what must come.
+// testTimeout is how long a test waits for an expected result.
 const longEnough = 10 * time.Second
 
-// fixture is a door over a gateway with a shard in memory.
+// fixture is a server over a gateway with an in-memory shard.
 type fixture struct {
 	server  *Door
 	gw      *gateway.Gateway
@@ -46,7 +46,7 @@ func openWith(t testing.TB, s Settings, topics ...string) *fixture {
 	return openOver(t, s, gatewaytest.NewShard(), &l, topics...)
 }
 
-// openOver is for shards that do more than the one in memory.
+// openOver returns a fixture over a custom shard.
 func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Limits, topics ...string) *fixture {
 	t.Helper()
 	f := &fixture{t: t, topics: gatewaytest.NewTopics(topics...), cursors: gatewaytest.NewCursors(), limits: l, bank: &bank{}}
@@ -63,7 +63,7 @@ func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Lim
 	return f
 }
 
-// listen serves the door on loopback and gives its address; the door is closed with the test.
+// listen serves on loopback until the test ends, and returns the address.
 func (f *fixture) listen(t testing.TB) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -86,13 +86,13 @@ func (f *fixture) listen(t testing.TB) (address string) {
 	return "http://" + l.Addr().String()
 }
 
-// response is a response, read whole.
+// response is a response with its body fully read.
 type response struct {
 	*http.Response
 	body string
 }
 
-// do sends a request to the door, and holds the answer against the contract. After the body come headers, name and value.
+// do sends a request and validates the response against the contract. Headers are given as name and value pairs.
 func (f *fixture) do(method, path, body string, headers ...string) response {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	for i := 0; i < len(headers); i += 2 {
@@ -114,13 +114,13 @@ func (f *fixture) pattern(r *http.Request) string {
 	return ""
 }
 
-// post sends own JSON.
+// post sends native JSON.
 func (f *fixture) post(t testing.TB, path, body string, headers ...string) response {
 	t.Helper()
 	return f.do("POST", path, body, append([]string{"Content-Type", "application/json"}, headers...)...)
 }
 
-// must appends, and fails the test when that fails.
+// must appends, and fails the test on an error.
 func (f *fixture) must(t testing.TB, path, body string, headers ...string) outcome {
 	t.Helper()
 	a := f.post(t, path, body, headers...)
@@ -130,7 +130,7 @@ func (f *fixture) must(t testing.TB, path, body string, headers ...string) outco
 	return into[outcome](t, a)
 }
 
-// outcome is the answer to an append.
+// outcome is the response to an append.
 type outcome struct {
 	Streams []struct {
 		Topic         string `json:"topic"`
@@ -145,7 +145,7 @@ type outcome struct {
 	CreatedTopics []string `json:"created_topics"`
 }
 
-// pageOfEvents is the answer to a read.
+// pageOfEvents is the response to a read.
 type pageOfEvents struct {
 	Events   []nativeEvent `json:"events"`
 	Position string        `json:"position"`
@@ -154,7 +154,7 @@ type pageOfEvents struct {
 	Empty    string        `json:"empty"`
 }
 
-// nativeEvent is an event as the door writes it.
+// nativeEvent is an event in the native JSON format.
 type nativeEvent struct {
 	Offset        uint64            `json:"offset"`
 	Revision      uint64            `json:"revision"`
@@ -183,7 +183,7 @@ func into[T any](t testing.TB, a response) (v T) {
 	return v
 }
 
-// message reads an answer as a message of the protocol, except for its times: generated structs have the names of JSON.
+// message decodes a response into a generated message, whose JSON tags match. Time fields are not decoded.
 func message[T any](t testing.TB, a response) *T {
 	t.Helper()
 	m := new(T)
@@ -215,13 +215,13 @@ func wantProblem(t testing.TB, a response, status int, code, field string) probl
 	return p
 }
 
-// sseEvent is a server-sent event; comment is true for a comment alone.
+// sseEvent is a server-sent event. Its comment field is true if it consists only of a comment.
 type sseEvent struct {
 	name, id, data string
 	comment        bool
 }
 
-// sse reads server-sent events of one connection.
+// sse reads the server-sent events of one connection.
 type sse struct {
 	resp   *http.Response
 	lines  *bufio.Scanner
@@ -252,7 +252,7 @@ func subscribe(t testing.TB, address, lastID string) *sse {
 	return &sse{resp, lines, cancel}
 }
 
-// next gives the next event; ok is false at the end.
+// next returns the next event, or false at the end of the stream.
 func (s *sse) next() (e sseEvent, ok bool) {
 	some := false
 	for s.lines.Scan() {
@@ -283,7 +283,7 @@ func (s *sse) close() {
 	_ = s.resp.Body.Close()
 }
 
-// newPipe gives a body that has begun and does not go on until it is closed.
+// newPipe returns a body that starts and then stalls until it is closed.
 func newPipe() (body io.Reader, closeIt func()) {
 	r, w := io.Pipe()
 	go func() { _, _ = io.WriteString(w, `{"events":`) }()

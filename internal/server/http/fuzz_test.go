@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// FuzzRoutes sends anything anywhere: no panic, no status that the table does not have, problems always as documents, and what
-// was taken can be read and is valid JSON.
+// FuzzRoutes sends arbitrary requests. The server must not panic, must use only documented statuses, must report errors
+// as problem documents, and must return accepted events as valid JSON.
 func FuzzRoutes(f *testing.F) {
 	for _, seed := range []struct{ method, path, contentType, accept, header, body string }{
 		{"POST", "/v1/streams/a/k/events", typeJSON, "", "", events},
@@ -52,7 +52,7 @@ func FuzzRoutes(f *testing.F) {
 			}
 		}
 		if follows(r) {
-			t.Skip() // it does not end
+			t.Skip() // a follow never ends
 		}
 		server := open(t, "a")
 		w := httptest.NewRecorder()
@@ -96,7 +96,7 @@ func request(method, target string, body []byte) (*http.Request, error) {
 	return r, nil
 }
 
-// FuzzJSON holds the walk through a body against encoding/json: the same members, with the same values.
+// FuzzJSON checks that the in-place JSON walker finds the same members and values as encoding/json.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{`{"a":1}`, `{"a" : {"b":[1,2,{"c":"}\""}]} , "d":null}`, `[1, "a,b" ,[],{}]`, `{}`, `[]`, `{"\u0061":"\\"}`, ` [ ] `, `{"a":-1.5e3}`} {
 		f.Add([]byte(seed))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestBrowsersUnderForeignNames: a page whose name leads to this machine reads nothing from a node that everybody on it may use.
+// A page that uses DNS rebinding cannot read from a node that is open to all local callers.
 func TestBrowsersUnderForeignNames(t *testing.T) {
 	f := openWith(t, Settings{Hosts: []string{"gesta.test"}}, "a")
 	private := true
@@ -34,7 +34,7 @@ func TestBrowsersUnderForeignNames(t *testing.T) {
 	if got := status("gesta:7080", "User-Agent", "curl/8"); got != 200 {
 		t.Error("a program under a container's name:", got)
 	}
-	private = false // others reach the node, or it is closed
+	private = false // the node is reachable from other machines, or in enforced mode
 	if got := status("evil.test", browsers[0]...); got != 200 {
 		t.Error(got)
 	}

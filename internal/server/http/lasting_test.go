@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Who follows over HTTPS, which is HTTP/2, is not cut off when nothing happens for longer than an answer may take.
+// A follow over HTTPS, which uses HTTP/2, survives being idle for longer than the write timeout.
 func TestSilenceOverHTTPS(t *testing.T) {
 	const answerTime = 50 * time.Millisecond
 	f := openWith(t, Settings{WriteTimeout: answerTime}, "a")
@@ -51,7 +51,7 @@ func TestSilenceOverHTTPS(t *testing.T) {
 	}
 }
 
-// An EventSource is closed for good by any status other than 200: what may succeed later is told in the stream.
+// Any status other than 200 closes an EventSource permanently, so retryable errors are sent in the stream.
 func TestBrowsersComeBack(t *testing.T) {
 	f := open(t, "a")
 	starting := New(Options{Gateway: f.gw, Logger: slog.New(slog.DiscardHandler)})
@@ -78,7 +78,7 @@ func TestBrowsersComeBack(t *testing.T) {
 	wantProblem(t, f.do("GET", "/v1/topics/a/events?from=nowhere", "", "Accept", typeSSE), 400, "invalid", "from")
 }
 
-// Who follows a topic before its first event waits, and misses nothing.
+// A follow of a topic that does not exist yet waits for it and misses no events.
 func TestFollowersOfWhatIsNotThereYet(t *testing.T) {
 	f := open(t)
 	address := f.listen(t)
@@ -96,7 +96,7 @@ func TestFollowersOfWhatIsNotThereYet(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = resp.Body.Close()
-	if resp.StatusCode != 400 { // a page cannot follow
+	if resp.StatusCode != 400 { // a page cannot be combined with follow
 		t.Errorf("a page: %d", resp.StatusCode)
 	}
 	for _, path := range []string{"/v1/streams/none/k/events", "/v1/entities/none/k/events"} {
@@ -106,7 +106,7 @@ func TestFollowersOfWhatIsNotThereYet(t *testing.T) {
 	}
 }
 
-// A client that looks for the answer only when it has sent everything gets it.
+// A client that reads the response only after sending its whole body still receives it.
 func TestAnswersToWhoIsStillSending(t *testing.T) {
 	f := open(t, "a")
 	address := strings.TrimPrefix(f.listen(t), "http://")
@@ -131,7 +131,7 @@ func TestAnswersToWhoIsStillSending(t *testing.T) {
 	}
 }
 
-// Over HTTP/2 one connection carries all that a client does: a refusal does not end it.
+// With HTTP/2, one connection carries all of a client's requests, so an error must not close it.
 func TestARefusalKeepsTheConnection(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewUnstartedServer(open(t, "a").server)
@@ -156,7 +156,7 @@ func TestARefusalKeepsTheConnection(t *testing.T) {
 	}
 }
 
-// A client that waits to be asked for its body is answered at once.
+// A client that sends Expect: 100-continue gets its error immediately.
 func TestExpectedBodies(t *testing.T) {
 	f := open(t, "a")
 	conn, err := net.Dial("tcp", strings.TrimPrefix(f.listen(t), "http://"))
@@ -164,14 +164,14 @@ func TestExpectedBodies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(longEnough / 2)) // less than a body may take
+	_ = conn.SetDeadline(time.Now().Add(longEnough / 2)) // shorter than the read timeout
 	_, _ = io.WriteString(conn, "POST /v1/commits HTTP/1.1\r\nHost: here\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
 	if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != 413 && resp.StatusCode != 415 {
 		t.Errorf("%+v, %v", resp, err)
 	}
 }
 
-// Pages end at both ends, also for who counts by himself.
+// Paging ends in both directions, even for clients that compute their own starting points.
 func TestPagesEnd(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
@@ -195,7 +195,7 @@ func TestPagesEnd(t *testing.T) {
 	}
 }
 
-// An empty page tells whether its filter left everything out.
+// An empty page reports whether its filter excluded every event.
 func TestWhyAPageIsEmpty(t *testing.T) {
 	f := open(t, "empty")
 	fill(t, f, 1)
@@ -210,7 +210,7 @@ func TestWhyAPageIsEmpty(t *testing.T) {
 	}
 }
 
-// electing is a shard whose reads wait for a leader until there is one.
+// electing is a shard whose reads block until a leader is elected.
 type electing struct {
 	*gatewaytest.Shard
 	elected chan struct{}
@@ -225,7 +225,7 @@ func (s electing) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 	}
 }
 
-// Who follows has an answer before there is a leader, and goes on when there is one.
+// A follow receives its headers before there is a leader, and continues once there is one.
 func TestHeadersComeBeforeALeader(t *testing.T) {
 	l := limits.Default()
 	shard := electing{gatewaytest.NewShard(), make(chan struct{})}

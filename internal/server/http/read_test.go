@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// fill appends n events each to the streams a/x and a/y, alternating, types One and Two: offsets 1 to 2n.
+// fill appends n events to each of the streams a/x and a/y in turn, with the types One and Two, at offsets 1 to 2n.
 func fill(t testing.TB, f *fixture, n int) {
 	t.Helper()
 	for i := range n {
@@ -62,7 +62,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// Following next links gives everything once, in both directions and whatever the filter; position goes on after the end.
+// Following next links returns every event once, in both directions and with any filter. The final position resumes
+// after the end.
 func TestNext(t *testing.T) {
 	f := open(t)
 	fill(t, f, 8)
@@ -96,7 +97,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// A page ends early when its events are large.
+// A page ends early if its events are large.
 func TestPagesAreBoundedInBytes(t *testing.T) {
 	f := open(t)
 	large := `{"events":[{"type":"T","data":"` + strings.Repeat("x", 1<<20-2) + `"}]}`
@@ -112,7 +113,7 @@ func TestPagesAreBoundedInBytes(t *testing.T) {
 	}
 }
 
-// A page up to the newest event carries the revision it shows, so that it can be expected.
+// A page that reaches the newest event has its revision as the ETag, for use in a conditional append.
 func TestETagOfPages(t *testing.T) {
 	f := open(t)
 	fill(t, f, 3)
@@ -271,7 +272,7 @@ func TestEnvelopes(t *testing.T) {
 	if a := f.do("GET", "/v1/streams/a/x/events?envelope=cloudevents", "", "Accept", typeNDJSON); !strings.HasPrefix(a.body, `{"specversion":"1.0"`) {
 		t.Error(a.body)
 	}
-	// What was read as a batch can be posted as one.
+	// A batch that was read can be posted again.
 	if a := f.do("POST", "/v1/topics/b/events", a.body, "Content-Type", typeCloudBatch); a.StatusCode != 201 {
 		t.Error(a.body)
 	}
@@ -300,7 +301,7 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// Lines that follow end with a line that is no event, and cut off, so that nobody takes them for whole.
+// A drained NDJSON follow ends with a problem line and is aborted, so that it does not look complete.
 func TestLinesThatFollow(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
@@ -378,7 +379,7 @@ func TestLists(t *testing.T) {
 	}
 }
 
-// leaderless is a shard whose leader is not heard of: questions wait until their callers give up.
+// leaderless is a shard with an unreachable leader. Requests block until their context ends.
 type leaderless struct{ *gatewaytest.Shard }
 
 func (leaderless) Head(ctx context.Context, _, _ []byte) (h event.Head, at position.Position, err error) {
@@ -399,7 +400,7 @@ func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 	return nil, errs.New(errs.NoLeader, "nobody leads")
 }
 
-// Whatever a call waits for, its answer comes before the connection takes no more.
+// A blocked call responds before the connection's write deadline.
 func TestAnswersComeInTime(t *testing.T) {
 	l := limits.Default()
 	f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderless{gatewaytest.NewShard()}, &l, "a")

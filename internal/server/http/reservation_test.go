@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// openWithin is a door whose connections share a memory, the least there can be: 8 MiB of requests, and of answers.
+// openWithMemoryLimit returns a server with the smallest shared budgets: 8 MiB each for requests and responses.
 func openWithin(t *testing.T) (*fixture, *gateway.Memory) {
 	f := openWith(t, Settings{ReadTimeout: 200 * time.Millisecond}, "orders")
 	m := gateway.NewMemory(0, f.limits)
@@ -20,7 +20,7 @@ func openWithin(t *testing.T) (*fixture, *gateway.Memory) {
 	return f, m
 }
 
-// A body that was announced takes nothing from others until it comes.
+// An announced body reserves no shared budget until it arrives.
 func TestAnnouncedBodiesTakeNothing(t *testing.T) {
 	f, m := openWithin(t)
 	address := f.listen(t)
@@ -65,7 +65,7 @@ func TestRequestsTogetherAreBounded(t *testing.T) {
 	}
 }
 
-// When others take much, a page is shorter, and says where it goes on.
+// When the shared budget is low, a page is shorter and links to the next.
 func TestPagesTogetherAreBounded(t *testing.T) {
 	f, m := openWithin(t)
 	for range 5 {

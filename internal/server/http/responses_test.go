@@ -2,7 +2,7 @@ package http
 
 import "time"
 
-// Answers of the admin API, as programs would declare them.
+// Admin API responses, as a client program would declare them.
 
 type topic struct {
 	Name       string    `json:"name"`

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// needs is what the routes need that are not made from the table of the admin API. A route that is in neither fails the test.
+// needs lists the permissions of the routes that are not in the admin API's table. A route in neither fails the test.
 var needs = map[string]authz.Action{
 	"GET /v1/streams/{topic}/{key}/events": authz.Read, "HEAD /v1/streams/{topic}/{key}/events": authz.Read, "POST /v1/streams/{topic}/{key}/events": authz.Append,
 	"GET /v1/topics/{topic}/events": authz.Read, "HEAD /v1/topics/{topic}/events": authz.Read, "POST /v1/topics/{topic}/events": authz.Append,
@@ -28,10 +28,10 @@ var needs = map[string]authz.Action{
 	"GET /v1/cursors/{name}": authz.Bookmark, "HEAD /v1/cursors/{name}": authz.Bookmark, "PUT /v1/cursors/{name}": authz.Bookmark, "DELETE /v1/cursors/{name}": authz.Bookmark,
 }
 
-// open routes tell nothing of what is in the log, and answer everybody: probes come without credentials.
+// openRoutes reveal no log data and need no authentication, because probes have no credentials.
 var openRoutes = []string{"/", "/health", "/ready", "/version", "/metrics", "/openapi.yaml", "/openapi.json", "/docs", "/docs.js", "/docs.css"}
 
-// bodies are for routes that look at theirs before they ask who may.
+// bodies holds valid bodies for routes that validate before they authorize.
 var bodies = map[string]string{
 	"/v1/streams/{topic}/{key}/events": `{"events":[{"type":"T","data":{}}]}`, "/v1/topics/{topic}/events": `{"events":[{"type":"T","data":{}}]}`,
 	"/v1/cursors/{name}": `{"position":"x"}`,
@@ -50,7 +50,8 @@ func neededBy(method, pattern string) authz.Action {
 	return 0
 }
 
-// may is what a role whose one rule allows an action for everything may do besides, as the design has it.
+// may is the model: it reports whether a role, whose only rule grants one action on everything, has the needed
+// permission.
 func may(role string, needed authz.Action) bool {
 	switch needed {
 	case authz.Greet:
@@ -65,7 +66,7 @@ func may(role string, needed authz.Action) bool {
 	return role == "admin" || role == needed.String()
 }
 
-// TestEveryRouteAgainstEveryRole: each route lets through who may, and nobody else.
+// Each route is allowed for exactly the roles that have its permission.
 func TestEveryRouteAgainstEveryRole(t *testing.T) {
 	f, guard := closed(t, Settings{})
 	f.server.opts.Entities = guarded{guard}
@@ -97,7 +98,7 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 
 var parameters = strings.NewReplacer("{topic}", "orders", "{kind}", "orders", "{name}", "orders", "{key}", "k", "{shard}", "1", "{node}", "n1", "{command}", "c")
 
-// as calls a route as somebody, and gives the answer's status.
+// as calls a route with a role and returns the status.
 func (f *fixture) as(role, method, pattern string) int {
 	body := bodies[pattern]
 	if body == "" {
@@ -116,7 +117,7 @@ func (f *fixture) as(role, method, pattern string) int {
 	return w.Code
 }
 
-// guarded runs no entities, but asks who may as the gateway does.
+// guarded is a fake Entities that only authorizes calls, as the gateway does.
 type guarded struct{ guard *gatewaytest.Guard }
 
 func (g guarded) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.Call) (entity.Outcome, error) {

@@ -92,7 +92,7 @@ func TestServeAndClose(t *testing.T) {
 	}
 }
 
-// Before the log is open, health and readiness are all there is.
+// Before the log is open, only the health and readiness routes work.
 func TestWhileStarting(t *testing.T) {
 	f := open(t, "a")
 	f.server.gw.Store(nil)
@@ -129,7 +129,7 @@ func TestCORS(t *testing.T) {
 	}
 }
 
-// Browsers send simple requests of any page without asking first, so that leaving out headers of the answer does not protect.
+// Browsers send simple cross-origin requests without a preflight, so omitting CORS headers does not prevent writes.
 func TestPagesOfOtherOriginsChangeNothing(t *testing.T) {
 	const page, stranger, drain = "https://app.example", "https://evil.example", "/v1/cluster/nodes/n1/drain"
 	f := openWith(t, Settings{CORSOrigins: []string{page}}, "a")

@@ -18,8 +18,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// A reader that is cut off again and again, and comes back with the last id it saw, gets every event once, in order, while
-// others append.
+// A reader that repeatedly disconnects and resumes from its last ID gets every event once, in order, during concurrent
+// appends.
 func TestStreamsAreResumed(t *testing.T) {
 	const total = 200
 	f := open(t, "a")
@@ -76,7 +76,7 @@ func TestStreamTellsWhenItIsLive(t *testing.T) {
 	}
 }
 
-// passing is a shard whose reads are live, then pass offset 5 without an event, and then wait.
+// skippingShard is a shard whose reads become live, advance to offset 5 without an event, and then block.
 type passing struct{ *gatewaytest.Shard }
 
 func (passing) Read(context.Context, event.ReadSpec) (event.Reader, error) {
@@ -100,7 +100,8 @@ func (r *passingReader) Next(ctx context.Context) (event.Batch, error) {
 
 func (*passingReader) Close() {}
 
-// A heartbeat comes while nothing does; when a filter left something out, the first one carries the position to come back to.
+// An idle stream gets heartbeats. If a filter has skipped events, the first heartbeat carries the position to resume
+// from.
 func TestHeartbeats(t *testing.T) {
 	l := limits.Default()
 	f := openOver(t, Settings{Heartbeat: 10 * time.Millisecond}, passing{gatewaytest.NewShard()}, &l, "a")
@@ -135,7 +136,7 @@ func TestDrainEndsStreams(t *testing.T) {
 	}
 }
 
-// A stream need not follow: it says where it ends.
+// A stream without follow sends an end event.
 func TestStreamsThatEnd(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
@@ -160,7 +161,7 @@ func TestStreamsThatEnd(t *testing.T) {
 	}
 }
 
-// The server's deadlines are for requests, and for each piece of an answer: an answer that goes on may go on.
+// Timeouts apply to the request and to each chunk, not to a streaming response as a whole.
 func TestStreamsOutliveTimeouts(t *testing.T) {
 	f := openWith(t, Settings{HeaderTimeout: 30 * time.Millisecond, ReadTimeout: 30 * time.Millisecond, WriteTimeout: 60 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
 	s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
@@ -182,7 +183,7 @@ func TestStreamsOutliveTimeouts(t *testing.T) {
 	}
 }
 
-// A body that does not come is not waited for.
+// A body that never arrives times out.
 func TestSlowBodies(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 	address := f.listen(t)
@@ -203,7 +204,7 @@ func TestSlowBodies(t *testing.T) {
 	}
 }
 
-// A request whose body stops before its announced end is answered, whether or not the body matters, and its connection is closed.
+// A request with a truncated body gets a response, whether or not the body is needed, and its connection is closed.
 func TestBodiesThatStop(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 	address := strings.TrimPrefix(f.listen(t), "http://")
@@ -227,7 +228,7 @@ func TestBodiesThatStop(t *testing.T) {
 	}
 }
 
-// A body that says nothing does not end a stream.
+// An irrelevant request body does not end a stream.
 func TestStreamsAfterABody(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
 	ctx, cancel := context.WithTimeout(t.Context(), longEnough)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Bytes that are not UTF-8 never become text, wherever they stand: two subjects in Latin-1 would be one stream.
+// Invalid UTF-8 is never accepted as a string. Otherwise two different Latin-1 subjects would map to one stream.
 func TestOnlyTextBecomesText(t *testing.T) {
 	f := open(t, "a")
 	for _, c := range []struct {
@@ -56,7 +56,7 @@ func TestQuotedAttributes(t *testing.T) {
 	}
 }
 
-// A body that is JSON is JSON, however it was saved; one that is meant as JSON and is not is refused.
+// JSON bodies are accepted in any file encoding. A body that is meant to be JSON but is invalid is rejected.
 func TestBodiesAsTheyAreSaved(t *testing.T) {
 	in16 := "\xff\xfe{\x00\"\x00a\x00\"\x00:\x001\x00}\x00\r\x00\n\x00"
 	for _, c := range []struct{ contentType, body, want string }{
@@ -91,7 +91,7 @@ func TestBodiesAsTheyAreSaved(t *testing.T) {
 	}
 }
 
-// An empty batch is valid, and writes nothing: neither events nor a topic.
+// An empty batch is valid, and creates neither events nor a topic.
 func TestEmptyBatch(t *testing.T) {
 	f := open(t)
 	for _, path := range []string{"/v1/topics/x/events", "/v1/streams/x/k/events"} {

@@ -14,7 +14,7 @@ import (
 
 const someTrace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
-// tracer writes down the calls that ended; it is used by one goroutine.
+// tracer records the spans that ended. It is not safe for concurrent use.
 type tracer struct{ ended []string }
 
 type span struct {
@@ -56,7 +56,7 @@ func TestCallsAreTraced(t *testing.T) {
 	}
 }
 
-// Whatever the body's form; an event's own traceparent is left alone.
+// The traceparent is stored for every body format, unless an event has its own.
 func TestTheTraceparentIsKept(t *testing.T) {
 	const own = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 	for name, c := range map[string]struct {

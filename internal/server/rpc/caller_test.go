@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// TestCallersOfADoorWithoutCredentials: who shows nothing is whom the door's owner names; who shows something is that alone.
+// A caller without credentials gets the server's default identity. A caller with credentials gets only its own.
 func TestCallersOfADoorWithoutCredentials(t *testing.T) {
 	l, topics := limits.Default(), gatewaytest.NewTopics()
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.Closed()})
@@ -28,7 +28,7 @@ func TestCallersOfADoorWithoutCredentials(t *testing.T) {
 			t.Errorf("%+v: %v %v", c, caller, err)
 		}
 	}
-	// What an application's clients show to it is not held against them.
+	// Credentials meant for an application behind the server are ignored.
 	o.Foreign = true
 	for _, c := range []authz.Credential{{Bearer: "eyJhbGciOi"}, {Scheme: "Basic"}} {
 		if caller, err := o.Identify(t.Context(), g, c); err != nil || caller.Subject != "token:shop" {

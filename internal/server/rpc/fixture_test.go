@@ -18,10 +18,10 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// patience is how long a test waits for what must come.
+// testTimeout is how long a test waits for an expected result.
 const patience = 10 * time.Second
 
-// greeter is a door of a made-up protocol. Its first lines are all the set-up that a new door needs.
+// greeter serves a made-up protocol. Its constructor shows all the setup that a new server needs.
 type greeter struct {
 	*Door
 	asleep chan struct{}
@@ -33,7 +33,7 @@ func newGreeter(o Options) greeter {
 	return g
 }
 
-// Greet answers with the node's name.
+// Greet responds with the node's ID.
 func (g greeter) Greet(ctx context.Context, caller *wrapperspb.StringValue) (*wrapperspb.StringValue, error) {
 	switch caller.GetValue() {
 	case "":
@@ -48,7 +48,7 @@ func (g greeter) Greet(ctx context.Context, caller *wrapperspb.StringValue) (*wr
 
 const greet = "/test.Greetings/Greet"
 
-// greetings is what would be generated.
+// greetings stands in for a generated service descriptor.
 var greetings = grpc.ServiceDesc{ServiceName: "test.Greetings", HandlerType: (*any)(nil), Methods: []grpc.MethodDesc{{
 	MethodName: "Greet",
 	Handler: func(srv any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
@@ -68,7 +68,7 @@ func (waits) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "starting", Reason: "it waits for n3"}}
 }
 
-// serve returns a greeter that serves on loopback, not yet opened, and a connection to it.
+// serve returns a greeter that listens on loopback but is not yet open, and a connection to it.
 func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 	t.Helper()
 	if o.Starting = (waits{}); o.Limits == nil {
@@ -97,7 +97,7 @@ func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 	return g, conn
 }
 
-// gw is a gateway without a log.
+// newGateway returns a gateway without a log.
 func gw(l *limits.Limits) *gateway.Gateway {
 	topics := gatewaytest.NewTopics()
 	return gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: l, Identity: gateway.Identity{NodeID: "n1"}})
@@ -117,7 +117,7 @@ func ask(t *testing.T, conn grpc.ClientConnInterface, name string) (string, erro
 	return answer.GetValue(), err
 }
 
-// codeOf returns the reason an error carries, and its details.
+// codeOf returns the code and details of a status error.
 func codeOf(t *testing.T, err error) (errs.Code, map[string]string) {
 	t.Helper()
 	e, ok := FromStatus(err)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Requests beyond the places wait a moment; then free memory lets them in one by one, and none while it is short.
+// Requests without a slot wait briefly, and are then admitted one at a time unless memory is low.
 func TestCrowd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReceiveLimiter()
@@ -26,7 +26,7 @@ func TestCrowd(t *testing.T) {
 			t.Fatal("it did not take the place that became free")
 		}
 
-		defer debug.SetMemoryLimit(debug.SetMemoryLimit(1)) // the heap is always beyond
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(1)) // the heap always exceeds this limit
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if c.acquire(ctx) || ctx.Err() == nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// What a door of its own gets without a line of its own.
+// A minimal server inherits the common behavior without code of its own.
 func TestASmallDoor(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes, l.CommitBytes = 1<<20, 1<<20
@@ -69,7 +69,7 @@ func services(t *testing.T, conn *grpc.ClientConn) string {
 	return r.String()
 }
 
-// A protocol with errors of its own gives them; gRPC's own pass.
+// A protocol can define its own errors, and gRPC status errors pass through unchanged.
 func TestErrorsOfAnotherProtocol(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, Status: func(err error) error { return status.Error(codes.InvalidArgument, "E1 "+err.Error()) }})
@@ -84,7 +84,7 @@ func TestErrorsOfAnotherProtocol(t *testing.T) {
 	}
 }
 
-// The requests of a connection that are under way together have a limit.
+// The total size of a connection's in-flight requests is limited.
 func TestRequestsAreCounted(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 1 << 10
@@ -103,7 +103,7 @@ func TestRequestsAreCounted(t *testing.T) {
 	}
 }
 
-// A call that waits in vain ends before its caller does, who would otherwise not know whether anything was changed.
+// A blocked call times out before its caller does. Otherwise the caller could not know whether anything changed.
 func TestACallEndsBeforeItsCaller(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
@@ -113,7 +113,7 @@ func TestACallEndsBeforeItsCaller(t *testing.T) {
 	wantCode(t, conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)), errs.NoLeader)
 }
 
-// What is under way when a door closes is cut off when its time is up.
+// Close aborts calls in flight when its context ends.
 func TestCloseCutsOff(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
@@ -137,7 +137,7 @@ func TestCloseCutsOff(t *testing.T) {
 	}
 }
 
-// Requests that do not come end, and the connection's others go on.
+// Calls whose requests never arrive time out, without affecting other calls on the connection.
 func TestRequestsThatDoNotCome(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, ArriveWithin: 100 * time.Millisecond})
@@ -160,12 +160,12 @@ func TestRequestsThatDoNotCome(t *testing.T) {
 	}
 }
 
-// A client may have so many streams on which it sends, and other calls besides.
+// Client-streaming calls are limited per connection, and other calls still work at the limit.
 func TestStreamsOnWhichClientsSendAreBounded(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
 	g.Open(gw(&l))
-	for range defaultMaxClientStreams { // each waits for a question
+	for range defaultMaxClientStreams { // each waits for a request
 		services(t, conn)
 	}
 	s, err := reflectionv1.NewServerReflectionClient(conn).ServerReflectionInfo(within(t, t.Context()))
@@ -178,8 +178,7 @@ func TestStreamsOnWhichClientsSendAreBounded(t *testing.T) {
 	}
 }
 
-// A stop does not wait for those who watch the server's health, or have a reflection stream open, and tells them why it
-// ends.
+// Shutdown does not wait for health watches or reflection streams, and reports the reason to them.
 func TestBystandersDoNotHoldUpAStop(t *testing.T) {
 	g, conn := serve(t, Options{})
 	g.SetReady(true)

@@ -17,10 +17,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// refuser answers every call with an error.
+// failingServer fails every call with an error.
 type refuser struct{ err error }
 
-// smallHeaders gives a connection of a client that accepts 8 KiB of headers, to a server which answers with what r has.
+// smallHeaders returns a connection to r from a client that accepts only 8 KiB of headers.
 func smallHeaders(t *testing.T, r *refuser) *grpc.ClientConn {
 	t.Helper()
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error { return ToStatus(r.err) }))
@@ -38,7 +38,7 @@ func smallHeaders(t *testing.T, r *refuser) *grpc.ClientConn {
 	return conn
 }
 
-// Code and reason arrive whatever the error's texts are, and as much of these as has room.
+// The code and reason always arrive, along with as much of the message and details as fits.
 func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 	r := &refuser{}
 	conn := smallHeaders(t, r)
