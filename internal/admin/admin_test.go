@@ -17,7 +17,7 @@ import (
 )
 
 // callFor returns a call that uses m's type as both request body and response.
-func over(m proto.Message) *Call {
+func callFor(m proto.Message) *Call {
 	fields := fieldsOf(m.ProtoReflect().Descriptor())
 	return &Call{InBody: fields, body: shapeOf(unwrapped(fields)), answer: shapeOf(unwrapped(fields))}
 }
@@ -26,7 +26,7 @@ func over(m proto.Message) *Call {
 func TestDeliveredEvent(t *testing.T) {
 	e := &gestav1.RecordedEvent{Topic: "orders", Key: "7", Revision: 2, Event: &gestav1.Event{Id: "x", Type: "Paid", ContentType: "application/json", Data: []byte(`{"a":1}`)}}
 	m := &gestav1.PullResponse{Deliveries: []*gestav1.Delivery{{Attempt: "1-a-2", Event: e}}}
-	text, err := json.Marshal(over(m).Answer(m, ""))
+	text, err := json.Marshal(callFor(m).Answer(m, ""))
 	if err != nil || !strings.Contains(string(text), `"specversion":"1.0"`) || !strings.Contains(string(text), `"data":{"a":1}`) {
 		t.Errorf("%s %v", text, err)
 	}
@@ -46,7 +46,7 @@ func TestDeliveredState(t *testing.T) {
 			`{"content_type":"application/json","data_base64":"eyJhIjo=","revision":0}`},
 	} {
 		m := &gestav1.PullResponse{Deliveries: []*gestav1.Delivery{{State: c.state}}}
-		text, err := json.Marshal(over(m).Answer(m, ""))
+		text, err := json.Marshal(callFor(m).Answer(m, ""))
 		if err != nil || !strings.Contains(string(text), `"state":`+c.want) {
 			t.Errorf("%s %v, want %s", text, err, c.want)
 		}
@@ -73,7 +73,7 @@ func TestJSON(t *testing.T) {
 			`{"shard":2,"factor":0,"leader":"","preferred_leader":"","node_ids":[],"created":"1970-01-01T00:00:01Z"}`},
 		{&gestav1.ShardStatus{Shard: 1, History: 0xfedcba9876543210}, `"history":"fedcba9876543210"`},
 	} {
-		call := over(c.m)
+		call := callFor(c.m)
 		text, err := json.Marshal(call.Answer(c.m, ""))
 		if err != nil || !strings.Contains(string(text), c.want) {
 			t.Errorf("%s %v, want %s", text, err, c.want)
@@ -89,7 +89,7 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-func TestBodiesThatAreRefused(t *testing.T) {
+func TestInvalidBodies(t *testing.T) {
 	for body, field := range map[string]string{
 		`{"moment":1}`:              "",
 		`{"revision":1,"at":"end"}`: "at",
@@ -100,7 +100,7 @@ func TestBodiesThatAreRefused(t *testing.T) {
 		if !strings.Contains(body, "streams") && !strings.Contains(body, "timeout") {
 			m = &gestav1.StateRequest{}
 		}
-		into, take := over(m).Body(m)
+		into, take := callFor(m).Body(m)
 		strict := json.NewDecoder(strings.NewReader(body))
 		strict.DisallowUnknownFields()
 		if err := strict.Decode(into); err != nil {

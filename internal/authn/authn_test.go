@@ -24,15 +24,15 @@ import (
 
 // memory is an in-memory Store shared by several nodes.
 type memory struct {
-	mu        sync.Mutex
-	state     authz.State
-	rules     []resource.Resource
-	changed   chan struct{}
-	refreshed atomic.Int32
-	away      error // returned by Refresh
+	mu         sync.Mutex
+	state      authz.State
+	rules      []resource.Resource
+	changed    chan struct{}
+	refreshed  atomic.Int32
+	refreshErr error // returned by Refresh
 }
 
-func (m *memory) Refresh(context.Context) error { m.refreshed.Add(1); return m.away }
+func (m *memory) Refresh(context.Context) error { m.refreshed.Add(1); return m.refreshErr }
 
 func (m *memory) Access() authz.State { m.mu.Lock(); defer m.mu.Unlock(); return m.state }
 
@@ -61,11 +61,11 @@ func (m *memory) allow(t *testing.T, name, spec string) {
 const ownToken = "gesta_own"
 
 // fakeIssuer accepts tokens that start with "ey", unless they end with a dot.
-type stranger struct{}
+type fakeIssuer struct{}
 
-func (stranger) Set([]resource.Resource) {}
-func (stranger) Tick()                   {}
-func (stranger) Identify(_ context.Context, t authz.Token, _ bool) (*authz.Identity, string, error) {
+func (fakeIssuer) Set([]resource.Resource) {}
+func (fakeIssuer) Tick()                   {}
+func (fakeIssuer) Identify(_ context.Context, t authz.Token, _ bool) (*authz.Identity, string, error) {
 	if !strings.HasPrefix(string(t), "ey") || strings.HasSuffix(string(t), ".") {
 		return nil, "", errs.New(errs.Unauthenticated, "the token does not hold")
 	}
@@ -80,7 +80,7 @@ func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
 	}
 	at := clock.NewManual(time.Unix(1000, 0))
 	s := New(Options{
-		Store: m, Known: func() bool { return true }, Judge: &authz.Judge{}, Clock: at, Self: "n1", Issuers: stranger{}, Logger: slog.New(slog.DiscardHandler),
+		Store: m, Known: func() bool { return true }, Judge: &authz.Judge{}, Clock: at, Self: "n1", Issuers: fakeIssuer{}, Logger: slog.New(slog.DiscardHandler),
 		Own: func(t authz.Token) string {
 			if t == ownToken {
 				return "admin.token"
@@ -113,7 +113,7 @@ func create(t *testing.T, s *Server, name string, life time.Duration) authz.Toke
 	return authz.Token(r.GetSecret())
 }
 
-func closed(t *testing.T, s *Server) {
+func enforce(t *testing.T, s *Server) {
 	t.Helper()
 	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestIdentify(t *testing.T) {
 	}
 	for _, open := range []bool{true, false} {
 		if !open {
-			closed(t, s)
+			enforce(t, s)
 		}
 		for name, c := range cases {
 			caller, err := s.Identify(t.Context(), c.c)
@@ -166,10 +166,10 @@ func TestIdentify(t *testing.T) {
 }
 
 // A new token works immediately on a node that has not seen it, and invalid tokens may arrive in any number.
-func TestTokensAreLookedUpWhereTheyWereMade(t *testing.T) {
+func TestUnknownTokenTriggersRefresh(t *testing.T) {
 	m := &memory{}
 	first, _ := node(t, m)
-	closed(t, first)
+	enforce(t, first)
 	second, _ := node(t, m)
 	first.Others = func(context.Context, string, []byte) []Answer {
 		return []Answer{{Node: "n2", Err: errs.New(errs.Unavailable, "away")}}
@@ -181,7 +181,7 @@ func TestTokensAreLookedUpWhereTheyWereMade(t *testing.T) {
 	if caller, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || caller.Subject != "token:a" {
 		t.Error(caller, err)
 	}
-	m.away = errs.New(errs.NoLeader, "nobody answers")
+	m.refreshErr = errs.New(errs.NoLeader, "nobody answers")
 	if _, err := second.Identify(t.Context(), authz.Credential{Bearer: "gesta_new"}); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("nobody can say whether the token is new: %v", err)
 	}
@@ -210,7 +210,7 @@ func TestLookupsAreShared(t *testing.T) {
 }
 
 // Enabling enforced mode fails with the reasons if it would lock out a caller.
-func TestClosing(t *testing.T) {
+func TestEnableEnforcement(t *testing.T) {
 	m := &memory{}
 	s, _ := node(t, m)
 	asks := func(force bool) error {
@@ -262,7 +262,7 @@ func TestClosing(t *testing.T) {
 }
 
 // A restart loses the record of would-be denials, so an empty record is not proof that there are none.
-func TestClosingAfterARestart(t *testing.T) {
+func TestEnableEnforcementAfterRestart(t *testing.T) {
 	m := &memory{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
 	s, at := node(t, m)
@@ -281,7 +281,7 @@ func TestClosingAfterARestart(t *testing.T) {
 }
 
 // Admins cannot lock themselves out with a rule or a block.
-func TestAdminsStay(t *testing.T) {
+func TestAdminsCannotLockThemselvesOut(t *testing.T) {
 	m := &memory{}
 	m.allow(t, "admins", "subjects: [token:ops]\nactions: [admin]")
 	s, _ := node(t, m)
@@ -293,7 +293,7 @@ func TestAdminsStay(t *testing.T) {
 	if _, err := s.Declare(caller, nil, nil, false); err != nil {
 		t.Errorf("nobody is shut out of an open cluster: %v", err)
 	}
-	closed(t, s)
+	enforce(t, s)
 	if _, err := s.Declare(caller, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("the last rule is removed: %v", err)
 	}

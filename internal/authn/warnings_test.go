@@ -14,26 +14,26 @@ import (
 func TestRulesComeWithWarnings(t *testing.T) {
 	s, _ := node(t, &memory{})
 	create(t, s, "billing", 0)
-	closed(t, s)
+	enforce(t, s)
 	all := map[string]authz.Rule{
 		"":                              {Subjects: []string{authz.Anyone}, Actions: []authz.Action{authz.Read}},
 		"more than read to all callers": {Subjects: []string{"token:billing", authz.Anyone}, Actions: []authz.Action{authz.Read, authz.Append}},
 		"token new does not exist":      {Subjects: []string{"token:new", "token:billing"}, Actions: []authz.Action{authz.Read}},
 	}
-	for says, rule := range all {
+	for want, rule := range all {
 		rule.Name = "r"
 		notes, err := s.Declare(admin.Caller{Identity: authz.Server()}, []authz.Rule{rule}, []authz.Rule{rule}, false)
-		if got := strings.Join(notes["r"], "\n"); err != nil || !strings.Contains(got, says) || says == "" && got != "" {
-			t.Errorf("%q: %q %v", says, got, err)
+		if got := strings.Join(notes["r"], "\n"); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: %q %v", want, got, err)
 		}
 	}
 }
 
 // All clients may share one proxy, so invalid tokens from an address must never block valid ones.
-func TestWrongTokensKeepNobodyOut(t *testing.T) {
+func TestInvalidTokensDoNotBlockValidOnes(t *testing.T) {
 	s, _ := node(t, &memory{})
 	right := create(t, s, "billing", 0)
-	closed(t, s)
+	enforce(t, s)
 	for range 3 * maxIdentities {
 		if _, err := s.Identify(t.Context(), authz.Credential{Bearer: "gesta_wrong", Addr: "10.0.0.1"}); errs.CodeOf(err) != errs.Unauthenticated {
 			t.Fatal(err)

@@ -83,7 +83,7 @@ func TestDecide(t *testing.T) {
 }
 
 // A denial names the caller, the action and the topic.
-func TestRefusalsNameTheCaller(t *testing.T) {
+func TestDenialsNameTheCaller(t *testing.T) {
 	var j Judge
 	j.Set(NewPolicy(Facts{Closed: true}))
 	err := j.Allow(known("token:billing"), Append, []byte("orders"))
@@ -127,7 +127,7 @@ func TestMatches(t *testing.T) {
 }
 
 // Permissive mode denies nothing, but records the would-be denials.
-func TestOpenNotesWhomRulesWouldRefuse(t *testing.T) {
+func TestPermissiveModeRecordsDenials(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
 	j.Tick(now)
@@ -155,7 +155,7 @@ func TestOpenNotesWhomRulesWouldRefuse(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreReportedByTheMinute(t *testing.T) {
+func TestDenialsAreReportedOncePerMinute(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
 	refuse := func(n int) {
@@ -183,7 +183,7 @@ func TestRefusalsAreReportedByTheMinute(t *testing.T) {
 }
 
 // The number of tracked denials is limited, and the rest are only counted.
-func TestRefusalsAreBounded(t *testing.T) {
+func TestDenialsAreBounded(t *testing.T) {
 	var j Judge
 	for i := range maxDenials + 10 {
 		_ = j.Allow(known(fmt.Sprint("token:", i)), Read, []byte("x"))
@@ -202,7 +202,7 @@ func TestRefusalsAreBounded(t *testing.T) {
 
 // Adding rules for the listed callers frees entries for untracked ones, so that all are seen before enforcement is
 // enabled.
-func TestRoomForMoreRefusals(t *testing.T) {
+func TestResolvedDenialsAreEvicted(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
 	j.Tick(now)
@@ -226,7 +226,7 @@ func TestRoomForMoreRefusals(t *testing.T) {
 }
 
 // Overlong names are truncated before they are recorded.
-func TestLongNamesAreNotRemembered(t *testing.T) {
+func TestLongNamesAreTruncated(t *testing.T) {
 	var j Judge
 	_ = j.Allow(known("token:a"), Read, []byte(strings.Repeat("x", 1<<20)))
 	if all, _ := j.Refused(time.Time{}); len(all) != 1 || len(all[0].Topic) > 300 {
@@ -235,7 +235,7 @@ func TestLongNamesAreNotRemembered(t *testing.T) {
 }
 
 // A caller with expired credentials would be denied in enforced mode, regardless of the rules.
-func TestOpenNotesWhoseTimeIsOver(t *testing.T) {
+func TestPermissiveModeRecordsExpiredCredentials(t *testing.T) {
 	var j Judge
 	now := time.Unix(1000, 0)
 	facts := Facts{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
@@ -302,7 +302,7 @@ func TestGrantsEnd(t *testing.T) {
 }
 
 // After its issuer is modified, a caller must authenticate again, which is not recorded as a denial.
-func TestAnIssuerDeclaredAnew(t *testing.T) {
+func TestModifiedIssuerRequiresReauthentication(t *testing.T) {
 	var j Judge
 	identity := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
 	for _, closed := range []bool{false, true} {
@@ -322,7 +322,7 @@ func TestAnIssuerDeclaredAnew(t *testing.T) {
 	}
 }
 
-func TestGrantsOfAnOpenClusterEndWhenItCloses(t *testing.T) {
+func TestEnforcementRevokesGrants(t *testing.T) {
 	var j Judge
 	g, err := j.Grant(nil, Read, []byte("x"))
 	if err != nil {
@@ -354,7 +354,7 @@ func TestTokensAreNotPrinted(t *testing.T) {
 }
 
 // Decisions are cached, so a hundred rules add no measurable cost to an append.
-func TestADecisionIsRemembered(t *testing.T) {
+func TestDecisionsAreCached(t *testing.T) {
 	var many []Rule
 	for i := range 100 {
 		many = append(many, Rule{Name: fmt.Sprint(i), Subjects: []string{"token:a"}, Actions: []Action{Append}, Topics: []string{fmt.Sprint("t", i)}})

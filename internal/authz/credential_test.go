@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-func TestShownHeaders(t *testing.T) {
+func TestCredentialFromHeaders(t *testing.T) {
 	for header, want := range map[string]Credential{
 		"":                         {},
 		"Bearer gesta_x":           {Bearer: "gesta_x"},
@@ -38,7 +38,7 @@ func TestShownHeaders(t *testing.T) {
 	}
 }
 
-func TestShownCertificate(t *testing.T) {
+func TestCredentialFromCertificate(t *testing.T) {
 	uri, err := url.Parse("spiffe://corp/billing")
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestCredentialIsNotPrinted(t *testing.T) {
 }
 
 // Revoking a grant cancels its context with the reason.
-func TestWhile(t *testing.T) {
+func TestGrantContext(t *testing.T) {
 	var j Judge
 	g, err := j.Grant(&Identity{Subject: "token:a"}, Read, []byte("orders"))
 	if err != nil {
@@ -93,7 +93,7 @@ func TestWhile(t *testing.T) {
 }
 
 // Waiting for a revocation uses no goroutine, because there may be many open calls.
-func TestWaitingForTheEndOfARight(t *testing.T) {
+func TestGrantContextUsesNoGoroutine(t *testing.T) {
 	var j Judge
 	before := runtime.NumGoroutine()
 	var all []context.Context

@@ -52,7 +52,7 @@ func TestState(t *testing.T) {
 }
 
 // An expired token's name can be reused, and a change does not modify the previous state.
-func TestATokenAfterItsTime(t *testing.T) {
+func TestExpiredTokenCanBeReplaced(t *testing.T) {
 	now := time.Unix(1000, 0)
 	first, _ := State{}.Apply(&Change{Time: now, Issue: &Issued{ID: "1", Name: "a", Expires: now.Add(time.Minute)}})
 	later := now.Add(time.Minute)

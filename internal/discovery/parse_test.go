@@ -26,8 +26,8 @@ func TestParse(t *testing.T) {
 }
 
 // Each error names its cause.
-func TestParseRefuses(t *testing.T) {
-	for _, c := range []struct{ setting, says string }{
+func TestParseErrors(t *testing.T) {
+	for _, c := range []struct{ setting, want string }{
 		{"", "invalid peer discovery setting"},
 		{"a:7090", `unknown peer discovery method "a"`},
 		{"static:", "invalid peer discovery setting"},
@@ -50,8 +50,8 @@ func TestParseRefuses(t *testing.T) {
 		{"kubernetes:app=gesta,app=other", "duplicate"},
 	} {
 		f, err := Parse(c.setting)
-		if f != nil || errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%q: %v, %v; want a refusal that says %q", c.setting, f, err, c.says)
+		if f != nil || errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q: %v, %v; want a refusal that says %q", c.setting, f, err, c.want)
 		}
 	}
 }

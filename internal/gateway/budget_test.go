@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-func TestBudgetIsKept(t *testing.T) {
+func TestBudgetEnforcesLimit(t *testing.T) {
 	b := newSharedBudget(10)
 	if b.Take(4) != nil || b.Take(6) != nil {
 		t.Fatal("refused within the limit")
@@ -25,7 +25,7 @@ func TestBudgetIsKept(t *testing.T) {
 	}
 }
 
-func TestBudgetLetsALargeOnePassAlone(t *testing.T) {
+func TestBudgetAdmitsOversizedRequestWhenIdle(t *testing.T) {
 	b := newSharedBudget(10)
 	if b.Take(50) != nil {
 		t.Fatal("refused while empty")
@@ -61,7 +61,7 @@ func TestBudgetWaits(t *testing.T) {
 }
 
 // Bytes reserved by one connection are unavailable to the node's other connections.
-func TestBudgetsShareAWhole(t *testing.T) {
+func TestBudgetsShareParent(t *testing.T) {
 	shared := newSharedBudget(10)
 	l := limits.Default()
 	m := &Memory{Requests: shared}
@@ -87,7 +87,7 @@ func TestBudgetsShareAWhole(t *testing.T) {
 }
 
 // Completed epochs do not accumulate behind the current one.
-func TestFlightsAreForgotten(t *testing.T) {
+func TestCompletedEpochsAreUnlinked(t *testing.T) {
 	g := &Gateway{epoch: newAppendEpoch(nil)}
 	for range 100 {
 		before := g.startEpoch()

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-func TestCursorsInMemoryKeepTheContract(t *testing.T) {
+func TestInMemoryCursorsContract(t *testing.T) {
 	gatewaytest.CursorsContract(t, gatewaytest.NewCursors())
 }
 
@@ -25,7 +25,7 @@ func withCursors(t *testing.T, o gateway.Options, events int) fixture {
 	o.Cursors = gatewaytest.NewCursors()
 	f := open(t, o, "a")
 	for range events {
-		if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
+		if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -40,29 +40,29 @@ func token(offset uint64) string {
 func TestCursorMoves(t *testing.T) {
 	f := withCursors(t, gateway.Options{}, 2)
 	nowhere, first, second := "", token(1), token(2)
-	if _, err := f.GetCursor(t.Context(), nobody, "billing"); errs.CodeOf(err) != errs.NotFound || errs.As(err).Details["cursor"] != "billing" {
+	if _, err := f.GetCursor(t.Context(), anonymous, "billing"); errs.CodeOf(err) != errs.NotFound || errs.As(err).Details["cursor"] != "billing" {
 		t.Fatal(err)
 	}
-	if _, _, err := f.SetCursor(t.Context(), nobody, "billing", first, &nowhere); err != nil {
+	if _, _, err := f.SetCursor(t.Context(), anonymous, "billing", first, &nowhere); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err := f.SetCursor(t.Context(), nobody, "billing", second, &nowhere)
+	_, _, err := f.SetCursor(t.Context(), anonymous, "billing", second, &nowhere)
 	if e := errs.As(err); e == nil || e.Code != errs.Conflict || e.Details["actual_position"] != first {
 		t.Fatal(err)
 	}
 	// A cursor can be moved backward to reread events.
 	for _, to := range []string{second, first, token(0)} {
-		if c, _, err := f.SetCursor(t.Context(), nobody, "billing", to, nil); err != nil || c.Position != to {
+		if c, _, err := f.SetCursor(t.Context(), anonymous, "billing", to, nil); err != nil || c.Position != to {
 			t.Fatal(c, err)
 		}
-		if c, err := f.GetCursor(t.Context(), nobody, "billing"); err != nil || c.Position != to {
+		if c, err := f.GetCursor(t.Context(), anonymous, "billing"); err != nil || c.Position != to {
 			t.Fatal(c, err)
 		}
 	}
-	if err := f.DeleteCursor(t.Context(), nobody, "billing"); err != nil {
+	if err := f.DeleteCursor(t.Context(), anonymous, "billing"); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.DeleteCursor(t.Context(), nobody, "billing"); errs.CodeOf(err) != errs.NotFound {
+	if err := f.DeleteCursor(t.Context(), anonymous, "billing"); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
 }
@@ -73,9 +73,9 @@ func TestCursorNames(t *testing.T) {
 		"": errs.Invalid, "..": errs.Invalid, "Billing": errs.Invalid, "a/b": errs.Invalid, "ä": errs.Invalid, "a b": errs.Invalid,
 		strings.Repeat("x", 129): errs.TooLarge, strings.Repeat("x", 128): "", "a.b_c-9": "",
 	} {
-		_, _, set := f.SetCursor(t.Context(), nobody, name, token(1), nil)
-		_, get := f.GetCursor(t.Context(), nobody, name)
-		forget := f.DeleteCursor(t.Context(), nobody, name)
+		_, _, set := f.SetCursor(t.Context(), anonymous, name, token(1), nil)
+		_, get := f.GetCursor(t.Context(), anonymous, name)
+		forget := f.DeleteCursor(t.Context(), anonymous, name)
 		for call, err := range map[string]error{"set": set, "get": get, "delete": forget} {
 			if want == "" && err != nil {
 				t.Errorf("%s %q: %v", call, name, err)
@@ -97,7 +97,7 @@ func TestCursorPositions(t *testing.T) {
 	for name, at := range map[string]string{
 		"empty": "", "no position": "start", "mistyped": string(mistyped), "another history": other.String(), "another shard": elsewhere.String(), "beyond the end": token(4),
 	} {
-		_, _, err := f.SetCursor(t.Context(), nobody, "c", at, nil)
+		_, _, err := f.SetCursor(t.Context(), anonymous, "c", at, nil)
 		if e := errs.As(err); err == nil || e.Code != errs.Invalid || e.Details["field"] != "position" {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -106,7 +106,7 @@ func TestCursorPositions(t *testing.T) {
 		}
 	}
 	for _, offset := range []uint64{0, 3} {
-		if _, _, err := f.SetCursor(t.Context(), nobody, "c", token(offset), nil); err != nil {
+		if _, _, err := f.SetCursor(t.Context(), anonymous, "c", token(offset), nil); err != nil {
 			t.Errorf("offset %d: %v", offset, err)
 		}
 	}
@@ -115,26 +115,26 @@ func TestCursorPositions(t *testing.T) {
 func TestCursorPages(t *testing.T) {
 	f := withCursors(t, gateway.Options{}, 1)
 	for _, name := range []string{"b", "ac", "ab", "a"} {
-		if _, _, err := f.SetCursor(t.Context(), nobody, name, token(1), nil); err != nil {
+		if _, _, err := f.SetCursor(t.Context(), anonymous, name, token(1), nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	list, more, err := f.ListCursors(nobody, "a", "a", 1)
+	list, more, err := f.ListCursors(anonymous, "a", "a", 1)
 	if err != nil || len(list) != 1 || list[0].Name != "ab" || !more {
 		t.Errorf("%v %v %v", list, more, err)
 	}
-	if list, more, err := f.ListCursors(nobody, "", "", 0); err != nil || len(list) != 4 || more {
+	if list, more, err := f.ListCursors(anonymous, "", "", 0); err != nil || len(list) != 4 || more {
 		t.Errorf("%v %v %v", list, more, err)
 	}
-	if _, _, err := f.ListCursors(nobody, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
+	if _, _, err := f.ListCursors(anonymous, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
 		t.Error(err)
 	}
 }
 
 // While the disk is full or the node is draining, cursors can be read but not changed.
-func TestCursorsAreRefused(t *testing.T) {
+func TestCursorChangesRejectedWhenFullOrDraining(t *testing.T) {
 	f := withCursors(t, gateway.Options{}, 2)
-	set := func() error { _, _, err := f.SetCursor(t.Context(), nobody, "c", token(2), nil); return err }
+	set := func() error { _, _, err := f.SetCursor(t.Context(), anonymous, "c", token(2), nil); return err }
 	if err := set(); err != nil {
 		t.Fatal(err)
 	}
@@ -143,13 +143,13 @@ func TestCursorsAreRefused(t *testing.T) {
 		if err := set(); errs.CodeOf(err) != want {
 			t.Errorf("set: %v, want %s", err, want)
 		}
-		if err := f.DeleteCursor(t.Context(), nobody, "c"); errs.CodeOf(err) != want {
+		if err := f.DeleteCursor(t.Context(), anonymous, "c"); errs.CodeOf(err) != want {
 			t.Errorf("delete: %v, want %s", err, want)
 		}
-		if _, err := f.GetCursor(t.Context(), nobody, "c"); err != nil {
+		if _, err := f.GetCursor(t.Context(), anonymous, "c"); err != nil {
 			t.Error(err)
 		}
-		if _, _, err := f.ListCursors(nobody, "", "", 0); err != nil {
+		if _, _, err := f.ListCursors(anonymous, "", "", 0); err != nil {
 			t.Error(err)
 		}
 	}
@@ -163,7 +163,7 @@ func TestCursorsAreRefused(t *testing.T) {
 	refused(errs.Unavailable)
 }
 
-func TestCursorsAreAuthorised(t *testing.T) {
+func TestCursorsAreAuthorized(t *testing.T) {
 	caller := gateway.Caller{Name: "eve"}
 	for action, calls := range map[gateway.Action][]func(context.Context, fixture) error{
 		authz.Bookmark: {
@@ -205,38 +205,38 @@ func withOne(t *testing.T) fixture {
 }
 
 // Errors from the cursor store reach the caller with their codes.
-func TestCursorsThatFail(t *testing.T) {
+func TestCursorStoreErrors(t *testing.T) {
 	broken, cursors := errs.New(errs.UnknownOutcome, "perhaps"), gatewaytest.NewCursors()
 	f := open(t, gateway.Options{Cursors: cursors})
 	cursors.Fail(broken)
-	if _, _, err := f.SetCursor(t.Context(), nobody, "c", token(0), nil); !errors.Is(err, broken) {
+	if _, _, err := f.SetCursor(t.Context(), anonymous, "c", token(0), nil); !errors.Is(err, broken) {
 		t.Error(err)
 	}
-	if err := f.DeleteCursor(t.Context(), nobody, "c"); !errors.Is(err, broken) {
+	if err := f.DeleteCursor(t.Context(), anonymous, "c"); !errors.Is(err, broken) {
 		t.Error(err)
 	}
 }
 
 // laggingTopics receives changes only when it is refreshed.
-type late struct {
+type laggingTopics struct {
 	known
-	hear func() error
+	refresh func() error
 }
 
-func (l *late) Refresh(context.Context) error { return l.hear() }
+func (l *laggingTopics) Refresh(context.Context) error { return l.refresh() }
 
 // A lagging node never reports a cursor as missing or returns a stale position, which would cause duplicate processing.
-func TestCursorsAreToldAsTheyAre(t *testing.T) {
-	l, cursors, topics := limits.Default(), gatewaytest.NewCursors(), &late{known: gatewaytest.NewTopics()}
+func TestCursorReadsAreNotStale(t *testing.T) {
+	l, cursors, topics := limits.Default(), gatewaytest.NewCursors(), &laggingTopics{known: gatewaytest.NewTopics()}
 	g := fixture{Gateway: gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: cursors, Limits: &l})}
 	for _, now := range []string{token(1), token(2)} {
-		topics.hear = func() error { _, err := cursors.SetCursor(t.Context(), "c", now, nil); return err }
-		if c, err := g.GetCursor(t.Context(), nobody, "c"); err != nil || c.Position != now {
+		topics.refresh = func() error { _, err := cursors.SetCursor(t.Context(), "c", now, nil); return err }
+		if c, err := g.GetCursor(t.Context(), anonymous, "c"); err != nil || c.Position != now {
 			t.Errorf("%+v %v, want it at %s", c, err, now)
 		}
 	}
-	topics.hear = func() error { return errs.New(errs.NoLeader, "nobody knows") }
-	if _, err := g.GetCursor(t.Context(), nobody, "c"); errs.CodeOf(err) != errs.NoLeader {
+	topics.refresh = func() error { return errs.New(errs.NoLeader, "nobody knows") }
+	if _, err := g.GetCursor(t.Context(), anonymous, "c"); errs.CodeOf(err) != errs.NoLeader {
 		t.Error(err)
 	}
 }

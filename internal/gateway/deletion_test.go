@@ -13,51 +13,53 @@ import (
 )
 
 // racingShard is a log in which an earlier attempt of a deletion commits just after the first lookup.
-type overtaken struct {
+type racingShard struct {
 	*gatewaytest.Shard
 	looks int
 }
 
-func (o *overtaken) Look(_ context.Context, looks []*event.Look) error {
+func (o *racingShard) Look(_ context.Context, looks []*event.Look) error {
 	if o.looks++; o.looks > 1 {
 		looks[0].Known = []event.Known{{Outcome: event.Outcome{Repeated: true}, Digest: event.RequestDigest(event.Tombstone, &event.Payload{})}}
 	}
 	return nil
 }
 
-func (*overtaken) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
+func (*racingShard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{Deleted: true}, nil
 }
 
 // A retry returns the outcome of its first attempt, even if that attempt commits while the retry is in flight.
-func TestADeletionIsNotRefusedForItself(t *testing.T) {
+func TestDeletionRetryFindsFirstAttempt(t *testing.T) {
 	for name, d := range map[string]gateway.Deletion{
 		"gone": {Kind: "a", Key: "k"}, "conflict": {Kind: "a", Key: "k", Expects: true, Expected: 9},
 	} {
-		l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), &overtaken{Shard: gatewaytest.NewShard()}
+		l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), &racingShard{Shard: gatewaytest.NewShard()}
 		f := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, log), Topics: topics, Limits: &l, Entities: &gateway.EntityOptions{}})
 		defer f.CloseEntities()
-		if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
+		if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := f.DeleteEntity(t.Context(), nobody, &d); string(errs.CodeOf(err)) != name {
+		if _, err := f.DeleteEntity(t.Context(), anonymous, &d); string(errs.CodeOf(err)) != name {
 			t.Errorf("without an id: %v, want %s", err, name)
 		}
 		d.ID = "end"
-		if o, err := f.DeleteEntity(t.Context(), nobody, &d); err != nil || !o.Repeated {
+		if o, err := f.DeleteEntity(t.Context(), anonymous, &d); err != nil || !o.Repeated {
 			t.Errorf("%s: %+v %v", name, o, err)
 		}
 	}
 }
 
 // liveShard is a log whose entities have not been deleted.
-type alive struct{ *gatewaytest.Shard }
+type liveShard struct{ *gatewaytest.Shard }
 
-func (alive) Load(context.Context, event.LoadSpec) (event.Loaded, error) { return event.Loaded{}, nil }
+func (liveShard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
+	return event.Loaded{}, nil
+}
 
 // Deleting an entity requires the Execute permission, but not Append.
-func TestADeletionNeedsTheRightToExecute(t *testing.T) {
-	l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), alive{gatewaytest.NewShard()}
+func TestDeletionRequiresExecute(t *testing.T) {
+	l, topics, log := limits.Default(), gatewaytest.NewTopics("a"), liveShard{gatewaytest.NewShard()}
 	guard := gatewaytest.Closed(authz.Rule{Name: "commands", Subjects: []string{"token:commands"}, Actions: []authz.Action{authz.Execute}, Topics: []string{"a"}},
 		authz.Rule{Name: "appends", Subjects: []string{"token:appends"}, Actions: []authz.Action{authz.Append}, Topics: []string{"a"}})
 	f := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, log), Topics: topics, Limits: &l, Authorizer: guard, Entities: &gateway.EntityOptions{}})

@@ -16,26 +16,26 @@ import (
 )
 
 // spyShard reports the reads that it receives.
-type asked struct {
+type spyShard struct {
 	*gatewaytest.Shard
 	specs chan event.ReadSpec
 }
 
-func (a asked) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+func (a spyShard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	a.specs <- spec
 	return a.Shard.Read(ctx, spec)
 }
 
 // A where filter keeps its source text, which a remote shard needs.
-func TestConditionsKeepTheirText(t *testing.T) {
-	s, l := asked{gatewaytest.NewShard(), make(chan event.ReadSpec, 1)}, limits.Default()
+func TestWhereFilterKeepsSourceText(t *testing.T) {
+	s, l := spyShard{gatewaytest.NewShard(), make(chan event.ReadSpec, 1)}, limits.Default()
 	topics := gatewaytest.NewTopics("a")
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, s), Topics: topics, Limits: &l})
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")}
 	if err := g.Narrow(&spec, gateway.Filter{Where: "revision > 1"}); err != nil {
 		t.Fatal(err)
 	}
-	r, err := g.Read(t.Context(), nobody, 1, spec)
+	r, err := g.Read(t.Context(), anonymous, 1, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestConditionsKeepTheirText(t *testing.T) {
 	}
 }
 
-func TestNarrow(t *testing.T) {
+func TestApplyFilter(t *testing.T) {
 	f := open(t, gateway.Options{})
 	var spec event.ReadSpec
 	err := f.Narrow(&spec, gateway.Filter{Types: []string{"A", "B"}, KeyPrefix: "k", Tags: []string{"x"}, Where: `revision > 1`})
@@ -72,17 +72,17 @@ func TestNarrow(t *testing.T) {
 }
 
 // A filter that matches nothing stops being evaluated when its call ends, and evaluation errors are reported.
-func TestAConditionEndsWithItsCall(t *testing.T) {
+func TestWhereFilterStopsOnCancel(t *testing.T) {
 	var failed []error
 	f := open(t, gateway.Options{Listener: &gateway.Listener{ReadFailed: func(err error) { failed = append(failed, err) }}}, "a")
-	if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
+	if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); err != nil {
 		t.Fatal(err)
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")}
 	if err := f.Narrow(&spec, gateway.Filter{Where: "false"}); err != nil {
 		t.Fatal(err)
 	}
-	r, err := f.Read(t.Context(), nobody, 1, spec)
+	r, err := f.Read(t.Context(), anonymous, 1, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestAConditionEndsWithItsCall(t *testing.T) {
 	if _, err := r.Next(ctx); !errors.Is(err, context.Canceled) || len(failed) != 0 {
 		t.Fatalf("%v, told %v", err, failed)
 	}
-	again, err := f.Read(t.Context(), nobody, 1, spec)
+	again, err := f.Read(t.Context(), anonymous, 1, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestAConditionEndsWithItsCall(t *testing.T) {
 	if _, err := again.Next(t.Context()); !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
-	if _, err := f.Read(t.Context(), nobody, 2, event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.NotFound || len(failed) != 1 {
+	if _, err := f.Read(t.Context(), anonymous, 2, event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.NotFound || len(failed) != 1 {
 		t.Fatalf("%v, told %v", err, failed)
 	}
 }

@@ -17,17 +17,17 @@ import (
 )
 
 // remoteNodes is a fake cluster in which another node runs all entities.
-type others struct {
+type remoteNodes struct {
 	owner    uint64
 	response func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error)
 }
 
-func (o *others) Owner(string, string) (bool, uint64)                          { return false, o.owner }
-func (o *others) AllowsNewLife(string) bool                                    { return false }
-func (o *others) Service(string) (string, uint64)                              { return "", 0 }
-func (o *others) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
+func (o *remoteNodes) Owner(string, string) (bool, uint64)                          { return false, o.owner }
+func (o *remoteNodes) AllowsNewLife(string) bool                                    { return false }
+func (o *remoteNodes) Service(string) (string, uint64)                              { return "", 0 }
+func (o *remoteNodes) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
 
-func (o *others) Execute(node uint64, body []byte, _ time.Time, done func([]byte, error)) {
+func (o *remoteNodes) Execute(node uint64, body []byte, _ time.Time, done func([]byte, error)) {
 	q := &gestav1.ExecuteRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {
 		panic(err)
@@ -42,7 +42,7 @@ func refusal(code errs.Code, reason string) *gestav1.ExecuteReply {
 }
 
 // send executes the named commands and returns their error codes.
-func (o *others) send(names ...string) (codes []errs.Code) {
+func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
 	g := &Gateway{placement: o, nodes: o, clock: clock.System()}
 	calls, done := make([]*entity.Call, len(names)), make(chan struct{}, len(names))
 	for i, name := range names {
@@ -61,7 +61,7 @@ func (o *others) send(names ...string) (codes []errs.Code) {
 // Commands that a node redirects, or that were not delivered, are resent in order to the entity's current owner.
 func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &others{owner: 1}
+		o := &remoteNodes{owner: 1}
 		var got []string
 		o.response = func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			if node == 2 {
@@ -84,10 +84,10 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 }
 
 // Commands that may have been executed, or that a handler rejected, are not resent.
-func TestOutcomesOfOtherNodesAreTold(t *testing.T) {
+func TestRemoteOutcomesAreNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		times := 0
-		o := &others{owner: 1, response: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
+		o := &remoteNodes{owner: 1, response: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			times++
 			switch q.GetCommand() {
 			case "lost":

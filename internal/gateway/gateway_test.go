@@ -19,10 +19,10 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-var nobody gateway.Caller
+var anonymous gateway.Caller
 
 // testTimeout is how long a test waits for an expected result.
-const patience = 10 * time.Second
+const testTimeout = 10 * time.Second
 
 type fixture struct {
 	*gateway.Gateway
@@ -52,7 +52,7 @@ func receive[T any](t *testing.T, from <-chan T) T {
 	select {
 	case v := <-from:
 		return v
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("nothing came")
 		panic("unreachable")
 	}
@@ -63,13 +63,13 @@ func TestContracts(t *testing.T) {
 	gatewaytest.TopicsContract(t, gatewaytest.NewTopics())
 }
 
-func TestAppendCreatesTopicsAndSaysSo(t *testing.T) {
+func TestAppendReportsCreatedTopics(t *testing.T) {
 	f := open(t, gateway.Options{}, "old")
-	o, created, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"old", "1"}, [2]string{"new", "1"}))
+	o, created, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"old", "1"}, [2]string{"new", "1"}))
 	if err != nil || len(created) != 1 || created[0] != "new" || len(o.Streams) != 2 {
 		t.Fatalf("%+v %v %v", o, created, err)
 	}
-	_, created, err = f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"new", "1"}))
+	_, created, err = f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"new", "1"}))
 	if err != nil || len(created) != 0 {
 		t.Fatalf("created again: %v %v", created, err)
 	}
@@ -79,7 +79,7 @@ func TestNoCreate(t *testing.T) {
 	f := open(t, gateway.Options{})
 	c := gatewaytest.Commit(event.Expect{}, [2]string{"orders", "1"})
 	c.NoCreate = true
-	_, _, err := f.Append(t.Context(), nobody, c)
+	_, _, err := f.Append(t.Context(), anonymous, c)
 	if errs.CodeOf(err) != errs.NotFound || !strings.Contains(err.Error(), "gesta topics create orders") {
 		t.Fatal(err)
 	}
@@ -89,14 +89,14 @@ func TestNoCreate(t *testing.T) {
 }
 
 // Calls stay in order when the second of three has to create a topic.
-func TestOrderIsKeptAroundACreation(t *testing.T) {
+func TestOrderPreservedAcrossTopicCreation(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	done := make(chan *gateway.Call, 3)
 	exact := func(topic string, n uint64) *event.Commit {
 		return gatewaytest.Commit(event.Expect{Kind: event.Exact, Revision: n}, [2]string{topic, "k"})
 	}
 	calls := []*gateway.Call{call(done, exact("a", 0)), call(done, exact("b", 0)), call(done, exact("a", 1))}
-	f.Submit(t.Context(), nobody, calls)
+	f.Submit(t.Context(), anonymous, calls)
 	for i := range calls {
 		c := receive(t, done)
 		if c != calls[i] || c.Err != nil || c.Outcome.Streams[0].FirstOffset != uint64(i+1) {
@@ -105,14 +105,14 @@ func TestOrderIsKeptAroundACreation(t *testing.T) {
 	}
 }
 
-func TestOneOfManyMakesTheTopic(t *testing.T) {
+func TestConcurrentAppendsCreateTopicOnce(t *testing.T) {
 	f := open(t, gateway.Options{})
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var made []string
 	for range 20 {
 		wg.Go(func() {
-			_, created, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"new", "k"}))
+			_, created, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"new", "k"}))
 			mu.Lock()
 			defer mu.Unlock()
 			made = append(made, created...)
@@ -127,26 +127,26 @@ func TestOneOfManyMakesTheTopic(t *testing.T) {
 	}
 }
 
-func TestCreationThatTakesTooLong(t *testing.T) {
+func TestTopicCreationTimeout(t *testing.T) {
 	f := open(t, gateway.Options{})
 	release := f.topics.Hold()
 	defer release()
 	done := make(chan *gateway.Call, 1)
 	c := call(done, gatewaytest.Commit(event.Expect{}, [2]string{"new", "k"}))
 	c.Deadline = time.Now().Add(time.Millisecond)
-	f.Submit(t.Context(), nobody, []*gateway.Call{c})
+	f.Submit(t.Context(), anonymous, []*gateway.Call{c})
 	if got := receive(t, done); errs.CodeOf(got.Err) != errs.Unavailable {
 		t.Fatal(got.Err)
 	}
 }
 
-func TestAppendWhoseCallerLeavesHasAnUnknownOutcome(t *testing.T) {
+func TestCanceledAppendHasUnknownOutcome(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	f.shard.Hold()
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
 	go func() {
-		_, _, err := f.Append(ctx, nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
+		_, _, err := f.Append(ctx, anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 		result <- err
 	}()
 	testkit.Eventually(t, "the call is held", func() bool { return f.shard.Held() == 1 })
@@ -163,14 +163,14 @@ func TestDeadlines(t *testing.T) {
 	given := time.Now().Add(time.Minute)
 	with, without := call(done, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})), call(done, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 	with.Deadline = given
-	f.Submit(t.Context(), nobody, []*gateway.Call{with, without})
+	f.Submit(t.Context(), anonymous, []*gateway.Call{with, without})
 	if !with.Deadline.Equal(given) || time.Until(without.Deadline) > gateway.DefaultTimeout || time.Until(without.Deadline) < gateway.DefaultTimeout/2 {
 		t.Fatalf("%v %v", with.Deadline, without.Deadline)
 	}
 }
 
 // A call times out slightly before its caller, so that the caller learns the cause.
-func TestAhead(t *testing.T) {
+func TestInnerDeadline(t *testing.T) {
 	now := time.Unix(100, 0)
 	for wait, want := range map[time.Duration]time.Duration{10 * time.Second: 9750 * time.Millisecond, 800 * time.Millisecond: 700 * time.Millisecond, -time.Second: -time.Second} {
 		if got := gateway.Ahead(now, now.Add(wait)).Sub(now); got != want {
@@ -179,14 +179,14 @@ func TestAhead(t *testing.T) {
 	}
 }
 
-func TestRefusals(t *testing.T) {
+func TestAdmissionErrors(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	put := func() error {
-		_, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
+		_, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 		return err
 	}
 	read := func() error {
-		r, err := f.Read(t.Context(), nobody, 0, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")})
+		r, err := f.Read(t.Context(), anonymous, 0, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")})
 		if err == nil {
 			r.Close()
 		}
@@ -228,7 +228,7 @@ func (d denier) Grant(caller gateway.Caller, action gateway.Action, topic []byte
 	return &authz.Grant{}, d.Authorize(caller, action, topic)
 }
 
-func TestEverythingIsAuthorised(t *testing.T) {
+func TestEveryCallIsAuthorized(t *testing.T) {
 	caller := gateway.Caller{Name: "eve"}
 	for action, do := range map[gateway.Action][]func(fixture) error{
 		authz.Append: {func(f fixture) error {
@@ -257,44 +257,44 @@ func TestEverythingIsAuthorised(t *testing.T) {
 }
 
 // The topic list omits topics on which the caller has no permission.
-func TestTopicsThatMayNotBeSeenAreLeftOut(t *testing.T) {
-	f := open(t, gateway.Options{Authorizer: blinker{hidden: "payroll"}}, "orders", "payroll")
-	topics, _, err := f.ListTopics(nobody, "", "", 0)
+func TestListOmitsForbiddenTopics(t *testing.T) {
+	f := open(t, gateway.Options{Authorizer: topicHider{hidden: "payroll"}}, "orders", "payroll")
+	topics, _, err := f.ListTopics(anonymous, "", "", 0)
 	if err != nil || len(topics) != 1 || topics[0].GetName() != "orders" {
 		t.Error(topics, err)
 	}
 }
 
-type blinker struct {
+type topicHider struct {
 	gateway.AllowAll
 	hidden string
 }
 
-func (b blinker) Sees(_ gateway.Caller, _ gateway.Action, topic []byte) bool {
+func (b topicHider) Sees(_ gateway.Caller, _ gateway.Action, topic []byte) bool {
 	return string(topic) != b.hidden
 }
 
 // The following types fake the topic catalog of a node that cannot refresh it.
 type (
-	behind struct{ known }
-	known  interface{ gateway.Topics }
+	staleTopics struct{ known }
+	known       interface{ gateway.Topics }
 )
 
-func (behind) Refresh(context.Context) error {
+func (staleTopics) Refresh(context.Context) error {
 	return errs.New(errs.NoLeader, "nobody answers")
 }
 
 // Another node may have created a topic, so it is not reported as missing while the catalog cannot be refreshed.
-func TestUnsureTopicsAreNotDenied(t *testing.T) {
-	l, topics := limits.Default(), behind{gatewaytest.NewTopics()}
+func TestStaleCatalogDoesNotReportNotFound(t *testing.T) {
+	l, topics := limits.Default(), staleTopics{gatewaytest.NewTopics()}
 	g := fixture{Gateway: gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l})}
 	ctx, name := t.Context(), []byte("orders")
-	_, _, head := g.Head(ctx, nobody, name, []byte("k"))
-	_, read := g.Read(ctx, nobody, gateway.FirstShard, event.ReadSpec{Scope: event.ScopeTopic, Topic: name})
-	_, describe := g.DescribeTopic(nobody, "orders")
-	_, _, streams := g.ListStreams(nobody, "orders", "", "", false, 0)
-	_, _, add := g.Append(ctx, nobody, &event.Commit{NoCreate: true, Streams: []event.Append{{Topic: name, Key: []byte("k")}}})
-	for what, err := range map[string]error{"head": head, "read": read, "describe": describe, "streams": streams, "append": add, "delete": g.DeleteTopic(ctx, nobody, "orders")} {
+	_, _, head := g.Head(ctx, anonymous, name, []byte("k"))
+	_, read := g.Read(ctx, anonymous, gateway.FirstShard, event.ReadSpec{Scope: event.ScopeTopic, Topic: name})
+	_, describe := g.DescribeTopic(anonymous, "orders")
+	_, _, streams := g.ListStreams(anonymous, "orders", "", "", false, 0)
+	_, _, add := g.Append(ctx, anonymous, &event.Commit{NoCreate: true, Streams: []event.Append{{Topic: name, Key: []byte("k")}}})
+	for what, err := range map[string]error{"head": head, "read": read, "describe": describe, "streams": streams, "append": add, "delete": g.DeleteTopic(ctx, anonymous, "orders")} {
 		if errs.CodeOf(err) != errs.NoLeader {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -305,42 +305,42 @@ func TestTopics(t *testing.T) {
 	f := open(t, gateway.Options{})
 	ctx := t.Context()
 	for i := range 3 {
-		if info, err := f.CreateTopic(ctx, nobody, fmt.Sprint("t", i), gateway.Layout{}); err != nil || info.Shard != gateway.FirstShard || info.Events != 0 {
+		if info, err := f.CreateTopic(ctx, anonymous, fmt.Sprint("t", i), gateway.Layout{}); err != nil || info.Shard != gateway.FirstShard || info.Events != 0 {
 			t.Fatal(info, err)
 		}
 	}
-	if _, err := f.CreateTopic(ctx, nobody, "t1", gateway.Layout{}); errs.CodeOf(err) != errs.Exists {
+	if _, err := f.CreateTopic(ctx, anonymous, "t1", gateway.Layout{}); errs.CodeOf(err) != errs.Exists {
 		t.Fatal(err)
 	}
-	if _, err := f.CreateTopic(ctx, nobody, "T/1", gateway.Layout{}); errs.CodeOf(err) != errs.Invalid {
+	if _, err := f.CreateTopic(ctx, anonymous, "T/1", gateway.Layout{}); errs.CodeOf(err) != errs.Invalid {
 		t.Fatal(err)
 	}
-	if list, more, err := f.ListTopics(nobody, "t", "t0", 1); err != nil || len(list) != 1 || list[0].Name != "t1" || !more {
+	if list, more, err := f.ListTopics(anonymous, "t", "t0", 1); err != nil || len(list) != 1 || list[0].Name != "t1" || !more {
 		t.Fatal(list, more, err)
 	}
-	if _, _, err := f.ListTopics(nobody, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
+	if _, _, err := f.ListTopics(anonymous, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
 		t.Fatal(err)
 	}
-	if _, err := f.DescribeTopic(nobody, "t9"); errs.CodeOf(err) != errs.NotFound {
+	if _, err := f.DescribeTopic(anonymous, "t9"); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
-	if _, _, err := f.ListStreams(nobody, "t9", "", "", false, 0); errs.CodeOf(err) != errs.NotFound {
+	if _, _, err := f.ListStreams(anonymous, "t9", "", "", false, 0); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
 }
 
 func TestDeleteTopic(t *testing.T) {
 	f := open(t, gateway.Options{}, "empty", "full")
-	if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"full", "k"})); err != nil {
+	if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"full", "k"})); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.DeleteTopic(t.Context(), nobody, "full"); errs.CodeOf(err) != errs.Conflict {
+	if err := f.DeleteTopic(t.Context(), anonymous, "full"); errs.CodeOf(err) != errs.Conflict {
 		t.Fatal(err)
 	}
-	if err := f.DeleteTopic(t.Context(), nobody, "none"); errs.CodeOf(err) != errs.NotFound {
+	if err := f.DeleteTopic(t.Context(), anonymous, "none"); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
-	if err := f.DeleteTopic(t.Context(), nobody, "empty"); err != nil {
+	if err := f.DeleteTopic(t.Context(), anonymous, "empty"); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := f.topics.Topic([]byte("empty")); ok {
@@ -349,22 +349,22 @@ func TestDeleteTopic(t *testing.T) {
 }
 
 // A deletion waits for appends that saw the topic, and then finds their events. Later appends wait for the deletion.
-func TestDeletionAndAppendsUnderWay(t *testing.T) {
+func TestDeletionWaitsForInFlightAppends(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
 	f.shard.Hold()
 	early, late := make(chan *gateway.Call, 1), make(chan *gateway.Call, 1)
-	f.Submit(t.Context(), nobody, []*gateway.Call{call(early, gatewaytest.Commit(event.Expect{}, [2]string{"a", "1"}))})
+	f.Submit(t.Context(), anonymous, []*gateway.Call{call(early, gatewaytest.Commit(event.Expect{}, [2]string{"a", "1"}))})
 	deleted := make(chan error, 1)
-	go func() { deleted <- f.DeleteTopic(t.Context(), nobody, "a") }()
+	go func() { deleted <- f.DeleteTopic(t.Context(), anonymous, "a") }()
 	// The next append blocks until the deletion ends, but only once the deletion has locked the name, so wait for that
 	// first.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	testkit.Eventually(t, "the deletion has begun", func() bool {
-		_, err := f.CreateTopic(expired(t), nobody, "a", gateway.Layout{})
+		_, err := f.CreateTopic(expired(t), anonymous, "a", gateway.Layout{})
 		return errs.CodeOf(err) == errs.Unavailable
 	})
-	go f.Submit(ctx, nobody, []*gateway.Call{call(late, gatewaytest.Commit(event.Expect{}, [2]string{"a", "2"}))})
+	go f.Submit(ctx, anonymous, []*gateway.Call{call(late, gatewaytest.Commit(event.Expect{}, [2]string{"a", "2"}))})
 	select {
 	case err := <-deleted:
 		t.Fatalf("deleted under an append: %v", err)
@@ -391,7 +391,7 @@ func expired(t *testing.T) context.Context {
 }
 
 // However appends and deletions interleave, a deleted topic never has events.
-func TestDeletionsAgainstAppends(t *testing.T) {
+func TestConcurrentDeletionsAndAppends(t *testing.T) {
 	f := open(t, gateway.Options{})
 	var wg sync.WaitGroup
 	for i := range 8 {
@@ -399,12 +399,12 @@ func TestDeletionsAgainstAppends(t *testing.T) {
 			for n := range 50 {
 				if i%2 == 0 {
 					topic := fmt.Sprint("t", n%7)
-					if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{topic, "k"})); err != nil {
+					if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{topic, "k"})); err != nil {
 						t.Error(err)
 					}
 					continue
 				}
-				err := f.DeleteTopic(t.Context(), nobody, fmt.Sprint("t", n%7))
+				err := f.DeleteTopic(t.Context(), anonymous, fmt.Sprint("t", n%7))
 				if code := errs.CodeOf(err); err != nil && code != errs.Conflict && code != errs.NotFound {
 					t.Error(err)
 				}
@@ -423,13 +423,13 @@ func TestDeletionsAgainstAppends(t *testing.T) {
 
 func TestReads(t *testing.T) {
 	f := open(t, gateway.Options{}, "a")
-	if _, err := f.Read(t.Context(), nobody, 1, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("b")}); errs.CodeOf(err) != errs.NotFound {
+	if _, err := f.Read(t.Context(), anonymous, 1, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("b")}); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
-	if _, err := f.Read(t.Context(), nobody, 2, event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.NotFound {
+	if _, err := f.Read(t.Context(), anonymous, 2, event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.NotFound {
 		t.Fatal(err)
 	}
-	if h, _, err := f.Head(t.Context(), nobody, []byte("b"), nil); err != nil || h.Revision != 0 {
+	if h, _, err := f.Head(t.Context(), anonymous, []byte("b"), nil); err != nil || h.Revision != 0 {
 		t.Fatal("a head of a topic that is not there yet is zero", err)
 	}
 }
@@ -451,23 +451,23 @@ func TestListener(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
+	_, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"}))
 	must(err)
 	failure := errors.New("broken")
 	f.shard.Fail(failure)
-	if _, _, err := f.Append(t.Context(), nobody, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); !errors.Is(err, failure) {
+	if _, _, err := f.Append(t.Context(), anonymous, gatewaytest.Commit(event.Expect{}, [2]string{"a", "k"})); !errors.Is(err, failure) {
 		t.Fatal(err)
 	}
 	f.shard.Fail(nil)
-	r, err := f.Read(t.Context(), nobody, 1, event.ReadSpec{Scope: event.ScopeAll})
+	r, err := f.Read(t.Context(), anonymous, 1, event.ReadSpec{Scope: event.ScopeAll})
 	must(err)
 	_, err = r.Next(t.Context())
 	must(err)
 	r.Close()
 	r.Close()
-	_, err = f.CreateTopic(t.Context(), nobody, "b", gateway.Layout{})
+	_, err = f.CreateTopic(t.Context(), anonymous, "b", gateway.Layout{})
 	must(err)
-	must(f.DeleteTopic(t.Context(), nobody, "b"))
+	must(f.DeleteTopic(t.Context(), anonymous, "b"))
 	want := []string{"created a", "append 1 <nil>", "append 1 broken", "read", "batch 1 false", "end", "created b", "deleted b"}
 	if fmt.Sprint(notify) != fmt.Sprint(want) {
 		t.Fatalf("told %q, want %q", notify, want)
@@ -482,12 +482,12 @@ func TestReadyAndStatus(t *testing.T) {
 	nodes := gatewaytest.NewCluster("n1")
 	f := open(t, gateway.Options{Identity: gateway.Identity{NodeID: "n1", Version: "v"}, Cluster: nodes}, "a")
 	f.SetDisk(gateway.Disk{Free: 2, Floor: 1})
-	s, err := status(f, nobody)
+	s, err := status(f, anonymous)
 	if err != nil || !s.Ready || s.GetNodeId() != "n1" || s.Topics != 1 || s.GetDiskFreeBytes() != 2 || len(s.Shards) != 1 {
 		t.Fatalf("%+v %v", s, err)
 	}
 	nodes.NotReady("it is behind", "and more")
-	if s, _ := status(f, nobody); s.Ready || len(s.Reasons) != 1 || s.Reasons[0] != "it is behind; and more" {
+	if s, _ := status(f, anonymous); s.Ready || len(s.Reasons) != 1 || s.Reasons[0] != "it is behind; and more" {
 		t.Fatalf("%+v", s)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // setOTelEnv sets these OpenTelemetry variables and clears all others.
-func only(t *testing.T, set map[string]string) {
+func setOTelEnv(t *testing.T, set map[string]string) {
 	t.Helper()
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "OTEL_") {
@@ -24,7 +24,7 @@ func only(t *testing.T, set map[string]string) {
 
 const collector = "http://127.0.0.1:4317"
 
-func TestWhatTheEnvironmentAsksFor(t *testing.T) {
+func TestFromEnv(t *testing.T) {
 	for name, c := range map[string]struct {
 		set  map[string]string
 		want Settings
@@ -41,7 +41,7 @@ func TestWhatTheEnvironmentAsksFor(t *testing.T) {
 		"no matter":  {map[string]string{"OTEL_EXPORTER_OTLP_PROTOCOL": "http/json"}, Settings{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			only(t, c.set)
+			setOTelEnv(t, c.set)
 			if got, warnings := FromEnv(); len(warnings) > 0 || got != c.want {
 				t.Errorf("%+v, %q", got, warnings)
 			}
@@ -50,7 +50,7 @@ func TestWhatTheEnvironmentAsksFor(t *testing.T) {
 }
 
 // Unsupported settings cause warnings and do not prevent a node from starting.
-func TestWhatCannotBeDoneIsLeftOut(t *testing.T) {
+func TestUnsupportedSettingsAreSkipped(t *testing.T) {
 	none := filepath.Join(t.TempDir(), "none.pem")
 	for name, c := range map[string]struct {
 		value string
@@ -67,7 +67,7 @@ func TestWhatCannotBeDoneIsLeftOut(t *testing.T) {
 		"OTEL_EXPORTER_OTLP_METRICS_CERTIFICATE": {t.TempDir(), Settings{Traces: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			only(t, map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": collector, name: c.value})
+			setOTelEnv(t, map[string]string{"OTEL_EXPORTER_OTLP_ENDPOINT": collector, name: c.value})
 			got, warnings := FromEnv()
 			if got != c.want || len(warnings) == 0 || !strings.Contains(warnings[0], name) {
 				t.Errorf("%+v, %q", got, warnings)
@@ -76,8 +76,8 @@ func TestWhatCannotBeDoneIsLeftOut(t *testing.T) {
 	}
 }
 
-func TestBrokenAttributesAreNotHeeded(t *testing.T) {
-	only(t, map[string]string{"OTEL_RESOURCE_ATTRIBUTES": "no equals sign"})
+func TestInvalidAttributesAreIgnored(t *testing.T) {
+	setOTelEnv(t, map[string]string{"OTEL_RESOURCE_ATTRIBUTES": "no equals sign"})
 	var out strings.Builder
 	r := newResource(t.Context(), Options{Version: "v1", Logger: slog.New(slog.NewTextHandler(&out, nil))})
 	if !strings.Contains(r.String(), "service.name=gesta") || !strings.Contains(out.String(), "OTEL_RESOURCE_ATTRIBUTES") {
@@ -101,7 +101,7 @@ func TestFailuresAreLoggedOnceAMinute(t *testing.T) {
 	}
 }
 
-func TestNothingIsStartedUnasked(t *testing.T) {
+func TestDisabledByDefault(t *testing.T) {
 	if p := Start(t.Context(), Options{}); p.Tracer() != nil || p.Close(t.Context()) != nil {
 		t.Error("something is pushed")
 	}

@@ -14,9 +14,9 @@ import (
 
 // Every method of the peer protocol is called both as a node and as a client. The client has a certificate from the
 // same CA, and sends an admin token and a node's handshake.
-func TestEveryCallIsForNodesAlone(t *testing.T) {
+func TestEveryMethodRequiresNodeCertificate(t *testing.T) {
 	t.Parallel()
-	ca, known := newAuthority(t), newBook()
+	ca, known := newAuthority(t), newAddressBook()
 	prove := func(_ context.Context, state *tls.ConnectionState) error {
 		if state == nil || state.PeerCertificates[0].Subject.CommonName != "node-1" {
 			return errs.New(errs.Unavailable, "only node-1 is a node")

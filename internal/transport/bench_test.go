@@ -36,7 +36,7 @@ func BenchmarkMessages(b *testing.B) {
 
 // BenchmarkHeartbeatDuringBulk measures heartbeat latency on an idle link, and during a file transfer and a flood of
 // entries.
-func BenchmarkHeartbeatBesideBulk(b *testing.B) {
+func BenchmarkHeartbeatDuringBulk(b *testing.B) {
 	for _, loaded := range []bool{false, true} {
 		b.Run(fmt.Sprintf("loaded=%v", loaded), func(b *testing.B) { benchmarkHeartbeat(b, loaded) })
 	}

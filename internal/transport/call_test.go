@@ -64,7 +64,7 @@ func TestErrorsOfCallsKeepTheirCode(t *testing.T) {
 	wantCode(t, err, errs.TooLarge)
 }
 
-func TestCallsTellWhetherTheyMayHaveBeenDone(t *testing.T) {
+func TestCallErrorsDistinguishUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	_, err := a.Call(within(t), 9, "m", nil)
@@ -97,7 +97,7 @@ func TestCallsTellWhetherTheyMayHaveBeenDone(t *testing.T) {
 
 func TestCallsByAddressNeedNoCluster(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	cluster := func(id string) func(*Options) { return func(o *Options) { o.Self.Cluster = id } }
 	a, b, c := start(t, known, 1, "", cluster("")), start(t, known, 2, "", cluster("c")), start(t, known, 3, "", cluster("d"))
 	b.h.call = func(_ context.Context, from Peer, _ string, _ []byte) ([]byte, error) {
@@ -123,9 +123,9 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 }
 
 // Operators easily confuse a node's client ports with its peer port.
-func TestPortsForClientsAreRecognised(t *testing.T) {
+func TestClientPortsAreRecognized(t *testing.T) {
 	t.Parallel()
-	a := start(t, newBook(), 1, "127.0.0.1:0")
+	a := start(t, newAddressBook(), 1, "127.0.0.1:0")
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	door := grpc.NewServer()

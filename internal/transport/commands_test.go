@@ -10,22 +10,22 @@ import (
 )
 
 // commandResult is the result of a command.
-type notify struct {
+type commandResult struct {
 	answer string
 	err    error
 }
 
 // execute sends commands and returns a channel of their results.
-func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan notify {
-	ends := make(chan notify, 2*len(bodies))
+func (n *node) execute(to uint64, deadline time.Time, bodies ...string) <-chan commandResult {
+	ends := make(chan commandResult, 2*len(bodies))
 	for _, body := range bodies {
-		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- notify{string(answer), err} })
+		n.Execute(to, []byte(body), deadline, func(answer []byte, err error) { ends <- commandResult{string(answer), err} })
 	}
 	return ends
 }
 
 // holdCommands leaves commands pending and returns a channel of their done callbacks.
-func (n *node) holding() <-chan func([]byte, error) {
+func (n *node) holdCommands() <-chan func([]byte, error) {
 	held := make(chan func([]byte, error), 100)
 	n.h.execute = func(_ []byte, _ time.Time, done func([]byte, error)) { held <- done }
 	return held
@@ -42,7 +42,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 			first = done
 			return
 		}
-		if time.Until(deadline) > patience {
+		if time.Until(deadline) > testTimeout {
 			t.Error("the deadline is", deadline)
 		}
 		if string(body) == "3" {
@@ -52,7 +52,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 		}
 		done(append([]byte("done "), body...), nil)
 	}
-	ends := a.execute(2, time.Now().Add(patience), "1", "2", "3", "4")
+	ends := a.execute(2, time.Now().Add(testTimeout), "1", "2", "3", "4")
 	if e := receive(t, ends); e.err != nil || e.answer != "done 2" {
 		t.Errorf("%+v", e)
 	}
@@ -70,7 +70,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 func TestLargeAnswersToCommands(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	held := b.holding()
+	held := b.holdCommands()
 	ends := a.execute(2, time.Time{}, make([]string, 40)...)
 	for range 40 {
 		receive(t, held)(make([]byte, limits.MiB), nil)
@@ -90,11 +90,11 @@ func TestLargeAnswersToCommands(t *testing.T) {
 }
 
 // An undelivered command was not executed. A delivered command without a reply may have been.
-func TestCommandsTellWhetherTheyMayHaveBeenExecuted(t *testing.T) {
+func TestCommandErrorsDistinguishUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	wantCode(t, receive(t, a.execute(9, time.Time{}, "nobody knows 9")).err, errs.Unavailable)
-	held := b.holding()
+	held := b.holdCommands()
 	late := a.execute(2, time.Now().Add(20*time.Millisecond), "late")
 	receive(t, held)
 	wantCode(t, receive(t, late).err, errs.UnknownOutcome)
@@ -109,12 +109,12 @@ func TestCommandsTellWhetherTheyMayHaveBeenExecuted(t *testing.T) {
 }
 
 // Stalled commands stay within their own in-flight limit and do not block commits.
-func TestCommandsOnTheirWayAreBounded(t *testing.T) {
+func TestInFlightCommandsAreBounded(t *testing.T) {
 	t.Parallel()
 	l := limits.Default()
 	l.InFlightBytes = 64 * limits.KiB
 	a, b := pair(t, func(o *Options) { o.Limits = &l })
-	held := b.holding()
+	held := b.holdCommands()
 	ends := a.execute(2, time.Time{}, string(make([]byte, 60*limits.KiB)), string(make([]byte, 10*limits.KiB)))
 	wantCode(t, receive(t, ends).err, errs.Busy)
 	list, done := calls(commitOf("1", exactly(0), 10*limits.KiB))

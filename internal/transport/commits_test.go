@@ -34,7 +34,7 @@ func calls(commits ...*event.Commit) ([]*event.Call, <-chan *event.Call) {
 	done := make(chan *event.Call, 2*len(commits))
 	list := make([]*event.Call, len(commits))
 	for i, c := range commits {
-		list[i] = &event.Call{Commit: c, Deadline: time.Now().Add(patience), User: i, Done: func(c *event.Call) { done <- c }}
+		list[i] = &event.Call{Commit: c, Deadline: time.Now().Add(testTimeout), User: i, Done: func(c *event.Call) { done <- c }}
 	}
 	return list, done
 }
@@ -74,7 +74,7 @@ func TestCommitsAreForwarded(t *testing.T) {
 }
 
 // Every field of a commit arrives.
-func TestCommitsArriveWhole(t *testing.T) {
+func TestCommitFieldsAreForwarded(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	c := commitOf("1", event.Expect{}, 300)
@@ -136,7 +136,7 @@ func TestForwardedCommitsAreChecked(t *testing.T) {
 	}
 }
 
-func TestNoOneToForwardTo(t *testing.T) {
+func TestForwardToUnavailablePeer(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	list, done := calls(commitOf("1", event.Expect{}, 1))
@@ -176,7 +176,7 @@ func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 	}
 }
 
-func TestWhatIsOnItsWayIsBounded(t *testing.T) {
+func TestInFlightCommitsAreBounded(t *testing.T) {
 	t.Parallel()
 	l := limits.Default()
 	l.InFlightBytes = 64 * limits.KiB
@@ -216,7 +216,7 @@ func (n *node) limit(from *node, size int) int {
 // A commit is forwarded at most once.
 func TestForwardedCommitsAreNotForwardedAgain(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	a, b, c := start(t, known, 1, ""), start(t, known, 2, ""), start(t, known, 3, "")
 	b.h.submit = func(_ Peer, shard uint32, calls []*event.Call) { b.Submit(3, shard, calls) }
 	c.h.submit = func(Peer, uint32, []*event.Call) { t.Error("a second hop") }
@@ -225,7 +225,7 @@ func TestForwardedCommitsAreNotForwardedAgain(t *testing.T) {
 	wantCode(t, receive(t, done).Err, errs.NoLeader)
 }
 
-func TestTheLeadersNameComesBack(t *testing.T) {
+func TestNoLeaderErrorNamesLeader(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.shard.Fail(errs.New(errs.NoLeader, "not here").With("leader", "n3"))
@@ -237,7 +237,7 @@ func TestTheLeadersNameComesBack(t *testing.T) {
 }
 
 // A call to an unresponsive leader fails soon after its deadline.
-func TestDeadlinesHoldWithoutAnAnswer(t *testing.T) {
+func TestDeadlineExpiresWithoutReply(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.submit = func(Peer, uint32, []*event.Call) {}
@@ -250,7 +250,7 @@ func TestDeadlinesHoldWithoutAnAnswer(t *testing.T) {
 
 // A stopping node answers the calls that it accepted and asks the sender to stop. New commits fail immediately as not
 // written.
-func TestAStoppingLeaderAnswersWhatItTook(t *testing.T) {
+func TestStoppingLeaderAnswersAcceptedCalls(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	b.h.shard.Hold()

@@ -34,7 +34,7 @@ func inOrder(t *testing.T, ms []*raftpb.Message, class Class, number func(*raftp
 
 func TestMessagesArriveInOrder(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	nodes := []*node{start(t, known, 1, ""), start(t, known, 2, ""), start(t, known, 3, "")}
 	nodes[0].connectTo(t, 2, 3)
 	const each, groups = 300, 5
@@ -58,7 +58,7 @@ func TestMessagesArriveInOrder(t *testing.T) {
 			}
 		}
 	}
-	if n := nodes[0].notify(0, 2, false); n != 0 {
+	if n := nodes[0].lossReports(0, 2, false); n != 0 {
 		t.Errorf("unreachable %d times", n)
 	}
 }
@@ -72,13 +72,13 @@ func TestFirstMessagesWaitForTheConnection(t *testing.T) {
 }
 
 // skewedClock is a clock that runs ahead.
-type ahead struct{ creds time.Duration }
+type skewedClock struct{ offset time.Duration }
 
-func (c ahead) Now() time.Time { return time.Now().Add(c.creds) }
+func (c skewedClock) Now() time.Time { return time.Now().Add(c.offset) }
 
-func TestPeersTellHealthAndTime(t *testing.T) {
+func TestPeersReportHealthAndTime(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	heard := make(chan string, 16)
 	a := start(t, known, 1, "", func(o *Options) {
 		o.Heard = func(from uint64, health []byte, _ time.Time) {
@@ -88,7 +88,7 @@ func TestPeersTellHealthAndTime(t *testing.T) {
 			}
 		}
 	})
-	b := start(t, known, 2, "", func(o *Options) { o.Clock, o.Self.Version = ahead{time.Hour}, "w" })
+	b := start(t, known, 2, "", func(o *Options) { o.Clock, o.Self.Version = skewedClock{time.Hour}, "w" })
 	b.h.health = []byte("well")
 	a.connectTo(t, 2)
 	b.connectTo(t, 1)
@@ -105,7 +105,7 @@ func TestPeersTellHealthAndTime(t *testing.T) {
 	}
 }
 
-func TestEstimateFollowsAMovedClock(t *testing.T) {
+func TestClockEstimateResetsAfterJump(t *testing.T) {
 	var e clockEstimate
 	for range 20 {
 		e.add(10*time.Millisecond, time.Second)
@@ -129,8 +129,10 @@ func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
 	a.Send(6, []*raftpb.Message{beat(1, 2, 1)})
 	testkit.Eventually(t, "the messages", func() bool { return b.count(4) == 1 && b.count(5) == 1 && b.count(6) == 1 })
 	b.kill(t)
-	testkit.Eventually(t, "unreachable", func() bool { return a.notify(4, 2, false) > 0 && a.notify(5, 2, true) > 0 && !a.peer(2).Connected })
-	if a.notify(6, 2, false) != 0 || a.notify(5, 2, false) != 0 {
+	testkit.Eventually(t, "unreachable", func() bool {
+		return a.lossReports(4, 2, false) > 0 && a.lossReports(5, 2, true) > 0 && !a.peer(2).Connected
+	})
+	if a.lossReports(6, 2, false) != 0 || a.lossReports(5, 2, false) != 0 {
 		t.Error("told of groups that were sent no entries")
 	}
 	again := start(t, a.book, 2, b.addr)
@@ -145,13 +147,13 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 	var refused sync.Map
 	a, b := pair(t)
 	b.kill(t)
-	c := start(t, newBook(), 22, b.addr, func(o *Options) {
+	c := start(t, newAddressBook(), 22, b.addr, func(o *Options) {
 		o.Self.Node, o.Listener = "n2", &Listener{Refused: func(reason string) { refused.Store(reason, true) }}
 	})
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1), app(1, 2, 1, 1)})
 	testkit.Eventually(t, "a refusal", func() bool { _, ok := refused.Load("addressee"); return ok })
 	testkit.Eventually(t, "the reason", func() bool { return strings.Contains(a.peer(2).Reason, "incarnation 16") })
-	testkit.Eventually(t, "unreachable", func() bool { return a.notify(1, 2, false) > 0 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(1, 2, false) > 0 })
 	if c.count(1) != 0 {
 		t.Error("messages for another incarnation were delivered")
 	}
@@ -167,7 +169,7 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 // Messages with the wrong addressee, the wrong sender or a local type are dropped from a frame.
 func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	a := start(t, known, 1, "")
 	b := start(t, known, 2, "")
 	a.connectTo(t, 2)
@@ -199,14 +201,14 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 			testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
 			wire.hold(directions...)
 			began := time.Now()
-			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.notify(1, 2, false) > 0 })
+			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.lossReports(1, 2, false) > 0 })
 			if took := time.Since(began); took > 5*time.Second {
 				t.Errorf("it took %v", took)
 			}
 			if r := a.peer(2).Reason; r == "" {
 				t.Error("no reason is given")
 			}
-			wire.let()
+			wire.resume()
 			testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
 			a.Send(1, []*raftpb.Message{app(1, 2, 2, 1)})
 			testkit.Eventually(t, "the next message", func() bool { return b.count(1) == 2 })
@@ -218,7 +220,7 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 func TestAPeerThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	dropped := make(chan Class, 1000)
-	known := newBook()
+	known := newAddressBook()
 	a := start(t, known, 1, "", func(o *Options) {
 		o.Listener = &Listener{Dropped: func(_ uint64, class Class, _ int) { dropped <- class }}
 	})
@@ -244,7 +246,7 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 	if class := receive(t, dropped); class != Log {
 		t.Error("dropped", class)
 	}
-	testkit.Eventually(t, "unreachable", func() bool { return a.notify(1, 2, false) > 0 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(1, 2, false) > 0 })
 	lost := int(a.peer(2).Dropped)
 	if lost < many/2 || lost >= many {
 		t.Errorf("%d of %d were dropped", lost, many)
@@ -256,11 +258,11 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 	inOrder(t, b.h.got[1], Log, (*raftpb.Message).GetIndex)
 }
 
-func TestMessagesForNobodyAreDropped(t *testing.T) {
+func TestMessagesForUnknownPeersAreDropped(t *testing.T) {
 	t.Parallel()
-	a := start(t, newBook(), 1, "")
+	a := start(t, newAddressBook(), 1, "")
 	a.Send(3, []*raftpb.Message{app(1, 77, 1, 1), beat(1, 77, 1), snap(1, 77)})
-	testkit.Eventually(t, "unreachable", func() bool { return a.notify(3, 77, false) == 1 && a.notify(3, 77, true) == 1 })
+	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(3, 77, false) == 1 && a.lossReports(3, 77, true) == 1 })
 	if len(a.Peers()) != 0 {
 		t.Error("a stranger is listed")
 	}
@@ -301,9 +303,9 @@ func TestPeersCanMove(t *testing.T) {
 	})
 }
 
-func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
+func TestUnwantedPeersAreDisconnected(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	a := start(t, known, 1, "")
 	start(t, known, 2, "")
 	c := start(t, known, 3, "")
@@ -324,12 +326,12 @@ func TestPeersThatAreNotWantedAreLetGo(t *testing.T) {
 }
 
 // The meta group's snapshot is sent in one message regardless of the configured limits, which still apply to shards.
-func TestAWholeStateArrives(t *testing.T) {
+func TestLargeMetaSnapshotArrives(t *testing.T) {
 	t.Parallel()
 	small := func(o *Options) {
 		o.Limits.CommitBytes, o.Limits.EntryBytes, o.Limits.CommitEvents = 4*limits.KiB, 4*limits.KiB, 1
 	}
-	known := newBook()
+	known := newAddressBook()
 	a, b := start(t, known, 1, "", small), start(t, known, 2, "", small)
 	a.connectTo(t, 2)
 	state := snap(1, 2)
@@ -337,5 +339,5 @@ func TestAWholeStateArrives(t *testing.T) {
 	a.Send(metaGroup, []*raftpb.Message{state})
 	a.Send(1, []*raftpb.Message{state})
 	testkit.Eventually(t, "the state is there", func() bool { return b.count(metaGroup) == 1 })
-	testkit.Eventually(t, "a shard's is refused", func() bool { return a.notify(1, 2, true) == 1 })
+	testkit.Eventually(t, "a shard's is refused", func() bool { return a.lossReports(1, 2, true) == 1 })
 }

@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout is how long a test waits for an expected result.
-const patience = 15 * time.Second
+const testTimeout = 15 * time.Second
 
 // host is a Handler with an in-memory shard.
 type host struct {
@@ -173,7 +173,7 @@ func (h *host) count(group uint32) int {
 	return len(h.got[group])
 }
 
-func (h *host) notify(group uint32, to uint64, snapshot bool) int {
+func (h *host) lossReports(group uint32, to uint64, snapshot bool) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.unreachable[lostKey{group, to, snapshot}]
@@ -196,25 +196,25 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // addressBook maps incarnations to addresses.
-type book struct {
+type addressBook struct {
 	mu   sync.Mutex
 	addr map[uint64]string
 }
 
-func (b *book) resolve(incarnation uint64) (string, bool) {
+func (b *addressBook) resolve(incarnation uint64) (string, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	addr, ok := b.addr[incarnation]
 	return addr, ok
 }
 
-func (b *book) set(incarnation uint64, addr string) {
+func (b *addressBook) set(incarnation uint64, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.addr[incarnation] = addr
 }
 
-func (b *book) remove(incarnation uint64) {
+func (b *addressBook) remove(incarnation uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.addr, incarnation)
@@ -224,36 +224,36 @@ func (b *book) remove(incarnation uint64) {
 type node struct {
 	*Transport
 	h      *host
-	book   *book
+	book   *addressBook
 	addr   string
-	logs   *text
+	logs   *logBuffer
 	served chan error
 	once   sync.Once
 }
 
 // logBuffer captures log output for assertions.
-type text struct {
+type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (w *text) Write(p []byte) (int, error) {
+func (w *logBuffer) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.b.Write(p)
 }
 
-func (w *text) count(s string) int {
+func (w *logBuffer) count(s string) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return bytes.Count(w.b.Bytes(), []byte(s))
 }
 
 // start serves node n<id> at addr, or at any address if addr is empty.
-func start(t testing.TB, b *book, id uint64, addr string, change ...func(*Options)) *node {
+func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(*Options)) *node {
 	t.Helper()
 	l := limits.Default()
-	n := &node{h: newHost(), book: b, logs: new(text), served: make(chan error, 1)}
+	n := &node{h: newHost(), book: b, logs: new(logBuffer), served: make(chan error, 1)}
 	o := Options{
 		Self: Self{Cluster: "c", Node: fmt.Sprint("n", id), Incarnation: id, Feature: 3, Version: "v"}, Resolver: b.resolve, Handler: n.h, Limits: &l,
 		Logger: slog.New(slog.NewTextHandler(n.logs, nil)),
@@ -282,7 +282,7 @@ func start(t testing.TB, b *book, id uint64, addr string, change ...func(*Option
 func (n *node) stop(t testing.TB) {
 	t.Helper()
 	n.once.Do(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Error("close:", err)
@@ -304,15 +304,17 @@ func (n *node) kill(t testing.TB) {
 	})
 }
 
-func (n *node) count(group uint32) int                        { return n.h.count(group) }
-func (n *node) notify(group uint32, to uint64, snap bool) int { return n.h.notify(group, to, snap) }
+func (n *node) count(group uint32) int { return n.h.count(group) }
+func (n *node) lossReports(group uint32, to uint64, snap bool) int {
+	return n.h.lossReports(group, to, snap)
+}
 
-func newBook() *book { return &book{addr: map[uint64]string{}} }
+func newAddressBook() *addressBook { return &addressBook{addr: map[uint64]string{}} }
 
 // pair returns two nodes that know each other's addresses.
 func pair(t testing.TB, change ...func(*Options)) (a, b *node) {
 	t.Helper()
-	known := newBook()
+	known := newAddressBook()
 	a, b = start(t, known, 1, "", change...), start(t, known, 2, "", change...)
 	return a, b
 }
@@ -322,14 +324,14 @@ func receive[T any](t testing.TB, c <-chan T) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("nothing came")
 	}
 	return v
 }
 
 func within(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }

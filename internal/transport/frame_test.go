@@ -89,7 +89,7 @@ func TestClasses(t *testing.T) {
 }
 
 // fullCommit returns a commit with every field set.
-func whole() *event.Commit {
+func fullCommit() *event.Commit {
 	c := commitOf("1", exactly(0), 500)
 	for _, kind := range []event.ExpectKind{event.Any, event.None, event.Exists} {
 		c.Streams = append(c.Streams, event.Append{Topic: []byte("t"), Key: []byte{'a' + byte(kind)}, Expect: event.Expect{Kind: kind}, Events: c.Streams[0].Events})
@@ -100,7 +100,7 @@ func whole() *event.Commit {
 }
 
 func TestForwardFrames(t *testing.T) {
-	c := whole()
+	c := fullCommit()
 	one := &outgoingCall{id: 5, deadline: time.Now().Add(time.Hour), callPayload: &commit{shard: 6, call: &event.Call{Commit: c}}}
 	f := encodeForwardRequest([]*outgoingCall{one, {id: 6, callPayload: &commit{call: &event.Call{Commit: commitOf("2", event.Expect{}, 1)}}}}, 100, time.Now())
 	var q peerv1.ForwardRequest
@@ -131,7 +131,7 @@ func TestForwardFrames(t *testing.T) {
 	}
 }
 
-func TestFieldsOfNewerReleasesAreRefused(t *testing.T) {
+func TestUnknownFieldsAreRejected(t *testing.T) {
 	list, err := splitCalls([]byte{1<<3 | 2, 4, 1 << 3, 7, 15 << 3, 1}, nil)
 	if err != nil || list[0].id != 7 || errs.CodeOf(list[0].err) != errs.Unsupported {
 		t.Errorf("%+v %v", list, err)
@@ -141,7 +141,7 @@ func TestFieldsOfNewerReleasesAreRefused(t *testing.T) {
 }
 
 // A call with an unknown or malformed field is rejected without affecting the others.
-func TestWhatCallsAreRefusedFor(t *testing.T) {
+func TestMalformedCallsAreRejected(t *testing.T) {
 	in := func(number byte, b ...byte) []byte { return append([]byte{number<<3 | 2, byte(len(b))}, b...) }
 	for name, c := range map[string]struct {
 		b    []byte
@@ -213,7 +213,7 @@ func TestErrorsOnTheWire(t *testing.T) {
 }
 
 // checkDecodeError checks that a decoding error is Invalid or Unsupported.
-func decodes(t *testing.T, err error) {
+func checkDecodeError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil && errs.CodeOf(err) != errs.Invalid && errs.CodeOf(err) != errs.Unsupported && errs.CodeOf(err) != errs.TooLarge {
 		t.Errorf("%q: %v", errs.CodeOf(err), err)
@@ -226,7 +226,7 @@ func FuzzExchange(f *testing.F) {
 	f.Add(pongFrame(3, 4).Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		x, err := decodeExchange(b)
-		decodes(t, err)
+		checkDecodeError(t, err)
 		for _, d := range x.groups {
 			for _, m := range d.ms {
 				_ = isPeerMessage(m)
@@ -234,13 +234,13 @@ func FuzzExchange(f *testing.F) {
 			}
 		}
 		_, _, _, err = decodePong(b)
-		decodes(t, err)
+		checkDecodeError(t, err)
 	})
 }
 
 func FuzzForward(f *testing.F) {
 	f.Add(encodeForwardRequest([]*outgoingCall{
-		{id: 1, deadline: time.Unix(1, 0), callPayload: &commit{shard: 2, call: &event.Call{Commit: whole()}}}, {id: 2, callPayload: &command{body: []byte("c")}},
+		{id: 1, deadline: time.Unix(1, 0), callPayload: &commit{shard: 2, call: &event.Call{Commit: fullCommit()}}}, {id: 2, callPayload: &command{body: []byte("c")}},
 	}, 100, time.Now()).Bytes())
 	f.Add((&reply{id: 1, answer: []byte("a")}).append(nil))
 	f.Add((&reply{id: 1, outcome: event.Outcome{Streams: make([]event.StreamOutcome, 2)}}).append(nil))
@@ -248,16 +248,16 @@ func FuzzForward(f *testing.F) {
 	lim := limits.Default()
 	f.Fuzz(func(t *testing.T, b []byte) {
 		list, err := splitCalls(b, nil)
-		decodes(t, err)
+		checkDecodeError(t, err)
 		for i := range list {
 			c, err := list[i].decodeCommit(&lim, func() string { return "id" })
-			decodes(t, err)
+			checkDecodeError(t, err)
 			if err == nil && len(c.Streams) == 0 {
 				t.Error("a commit of nothing")
 			}
 		}
 		_, err = decodeReplies(b, func(*reply) {})
-		decodes(t, err)
+		checkDecodeError(t, err)
 	})
 }
 
@@ -267,9 +267,9 @@ func FuzzPulls(f *testing.F) {
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		_, err := decodeBatch(b, nil)
-		decodes(t, err)
+		checkDecodeError(t, err)
 		c, err := decodeChunk(b)
-		decodes(t, err)
+		checkDecodeError(t, err)
 		var m peerv1.FetchResponse
 		if err == nil && proto.Unmarshal(b, &m) == nil && (m.GetOffset() != c.offset || !bytes.Equal(m.GetData(), c.data) || m.GetChecksum() != c.checksum) {
 			t.Errorf("%+v is %v", c, &m)

@@ -19,7 +19,7 @@ import (
 )
 
 // handshake opens an exchange with a modified hello, and returns the rejection.
-func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
+func (n *node) handshake(t *testing.T, to *node, change func(*peerv1.Hello)) error {
 	t.Helper()
 	conn, err := n.dial(to.addr, Control)
 	if err != nil {
@@ -49,11 +49,11 @@ func (n *node) knock(t *testing.T, to *node, change func(*peerv1.Hello)) error {
 	return e
 }
 
-func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
+func TestHandshakeRejections(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	refused := map[string]int{}
-	known := newBook()
+	known := newAddressBook()
 	a := start(t, known, 1, "")
 	b := start(t, known, 2, "", func(o *Options) {
 		o.Listener = &Listener{Refused: func(reason string) {
@@ -89,7 +89,7 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 		{"a removed node", func(h *peerv1.Hello) { h.Node = "removed" }, errs.Gone, "admission"},
 		{"no incarnation", func(h *peerv1.Hello) { h.Incarnation = 0 }, errs.Invalid, "protocol"},
 	} {
-		err := a.knock(t, b, c.change)
+		err := a.handshake(t, b, c.change)
 		if errs.CodeOf(err) != c.code {
 			t.Errorf("%s: %v, want %q", c.name, err, c.code)
 			continue
@@ -106,7 +106,7 @@ func TestThoseThatDoNotBelongAreRefused(t *testing.T) {
 // A member that gesta recover turned into a new cluster rejects the other members, which detect that and log it once.
 func TestAMemberSecedes(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	old := start(t, known, 1, "")
 	made := start(t, known, 2, "", func(o *Options) { o.Self.Cluster = event.RecoveredCluster("c", "1") })
 	old.SetPeers([]uint64{2})
@@ -124,9 +124,9 @@ func TestAMemberSecedes(t *testing.T) {
 }
 
 // Logs identify a peer by its address until its node ID is known.
-func TestANodeWithoutANameIsToldByItsAddress(t *testing.T) {
+func TestUnknownPeerIsLoggedByAddress(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	b.kill(t)
 	a.SetPeers([]uint64{2})
@@ -145,22 +145,22 @@ func TestSuccessors(t *testing.T) {
 	}
 }
 
-func TestANodesNameIsForOneIncarnation(t *testing.T) {
+func TestDuplicateNodeIDIsRejected(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	a.connectTo(t, 2)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
 	testkit.Eventually(t, "the first is in", func() bool { return b.count(1) == 1 })
 	twin := start(t, known, 11, "", func(o *Options) { o.Self.Node = "n1" })
-	wantCode(t, twin.knock(t, b, func(*peerv1.Hello) {}), errs.Conflict)
+	wantCode(t, twin.handshake(t, b, func(*peerv1.Hello) {}), errs.Conflict)
 	a.kill(t)
-	testkit.Eventually(t, "the name is free again", func() bool { return twin.knock(t, b, func(*peerv1.Hello) {}) == nil })
+	testkit.Eventually(t, "the name is free again", func() bool { return twin.handshake(t, b, func(*peerv1.Hello) {}) == nil })
 }
 
-func TestStrangersAreNotAnswered(t *testing.T) {
+func TestCallsWithoutHandshakeAreRejected(t *testing.T) {
 	t.Parallel()
-	a := start(t, newBook(), 1, "")
+	a := start(t, newAddressBook(), 1, "")
 	conn, err := a.dial(a.addr, Work)
 	if err != nil {
 		t.Fatal(err)

@@ -15,24 +15,24 @@ import (
 )
 
 // recorder counts Listener callbacks.
-type ears struct {
+type recorder struct {
 	mu    sync.Mutex
 	heard map[string]int
 }
 
-func (e *ears) hear(what string, n int) {
+func (e *recorder) record(what string, n int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.heard[what] += n
 }
 
-func (e *ears) of(what string) int {
+func (e *recorder) of(what string) int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.heard[what]
 }
 
-func (e *ears) listener() *Listener {
+func (e *recorder) listener() *Listener {
 	end := func(err error) string {
 		if err != nil {
 			return " " + string(errs.CodeOf(err))
@@ -40,25 +40,25 @@ func (e *ears) listener() *Listener {
 		return ""
 	}
 	return &Listener{
-		Connected: func(_ uint64, c Class) { e.hear("connected "+c.String(), 1) },
-		Lost:      func(_ uint64, c Class, _ error) { e.hear("lost "+c.String(), 1) },
-		Sent:      func(_ uint64, c Class, n, bytes int) { e.hear("sent "+c.String(), n); e.hear("sent bytes", bytes) },
+		Connected: func(_ uint64, c Class) { e.record("connected "+c.String(), 1) },
+		Lost:      func(_ uint64, c Class, _ error) { e.record("lost "+c.String(), 1) },
+		Sent:      func(_ uint64, c Class, n, bytes int) { e.record("sent "+c.String(), n); e.record("sent bytes", bytes) },
 		Received: func(_ uint64, c Class, n, bytes int) {
-			e.hear("received "+c.String(), n)
-			e.hear("received bytes", bytes)
+			e.record("received "+c.String(), n)
+			e.record("received bytes", bytes)
 		},
-		Dropped:   func(_ uint64, c Class, n int) { e.hear("dropped "+c.String(), n) },
-		RoundTrip: func(_ uint64, took time.Duration) { e.hear("round trip", int(min(1, took))) },
-		Forwarded: func(_ uint64, bytes int, err error) { e.hear("forwarded"+end(err), bytes) },
-		Fetched:   func(n int) { e.hear("fetched", n) },
-		Served:    func(n int) { e.hear("served", n) },
+		Dropped:   func(_ uint64, c Class, n int) { e.record("dropped "+c.String(), n) },
+		RoundTrip: func(_ uint64, took time.Duration) { e.record("round trip", int(min(1, took))) },
+		Forwarded: func(_ uint64, bytes int, err error) { e.record("forwarded"+end(err), bytes) },
+		Fetched:   func(n int) { e.record("fetched", n) },
+		Served:    func(n int) { e.record("served", n) },
 	}
 }
 
-func TestListenersHearWhatIsDone(t *testing.T) {
+func TestListenerCallbacks(t *testing.T) {
 	t.Parallel()
-	at, found := &ears{heard: map[string]int{}}, &ears{heard: map[string]int{}}
-	known := newBook()
+	at, found := &recorder{heard: map[string]int{}}, &recorder{heard: map[string]int{}}
+	known := newAddressBook()
 	a := start(t, known, 1, "", func(o *Options) { o.Listener = at.listener() })
 	b := start(t, known, 2, "", func(o *Options) { o.Listener = found.listener() })
 	a.connectTo(t, 2)

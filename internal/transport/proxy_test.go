@@ -105,7 +105,7 @@ func (p *proxy) hold(directions ...int) {
 	}
 }
 
-func (p *proxy) let() {
+func (p *proxy) resume() {
 	p.mu.Lock()
 	p.held = [2]bool{}
 	p.mu.Unlock()

@@ -23,7 +23,7 @@ import (
 )
 
 // fill writes events of a/k to a node's shard.
-func (n *node) filled(t testing.TB, count int) {
+func (n *node) fill(t testing.TB, count int) {
 	t.Helper()
 	for i := range count {
 		list, done := calls(commitOf(fmt.Sprint(i), event.Expect{}, 10))
@@ -64,7 +64,7 @@ func readAll(t testing.TB, r event.Reader) (list []uint64, err error) {
 func TestReadsOfAnotherNode(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	b.filled(t, 10)
+	b.fill(t, 10)
 	specs := make(chan event.ReadSpec, 10)
 	b.h.read = func(from Peer, spec event.ReadSpec) {
 		if from.Node != "n1" {
@@ -102,7 +102,7 @@ func TestReadsOfAnotherNode(t *testing.T) {
 	}
 }
 
-func TestReadsAreRefusedAtTheirBeginning(t *testing.T) {
+func TestReadErrorsAreReturnedAtStart(t *testing.T) {
 	t.Parallel()
 	a, _ := pair(t)
 	_, err := a.Read(within(t), 2, 9, event.ReadSpec{Scope: event.ScopeAll})
@@ -113,7 +113,7 @@ func TestReadsAreRefusedAtTheirBeginning(t *testing.T) {
 	wantCode(t, err, errs.Unavailable)
 	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: condition("x")})
 	wantCode(t, err, errs.Unsupported) // the other node has no filter compiler
-	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: wordless{}})
+	_, err = a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Where: opaquePredicate{}})
 	wantCode(t, err, errs.Unsupported)
 }
 
@@ -123,11 +123,11 @@ type condition string
 func (c condition) String() string                            { return string(c) }
 func (condition) Match([]byte, *eventwire.View) (bool, error) { return true, nil }
 
-type wordless struct{}
+type opaquePredicate struct{}
 
-func (wordless) Match([]byte, *eventwire.View) (bool, error) { return true, nil }
+func (opaquePredicate) Match([]byte, *eventwire.View) (bool, error) { return true, nil }
 
-func TestConditionsTravelAsText(t *testing.T) {
+func TestWhereFilterIsSentAsText(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t, func(o *Options) {
 		o.Where = func(text string) (event.Predicate, error) { return condition("read: " + text), nil }
@@ -147,7 +147,7 @@ func TestConditionsTravelAsText(t *testing.T) {
 func TestFollowingAnotherNode(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	b.filled(t, 4)
+	b.fill(t, 4)
 	began, cancel := context.WithCancel(within(t))
 	r, err := a.Read(began, 2, 1, event.ReadSpec{Scope: event.ScopeAll, Follow: true})
 	if err != nil {
@@ -169,7 +169,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 	if _, err := r.Next(soon); !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatal(err)
 	}
-	b.filled(t, 1)
+	b.fill(t, 1)
 	batch, err := r.Next(within(t)) // the canceled Next lost no batch
 	if got = append(got, offsets(t, batch)...); err != nil || fmt.Sprint(got) != "[1 2 3 4 5]" || batch.Position.Offset != 5 || batch.Position.History == 0 {
 		t.Fatalf("%v %+v %v", got, batch.Position, err)
@@ -180,7 +180,7 @@ func TestFollowingAnotherNode(t *testing.T) {
 }
 
 // A stopping node ends its remote follows.
-func TestFollowersAreLetGo(t *testing.T) {
+func TestShutdownEndsRemoteFollows(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	r, err := a.Read(within(t), 2, 1, event.ReadSpec{Scope: event.ScopeAll, Follow: true})
@@ -326,7 +326,7 @@ func (f *frames) RecvMsg(m any) error {
 	return rpc.NewCodec(pool).Unmarshal(message, m)
 }
 
-func TestDamagedChunksAreFound(t *testing.T) {
+func TestCorruptChunksAreDetected(t *testing.T) {
 	t.Parallel()
 	a, _ := pair(t)
 	good := &peerv1.FetchResponse{Offset: 10, Data: []byte("data"), Checksum: 0x6de6f1ec}

@@ -32,7 +32,7 @@ type member struct {
 	stored atomic.Int64 // committed entries with data
 }
 
-func startMember(t *testing.T, known *book, id uint64, peers []uint64) *member {
+func startMember(t *testing.T, known *addressBook, id uint64, peers []uint64) *member {
 	t.Helper()
 	m := &member{id: id, store: raft.NewMemoryStorage(), in: make(chan []*raftpb.Message, 1024), ask: make(chan []byte, 64), stop: make(chan struct{})}
 	if err := m.store.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: &raftpb.ConfState{Voters: peers}, Index: new(uint64(1)), Term: new(uint64(1))}}); err != nil {
@@ -72,7 +72,7 @@ func (m *member) run() {
 		case <-tick.C:
 			m.raft.Tick()
 			for _, to := range []uint64{1, 2, 3} { // losses that the transport has reported since the last pass
-				if n := m.notify(1, to, false); n > notify[to] {
+				if n := m.lossReports(1, to, false); n > notify[to] {
 					notify[to] = n
 					m.raft.ReportUnreachable(to)
 				}
@@ -111,9 +111,9 @@ func (m *member) ready() {
 
 // A group keeps its leader and term while a file is fetched from the leader at full speed and large entries are
 // proposed. When the leader stops, the group elects another and continues.
-func TestAGroupLivesBesideBulk(t *testing.T) {
+func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	t.Parallel()
-	known := newBook()
+	known := newAddressBook()
 	ids := []uint64{1, 2, 3}
 	members := map[uint64]*member{}
 	for _, id := range ids {

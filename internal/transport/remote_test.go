@@ -97,7 +97,7 @@ func TestRemoteEntities(t *testing.T) {
 	wantCode(t, s.Look(within(t), ask()), errs.NoSpace)
 }
 
-func TestQuestionsAboutShards(t *testing.T) {
+func TestShardRequests(t *testing.T) {
 	t.Parallel()
 	h := newHost()
 	_, handled, _ := AnswerShard(t.Context(), h.shardOf, "other", nil)

@@ -40,15 +40,15 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-func sign(t *testing.T, template *x509.Certificate, creds *authority) (*ecdsa.PrivateKey, []byte) {
+func sign(t *testing.T, template *x509.Certificate, parentCA *authority) (*ecdsa.PrivateKey, []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	parent, signer := template, key
-	if creds != nil {
-		parent, signer = creds.cert, creds.key
+	if parentCA != nil {
+		parent, signer = parentCA.cert, parentCA.key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
 	if err != nil {
@@ -69,10 +69,10 @@ func with(c *tls.Config) func(*Options) {
 	return func(o *Options) { o.TLS = func() *tls.Config { return c } }
 }
 
-func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
+func TestMutualTLS(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
-	known := newBook()
+	known := newAddressBook()
 	a := start(t, known, 1, "", with(ca.config(t, "node-1")))
 	b := start(t, known, 2, "", with(ca.config(t, "node-2")))
 	a.connectTo(t, 2)
@@ -87,10 +87,10 @@ func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
 		t.Errorf("the certificate says %q", name)
 	}
 	for id, change := range map[uint64]func(*Options){
-		3: func(*Options) {},                    // no TLS
-		4: with(other.config(t, "node-4")),      // certificate from another CA
-		5: with(&tls.Config{RootCAs: ca.pool}),  // trusts the CA but has no certificate
-		6: with(expired(t, ca.config(t, "n6"))), // trusts a different CA
+		3: func(*Options) {},                        // no TLS
+		4: with(other.config(t, "node-4")),          // certificate from another CA
+		5: with(&tls.Config{RootCAs: ca.pool}),      // trusts the CA but has no certificate
+		6: with(distrusting(t, ca.config(t, "n6"))), // trusts a different CA
 	} {
 		n := start(t, known, id, "", change)
 		_, err := n.Call(within(t), 2, "x", nil)
@@ -104,9 +104,9 @@ func TestCertificatesAreAskedForAtBothEnds(t *testing.T) {
 }
 
 // The authentication requirements can change while a connection is open.
-func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
+func TestOpenConnectionsAreReauthenticated(t *testing.T) {
 	t.Parallel()
-	ca, known := newAuthority(t), newBook()
+	ca, known := newAuthority(t), newAddressBook()
 	var only atomic.Pointer[string]
 	prove := func(_ context.Context, state *tls.ConnectionState) error {
 		if name := only.Load(); name != nil && (state == nil || state.PeerCertificates[0].Subject.CommonName != *name) {
@@ -132,7 +132,7 @@ func TestCallersProveThemselvesWhileTheyAreConnected(t *testing.T) {
 }
 
 // distrusting returns a configuration that trusts none of the test's nodes.
-func expired(t *testing.T, c *tls.Config) *tls.Config {
+func distrusting(t *testing.T, c *tls.Config) *tls.Config {
 	c = c.Clone()
 	c.RootCAs = newAuthority(t).pool
 	return c
@@ -142,7 +142,7 @@ func expired(t *testing.T, c *tls.Config) *tls.Config {
 func TestCertificatesAreRenewed(t *testing.T) {
 	t.Parallel()
 	ca, next := newAuthority(t), newAuthority(t)
-	known := newBook()
+	known := newAddressBook()
 	var now atomic.Pointer[tls.Config]
 	now.Store(ca.config(t, "old"))
 	old := start(t, known, 1, "", func(o *Options) { o.TLS = now.Load })

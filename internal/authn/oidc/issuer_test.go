@@ -17,10 +17,10 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func TestWhatTokensProve(t *testing.T) {
+func TestClaims(t *testing.T) {
 	key := newPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
-	b := newBench(t)
+	b := newHarness(t)
 	type with = jwt.MapClaims
 	for name, c := range map[string]struct {
 		spec   string
@@ -60,7 +60,7 @@ func TestWhatTokensProve(t *testing.T) {
 			fmt.Sprintf("iss claim is %q, but issuer corp is configured as %q", strings.TrimSuffix(p.name, "/"), p.name)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b.Set([]resource.Resource{declared(t, "corp", of(p, c.spec))})
+			b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, c.spec))})
 			warm(t, b, key.sign(t, claims(p, with{"jti": name})))
 			proof, err := b.Find(t.Context(), key.sign(t, claims(p, c.claims)), true)
 			got := fmt.Sprint(err)
@@ -77,7 +77,7 @@ func TestWhatTokensProve(t *testing.T) {
 }
 
 // warm makes the issuer fetch its keys.
-func warm(t *testing.T, b *bench, token authz.Token) {
+func warm(t *testing.T, b *harness, token authz.Token) {
 	t.Helper()
 	if _, err := b.Find(t.Context(), token, true); errs.CodeOf(err) == errs.Unavailable {
 		t.Fatal(err)
@@ -99,8 +99,8 @@ func TestSignatures(t *testing.T) {
 		map[string]any{"kid": "new", "kty": "AKP", "alg": "ML-DSA-65", "pub": "AAAA"}, map[string]any{"kid": "k1", "kty": "EC", "crv": "secp256k1", "x": "AA", "y": "AA"},
 		map[string]any{"kid": "ed448", "kty": "OKP", "crv": "Ed448", "x": "AAAA"}, map[string]any{"kid": "shared", "kty": "oct", "k": "c2VjcmV0"}, "no key")
 	p := newProvider(t, public...)
-	b := newBench(t)
-	b.Set([]resource.Resource{declared(t, "corp", of(p, ""))})
+	b := newHarness(t)
+	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
 	for _, one := range pairs {
 		unnamed := one
 		unnamed.id = ""
@@ -136,8 +136,8 @@ func TestSignatures(t *testing.T) {
 func TestKeysRotate(t *testing.T) {
 	first, second, third := newPair(t, "k1", "ES256"), newPair(t, "k2", "ES256"), newPair(t, "k3", "ES256")
 	p := newProvider(t, first.public())
-	b := newBench(t)
-	b.Set([]resource.Resource{declared(t, "corp", of(p, ""))})
+	b := newHarness(t)
+	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
 	find := func(k pair) error { _, err := b.Find(t.Context(), k.sign(t, claims(p, nil)), true); return err }
 	if err := find(first); err != nil {
 		t.Fatal(err)
@@ -195,11 +195,11 @@ func eventually(t *testing.T, holds func() bool) {
 }
 
 // Cached keys bridge a provider outage for one day, even across a restart. Without keys, tokens fail with Unavailable.
-func TestAnIssuerIsAway(t *testing.T) {
+func TestProviderOutage(t *testing.T) {
 	key := newPair(t, "k1", "ES256")
 	p := newProvider(t, key.public())
-	b := newBench(t)
-	now := []resource.Resource{declared(t, "corp", of(p, ""))}
+	b := newHarness(t)
+	now := []resource.Resource{declared(t, "corp", issuerSpec(p, ""))}
 	token := key.sign(t, claims(p, jwt.MapClaims{"exp": start.Add(48 * time.Hour).Unix()}))
 	code := func(s *Issuers, wait bool) errs.Code {
 		_, err := s.Find(t.Context(), token, wait)
@@ -244,12 +244,12 @@ func TestAnIssuerIsAway(t *testing.T) {
 }
 
 // Subjects are scoped to their issuer and follow its current configuration.
-func TestIssuersAreApart(t *testing.T) {
+func TestIssuersAreIsolated(t *testing.T) {
 	one, other := newPair(t, "k", "ES256"), newPair(t, "k", "ES256")
 	corp, partner := newProvider(t, one.public()), newProvider(t, other.public())
-	b := newBench(t)
+	b := newHarness(t)
 	groups := "groups: claims.groups"
-	b.Set([]resource.Resource{declared(t, "corp", of(corp, groups)), declared(t, "partner", of(partner, groups))})
+	b.Set([]resource.Resource{declared(t, "corp", issuerSpec(corp, groups)), declared(t, "partner", issuerSpec(partner, groups))})
 	admins := jwt.MapClaims{"groups": []string{"admins"}}
 	token := other.sign(t, claims(partner, admins))
 	identity, id, err := b.Identify(t.Context(), token, true)
@@ -259,7 +259,7 @@ func TestIssuersAreApart(t *testing.T) {
 	if _, err := b.Find(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
 		t.Error("an issuer speaks for another:", err)
 	}
-	b.Set([]resource.Resource{declared(t, "partner", of(partner, ""))})
+	b.Set([]resource.Resource{declared(t, "partner", issuerSpec(partner, ""))})
 	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == identity.TokenID {
 		t.Error("what was declared before counts:", again, err)
 	}
@@ -287,7 +287,7 @@ func TestTry(t *testing.T) {
 		_, err = Try(t.Context(), body.(*resource.Issuer))
 		return err
 	}
-	if err := try(of(p, "")); err != nil {
+	if err := try(issuerSpec(p, "")); err != nil {
 		t.Error(err)
 	}
 	slashless := strings.TrimSuffix(p.name, "/")
@@ -304,14 +304,14 @@ func TestTry(t *testing.T) {
 	// Some providers require authentication to fetch their keys.
 	own := string(key.sign(t, claims(p, nil)))
 	p.set(func() { p.token = own })
-	if err := try(of(p, "")); !strings.Contains(fmt.Sprint(err), "keys.token_file") {
+	if err := try(issuerSpec(p, "")); !strings.Contains(fmt.Sprint(err), "keys.token_file") {
 		t.Error(err)
 	}
 	for text, want := range map[string]bool{own + "\n": true, "a password": false, "": false} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := try(of(p, "keys: {token_file: '"+filepath.ToSlash(file)+"'}")); (err == nil) != want || err != nil && text != "" && strings.Contains(err.Error(), text) {
+		if err := try(issuerSpec(p, "keys: {token_file: '"+filepath.ToSlash(file)+"'}")); (err == nil) != want || err != nil && text != "" && strings.Contains(err.Error(), text) {
 			t.Errorf("%.10q: %v", text, err)
 		}
 	}

@@ -139,22 +139,22 @@ func (p pair) sign(t *testing.T, claims jwt.MapClaims) authz.Token {
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // harness is the test fixture for Issuers.
-type bench struct {
+type harness struct {
 	*Issuers
 	t     *testing.T
 	clock *clock.Manual
 	files sync.Map
-	log   *locked
+	log   *syncBuffer
 }
 
-func newBench(t *testing.T) *bench {
-	b := &bench{t: t, clock: clock.NewManual(start), log: new(locked)}
+func newHarness(t *testing.T) *harness {
+	b := &harness{t: t, clock: clock.NewManual(start), log: new(syncBuffer)}
 	b.Issuers = b.open()
 	return b
 }
 
 // open simulates a node start.
-func (b *bench) open() *Issuers {
+func (b *harness) open() *Issuers {
 	return New(Options{
 		Now: b.clock.Now, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
 		Load: func(name string) []byte {
@@ -173,14 +173,18 @@ func (b *bench) open() *Issuers {
 }
 
 // syncBuffer is a buffer that is safe for concurrent use.
-type locked struct {
+type syncBuffer struct {
 	mu sync.Mutex
 	w  strings.Builder
 }
 
-func (l *locked) Write(b []byte) (int, error) { l.mu.Lock(); defer l.mu.Unlock(); return l.w.Write(b) }
+func (l *syncBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(b)
+}
 
-func (l *locked) String() string { l.mu.Lock(); defer l.mu.Unlock(); return l.w.String() }
+func (l *syncBuffer) String() string { l.mu.Lock(); defer l.mu.Unlock(); return l.w.String() }
 
 var changes atomic.Uint64
 
@@ -193,7 +197,7 @@ func declared(t *testing.T, name, spec string) resource.Resource {
 	return resource.Resource{Kind: "issuer", Name: name, Versions: []resource.Version{{Change: changes.Add(1), Spec: found[0].Spec}}}
 }
 
-func of(p *provider, more string) string {
+func issuerSpec(p *provider, more string) string {
 	return fmt.Sprintf("issuer: %s\naudiences: [gesta]\n%s", p.name, more)
 }
 

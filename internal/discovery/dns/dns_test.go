@@ -46,7 +46,7 @@ func TestHost(t *testing.T) {
 }
 
 // A new peer is found by the next call.
-func TestHostIsAskedAgain(t *testing.T) {
+func TestHostIsNotCached(t *testing.T) {
 	z := zone{{"peers.test.", typeA}: {ip("10.0.0.1")}}
 	h := host(t, "peers.test.:7090", z)
 	for n := 1; n <= 2; n++ {
@@ -83,7 +83,7 @@ func TestErrors(t *testing.T) {
 		name  string
 		seeds func(context.Context) ([]string, error)
 		code  errs.Code
-		says  string
+		want  string
 	}{
 		{"no such name", host(t, "peers.test.:7090", zone{}).Seeds, errs.NotFound, "publishNotReadyAddresses"},
 		{"no address", host(t, "peers.test.:7090", zone{{"peers.test.", typeSRV}: {srv(1, "a.")}}).Seeds, errs.NotFound, "no address records"},
@@ -94,8 +94,8 @@ func TestErrors(t *testing.T) {
 		{"too many", many, errs.Invalid, "101 addresses, exceeding the limit of 100"},
 	} {
 		got, err := c.seeds(t.Context())
-		if got != nil || errs.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%s: %v, %s %v; want %s that says %q", c.name, got, errs.CodeOf(err), err, c.code, c.says)
+		if got != nil || errs.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, %s %v; want %s that says %q", c.name, got, errs.CodeOf(err), err, c.code, c.want)
 		}
 	}
 }

@@ -55,10 +55,10 @@ func serve(t *testing.T, z zone) *net.Resolver {
 }
 
 // answer builds a response from the question and records whose names point back to it.
-func (z zone) answer(ask []byte) []byte {
-	q, end := readQuestion(ask)
+func (z zone) answer(query []byte) []byte {
+	q, end := readQuestion(query)
 	data, known := z[q]
-	out := append([]byte{}, ask[:end]...)
+	out := append([]byte{}, query[:end]...)
 	flags := uint16(0x8180) // response, recursion desired and available
 	switch {
 	case known && data == nil:
@@ -88,16 +88,16 @@ func (z zone) exists(name string) bool {
 	return false
 }
 
-func readQuestion(ask []byte) (question, int) {
+func readQuestion(query []byte) (question, int) {
 	var name strings.Builder
 	at := 12
-	for ask[at] != 0 {
-		size := int(ask[at])
-		name.Write(ask[at+1 : at+1+size])
+	for query[at] != 0 {
+		size := int(query[at])
+		name.Write(query[at+1 : at+1+size])
 		name.WriteByte('.')
 		at += 1 + size
 	}
-	return question{name.String(), binary.BigEndian.Uint16(ask[at+1:])}, at + 5
+	return question{name.String(), binary.BigEndian.Uint16(query[at+1:])}, at + 5
 }
 
 func srv(port uint16, target string) []byte {

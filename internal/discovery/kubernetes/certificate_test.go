@@ -12,7 +12,7 @@ import (
 )
 
 // unrelatedCertificate returns the certificate of a CA that has signed nothing in the test.
-func strangersCertificate(t *testing.T) string {
+func unrelatedCertificate(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -21,17 +21,17 @@ import (
 
 // api is a fake Kubernetes API with one namespace and one valid token.
 type api struct {
-	t      *testing.T
-	server *httptest.Server
-	dir    string
-	token  string
-	resp   http.HandlerFunc // serves authenticated requests
-	asked  []*url.URL
+	t       *testing.T
+	server  *httptest.Server
+	dir     string
+	token   string
+	handler http.HandlerFunc // serves authenticated requests
+	asked   []*url.URL
 }
 
-func newAPI(t *testing.T, resp http.HandlerFunc) *api {
+func newAPI(t *testing.T, handler http.HandlerFunc) *api {
 	t.Helper()
-	a := &api{t: t, dir: t.TempDir(), token: "first", resp: resp}
+	a := &api{t: t, dir: t.TempDir(), token: "first", handler: handler}
 	a.server = httptest.NewUnstartedServer(http.HandlerFunc(a.serve))
 	a.server.Config.ErrorLog = log.New(t.Output(), "", 0)
 	a.server.StartTLS()
@@ -58,7 +58,7 @@ func (a *api) serve(w http.ResponseWriter, r *http.Request) {
 		status(http.StatusUnauthorized, "Unauthorized")(w, r)
 		return
 	}
-	a.resp(w, r)
+	a.handler(w, r)
 }
 
 // status returns a handler that responds with a Kubernetes error status.
@@ -77,7 +77,7 @@ func list(pods ...string) http.HandlerFunc {
 }
 
 // podJSON returns a pod as the API encodes it, including fields that are ignored.
-func described(name, ip, phase, ready string) string {
+func podJSON(name, ip, phase, ready string) string {
 	return fmt.Sprintf(`{"metadata":{"name":%q,"namespace":"prod","labels":{"app":"gesta"}},
 		"spec":{"containers":[{"name":"sidecar"},{"name":"gesta","ports":[{"name":"grpc","containerPort":7070},{"name":"peer","containerPort":7090,"protocol":"TCP"}]}]},
 		"status":{"phase":%q,"podIP":%q,"conditions":[{"type":"Ready","status":%q}]}}`, name, phase, ip, ready)
@@ -96,13 +96,13 @@ func (a *api) pods(text string) *Pods {
 // Running pods are found whether or not they are ready. Terminated pods and pods without an address are not.
 func TestSeeds(t *testing.T) {
 	a := newAPI(t, list(
-		described("gesta-1", "10.1.0.2", "Running", "False"),
-		described("gesta-0", "10.1.0.1", "Running", "True"),
-		described("gesta-2", "", "Pending", "False"),
-		described("gesta-3", "10.1.0.4", "Pending", "False"), // still starting
-		described("gesta-x", "10.1.0.9", "Failed", "False"),
-		described("gesta-y", "10.1.0.1", "Succeeded", "False"),
-		described("gesta-6", "fd00::6", "Running", "True"),
+		podJSON("gesta-1", "10.1.0.2", "Running", "False"),
+		podJSON("gesta-0", "10.1.0.1", "Running", "True"),
+		podJSON("gesta-2", "", "Pending", "False"),
+		podJSON("gesta-3", "10.1.0.4", "Pending", "False"), // still starting
+		podJSON("gesta-x", "10.1.0.9", "Failed", "False"),
+		podJSON("gesta-y", "10.1.0.1", "Succeeded", "False"),
+		podJSON("gesta-6", "fd00::6", "Running", "True"),
 	))
 	got, err := a.pods("app=gesta,tier=db").Seeds(t.Context())
 	if want := []string{"10.1.0.1:7090", "10.1.0.2:7090", "10.1.0.4:7090", "[fd00::6]:7090"}; err != nil || !slices.Equal(got, want) {
@@ -114,7 +114,7 @@ func TestSeeds(t *testing.T) {
 }
 
 func TestNamespaceAndPort(t *testing.T) {
-	a := newAPI(t, list(described("gesta-0", "10.1.0.1", "Running", "True")))
+	a := newAPI(t, list(podJSON("gesta-0", "10.1.0.1", "Running", "True")))
 	for setting, want := range map[string]string{"app=gesta,namespace=test,port=grpc": "10.1.0.1:7070", "app=gesta,port=9,namespace=test": "10.1.0.1:9"} {
 		got, err := a.pods(setting).Seeds(t.Context())
 		if err != nil || !slices.Equal(got, []string{want}) {
@@ -128,7 +128,7 @@ func TestNamespaceAndPort(t *testing.T) {
 
 // Kubernetes rotates the token while the pod runs.
 func TestTokenIsReadAgain(t *testing.T) {
-	a := newAPI(t, list(described("gesta-0", "10.1.0.1", "Running", "True")))
+	a := newAPI(t, list(podJSON("gesta-0", "10.1.0.1", "Running", "True")))
 	p := a.pods("app=gesta")
 	if _, err := p.Seeds(t.Context()); err != nil {
 		t.Fatal(err)
@@ -144,14 +144,14 @@ func TestTokenIsReadAgain(t *testing.T) {
 }
 
 // API errors include the remedy.
-func TestRefusals(t *testing.T) {
-	crowd := slices.Repeat([]string{described("p", "10.1.0.1", "Running", "True")}, maxPods+1)
+func TestAPIErrors(t *testing.T) {
+	crowd := slices.Repeat([]string{podJSON("p", "10.1.0.1", "Running", "True")}, maxPods+1)
 	for _, c := range []struct {
 		name    string
 		setting string
-		resp    http.HandlerFunc
+		handler http.HandlerFunc
 		code    errs.Code
-		says    []string
+		want    []string
 	}{
 		{"no right", "", status(403, `pods is forbidden: User "system:serviceaccount:prod:default" cannot list resource "pods"`), errs.Forbidden, []string{"list verb on pods", "serviceaccount:prod:default"}},
 		{"busy", "", status(429, "too many requests"), errs.Unavailable, []string{"too many requests"}},
@@ -160,8 +160,8 @@ func TestRefusals(t *testing.T) {
 		{"a page", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }, errs.Unavailable, []string{"not a PodList"}},
 		{"a redirect", "", http.RedirectHandler("https://127.0.0.1:1/", http.StatusFound).ServeHTTP, errs.Unavailable, []string{"not the Kubernetes API"}},
 		{"nobody", "", list(), errs.NotFound, []string{"namespace prod", "app=gesta"}},
-		{"nobody yet", "", list(described("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 matching pods have no address"}},
-		{"no such port", ",port=raft", list(described("gesta-0", "10.1.0.1", "Running", "True")), errs.Invalid, []string{`"raft"`, "gesta-0"}},
+		{"nobody yet", "", list(podJSON("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 matching pods have no address"}},
+		{"no such port", ",port=raft", list(podJSON("gesta-0", "10.1.0.1", "Running", "True")), errs.Invalid, []string{`"raft"`, "gesta-0"}},
 		{"a crowd", "", list(crowd...), errs.Invalid, []string{"more than 100"}},
 		{"cut short", "", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"kind":"PodList","metadata":{"continue":"abc"},"items":[]}`)
@@ -169,19 +169,19 @@ func TestRefusals(t *testing.T) {
 		{"a flood", "", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxResponseBytes+2)) }, errs.Invalid, []string{"16777216 bytes"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := newAPI(t, c.resp)
-			refusal(t, a.pods("app=gesta"+c.setting), c.code, c.says...)
+			a := newAPI(t, c.handler)
+			wantError(t, a.pods("app=gesta"+c.setting), c.code, c.want...)
 		})
 	}
 }
 
-func refusal(t *testing.T, p *Pods, code errs.Code, says ...string) {
+func wantError(t *testing.T, p *Pods, code errs.Code, want ...string) {
 	t.Helper()
 	got, err := p.Seeds(t.Context())
 	if got != nil || errs.CodeOf(err) != code {
 		t.Fatalf("%v, %s %v; want %s", got, errs.CodeOf(err), err, code)
 	}
-	for _, s := range says {
+	for _, s := range want {
 		if !strings.Contains(err.Error(), s) {
 			t.Errorf("%q does not say %q", err, s)
 		}
@@ -189,12 +189,12 @@ func refusal(t *testing.T, p *Pods, code errs.Code, says ...string) {
 }
 
 // Errors name the missing environment variable or file.
-func TestSurroundings(t *testing.T) {
+func TestMissingPodEnvironment(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(t *testing.T, a *api)
 		code  errs.Code
-		says  string
+		want  string
 	}{
 		{"not in a pod", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "") }, errs.Invalid, "outside a pod"},
 		{"no token", func(t *testing.T, a *api) { a.remove("token") }, errs.Invalid, "automountServiceAccountToken"},
@@ -202,14 +202,14 @@ func TestSurroundings(t *testing.T) {
 		{"empty token", func(t *testing.T, a *api) { a.write("token", "") }, errs.Unavailable, "is empty"},
 		{"no authority", func(t *testing.T, a *api) { a.write("ca.crt", "none") }, errs.Invalid, "contains no certificate"},
 		{"nobody listens", func(t *testing.T, a *api) { a.server.Close() }, errs.Unavailable, "is unreachable"},
-		{"another authority", func(t *testing.T, a *api) { a.write("ca.crt", strangersCertificate(t)) }, errs.Unavailable, "cannot verify the Kubernetes API"},
+		{"another authority", func(t *testing.T, a *api) { a.write("ca.crt", unrelatedCertificate(t)) }, errs.Unavailable, "cannot verify the Kubernetes API"},
 		{"no host", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "a b") }, errs.Invalid, "KUBERNETES_SERVICE_HOST"},
 		{"no TLS", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_PORT", plainServer(t)) }, errs.Unavailable, "check KUBERNETES_SERVICE_HOST"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := newAPI(t, list(described("gesta-0", "10.1.0.1", "Running", "True")))
+			a := newAPI(t, list(podJSON("gesta-0", "10.1.0.1", "Running", "True")))
 			c.spoil(t, a)
-			refusal(t, a.pods("app=gesta"), c.code, c.says)
+			wantError(t, a.pods("app=gesta"), c.code, c.want)
 		})
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // enforced returns a fixture in enforced mode, in which ann may append to and read orders, and send commands to
 // accounts.
-func closed(t *testing.T) (*fixture, *gatewaytest.Guard) {
+func enforced(t *testing.T) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	guard, l := gatewaytest.Closed(annsRules()...), limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders", "payroll"), limits: &l, served: make(chan error, 1)}
@@ -39,13 +39,13 @@ func annsRules() []authz.Rule {
 	}
 }
 
-func bearing(ctx context.Context, authorization string) context.Context {
+func withAuthorization(ctx context.Context, authorization string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "authorization", authorization)
 }
 
 // The presented credentials alone determine the caller, with no fallback.
-func TestCallersAreFound(t *testing.T) {
-	f, _ := closed(t)
+func TestAuthentication(t *testing.T) {
+	f, _ := enforced(t)
 	for _, c := range []struct {
 		shown string
 		topic string
@@ -56,7 +56,7 @@ func TestCallersAreFound(t *testing.T) {
 	} {
 		ctx := within(t)
 		if c.shown != "" {
-			ctx = bearing(ctx, c.shown)
+			ctx = withAuthorization(ctx, c.shown)
 		}
 		_, appended := f.log.Append(ctx, request(c.topic, "k"))
 		_, asked := f.log.Head(ctx, &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: c.topic, Key: "k"}})
@@ -75,9 +75,9 @@ func TestCallersAreFound(t *testing.T) {
 }
 
 // Each kind of streaming call ends when its caller is blocked. Accepted calls are answered, and the reason is reported.
-func TestOpenCallsEndWithTheirRight(t *testing.T) {
-	f, guard := closed(t)
-	if _, err := f.log.Append(bearing(within(t), "Bearer ann"), request("orders", "k")); err != nil {
+func TestStreamsEndOnRevocation(t *testing.T) {
+	f, guard := enforced(t)
+	if _, err := f.log.Append(withAuthorization(within(t), "Bearer ann"), request("orders", "k")); err != nil {
 		t.Fatal(err)
 	}
 	for name, open := range map[string]func(ctx context.Context) (receive func() error, err error){
@@ -94,7 +94,7 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 		},
 	} {
 		guard.Declare(annsRules()...)
-		receive, err := open(bearing(within(t), "Bearer ann"))
+		receive, err := open(withAuthorization(within(t), "Bearer ann"))
 		if err == nil {
 			err = receive()
 		}
@@ -112,21 +112,21 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 }
 
 // A malformed Authorization header is ignored in permissive mode.
-func TestOpenClusterLooksAtNothing(t *testing.T) {
+func TestPermissiveModeIgnoresBadCredentials(t *testing.T) {
 	f := open(t, "orders")
 	for _, shown := range []string{"Basic YW5uOmFubg==", "Bearer", "Bearer wrong", "ann", " ", "Bearer a b c"} {
-		if _, err := f.log.Append(bearing(within(t), shown), request("orders", "k")); err != nil {
+		if _, err := f.log.Append(withAuthorization(within(t), shown), request("orders", "k")); err != nil {
 			t.Errorf("%q: %v", shown, err)
 		}
 	}
 }
 
 // A node that is still starting cannot authorize calls, so it reports that it is starting.
-func TestStartingComesFirst(t *testing.T) {
+func TestStartingErrorPrecedesAuthorization(t *testing.T) {
 	l := limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: &l, served: make(chan error, 1)}
-	f.serve(t, Options{Gateway: waits{}})
-	_, err := f.log.Append(bearing(within(t), "Bearer wrong"), request("orders", "k"), grpc.WaitForReady(true))
+	f.serve(t, Options{Gateway: notReady{}})
+	_, err := f.log.Append(withAuthorization(within(t), "Bearer wrong"), request("orders", "k"), grpc.WaitForReady(true))
 	if status.Code(err) != codes.Unavailable {
 		t.Error(err)
 	}

@@ -59,7 +59,7 @@ func replies(t *testing.T, s appendClient, n int) map[uint64]*gestav1.AppendRepl
 	return got
 }
 
-func TestAppendStreamJudgesInOrder(t *testing.T) {
+func TestAppendStreamValidatesInOrder(t *testing.T) {
 	f := open(t)
 	s := f.stream(t)
 	const frames, each = 20, 25
@@ -86,7 +86,7 @@ func TestAppendStreamJudgesInOrder(t *testing.T) {
 	}
 }
 
-func TestAppendStreamAnswersWhatIsWrongWithOneCall(t *testing.T) {
+func TestAppendStreamReportsPerCallErrors(t *testing.T) {
 	f := open(t, "orders")
 	s := f.stream(t)
 	bad := request("orders", "2")
@@ -131,7 +131,7 @@ func TestAppendStreamEndsAfterItsReplies(t *testing.T) {
 
 func (f *fixture) waitHeld(t *testing.T, n int) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); f.shard.Held() < n; {
+	for deadline := time.Now().Add(testTimeout); f.shard.Held() < n; {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d calls are held, want %d", f.shard.Held(), n)
 		}
@@ -163,7 +163,7 @@ func TestAppendStreamStopsReadingAtItsBudget(t *testing.T) {
 }
 
 // A disconnect releases the budget of the stream's calls, so that other streams of the connection continue.
-func TestAppendStreamThatIsCutGivesItsBudgetBack(t *testing.T) {
+func TestCanceledAppendStreamReleasesBudget(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 2048
 	f := openWith(t, &l, "orders")
@@ -182,7 +182,7 @@ func TestAppendStreamThatIsCutGivesItsBudgetBack(t *testing.T) {
 	replies(t, other, 2)
 }
 
-func TestDrainAnswersWhatWasAcceptedThenEndsTheStream(t *testing.T) {
+func TestDrainAnswersAcceptedCalls(t *testing.T) {
 	f := open(t, "orders")
 	f.shard.Hold()
 	s := f.stream(t)
@@ -202,7 +202,7 @@ func TestDrainAnswersWhatWasAcceptedThenEndsTheStream(t *testing.T) {
 	}
 }
 
-func TestDrainCutsOffWhatTakesTooLong(t *testing.T) {
+func TestDrainAbortsOnTimeout(t *testing.T) {
 	f := open(t, "orders")
 	f.shard.Hold()
 	s := f.stream(t)

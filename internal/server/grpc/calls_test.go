@@ -69,7 +69,7 @@ func TestAppendErrors(t *testing.T) {
 	}
 }
 
-func TestAppendTooLargeForTheDoor(t *testing.T) {
+func TestAppendExceedsFrameLimit(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes, l.CommitBytes, l.EventBytes = 64*limits.KiB, 64*limits.KiB, 64*limits.KiB
 	f := openWith(t, &l, "orders")
@@ -107,7 +107,7 @@ func TestUnaryAppendsBeyondTheBudgetAreBusy(t *testing.T) {
 	}
 }
 
-func TestAnAppendWhoseTimeIsUpHasAnUnknownOutcome(t *testing.T) {
+func TestTimedOutAppendHasUnknownOutcome(t *testing.T) {
 	f := open(t, "orders")
 	f.shard.Hold()
 	ctx, cancel := context.WithCancel(within(t))
@@ -228,7 +228,7 @@ func TestReflection(t *testing.T) {
 	}
 }
 
-func TestUnknownFieldsAreRefused(t *testing.T) {
+func TestUnknownFieldsAreRejected(t *testing.T) {
 	f := open(t, "a")
 	filter := &gestav1.Filter{}
 	filter.ProtoReflect().SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, 99, protowire.VarintType), 1))

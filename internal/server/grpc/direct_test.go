@@ -17,14 +17,14 @@ func TestDirect(t *testing.T) {
 	direct = true
 	defer func() { direct = false }()
 	for name, test := range map[string]func(*testing.T){
-		"AppendAndHead": TestAppendAndHead, "AppendErrors": TestAppendErrors, "AppendTooLarge": TestAppendTooLargeForTheDoor,
-		"AppendsBeyondTheBudget": TestUnaryAppendsBeyondTheBudgetAreBusy, "AppendDeadline": TestAnAppendWhoseTimeIsUpHasAnUnknownOutcome,
-		"Stream": TestAppendStreamJudgesInOrder, "StreamEnds": TestAppendStreamEndsAfterItsReplies, "StreamBudget": TestAppendStreamStopsReadingAtItsBudget,
-		"StreamCut": TestAppendStreamThatIsCutGivesItsBudgetBack, "StreamsBounded": TestAppendStreamsOfAConnectionAreBounded, "Malformed": TestMalformedFramesEndTheStream,
-		"Read": TestRead, "ReadRefusals": TestReadRefusals, "Follow": TestFollowTellsWhenItIsLive, "ReaderLeaves": TestAReaderThatLeavesEndsTheRead,
+		"AppendAndHead": TestAppendAndHead, "AppendErrors": TestAppendErrors, "AppendTooLarge": TestAppendExceedsFrameLimit,
+		"AppendsBeyondTheBudget": TestUnaryAppendsBeyondTheBudgetAreBusy, "AppendDeadline": TestTimedOutAppendHasUnknownOutcome,
+		"Stream": TestAppendStreamValidatesInOrder, "StreamEnds": TestAppendStreamEndsAfterItsReplies, "StreamBudget": TestAppendStreamStopsReadingAtItsBudget,
+		"StreamCut": TestCanceledAppendStreamReleasesBudget, "StreamsBounded": TestAppendStreamsOfAConnectionAreBounded, "Malformed": TestMalformedFramesEndTheStream,
+		"Read": TestRead, "ReadRefusals": TestReadErrors, "Follow": TestFollowSendsLiveMarker, "ReaderLeaves": TestCancelEndsRead,
 		"Topics": TestTopicsService, "Node": TestNodeService, "Cluster": TestClusterService, "Cursors": TestCursorsService, "Health": TestHealthFollowsReadiness,
-		"UnknownFields": TestUnknownFieldsAreRefused, "Traces": TestUnaryCallsAreTraced, "Traceparent": TestTheTraceparentIsKeptUntraced,
-		"DrainAnswers": TestDrainAnswersWhatWasAcceptedThenEndsTheStream, "DrainCuts": TestDrainCutsOffWhatTakesTooLong, "DrainReaders": TestDrainEndsReadersThatFollow,
+		"UnknownFields": TestUnknownFieldsAreRejected, "Traces": TestUnaryCallsAreTraced, "Traceparent": TestTraceparentStoredWithoutTracing,
+		"DrainAnswers": TestDrainAnswersAcceptedCalls, "DrainCuts": TestDrainAbortsOnTimeout, "DrainReaders": TestDrainEndsReadersThatFollow,
 	} {
 		t.Run(name, test)
 	}

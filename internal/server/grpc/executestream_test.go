@@ -21,19 +21,19 @@ import (
 )
 
 // remoteNode is a fake node that runs all entities. It responds with a state when the test allows it.
-type elsewhere struct {
+type remoteNode struct {
 	state []byte
 	got   chan string // names of the commands, in arrival order
 	let   chan struct{}
 	tasks sync.WaitGroup
 }
 
-func (*elsewhere) Owner(string, string) (bool, uint64)                          { return false, 2 }
-func (*elsewhere) Service(string) (string, uint64)                              { return "", 0 }
-func (*elsewhere) AllowsNewLife(string) bool                                    { return false }
-func (*elsewhere) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
+func (*remoteNode) Owner(string, string) (bool, uint64)                          { return false, 2 }
+func (*remoteNode) Service(string) (string, uint64)                              { return "", 0 }
+func (*remoteNode) AllowsNewLife(string) bool                                    { return false }
+func (*remoteNode) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
 
-func (e *elsewhere) Execute(_ uint64, body []byte, _ time.Time, done func([]byte, error)) {
+func (e *remoteNode) Execute(_ uint64, body []byte, _ time.Time, done func([]byte, error)) {
 	q := new(gestav1.ExecuteRequest)
 	if err := proto.Unmarshal(body, q); err != nil {
 		panic(err)
@@ -50,7 +50,7 @@ func (e *elsewhere) Execute(_ uint64, body []byte, _ time.Time, done func([]byte
 }
 
 // openEntities returns a server whose commands are executed by e.
-func openEntities(t *testing.T, l *limits.Limits, e *elsewhere) *fixture {
+func openEntities(t *testing.T, l *limits.Limits, e *remoteNode) *fixture {
 	t.Helper()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics(), limits: l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: l,
@@ -73,11 +73,11 @@ func commands(name string, n int, state bool) *gestav1.ExecuteStreamRequest {
 
 // Commands that request states are admitted only while there is budget for the states, even if the client stops
 // reading.
-func TestStatesOnTheirWayAreBounded(t *testing.T) {
+func TestInFlightStatesAreBounded(t *testing.T) {
 	l := limits.Default()
 	l.StateBytes, l.InFlightBytes = 64*limits.KiB, 4*limits.MiB
 	const atOnce, many = 64, 500
-	e := &elsewhere{state: bytes.Repeat([]byte("s"), l.StateBytes), got: make(chan string, 2*many), let: make(chan struct{})}
+	e := &remoteNode{state: bytes.Repeat([]byte("s"), l.StateBytes), got: make(chan string, 2*many), let: make(chan struct{})}
 	f := openEntities(t, &l, e)
 	entities := gestav1.NewEntitiesClient(f.conn)
 	open := func(q *gestav1.ExecuteStreamRequest) gestav1.Entities_ExecuteStreamClient {

@@ -20,7 +20,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result.
-const patience = 10 * time.Second
+const testTimeout = 10 * time.Second
 
 // connection is a loopback or in-process connection to a server.
 type connection interface {
@@ -86,7 +86,7 @@ func (f *fixture) close(t *testing.T) {
 	t.Helper()
 	f.shard.Release()
 	_ = f.conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := f.server.Close(ctx); err != nil {
 		t.Errorf("close: %v", err)
@@ -98,7 +98,7 @@ func (f *fixture) close(t *testing.T) {
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -108,7 +108,7 @@ func receive[T any](t *testing.T, from <-chan T) T {
 	select {
 	case v := <-from:
 		return v
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("nothing came")
 		panic("unreachable")
 	}

@@ -100,7 +100,7 @@ func TestReadFramesAreProtobuf(t *testing.T) {
 	})
 }
 
-func TestFramesSplitAsTheGeneratedCodeSees(t *testing.T) {
+func TestSplitFrameMatchesGeneratedCode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		in := &gestav1.AppendStreamRequest{}
 		for range rapid.IntRange(0, 5).Draw(t, "calls") {
@@ -217,7 +217,7 @@ func TestAppendFrameAllocations(t *testing.T) {
 }
 
 // Batched replies are sent in order, in frames that every client accepts, even with states of several MiB.
-func TestRepliesGatherInFramesThatClientsTake(t *testing.T) {
+func TestReplyFramesFitClientLimit(t *testing.T) {
 	a := &replier{unsent: new(gateway.Budget), wake: make(chan struct{}, 1), open: 40}
 	for i := range 40 {
 		a.put(1, func(b []byte) []byte { return append(b, bytes.Repeat([]byte{byte(i)}, 1+i*25_000)...) })

@@ -121,7 +121,7 @@ func TestReadContinuesFromAFramesPosition(t *testing.T) {
 	}
 }
 
-func TestFollowTellsWhenItIsLive(t *testing.T) {
+func TestFollowSendsLiveMarker(t *testing.T) {
 	f := open(t)
 	f.append(t, "orders", "a")
 	q := topicScope("orders")
@@ -147,7 +147,7 @@ func TestFollowTellsWhenItIsLive(t *testing.T) {
 	}
 }
 
-func TestReadRefusals(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	f := open(t, "orders")
 	with := func(q *gestav1.ReadRequest, do func(*gestav1.ReadRequest)) *gestav1.ReadRequest {
 		do(q)
@@ -200,7 +200,7 @@ func TestDrainEndsReadersThatFollow(t *testing.T) {
 	wantCode(t, err, errs.Unavailable, "reason", "draining")
 }
 
-func TestAReaderThatLeavesEndsTheRead(t *testing.T) {
+func TestCancelEndsRead(t *testing.T) {
 	f := open(t, "orders")
 	ctx, cancel := context.WithCancel(within(t))
 	q := topicScope("orders")
@@ -224,7 +224,7 @@ func TestAReaderThatLeavesEndsTheRead(t *testing.T) {
 }
 
 // The event bytes on the wire are exactly those that the shard's reader returned.
-func TestReadFramesHoldTheReadersBytes(t *testing.T) {
+func TestReadFramesPreserveEventBytes(t *testing.T) {
 	f := open(t)
 	for range 50 {
 		f.append(t, "orders", "a", "orders", "b")
@@ -289,7 +289,7 @@ func eventsIn(t *testing.T, frame []byte) (events [][]byte) {
 }
 
 // A batch that exceeds the frame size is split into frames with correct positions, in both directions.
-func TestLargeBatchesAreCut(t *testing.T) {
+func TestLargeBatchesAreSplit(t *testing.T) {
 	data := bytes.Repeat([]byte("x"), 200<<10)
 	for _, backwards := range []bool{false, true} {
 		b := event.Batch{Position: position.Position{Shard: 1, History: 5, Offset: 9}}
@@ -321,7 +321,7 @@ func TestLargeBatchesAreCut(t *testing.T) {
 	}
 }
 
-func TestABatchThatIsLiveAndHasEvents(t *testing.T) {
+func TestLiveBatchWithEvents(t *testing.T) {
 	e := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "i", Type: "T"}), 1, 1, []byte("t"), nil, 1)
 	frames := framesOf(t, event.Batch{Events: [][]byte{e}, Live: true, ResolvedOffset: 4, Position: position.Position{Shard: 1, Offset: 1}})
 	if len(frames) != 2 || frames[0].GetLive() || frames[0].GetResolvedOffset() != 4 || !frames[1].GetLive() || len(frames[1].GetEvents()) != 0 {

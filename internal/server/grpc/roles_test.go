@@ -97,7 +97,7 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
 			Topics: []string{"*"}, Subscriptions: []string{"*"}})
 	}
-	f := refusing(t, gatewaytest.Closed(rules...))
+	f := enforcedWithAllServices(t, gatewaytest.Closed(rules...))
 	for name, needed := range everyCall() {
 		if needed == 0 {
 			// otherwise the server does not implement it
@@ -109,7 +109,7 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 		for _, role := range roles {
 			ctx := within(t)
 			if role != "stranger" {
-				ctx = bearing(ctx, "Bearer "+role)
+				ctx = withAuthorization(ctx, "Bearer "+role)
 			}
 			err := f.call(ctx, name)
 			refused := errs.CodeOf(err) == errs.Forbidden || errs.CodeOf(err) == errs.Unauthenticated
@@ -121,10 +121,10 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 }
 
 // enforcedWithAllServices returns a fixture in enforced mode with every service. Allowed calls mostly find no data.
-func refusing(t *testing.T, guard *gatewaytest.Guard) *fixture {
+func enforcedWithAllServices(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	t.Helper()
 	l := limits.Default()
-	e := &elsewhere{got: make(chan string, 1000), let: make(chan struct{})}
+	e := &remoteNode{got: make(chan string, 1000), let: make(chan struct{})}
 	close(e.let)
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{
@@ -168,7 +168,7 @@ func (f *fixture) call(ctx context.Context, name string) error {
 		err = s.RecvMsg(answer)
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		return replied(answer)
+		return firstReplyError(answer)
 	}
 	if e, ok := rpc.FromStatus(err); ok {
 		return e
@@ -185,7 +185,7 @@ func newMessage(d protoreflect.MessageDescriptor) proto.Message {
 }
 
 // firstReplyError returns the error of the first reply on a call stream.
-func replied(answer proto.Message) error {
+func firstReplyError(answer proto.Message) error {
 	var e *gestav1.Error
 	switch a := answer.(type) {
 	case *gestav1.AppendStreamResponse:

@@ -16,9 +16,9 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-type waits struct{}
+type notReady struct{}
 
-func (waits) Ready() (bool, []gateway.Check) {
+func (notReady) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "starting", Reason: "it waits for n3"}}
 }
 
@@ -28,7 +28,7 @@ func TestWhileStarting(t *testing.T) {
 	f := &fixture{shard: gatewaytest.NewShard(), limits: &l, served: make(chan error, 1)}
 	topics := gatewaytest.NewTopics("orders")
 	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(topics, f.shard), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: &l})
-	f.serve(t, Options{Gateway: waits{}})
+	f.serve(t, Options{Gateway: notReady{}})
 	for what, call := range map[string]func() error{
 		"a unary append": func() error { _, err := f.log.Append(within(t), request("orders", "1")); return err },
 		"generated code": func() error {

@@ -135,7 +135,7 @@ func TestReadsAreTraced(t *testing.T) {
 }
 
 // The caller's traceparent is stored even if tracing is disabled.
-func TestTheTraceparentIsKeptUntraced(t *testing.T) {
+func TestTraceparentStoredWithoutTracing(t *testing.T) {
 	f := open(t, "orders")
 	ctx := metadata.AppendToOutgoingContext(within(t), "traceparent", someTrace)
 	if _, err := f.log.Append(ctx, request("orders", "1")); err != nil {
@@ -161,7 +161,7 @@ func TestAppendStreamsAreSampled(t *testing.T) {
 }
 
 // In a sampled frame, every append that belongs to a trace gets a span in that trace, up to a limit.
-func TestATracedFramesAppendsAreInTheirTraces(t *testing.T) {
+func TestSampledAppendsJoinTheirTraces(t *testing.T) {
 	f, r := openTraced(t, 1)
 	s := f.stream(t)
 	var calls []*gestav1.AppendCall

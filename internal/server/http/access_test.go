@@ -13,7 +13,7 @@ import (
 )
 
 // enforced returns a fixture in enforced mode, in which ann may append to and read orders.
-func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
+func enforced(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
 	f.gw = gateway.New(gateway.Options{
@@ -28,8 +28,8 @@ func closed(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 var annsRule = authz.Rule{Name: "ann", Subjects: []string{"token:ann"}, Actions: []authz.Action{authz.Append, authz.Read}, Topics: []string{"orders"}}
 
 // Status 401 asks for a token. Status 403 names the caller, the action and the topic.
-func TestCallersAreFound(t *testing.T) {
-	f, _ := closed(t, Settings{})
+func TestAuthentication(t *testing.T) {
+	f, _ := enforced(t, Settings{})
 	for _, c := range []struct {
 		shown, topic string
 		want         int
@@ -58,8 +58,8 @@ func TestCallersAreFound(t *testing.T) {
 }
 
 // In enforced mode, readiness reasons require the Observe permission, and so do metrics if they are private.
-func TestWhatProbesLearn(t *testing.T) {
-	f, guard := closed(t, Settings{MetricsPrivate: true})
+func TestProbesHideDetailsWithoutObserve(t *testing.T) {
+	f, guard := enforced(t, Settings{MetricsPrivate: true})
 	guard.Declare(authz.Rule{Name: "prometheus", Subjects: []string{"token:prometheus"}, Actions: []authz.Action{authz.Observe}})
 	f.gw.Refuse(errs.New(errs.NoSpace, "the disk of n1 is full"))
 	for shown, may := range map[string]bool{"Bearer prometheus": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
@@ -76,7 +76,7 @@ func TestWhatProbesLearn(t *testing.T) {
 // Browsers send preflight requests without a token.
 func TestPreflightNeedsNoToken(t *testing.T) {
 	const page = "https://example.org"
-	f, _ := closed(t, Settings{CORSOrigins: []string{page}})
+	f, _ := enforced(t, Settings{CORSOrigins: []string{page}})
 	a := f.do("OPTIONS", "/v1/topics/orders/events", "", "Origin", page, "Access-Control-Request-Method", "GET", "Access-Control-Request-Headers", "authorization")
 	if a.StatusCode != 204 || !strings.Contains(a.Header.Get("Access-Control-Allow-Headers"), "Authorization") {
 		t.Error(a.StatusCode, a.Header)
@@ -87,8 +87,8 @@ func TestPreflightNeedsNoToken(t *testing.T) {
 }
 
 // A follow ends with the reason when its rule is removed, and reconnecting is denied.
-func TestEventsEndWithTheirRight(t *testing.T) {
-	f, guard := closed(t, Settings{})
+func TestFollowEndsOnRevocation(t *testing.T) {
+	f, guard := enforced(t, Settings{})
 	address := f.listen(t) + "/v1/topics/orders/events"
 	get := func() *http.Response {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody)

@@ -6,7 +6,7 @@ import (
 )
 
 // Errors about an admin request's body use JSON terms, not Go type names.
-func TestABodyThatIsNoObject(t *testing.T) {
+func TestNonObjectBody(t *testing.T) {
 	f := open(t)
 	for body, what := range map[string]string{`[]`: "array", `"a"`: "string", `1`: "number", `true`: "bool"} {
 		p := wantProblem(t, f.do("PUT", "/v1/topics/a", body, "Content-Type", typeJSON), 400, "invalid", "body")

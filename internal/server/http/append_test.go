@@ -49,7 +49,7 @@ func TestEveryField(t *testing.T) {
 }
 
 // Any data that is read can be posted again unchanged.
-func TestDataComesBack(t *testing.T) {
+func TestDataRoundTrip(t *testing.T) {
 	f := open(t)
 	for i, c := range []struct{ member, contentType, want string }{
 		{`"data":null`, "", `"data":null`},
@@ -76,7 +76,7 @@ func TestDataComesBack(t *testing.T) {
 	}
 }
 
-func TestKeysHoldAnything(t *testing.T) {
+func TestArbitraryKeys(t *testing.T) {
 	f := open(t)
 	for _, key := range []string{"", "a/b", "../..", "..", ".", "//", "a b", "ü/🎉", "%2F", "?a=b&c#d", "events", "+", "\x00\n"} {
 		path := "/v1/streams/a/" + url.PathEscape(key) + "/events"
@@ -162,7 +162,7 @@ func TestConditions(t *testing.T) {
 }
 
 // A conflict from the real shard reports the actual revision, which also becomes the ETag.
-func TestConflictTellsTheRevision(t *testing.T) {
+func TestConflictReportsRevision(t *testing.T) {
 	f := open(t, "a")
 	f.shard.Fail(errs.New(errs.Conflict, "a/k is at revision 9").With("actual_revision", "9"))
 	a := f.post(t, "/v1/streams/a/k/events", events, "If-Match", `"8"`)
@@ -409,18 +409,18 @@ func TestEveryError(t *testing.T) {
 }
 
 // duplicateShard reports every commit as a duplicate.
-type again struct{ *gatewaytest.Shard }
+type duplicateShard struct{ *gatewaytest.Shard }
 
-func (again) Submit(calls []*event.Call) {
+func (duplicateShard) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		c.Outcome = event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 1, FirstOffset: 1, LastOffset: 1}}, Repeated: true}
 		c.Done(c)
 	}
 }
 
-func TestARepeatIs200(t *testing.T) {
+func TestDuplicateReturns200(t *testing.T) {
 	l := limits.Default()
-	f := openOver(t, Settings{}, again{gatewaytest.NewShard()}, &l, "a")
+	f := openOver(t, Settings{}, duplicateShard{gatewaytest.NewShard()}, &l, "a")
 	for path, body := range appends {
 		if a := f.post(t, path, body); a.StatusCode != 200 || !into[outcome](t, a).Repeated {
 			t.Errorf("%s: %d %s", path, a.StatusCode, a.body)

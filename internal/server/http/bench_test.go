@@ -16,9 +16,9 @@ import (
 )
 
 // nullShard stores nothing, so that benchmarks measure only the server.
-type quick struct{ *gatewaytest.Shard }
+type nullShard struct{ *gatewaytest.Shard }
 
-func (quick) Submit(calls []*event.Call) {
+func (nullShard) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		c.Outcome = event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: 1, LastRevision: 1, FirstOffset: 1, LastOffset: 1}}, Position: position.Position{Shard: 1, History: 7, Offset: 1}}
 		c.Done(c)
@@ -32,7 +32,7 @@ var benchBody = []byte(`{"events":[{"type":"OrderPlaced","metadata":{"correlatio
 // BenchmarkAppend uses 64 keep-alive connections over loopback, with the client and server on one machine.
 func BenchmarkAppend(b *testing.B) {
 	l := limits.Default()
-	f := openOver(b, Settings{}, quick{gatewaytest.NewShard()}, &l, "orders")
+	f := openOver(b, Settings{}, nullShard{gatewaytest.NewShard()}, &l, "orders")
 	address := f.listen(b)
 	const callers = 64
 	transport := &http.Transport{MaxIdleConnsPerHost: callers}
@@ -77,7 +77,7 @@ func (d discard) WriteHeader(int)             {}
 // BenchmarkAppendHandler measures the handler alone, without the net/http server.
 func BenchmarkAppendHandler(b *testing.B) {
 	l := limits.Default()
-	f := openOver(b, Settings{}, quick{gatewaytest.NewShard()}, &l, "orders")
+	f := openOver(b, Settings{}, nullShard{gatewaytest.NewShard()}, &l, "orders")
 	body := bytes.NewReader(benchBody)
 	r := httptest.NewRequest("POST", benchPath, body)
 	r.Header.Set("Content-Type", "application/json")

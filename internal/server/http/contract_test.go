@@ -37,7 +37,7 @@ var theContract = sync.OnceValue(func() *contract {
 })
 
 // handWritten returns the contents of openapi.yaml, without generated additions.
-func written() (document map[string]any) {
+func handWritten() (document map[string]any) {
 	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
@@ -307,7 +307,7 @@ func typeMatches(rule, v any) bool {
 
 // missing returns the documented responses that never occurred.
 func (c *contract) missing() (unseen []string) {
-	for pattern, item := range written()["paths"].(map[string]any) {
+	for pattern, item := range handWritten()["paths"].(map[string]any) {
 		for method := range item.(map[string]any) {
 			if method == "parameters" {
 				continue
@@ -324,9 +324,9 @@ func (c *contract) missing() (unseen []string) {
 }
 
 // coverageRunner runs the tests and, after a complete and successful run, reports responses that never occurred.
-type whole struct{ *testing.M }
+type coverageRunner struct{ *testing.M }
 
-func (w whole) Run() int {
+func (w coverageRunner) Run() int {
 	code := w.M.Run()
 	only := ""
 	for _, name := range []string{"test.run", "test.skip", "test.fuzz", "test.bench", "test.list"} {
@@ -401,7 +401,7 @@ func TestContractKnowsEveryCode(t *testing.T) {
 }
 
 // The JSON and YAML forms of the document are equivalent.
-func TestJSONIsTheSame(t *testing.T) {
+func TestOpenAPIJSONMatchesYAML(t *testing.T) {
 	f := open(t)
 	var inYAML, inJSON any
 	if err := yaml.Unmarshal([]byte(f.do("GET", "/openapi.yaml", "").body), &inYAML); err != nil {
@@ -416,8 +416,8 @@ func TestJSONIsTheSame(t *testing.T) {
 }
 
 // generatedContract returns the contract of the admin API as generated without openapi.yaml.
-func describedByProtocol() *contract {
-	document := map[string]any{"components": written()["components"]}
+func generatedContract() *contract {
+	document := map[string]any{"components": handWritten()["components"]}
 	admin.Describe(document)
 	return &contract{doc: jsonLike(document).(map[string]any), seen: map[string]bool{}}
 }

@@ -33,7 +33,7 @@ func TestCounts(t *testing.T) {
 	}
 }
 
-func TestCountsRefusals(t *testing.T) {
+func TestCountsErrors(t *testing.T) {
 	f := open(t)
 	fill(t, f, 1)
 	for query, want := range map[string]struct {

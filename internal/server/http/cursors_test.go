@@ -46,7 +46,7 @@ func withEvents(t *testing.T, n int) *fixture {
 	return f
 }
 
-func TestCursorIsMadeMovedAndDeleted(t *testing.T) {
+func TestCursorLifecycle(t *testing.T) {
 	f := withEvents(t, 2)
 	first, second := token(1), token(2)
 	wantProblem(t, f.do("GET", "/v1/cursors/billing", ""), 404, "not_found", "")
@@ -112,7 +112,7 @@ func TestCursorConditions(t *testing.T) {
 	wantCursor(t, f.put("c", at, "If-Match", ` "`+to+`" `), "c", at)
 }
 
-func TestCursorRefusals(t *testing.T) {
+func TestCursorErrors(t *testing.T) {
 	f := withEvents(t, 1)
 	at := token(1)
 	good := fmt.Sprintf(`{"position":%q}`, at)
@@ -216,7 +216,7 @@ func TestCursorList(t *testing.T) {
 	}
 }
 
-func TestCursorsWhenChangesAreRefused(t *testing.T) {
+func TestCursorsWhenWritesAreRejected(t *testing.T) {
 	f := withEvents(t, 1)
 	wantCursor(t, f.put("c", token(1)), "c", token(1))
 	refused := func(status int, code string) {

@@ -135,7 +135,7 @@ func TestDocumentedExamples(t *testing.T) {
 	f := open(t)
 	address := f.listen(t)
 	without, position := map[string]bool{}, ""
-	described := written()["paths"].(map[string]any)
+	described := handWritten()["paths"].(map[string]any)
 	for _, r := range f.server.routes {
 		if strings.HasPrefix(r.pattern, "/docs") || strings.HasPrefix(r.pattern, "/openapi") || described[r.pattern] == nil {
 			continue
@@ -152,8 +152,8 @@ func TestDocumentedExamples(t *testing.T) {
 			t.Errorf("%s\ngives\n%s\nand the page says\n%s", e.command, got, e.output)
 		}
 		delete(without, r.Method+" "+f.pattern(r))
-		if told := regexp.MustCompile(`"position": ?"([^"]+)"`).FindStringSubmatch(got); told != nil {
-			position = told[1]
+		if match := regexp.MustCompile(`"position": ?"([^"]+)"`).FindStringSubmatch(got); match != nil {
+			position = match[1]
 		}
 	}
 	if len(without) > 0 {

@@ -62,7 +62,7 @@ func TestNextKeepsFilters(t *testing.T) {
 	}
 }
 
-func TestFilterRefusals(t *testing.T) {
+func TestFilterErrors(t *testing.T) {
 	f := open(t)
 	tagged(t, f)
 	for query, want := range map[string]struct {
@@ -85,7 +85,7 @@ func TestFilterRefusals(t *testing.T) {
 }
 
 // An expression that exceeds its cost limit ends the read with a problem, in every format.
-func TestAnExpressionThatTakesTooMuch(t *testing.T) {
+func TestExpressionCostLimit(t *testing.T) {
 	f := open(t)
 	tagged(t, f)
 	f.must(t, "/v1/streams/a/k/events", `{"events":[{"type":"T","data":{"n":5,"l":[`+strings.Repeat("1,", 2000)+`1]}}]}`)

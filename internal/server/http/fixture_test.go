@@ -21,10 +21,10 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(whole{m}) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(coverageRunner{m}) }
 
 // testTimeout is how long a test waits for an expected result.
-const longEnough = 10 * time.Second
+const testTimeout = 10 * time.Second
 
 // fixture is a server over a gateway with an in-memory shard.
 type fixture struct {
@@ -74,7 +74,7 @@ func (f *fixture) listen(t testing.TB) (address string) {
 	go func() { served <- f.server.Serve(l) }()
 	t.Cleanup(func() {
 		http.DefaultClient.CloseIdleConnections()
-		ctx, cancel := context.WithTimeout(context.Background(), longEnough)
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		if err := f.server.Close(ctx); err != nil {
 			t.Errorf("close: %v", err)
@@ -230,7 +230,7 @@ type sse struct {
 
 func subscribe(t testing.TB, address, lastID string) *sse {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), longEnough)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	r, err := http.NewRequestWithContext(ctx, "GET", address, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 )
 
 // A page that uses DNS rebinding cannot read from a node that is open to all local callers.
-func TestBrowsersUnderForeignNames(t *testing.T) {
+func TestDNSRebindingIsDenied(t *testing.T) {
 	f := openWith(t, Settings{Hosts: []string{"gesta.test"}}, "a")
 	private := true
 	f.server.opts.Private = func() bool { return private }

@@ -150,7 +150,7 @@ func TestHead(t *testing.T) {
 	}
 }
 
-func TestRefusedReads(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	f := open(t, "a")
 	other := "AQEBEQAAAAAAAAAFu8Xjjw"
 	for _, c := range []struct {
@@ -278,7 +278,7 @@ func TestEnvelopes(t *testing.T) {
 	}
 }
 
-func TestLines(t *testing.T) {
+func TestNDJSON(t *testing.T) {
 	f := open(t)
 	fill(t, f, 4)
 	f.must(t, "/v1/streams/a/z/events", "{\"events\":[{\"type\":\"T\",\"data\":{\n\"a\":1}}]}")
@@ -302,7 +302,7 @@ func TestLines(t *testing.T) {
 }
 
 // A drained NDJSON follow ends with a problem line and is aborted, so that it does not look complete.
-func TestLinesThatFollow(t *testing.T) {
+func TestNDJSONFollow(t *testing.T) {
 	f := open(t)
 	fill(t, f, 2)
 	address := f.listen(t)
@@ -401,7 +401,7 @@ func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 }
 
 // A blocked call responds before the connection's write deadline.
-func TestAnswersComeInTime(t *testing.T) {
+func TestResponsesPrecedeWriteDeadline(t *testing.T) {
 	l := limits.Default()
 	f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderless{gatewaytest.NewShard()}, &l, "a")
 	address := f.listen(t)

@@ -13,7 +13,7 @@ import (
 )
 
 // openWithMemoryLimit returns a server with the smallest shared budgets: 8 MiB each for requests and responses.
-func openWithin(t *testing.T) (*fixture, *gateway.Memory) {
+func openWithMemoryLimit(t *testing.T) (*fixture, *gateway.Memory) {
 	f := openWith(t, Settings{ReadTimeout: 200 * time.Millisecond}, "orders")
 	m := gateway.NewMemory(0, f.limits)
 	f.server.opts.Memory = m
@@ -21,8 +21,8 @@ func openWithin(t *testing.T) (*fixture, *gateway.Memory) {
 }
 
 // An announced body reserves no shared budget until it arrives.
-func TestAnnouncedBodiesTakeNothing(t *testing.T) {
-	f, m := openWithin(t)
+func TestAnnouncedBodiesReserveNothing(t *testing.T) {
+	f, m := openWithMemoryLimit(t)
 	address := f.listen(t)
 	for range 5 {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
@@ -41,8 +41,8 @@ func TestAnnouncedBodiesTakeNothing(t *testing.T) {
 	}
 }
 
-func TestRequestsTogetherAreBounded(t *testing.T) {
-	f, m := openWithin(t)
+func TestSharedRequestBudget(t *testing.T) {
+	f, m := openWithMemoryLimit(t)
 	address := f.listen(t)
 	large := `{"events":[{"type":"T","data":"` + strings.Repeat("x", 100_000) + `"}]}`
 	if err := m.Requests.Take(8 * limits.MiB); err != nil {
@@ -66,8 +66,8 @@ func TestRequestsTogetherAreBounded(t *testing.T) {
 }
 
 // When the shared budget is low, a page is shorter and links to the next.
-func TestPagesTogetherAreBounded(t *testing.T) {
-	f, m := openWithin(t)
+func TestSharedResponseBudget(t *testing.T) {
+	f, m := openWithMemoryLimit(t)
 	for range 5 {
 		f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 400_000)+`"}]}`)
 	}

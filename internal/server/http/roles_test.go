@@ -68,7 +68,7 @@ func may(role string, needed authz.Action) bool {
 
 // Each route is allowed for exactly the roles that have its permission.
 func TestEveryRouteAgainstEveryRole(t *testing.T) {
-	f, guard := closed(t, Settings{})
+	f, guard := enforced(t, Settings{})
 	f.server.opts.Entities = guarded{guard}
 	var rules []authz.Rule
 	for _, name := range authz.Actions() {

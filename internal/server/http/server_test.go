@@ -27,7 +27,7 @@ func TestPlainRoutes(t *testing.T) {
 	}
 }
 
-func TestReadySaysWhyNot(t *testing.T) {
+func TestReadyReportsReasons(t *testing.T) {
 	f := open(t)
 	f.server.opts.Gateway = notReady{[]gateway.Check{{Name: "leader", OK: true}, {Name: "disk", Reason: "12MiB free"}}}
 	if a := f.do("HEAD", "/ready", ""); a.StatusCode != 503 {
@@ -40,7 +40,7 @@ func TestReadySaysWhyNot(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotThere(t *testing.T) {
+func TestUnknownRoutesAndMethods(t *testing.T) {
 	f := open(t)
 	for _, c := range []struct {
 		method, path string
@@ -130,7 +130,7 @@ func TestCORS(t *testing.T) {
 }
 
 // Browsers send simple cross-origin requests without a preflight, so omitting CORS headers does not prevent writes.
-func TestPagesOfOtherOriginsChangeNothing(t *testing.T) {
+func TestCrossOriginWritesAreDenied(t *testing.T) {
 	const page, stranger, drain = "https://app.example", "https://evil.example", "/v1/cluster/nodes/n1/drain"
 	f := openWith(t, Settings{CORSOrigins: []string{page}}, "a")
 	foreign := [][]string{{"Origin", stranger, "Sec-Fetch-Site", "cross-site"}, {"Origin", stranger}, {"Sec-Fetch-Site", "cross-site"}, {"Origin", "null"}}

@@ -58,7 +58,7 @@ func TestStreamsAreResumed(t *testing.T) {
 	t.Logf("%d events over %d connections", seen, connections)
 }
 
-func TestStreamTellsWhenItIsLive(t *testing.T) {
+func TestStreamSendsLiveEvent(t *testing.T) {
 	f := open(t)
 	fill(t, f, 1)
 	s := subscribe(t, f.listen(t)+"/v1/streams/a/x/events", "")
@@ -77,15 +77,15 @@ func TestStreamTellsWhenItIsLive(t *testing.T) {
 }
 
 // skippingShard is a shard whose reads become live, advance to offset 5 without an event, and then block.
-type passing struct{ *gatewaytest.Shard }
+type skippingShard struct{ *gatewaytest.Shard }
 
-func (passing) Read(context.Context, event.ReadSpec) (event.Reader, error) {
-	return &passingReader{}, nil
+func (skippingShard) Read(context.Context, event.ReadSpec) (event.Reader, error) {
+	return &skippingReader{}, nil
 }
 
-type passingReader struct{ n int }
+type skippingReader struct{ n int }
 
-func (r *passingReader) Next(ctx context.Context) (event.Batch, error) {
+func (r *skippingReader) Next(ctx context.Context) (event.Batch, error) {
 	at := position.Position{Shard: 1, History: gatewaytest.History, Offset: 4}
 	switch r.n++; r.n {
 	case 1:
@@ -98,13 +98,13 @@ func (r *passingReader) Next(ctx context.Context) (event.Batch, error) {
 	return event.Batch{}, ctx.Err()
 }
 
-func (*passingReader) Close() {}
+func (*skippingReader) Close() {}
 
 // An idle stream gets heartbeats. If a filter has skipped events, the first heartbeat carries the position to resume
 // from.
 func TestHeartbeats(t *testing.T) {
 	l := limits.Default()
-	f := openOver(t, Settings{Heartbeat: 10 * time.Millisecond}, passing{gatewaytest.NewShard()}, &l, "a")
+	f := openOver(t, Settings{Heartbeat: 10 * time.Millisecond}, skippingShard{gatewaytest.NewShard()}, &l, "a")
 	s := subscribe(t, f.listen(t)+"/v1/topics/a/events?type=Two", "")
 	defer s.close()
 	passed := position.Position{Shard: 1, History: gatewaytest.History, Offset: 5}
@@ -205,7 +205,7 @@ func TestSlowBodies(t *testing.T) {
 }
 
 // A request with a truncated body gets a response, whether or not the body is needed, and its connection is closed.
-func TestBodiesThatStop(t *testing.T) {
+func TestTruncatedBodies(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
 	address := strings.TrimPrefix(f.listen(t), "http://")
 	for request, want := range map[string]int{
@@ -216,7 +216,7 @@ func TestBodiesThatStop(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(longEnough))
+		_ = conn.SetDeadline(time.Now().Add(testTimeout))
 		_, _ = io.WriteString(conn, request+" HTTP/1.1\r\nHost: here\r\nAccept: text/event-stream, */*\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
@@ -231,7 +231,7 @@ func TestBodiesThatStop(t *testing.T) {
 // An irrelevant request body does not end a stream.
 func TestStreamsAfterABody(t *testing.T) {
 	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
-	ctx, cancel := context.WithTimeout(t.Context(), longEnough)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, "GET", f.listen(t)+"/v1/topics/a/events", strings.NewReader("{}"))
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 )
 
 // Invalid UTF-8 is never accepted as a string. Otherwise two different Latin-1 subjects would map to one stream.
-func TestOnlyTextBecomesText(t *testing.T) {
+func TestInvalidUTF8IsRejected(t *testing.T) {
 	f := open(t, "a")
 	for _, c := range []struct {
 		method, path, body string
@@ -57,7 +57,7 @@ func TestQuotedAttributes(t *testing.T) {
 }
 
 // JSON bodies are accepted in any file encoding. A body that is meant to be JSON but is invalid is rejected.
-func TestBodiesAsTheyAreSaved(t *testing.T) {
+func TestBodyEncodings(t *testing.T) {
 	in16 := "\xff\xfe{\x00\"\x00a\x00\"\x00:\x001\x00}\x00\r\x00\n\x00"
 	for _, c := range []struct{ contentType, body, want string }{
 		{typeJSON, "\ufeff{\"a\":1}\n", `"content_type":"application/json","data":{"a":1}}`},

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTopicsAreCreatedWhereTold(t *testing.T) {
+func TestTopicLayout(t *testing.T) {
 	f := open(t)
 	put := func(name, body string) response {
 		return f.do("PUT", "/v1/topics/"+name, body, "Content-Type", "application/json")

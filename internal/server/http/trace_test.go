@@ -57,7 +57,7 @@ func TestCallsAreTraced(t *testing.T) {
 }
 
 // The traceparent is stored for every body format, unless an event has its own.
-func TestTheTraceparentIsKept(t *testing.T) {
+func TestTraceparentIsStored(t *testing.T) {
 	const own = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"
 	for name, c := range map[string]struct {
 		body, want string

@@ -11,7 +11,7 @@ import (
 )
 
 // A caller without credentials gets the server's default identity. A caller with credentials gets only its own.
-func TestCallersOfADoorWithoutCredentials(t *testing.T) {
+func TestDefaultCallerIdentity(t *testing.T) {
 	l, topics := limits.Default(), gatewaytest.NewTopics()
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Limits: &l, Authenticator: gatewaytest.Closed()})
 	o := Options{Caller: authz.Named("token:shop")}

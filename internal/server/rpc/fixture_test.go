@@ -19,7 +19,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result.
-const patience = 10 * time.Second
+const testTimeout = 10 * time.Second
 
 // greeter serves a made-up protocol. Its constructor shows all the setup that a new server needs.
 type greeter struct {
@@ -62,16 +62,16 @@ var greetings = grpc.ServiceDesc{ServiceName: "test.Greetings", HandlerType: (*a
 	},
 }}}
 
-type waits struct{}
+type notReady struct{}
 
-func (waits) Ready() (bool, []gateway.Check) {
+func (notReady) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "starting", Reason: "it waits for n3"}}
 }
 
 // serve returns a greeter that listens on loopback but is not yet open, and a connection to it.
 func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 	t.Helper()
-	if o.Starting = (waits{}); o.Limits == nil {
+	if o.Starting = (notReady{}); o.Limits == nil {
 		l := limits.Default()
 		o.Limits = &l
 	}
@@ -98,19 +98,19 @@ func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 }
 
 // newGateway returns a gateway without a log.
-func gw(l *limits.Limits) *gateway.Gateway {
+func newGateway(l *limits.Limits) *gateway.Gateway {
 	topics := gatewaytest.NewTopics()
 	return gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: gatewaytest.NewCursors(), Limits: l, Identity: gateway.Identity{NodeID: "n1"}})
 }
 
 func within(t *testing.T, parent context.Context) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(parent, patience)
+	ctx, cancel := context.WithTimeout(parent, testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func ask(t *testing.T, conn grpc.ClientConnInterface, name string) (string, error) {
+func callGreet(t *testing.T, conn grpc.ClientConnInterface, name string) (string, error) {
 	t.Helper()
 	answer := new(wrapperspb.StringValue)
 	err := conn.Invoke(within(t, t.Context()), greet, wrapperspb.String(name), answer)

@@ -9,7 +9,7 @@ import (
 )
 
 // Requests without a slot wait briefly, and are then admitted one at a time unless memory is low.
-func TestCrowd(t *testing.T) {
+func TestReceiveLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReceiveLimiter()
 		for range receiveSlots {

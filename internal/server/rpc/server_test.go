@@ -21,11 +21,11 @@ import (
 )
 
 // A minimal server inherits the common behavior without code of its own.
-func TestASmallDoor(t *testing.T) {
+func TestMinimalServer(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes, l.CommitBytes = 1<<20, 1<<20
 	g, conn := serve(t, Options{Limits: &l})
-	_, err := ask(t, conn, "ann")
+	_, err := callGreet(t, conn, "ann")
 	wantCode(t, err, errs.Unavailable, "reason", "starting")
 	health := func(want healthv1.HealthCheckResponse_ServingStatus) {
 		t.Helper()
@@ -38,14 +38,14 @@ func TestASmallDoor(t *testing.T) {
 	if !strings.Contains(services(t, conn), greetings.ServiceName) {
 		t.Error("reflection does not list the service")
 	}
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	g.SetReady(true)
 	health(healthv1.HealthCheckResponse_SERVING)
 	for name, c := range map[string]grpc.ClientConnInterface{"by socket": conn, "in process": g.Connect("here")} {
-		if sendClosed, err := ask(t, c, "ann"); err != nil || sendClosed != "n1 greets ann" {
+		if sendClosed, err := callGreet(t, c, "ann"); err != nil || sendClosed != "n1 greets ann" {
 			t.Errorf("%s: %q %v", name, sendClosed, err)
 		}
-		_, err = ask(t, c, "")
+		_, err = callGreet(t, c, "")
 		wantCode(t, err, errs.Invalid, "field", "name")
 	}
 	if n := g.Connections(); n != 2 {
@@ -70,11 +70,11 @@ func services(t *testing.T, conn *grpc.ClientConn) string {
 }
 
 // A protocol can define its own errors, and gRPC status errors pass through unchanged.
-func TestErrorsOfAnotherProtocol(t *testing.T) {
+func TestCustomErrorMapping(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, Status: func(err error) error { return status.Error(codes.InvalidArgument, "E1 "+err.Error()) }})
-	g.Open(gw(&l))
-	_, err := ask(t, conn, "")
+	g.Open(newGateway(&l))
+	_, err := callGreet(t, conn, "")
 	if status.Code(err) != codes.InvalidArgument || status.Convert(err).Message() != "E1 nobody has no greeting" || len(status.Convert(err).Details()) != 0 {
 		t.Error(err)
 	}
@@ -89,12 +89,12 @@ func TestRequestsAreCounted(t *testing.T) {
 	l := limits.Default()
 	l.InFlightBytes = 1 << 10
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	ctx, cancel := context.WithCancel(t.Context())
 	first := make(chan error, 1)
 	go func() { first <- conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
 	<-g.asleep
-	_, err := ask(t, conn, strings.Repeat("a", 1<<10))
+	_, err := callGreet(t, conn, strings.Repeat("a", 1<<10))
 	wantCode(t, err, errs.Busy, "limit", "in_flight_bytes")
 	cancel()
 	<-first
@@ -104,20 +104,20 @@ func TestRequestsAreCounted(t *testing.T) {
 }
 
 // A blocked call times out before its caller does. Otherwise the caller could not know whether anything changed.
-func TestACallEndsBeforeItsCaller(t *testing.T) {
+func TestCallTimesOutBeforeCaller(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	wantCode(t, conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)), errs.NoLeader)
 }
 
 // Close aborts calls in flight when its context ends.
-func TestCloseCutsOff(t *testing.T) {
+func TestCloseAbortsOnTimeout(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	ended := make(chan error, 2)
 	for _, c := range []grpc.ClientConnInterface{conn, g.Connect("here")} {
 		go func() { ended <- c.Invoke(t.Context(), greet, wrapperspb.String("sleeper"), new(emptypb.Empty)) }()
@@ -138,10 +138,10 @@ func TestCloseCutsOff(t *testing.T) {
 }
 
 // Calls whose requests never arrive time out, without affecting other calls on the connection.
-func TestRequestsThatDoNotCome(t *testing.T) {
+func TestReceiveTimeout(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l, ArriveWithin: 100 * time.Millisecond})
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	var calls []grpc.ClientStream
 	for range 2 * maxReceivingPerConn {
 		s, err := conn.NewStream(within(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
@@ -155,16 +155,16 @@ func TestRequestsThatDoNotCome(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := ask(t, conn, "ann"); err != nil {
+	if _, err := callGreet(t, conn, "ann"); err != nil {
 		t.Error(err)
 	}
 }
 
 // Client-streaming calls are limited per connection, and other calls still work at the limit.
-func TestStreamsOnWhichClientsSendAreBounded(t *testing.T) {
+func TestClientStreamLimit(t *testing.T) {
 	l := limits.Default()
 	g, conn := serve(t, Options{Limits: &l})
-	g.Open(gw(&l))
+	g.Open(newGateway(&l))
 	for range defaultMaxClientStreams { // each waits for a request
 		services(t, conn)
 	}
@@ -173,13 +173,13 @@ func TestStreamsOnWhichClientsSendAreBounded(t *testing.T) {
 		_, err = s.Recv()
 	}
 	wantCode(t, err, errs.Busy)
-	if _, err := ask(t, conn, "ann"); err != nil {
+	if _, err := callGreet(t, conn, "ann"); err != nil {
 		t.Error(err)
 	}
 }
 
 // Shutdown does not wait for health watches or reflection streams, and reports the reason to them.
-func TestBystandersDoNotHoldUpAStop(t *testing.T) {
+func TestBuiltinStreamsDoNotDelayClose(t *testing.T) {
 	g, conn := serve(t, Options{})
 	g.SetReady(true)
 	watch, err := healthv1.NewHealthClient(conn).Watch(t.Context(), &healthv1.HealthCheckRequest{})

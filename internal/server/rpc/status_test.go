@@ -18,10 +18,10 @@ import (
 )
 
 // failingServer fails every call with an error.
-type refuser struct{ err error }
+type failingServer struct{ err error }
 
 // smallHeaders returns a connection to r from a client that accepts only 8 KiB of headers.
-func smallHeaders(t *testing.T, r *refuser) *grpc.ClientConn {
+func smallHeaders(t *testing.T, r *failingServer) *grpc.ClientConn {
 	t.Helper()
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error { return ToStatus(r.err) }))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -40,7 +40,7 @@ func smallHeaders(t *testing.T, r *refuser) *grpc.ClientConn {
 
 // The code and reason always arrive, along with as much of the message and details as fits.
 func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
-	r := &refuser{}
+	r := &failingServer{}
 	conn := smallHeaders(t, r)
 	ask := func() error {
 		return conn.Invoke(within(t, t.Context()), "/x/Y", new(emptypb.Empty), new(emptypb.Empty))
@@ -69,7 +69,7 @@ func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 	}
 }
 
-func TestShortErrorsStayWhole(t *testing.T) {
+func TestShortErrorsAreNotTruncated(t *testing.T) {
 	err := ToStatus(errs.New(errs.Conflict, "it is at 5").With("actual_revision", "5").With("field", "a\xffb"))
 	code, got := codeOf(t, err)
 	if code != errs.Conflict || len(got) != 2 || got["actual_revision"] != "5" || got["field"] != "a\uFFFDb" || status.Convert(err).Message() != "it is at 5" {
@@ -86,7 +86,7 @@ func TestShortErrorsStayWhole(t *testing.T) {
 	}
 }
 
-func TestStatusesComeBack(t *testing.T) {
+func TestStatusRoundTrip(t *testing.T) {
 	want := errs.New(errs.Conflict, "it is at 5").With("actual_revision", "5")
 	if e, ok := FromStatus(ToStatus(want)); !ok || e.Code != want.Code || e.Message != want.Message || e.Details["actual_revision"] != "5" {
 		t.Errorf("%+v", e)

@@ -15,7 +15,7 @@ import (
 var record = flag.Bool("record", false, "write testdata/admin.txt anew: only for what is added to it")
 
 // adminRequests lists valid and invalid admin API requests, each as a method, a path and a body.
-const asked = `
+const adminRequests = `
 GET /v1/topics
 GET /v1/topics?limit=1
 GET /v1/topics?limit=1&after=a&prefix=
@@ -129,16 +129,16 @@ GET /v1/cluster/nodes
 `
 
 // volatileFields matches times that differ between runs.
-var changing = regexp.MustCompile(`("uptime_seconds": )[0-9.e-]+`)
+var volatileFields = regexp.MustCompile(`("uptime_seconds": )[0-9.e-]+`)
 
 // replay sends adminRequests and returns the responses with their headers.
-func play(t *testing.T) string {
+func replay(t *testing.T) string {
 	f := open(t, "a", "b")
 	f.must(t, "/v1/streams/a/k%3C/events", `{"events":[{"type":"T","id":"1"}]}`)
 	at := f.must(t, "/v1/streams/a/l/events", `{"events":[{"type":"T","id":"2"}]}`).Position
 	var out strings.Builder
-	c := describedByProtocol()
-	for line := range strings.Lines(strings.TrimSpace(asked)) {
+	c := generatedContract()
+	for line := range strings.Lines(strings.TrimSpace(adminRequests)) {
 		method, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		path, body, hasBody := strings.Cut(rest, " ")
 		var headers []string
@@ -156,14 +156,14 @@ func play(t *testing.T) string {
 		for _, name := range slices.Sorted(maps.Keys(a.Header)) {
 			fmt.Fprintf(&out, "%s: %s\n", name, a.Header.Get(name))
 		}
-		fmt.Fprintln(&out, strings.ReplaceAll(changing.ReplaceAllString(a.body, "${1}…"), at, "POSITION"))
+		fmt.Fprintln(&out, strings.ReplaceAll(volatileFields.ReplaceAllString(a.body, "${1}…"), at, "POSITION"))
 	}
 	return out.String()
 }
 
 // Programs parse this JSON and operators compare it, so it must stay the same byte for byte.
-func TestAdminAnswersStay(t *testing.T) {
-	got := strings.Split(play(t), "\n> ")
+func TestAdminResponsesAreStable(t *testing.T) {
+	got := strings.Split(replay(t), "\n> ")
 	if *record {
 		if err := os.WriteFile("testdata/admin.txt", []byte(strings.Join(got, "\n> ")), 0o644); err != nil {
 			t.Fatal(err)

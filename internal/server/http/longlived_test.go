@@ -19,7 +19,7 @@ import (
 )
 
 // A follow over HTTPS, which uses HTTP/2, survives being idle for longer than the write timeout.
-func TestSilenceOverHTTPS(t *testing.T) {
+func TestIdleFollowOverHTTPS(t *testing.T) {
 	const answerTime = 50 * time.Millisecond
 	f := openWith(t, Settings{WriteTimeout: answerTime}, "a")
 	server := httptest.NewUnstartedServer(f.server)
@@ -27,7 +27,7 @@ func TestSilenceOverHTTPS(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	for _, accept := range []string{typeNDJSON, typeSSE} {
-		ctx, cancel := context.WithTimeout(t.Context(), longEnough)
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		r, _ := http.NewRequestWithContext(ctx, "GET", server.URL+"/v1/topics/a/events?follow=true&from=end", nil)
 		r.Header.Set("Accept", accept)
 		resp, err := server.Client().Do(r)
@@ -52,7 +52,7 @@ func TestSilenceOverHTTPS(t *testing.T) {
 }
 
 // Any status other than 200 closes an EventSource permanently, so retryable errors are sent in the stream.
-func TestBrowsersComeBack(t *testing.T) {
+func TestRetryableErrorsKeepEventSourceOpen(t *testing.T) {
 	f := open(t, "a")
 	starting := New(Options{Gateway: f.gw, Logger: slog.New(slog.DiscardHandler)})
 	req := func(method, path, accept string) response {
@@ -79,7 +79,7 @@ func TestBrowsersComeBack(t *testing.T) {
 }
 
 // A follow of a topic that does not exist yet waits for it and misses no events.
-func TestFollowersOfWhatIsNotThereYet(t *testing.T) {
+func TestFollowWaitsForTopic(t *testing.T) {
 	f := open(t)
 	address := f.listen(t)
 	for _, query := range []string{"", "?from=end"} {
@@ -107,7 +107,7 @@ func TestFollowersOfWhatIsNotThereYet(t *testing.T) {
 }
 
 // A client that reads the response only after sending its whole body still receives it.
-func TestAnswersToWhoIsStillSending(t *testing.T) {
+func TestErrorReachesClientStillSending(t *testing.T) {
 	f := open(t, "a")
 	address := strings.TrimPrefix(f.listen(t), "http://")
 	body := strings.Repeat("x", 12<<20)
@@ -118,7 +118,7 @@ func TestAnswersToWhoIsStillSending(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(longEnough))
+		_ = conn.SetDeadline(time.Now().Add(testTimeout))
 		_, err = io.WriteString(conn, request+" HTTP/1.1\r\nHost: here\r\nContent-Type: application/json\r\nContent-Length: 12582912\r\n\r\n"+body)
 		if err != nil {
 			t.Errorf("%s: while sending: %v", request, err)
@@ -132,7 +132,7 @@ func TestAnswersToWhoIsStillSending(t *testing.T) {
 }
 
 // With HTTP/2, one connection carries all of a client's requests, so an error must not close it.
-func TestARefusalKeepsTheConnection(t *testing.T) {
+func TestErrorKeepsHTTP2Connection(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewUnstartedServer(open(t, "a").server)
 	server.EnableHTTP2 = true
@@ -157,14 +157,14 @@ func TestARefusalKeepsTheConnection(t *testing.T) {
 }
 
 // A client that sends Expect: 100-continue gets its error immediately.
-func TestExpectedBodies(t *testing.T) {
+func TestExpectContinue(t *testing.T) {
 	f := open(t, "a")
 	conn, err := net.Dial("tcp", strings.TrimPrefix(f.listen(t), "http://"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(longEnough / 2)) // shorter than the read timeout
+	_ = conn.SetDeadline(time.Now().Add(testTimeout / 2)) // shorter than the read timeout
 	_, _ = io.WriteString(conn, "POST /v1/commits HTTP/1.1\r\nHost: here\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
 	if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != 413 && resp.StatusCode != 415 {
 		t.Errorf("%+v, %v", resp, err)
@@ -196,7 +196,7 @@ func TestPagesEnd(t *testing.T) {
 }
 
 // An empty page reports whether its filter excluded every event.
-func TestWhyAPageIsEmpty(t *testing.T) {
+func TestEmptyPageReason(t *testing.T) {
 	f := open(t, "empty")
 	fill(t, f, 1)
 	for path, want := range map[string]string{
