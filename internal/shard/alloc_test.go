@@ -8,9 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestReadAllocates holds that reading copies no event into memory of its own, one by one: a whole shard is read with a handful of
-// allocations for each batch.
-func TestReadAllocates(t *testing.T) {
+// TestReadAllocations checks that reading does not allocate per event, but only a few times per batch.
+func TestReadAllocations(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.SegmentBytes = 8 << 20
 	r.open().mustServe()
@@ -46,8 +45,8 @@ func TestReadAllocates(t *testing.T) {
 	}
 }
 
-// TestJudgingAllocates holds the memory that judging and building take for an event.
-func TestJudgingAllocates(t *testing.T) {
+// TestValidationAllocations limits the allocations per event in validation and entry building.
+func TestValidationAllocations(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 64<<20, 1<<20
 	r.open().mustServe()
@@ -77,7 +76,7 @@ func TestJudgingAllocates(t *testing.T) {
 			}
 		}
 	})
-	// Two of them are the test's: the call and its topic and key.
+	// The test itself makes two of them: the call, and its topic and key.
 	if perEvent := allocs / calls; perEvent > 8 {
 		t.Errorf("%.1f allocations for each event", perEvent)
 	} else {

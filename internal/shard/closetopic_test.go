@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestClosedTopic removes all events of a topic. Whoever makes it anew finds streams without events, free ids, and revisions that were never there; that holds after
-// each start as well, also without an index.
+// TestClosedTopic removes all events of a topic. The recreated topic must have empty streams, free IDs and unused
+// revisions, also after a restart with or without the index.
 func TestClosedTopic(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -37,16 +37,16 @@ func TestClosedTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		if again > 0 && r.s.Removed() != before {
-			t.Error("what is gone is removed again")
+			t.Error("removed events were removed again")
 		}
 	}
 	check("at once")
 	removal := r.s.Removed()
-	until(t, "the files lack the events", func() bool {
+	until(t, "the events are erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal
 	})
-	check("without the events in files")
+	check("after compaction")
 	if l, err := r.s.Load(t.Context(), event.LoadSpec{Topic: []byte("a"), Key: []byte("1"), Bytes: 1}); err != nil || l.Head.Revision > 0 {
 		t.Errorf("an entity of the topic is loaded as %+v, %v", l, err)
 	}
@@ -62,7 +62,7 @@ func TestClosedTopic(t *testing.T) {
 	}
 	o := r.mustAppend(one("a", "1", event.Expect{Kind: event.None}, "x", "y", "z"))
 	if o.Repeated || o.Streams[0].FirstRevision != 4 {
-		t.Errorf("the topic begins anew with %+v", o)
+		t.Errorf("the recreated topic starts with %+v", o)
 	}
 	if n, err := r.s.TopicEvents([]byte("a")); n != 3 || err != nil {
 		t.Errorf("%d events, %v", n, err)
@@ -73,8 +73,9 @@ func TestClosedTopic(t *testing.T) {
 	}
 }
 
-// TestClosedTopicGoesOn closes a topic whose events were not removed before its leader was gone: the next one removes them.
-func TestClosedTopicGoesOn(t *testing.T) {
+// TestCloseTopicResumes closes a topic whose previous leader stopped before removing the events. The next leader must
+// remove them.
+func TestCloseTopicResumes(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x", "y"))

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// counts tells how many events a topic, or the shard, has in each part of a span.
+// counts returns the number of events of a topic, or of the shard, in each bucket of a time range.
 func (m *model) counts(topic string, from, to int64, buckets int) []uint64 {
 	counts := make([]uint64, buckets)
 	for i := range m.events {
@@ -52,8 +52,8 @@ func (m *match) compareCounts(t *rapid.T) {
 	}
 }
 
-// TestCountsRefuses holds the bounds of what may be asked.
-func TestCountsRefuses(t *testing.T) {
+// TestCountsRejectsInvalidRanges checks the limits on the arguments.
+func TestCountsRejectsInvalidRanges(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "1"))

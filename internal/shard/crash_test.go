@@ -10,8 +10,9 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// story is what a crash test appends, in order: single events, commands, commits over several streams, enough of them to roll and seal.
-func story() (commits []*event.Commit) {
+// workload returns the commits that a crash test appends: single events, commands and multi-stream commits, enough to
+// roll and seal segments.
+func workload() (commits []*event.Commit) {
 	for i := range 40 {
 		c := one("a", fmt.Sprint(i%3), event.Expect{}, fmt.Sprintf("%d-x", i), fmt.Sprintf("%d-y", i))
 		if i%4 == 1 {
@@ -34,8 +35,9 @@ func idsIn(c *event.Commit) (ids []string) {
 	return ids
 }
 
-// tell opens the shard and tells the story until something fails; it gives the ids of what was acknowledged and of what was tried.
-func (r *rig) tell(commits []*event.Commit) (acked, tried []string, err error) {
+// runWorkload opens the shard and appends the commits until one fails. It returns the acknowledged and the attempted
+// IDs.
+func (r *rig) runWorkload(commits []*event.Commit) (acked, tried []string, err error) {
 	if err := r.tryOpen(); err != nil {
 		return nil, nil, err
 	}
@@ -50,15 +52,16 @@ func (r *rig) tell(commits []*event.Commit) (acked, tried []string, err error) {
 	return acked, tried, nil
 }
 
-// TestStopsAtEveryOperation fails the n-th operation on the disk and all that follow, for every n, then loses power: what was
-// acknowledged is there, in order; what was not is there whole or not at all; the shard takes a retry of all of it.
+// TestStopsAtEveryOperation fails the n-th and all later disk operations, for every n, and then simulates a power
+// failure. Acknowledged commits must survive in order, others must be complete or absent, and the shard must accept a
+// retry of all of them.
 func TestStopsAtEveryOperation(t *testing.T) {
-	commits := story()
+	commits := workload()
 	for n := 1; ; n += crashEvery {
 		r := newRig(t)
 		r.o.Limits.SegmentBytes = 4 << 10
 		r.faults.FailNth(n)
-		acked, tried, err := r.tell(commits)
+		acked, tried, err := r.runWorkload(commits)
 		disk := r.disk
 		disk.Reseed(uint64(n))
 		for i, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Clone().Crash()} {
@@ -68,20 +71,20 @@ func TestStopsAtEveryOperation(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			r.found(fmt.Sprintf("operation %d, crash %d", n, i), acked, tried, commits)
+			r.checkRecovered(fmt.Sprintf("operation %d, crash %d", n, i), acked, tried, commits)
 		}
 		if err == nil {
 			t.Logf("fewer than %d operations", n)
 			return
 		}
 		if n > 2000 {
-			t.Fatal("the story never ends")
+			t.Fatal("the workload never completes")
 		}
 	}
 }
 
-// found opens what a crash left and holds it against what was acknowledged and tried.
-func (r *rig) found(name string, acked, tried []string, commits []*event.Commit) {
+// checkRecovered opens a crashed disk and compares it with the acknowledged and attempted commits.
+func (r *rig) checkRecovered(name string, acked, tried []string, commits []*event.Commit) {
 	r.t.Helper()
 	if err := r.tryOpen(); err != nil {
 		r.t.Fatalf("%s: %v", name, err)
@@ -96,7 +99,7 @@ func (r *rig) found(name string, acked, tried []string, commits []*event.Commit)
 		whole -= len(idsIn(commits[n]))
 	}
 	if whole != 0 {
-		r.t.Fatalf("%s: a commit is there in part: %v", name, got)
+		r.t.Fatalf("%s: a commit was partly stored: %v", name, got)
 	}
 	for i, c := range commits {
 		before := len(idsIn(c)) > 0 && slices.Contains(got, idsIn(c)[0])
@@ -107,7 +110,7 @@ func (r *rig) found(name string, acked, tried []string, commits []*event.Commit)
 	r.gapless(name)
 }
 
-// gapless checks offsets and revisions of everything.
+// gapless checks that all offsets and revisions are consecutive.
 func (r *rig) gapless(name string) {
 	r.t.Helper()
 	events, err := r.read(event.ReadSpec{Scope: event.ScopeAll})
@@ -127,12 +130,12 @@ func (r *rig) gapless(name string) {
 	}
 }
 
-// TestReopensThroughEveryCrash crashes while the shard is being opened after a crash, at each of its operations.
+// TestReopensThroughEveryCrash crashes again at each operation of opening a shard after a crash.
 func TestReopensThroughEveryCrash(t *testing.T) {
-	commits := story()
+	commits := workload()
 	r := newRig(t)
 	r.o.Limits.SegmentBytes = 4 << 10
-	acked, tried, err := r.tell(commits)
+	acked, tried, err := r.runWorkload(commits)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +153,7 @@ func TestReopensThroughEveryCrash(t *testing.T) {
 		disk := r.disk
 		disk.Reseed(uint64(n))
 		r.use(disk.Crash())
-		r.found(fmt.Sprintf("operation %d", n), acked, tried, commits)
+		r.checkRecovered(fmt.Sprintf("operation %d", n), acked, tried, commits)
 		if done {
 			return
 		}

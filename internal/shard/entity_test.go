@@ -21,7 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// command makes an entity's commit: events after a revision, and what was asked for.
+// command returns an entity's commit, with events after the given revision and the request's digest.
 func command(key, id string, after uint64, events ...string) *event.Commit {
 	c := one("bank", key, event.Expect{Kind: event.Exact, Revision: after}, events...)
 	digest := event.RequestDigest("do", &event.Payload{Data: []byte(id)})
@@ -39,9 +39,9 @@ func withState(c *event.Commit, version uint32, data string) *event.Commit {
 	return c
 }
 
-// TestFirstReplyAgain repeats commands while they are new, when their segment is sealed, and after restarts: each gets its first
-// reply, whatever was decided the second time.
-func TestFirstReplyAgain(t *testing.T) {
+// TestDuplicateCommandGetsFirstReply retries commands while they are in memory, after sealing and after restarts. Each
+// must get its first reply, whatever the retry decided.
+func TestDuplicateCommandGetsFirstReply(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
 	first := r.mustAppend(withReply(command("a", "c1", 0, "e1", "e2"), `{"n":1}`))
@@ -70,19 +70,20 @@ func TestFirstReplyAgain(t *testing.T) {
 	check("new")
 	r.close()
 	r.open().mustServe()
-	check("opened again")
+	check("reopened")
 	r.fill("filler", 3)
 	check("sealed")
 	r.close()
 	r.open().mustServe()
-	check("sealed and opened again")
+	check("sealed and reopened")
 	r.clock.Advance(2 * time.Hour)
 	if _, _, ok, err := r.s.Command([]byte("bank"), []byte("a"), []byte("c1")); ok || err != nil {
 		t.Fatalf("known after the id window: %v", err)
 	}
 }
 
-// TestLoad loads an entity at every revision, with its states in memory and in sealed segments, and in pieces of every size.
+// TestLoad loads an entity at every revision, with snapshots in memory and in sealed segments, and in pages of every
+// size.
 func TestLoad(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -130,12 +131,12 @@ func TestLoad(t *testing.T) {
 		t.Fatalf("%d events in pieces, to %d", n, after)
 	}
 	if l := r.mustLoad(event.LoadSpec{Key: []byte("never")}); l.Revision != 0 || l.Head.Revision != 0 || l.Deleted || len(l.Events) != 0 {
-		t.Fatalf("what never was: %+v", l)
+		t.Fatalf("nonexistent entity: %+v", l)
 	}
 }
 
-// TestEveryState has commits of several events carry the state after each: in memory, opened again, and in a sealed
-// segment.
+// TestEveryState stores a snapshot after each event of a commit, and checks them in memory, after reopening and after
+// sealing.
 func TestEveryState(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -174,7 +175,7 @@ func TestEveryState(t *testing.T) {
 	check("new")
 	r.close()
 	r.open().mustServe()
-	check("opened again")
+	check("reopened")
 	r.fill("filler", 3)
 	check("sealed")
 }
@@ -189,7 +190,8 @@ func (r *rig) mustLoad(spec event.LoadSpec) event.Loaded {
 	return l
 }
 
-// TestLoadAfterATombstone holds that what was before an end leads to nothing, with the state that says so and without.
+// TestLoadAfterATombstone checks that events before a tombstone do not affect the state, with and without a tombstone
+// snapshot.
 func TestLoadAfterATombstone(t *testing.T) {
 	for _, marked := range []bool{true, false} {
 		r := newRig(t).open().mustServe()
@@ -206,10 +208,10 @@ func TestLoadAfterATombstone(t *testing.T) {
 		r.mustAppend(command("a", "c2", 2, "e3"))
 		lives := 1
 		if !marked {
-			lives++ // the tombstone is found on the way
+			lives++ // the tombstone is among the loaded events
 		}
 		if l := r.mustLoad(all); l.Deleted || l.Base != 2 || l.Revision != 3 || l.Carried != nil || len(l.Events) != lives {
-			t.Fatalf("marked %v, a new life: %+v", marked, l)
+			t.Fatalf("marked %v, recreated: %+v", marked, l)
 		}
 		if l := r.mustLoad(event.LoadSpec{Key: []byte("a"), AtMost: 1, Accept: all.Accept}); l.Deleted || string(l.Carried.Data) != "one" {
 			t.Fatalf("marked %v, before its end: %+v", marked, l)
@@ -225,8 +227,8 @@ func tombstone(key string, after uint64) *event.Commit {
 	return c
 }
 
-// TestRestsOn holds that a commit is refused that rests on an event in whose place another stands, though the stream is at the revision that
-// it expects: whether that one is proposed, in memory or sealed.
+// TestRestsOn checks that a commit is rejected if the event that it depends on was replaced, even though the revision
+// matches. The replacement may be proposed, in memory or sealed.
 func TestRestsOn(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -240,7 +242,7 @@ func TestRestsOn(t *testing.T) {
 		_, err := r.append(next(key, key+" lost", key+" mine"))
 		wantCode(t, err, errs.Conflict)
 		if errs.As(err).Details["lasting"] == "" {
-			t.Fatalf("what was replaced never comes back: %v", err)
+			t.Fatalf("the conflict is not marked as lasting: %v", err)
 		}
 		r.mustAppend(next(key, key+" next", key+" foreign"))
 	}
@@ -263,7 +265,8 @@ func TestRestsOn(t *testing.T) {
 	both("s")
 }
 
-// TestTopicsAreMarked holds that a topic is marked before its first event is accepted, once, and that nothing is written when it cannot be.
+// TestTopicsAreMarked checks that a topic is marked once, before its first event is accepted, and that nothing is
+// written if marking fails.
 func TestTopicsAreMarked(t *testing.T) {
 	r := newRig(t)
 	var marked sync.Map
@@ -285,7 +288,7 @@ func TestTopicsAreMarked(t *testing.T) {
 	_, err := r.append(one("a", "1", event.Expect{Kind: event.Exists}, "refused"))
 	wantCode(t, err, errs.Conflict)
 	if asked.Load() != 0 {
-		t.Fatal("a topic is marked for what is not written")
+		t.Fatal("a topic was marked for a rejected commit")
 	}
 	two := one("a", "1", event.Expect{}, "e1")
 	two.Streams = append(two.Streams, one("b", "1", event.Expect{}, "e2").Streams...)
@@ -299,8 +302,8 @@ func TestTopicsAreMarked(t *testing.T) {
 	}
 }
 
-// TestALateCall holds that nothing is judged for which nobody waits any more.
-func TestALateCall(t *testing.T) {
+// TestExpiredCall checks that a call whose deadline has passed is not validated.
+func TestExpiredCall(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	c := await(t, r.submit(one("bank", "a", event.Expect{}, "late"), rigStart.Add(-time.Nanosecond)))
@@ -309,8 +312,8 @@ func TestALateCall(t *testing.T) {
 	}
 }
 
-// TestAStateBesideTheTruth holds that carried states are refused to which no event of their commit leads.
-func TestAStateBesideTheTruth(t *testing.T) {
+// TestSnapshotWithoutItsEvent checks that an entry is rejected if a snapshot has no matching event in its commit.
+func TestSnapshotWithoutItsEvent(t *testing.T) {
 	of := func(key string, revision uint64) event.Carried {
 		return event.Carried{Topic: []byte("bank"), Key: []byte(key), Revision: revision}
 	}
@@ -343,7 +346,7 @@ func TestAStateBesideTheTruth(t *testing.T) {
 	}
 }
 
-// entryOfTwo is the data of an entry with one commit of two events, which carries these states.
+// entryOfTwo returns the data of an entry with one commit of two events and the given snapshots.
 func entryOfTwo(carried []event.Carried) (data []byte) {
 	add := func(kind event.Kind, write func(data []byte) []byte) {
 		at := len(data)

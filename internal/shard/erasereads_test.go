@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestErasureReadsItsSegments erases an event from a log of several segments. No other file is read, but perhaps the entry behind the segment, which says
-// where that ends.
+// TestErasureReadsItsSegments erases an event from a log with several segments. No other file may be read, except for
+// the entry after the segment, which gives its end offset.
 func TestErasureReadsItsSegments(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -39,7 +39,7 @@ func TestErasureReadsItsSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	removal := r.s.Removed()
-	until(t, "the files lack the event", func() bool {
+	until(t, "the event is erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal
 	})

@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// BenchmarkFetch brings a segment of 64 MiB from one folder of the machine's disk into another: read, written, synced, verified.
+// BenchmarkFetch fetches a 64 MiB segment between two directories on the real disk, including the sync and
+// verification.
 func BenchmarkFetch(b *testing.B) {
 	from := b.TempDir()
 	o := seglog.Options{FS: vfs.OS(), Dir: from, Shard: 1, SegmentBytes: 64 << 20}
@@ -44,7 +45,7 @@ func BenchmarkFetch(b *testing.B) {
 		if err := os.RemoveAll(filepath.Join(to, incomingDir)); err != nil {
 			b.Fatal(err)
 		}
-		if err := Fetch(b.Context(), Fetching{FS: vfs.OS(), Dir: to, Manifest: m, Sources: []Source{folderSource(from)}}); err != nil {
+		if err := Fetch(b.Context(), Fetching{FS: vfs.OS(), Dir: to, Manifest: m, Sources: []Source{dirSource(from)}}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// benchEvents is how many events the benchmarks of reading find: a multiple of 1,000.
+// benchEvents is the number of events in the read benchmarks. It must be a multiple of 1,000.
 var benchEvents = flag.Int("events", 200_000, "events to benchmark reading with")
 
 const benchTopics = 1000
 
-// interleaved is a shard whose neighbouring events are of 1,000 different topics; each topic's events have tags and a type that one
-// event in 1,000 has, and are of 256 bytes.
+// interleaved returns a shard in which 256-byte events cycle through 1,000 topics. One event in 1,000 has a rare tag
+// and type.
 func interleaved(b *testing.B) *Shard {
 	dir, err := os.MkdirTemp("", "shard-bench")
 	if err != nil {
@@ -55,7 +55,8 @@ func interleaved(b *testing.B) *Shard {
 	return s
 }
 
-// BenchmarkFiltered reads everything, and one event in 1,000 by each way to find it. Compare MB/s, or the times of a whole read.
+// BenchmarkFiltered reads all events, and then one event in 1,000 through each kind of index. Compare the MB/s or the
+// total times.
 func BenchmarkFiltered(b *testing.B) {
 	s := interleaved(b)
 	st := s.Status()

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// sparse appends events to 1,000 topics in turn; one event in 1,000 is of a rare type, and another carries a rare tag.
+// sparse appends events to 1,000 topics in turn. One event in 1,000 has a rare type, and another a rare tag.
 func (r *rig) sparse(rounds int) {
 	const topics, together = 1000, 50
 	for n := 0; n < rounds*topics; n += together {
@@ -30,9 +30,9 @@ func (r *rig) sparse(rounds int) {
 	}
 }
 
-// TestSparseReadsReadWhatTheyFind counts the events that a read looks at, and what it asks of the disk, where one event in 1,000 is for
-// it: hardly more than it finds, in segments on disk as in those in memory.
-func TestSparseReadsReadWhatTheyFind(t *testing.T) {
+// TestSparseReadsUseTheIndex counts the events examined and the disk reads when one event in 1,000 matches. Both must
+// be close to the number of matches, for sealed and unsealed segments.
+func TestSparseReadsUseTheIndex(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.SegmentBytes, r.o.Limits.EntryBytes = 256<<10, 64<<10
 	r.open().mustServe()
@@ -80,7 +80,7 @@ func TestSparseReadsReadWhatTheyFind(t *testing.T) {
 			looked := got.(*reader).examined
 			got.Close()
 			if c.spec.Where == nil && uint64(len(events)) != c.want || looked > rounds+2 || uint64(reads) > 4*looked+4 {
-				t.Errorf("%s, backwards %v: found %d, want %d; looked at %d events, with %d disk reads", c.name, backwards, len(events), c.want, looked, reads)
+				t.Errorf("%s, backwards %v: found %d, want %d; examined %d events, with %d disk reads", c.name, backwards, len(events), c.want, looked, reads)
 			}
 		}
 	}
@@ -88,7 +88,7 @@ func TestSparseReadsReadWhatTheyFind(t *testing.T) {
 
 var errPredicate = errors.New("no such field")
 
-// failing matches until an event.
+// failing is a predicate that matches every event until it fails at one.
 type failing struct{ at uint64 }
 
 func (f failing) Match(_ []byte, v *eventwire.View) (bool, error) {
@@ -98,7 +98,8 @@ func (f failing) Match(_ []byte, v *eventwire.View) (bool, error) {
 	return true, nil
 }
 
-// TestPredicateFails gives the events before the one on which the condition fails, tells where that is, and then the condition's error.
+// TestPredicateFails checks that a read returns the events and the position before the failing event, and then the
+// predicate's error.
 func TestPredicateFails(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()

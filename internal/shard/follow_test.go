@@ -14,17 +14,17 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// follower reads in the background: every id that it was given, and when it was told that it is live.
+// follower reads in the background and records the IDs that it receives and when it becomes live.
 type follower struct {
 	reader event.Reader
 	ids    []string
 	lives  int
-	live   chan struct{} // closed when it was told
+	live   chan struct{} // closed when it becomes live
 	err    error
 	done   chan struct{}
 }
 
-// follow begins a reader that stops after n events, or with an error.
+// follow starts a reader that stops after n events or on an error.
 func (r *rig) follow(ctx context.Context, spec event.ReadSpec, n int) *follower {
 	r.t.Helper()
 	spec.Follow = true
@@ -51,7 +51,7 @@ func (r *rig) follow(ctx context.Context, spec event.ReadSpec, n int) *follower 
 	return f
 }
 
-// wait waits for the follower's end.
+// wait waits for the follower to finish.
 func (f *follower) wait(t fataler) {
 	t.Helper()
 	select {
@@ -61,7 +61,7 @@ func (f *follower) wait(t fataler) {
 	}
 }
 
-// A type gets an older name while somebody follows: events that have it are found from then on.
+// If a type gains an alias during a following read, events with that alias match from then on.
 func TestFollowersLearnNamesOfTypes(t *testing.T) {
 	r := newRig(t)
 	var declared atomic.Bool
@@ -90,7 +90,8 @@ func TestFollowersLearnNamesOfTypes(t *testing.T) {
 	}
 }
 
-// TestFollowWithoutGapOrRepeat lets many followers of every scope catch up and follow while others append, roll and seal.
+// TestFollowWithoutGapOrRepeat has many readers of every scope catch up and follow, while appends roll and seal
+// segments.
 func TestFollowWithoutGapOrRepeat(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()
@@ -134,12 +135,12 @@ func TestFollowWithoutGapOrRepeat(t *testing.T) {
 		f.wait(t)
 		want := [][]string{all, all, stream("1"), stream("2")}[n%4]
 		if f.err != nil || f.lives != 1 || !slices.Equal(f.ids, want) {
-			t.Errorf("follower %d: %v, told live %d times\ngot  %v\nwant %v", n, f.err, f.lives, f.ids, want)
+			t.Errorf("follower %d: %v, became live %d times\ngot  %v\nwant %v", n, f.err, f.lives, f.ids, want)
 		}
 	}
 }
 
-// TestFollowFromTheEnd is told that it is live before anything is appended, and gets only what comes then.
+// TestFollowFromTheEnd checks that a reader becomes live before any append, and receives only later events.
 func TestFollowFromTheEnd(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()
@@ -152,8 +153,8 @@ func TestFollowFromTheEnd(t *testing.T) {
 	}
 }
 
-// TestSlowFollower takes nothing while more is appended than the memory keeps, and goes on where it was. It begins on an empty shard,
-// where its starting point is a revision that does not exist yet.
+// TestSlowFollower pauses a reader while more is appended than the tail holds, and checks that it resumes correctly. It
+// starts on an empty shard, at a revision that does not exist yet.
 func TestSlowFollower(t *testing.T) {
 	for _, scope := range []event.Scope{event.ScopeStream, event.ScopeTopic, event.ScopeAll} {
 		r := newRig(t).open()
@@ -178,7 +179,7 @@ func TestSlowFollower(t *testing.T) {
 		take("live")
 		for round := range 3 {
 			last := ""
-			for i := range 1 + 60*(round%2) { // one at the tail, then more than it holds
+			for i := range 1 + 60*(round%2) { // one event at the tail, then more than the tail holds
 				last = fmt.Sprintf("%d-%d", round, i)
 				r.mustAppend(one("a", "1", event.Expect{}, last))
 				want = append(want, last)
@@ -193,7 +194,7 @@ func TestSlowFollower(t *testing.T) {
 	}
 }
 
-// TestCloseEndsFollowers lets followers that wait, and reads that begin, end with an error that says why.
+// TestCloseEndsFollowers checks that Close fails both waiting and new reads with an explanatory error.
 func TestCloseEndsFollowers(t *testing.T) {
 	r := newRig(t).open()
 	r.mustAppend(one("a", "1", event.Expect{}, "1"))
@@ -218,12 +219,13 @@ func TestCloseEndsFollowers(t *testing.T) {
 	_, _, err = s.Streams([]byte("a"), nil, nil, false, 1)
 	wantCode(t, err, errs.NoLeader)
 	if ready, why := s.Ready(); ready || len(why) == 0 {
-		t.Fatal("a closed shard says that it is ready")
+		t.Fatal("a closed shard reports that it is ready")
 	}
 }
 
-// TestCloseBesideEverything closes while callers append, read and look up: each gets an answer, and nothing is used after its end.
-func TestCloseBesideEverything(t *testing.T) {
+// TestCloseDuringRequests closes the shard during appends, reads and lookups. Each must complete, and nothing may be
+// used after it is closed.
+func TestCloseDuringRequests(t *testing.T) {
 	for range 5 {
 		r := newRig(t).open()
 		r.fill("old", 2)
@@ -259,10 +261,10 @@ func TestCloseBesideEverything(t *testing.T) {
 	}
 }
 
-// TestTailReadsNoDisk counts what a follower at the tail asks of the disk: nothing.
+// TestTailReadsNoDisk checks that a reader at the tail never reads the disk.
 func TestTailReadsNoDisk(t *testing.T) {
 	r := newRig(t)
-	r.o.Limits.SegmentBytes = 1 << 20 // sealing reads, and is not what is counted
+	r.o.Limits.SegmentBytes = 1 << 20 // avoid sealing, whose reads would be counted
 	r.open()
 	defer r.close()
 	f := r.follow(t.Context(), event.ReadSpec{Scope: event.ScopeAll}, 100)
@@ -288,9 +290,9 @@ func TestTailReadsNoDisk(t *testing.T) {
 	}
 }
 
-// TestFollowBehindAFullBatch fills a batch exactly with the last event that there was when the read began, while the index has listed later
-// ones already; and then more is appended than the memory keeps.
-func TestFollowBehindAFullBatch(t *testing.T) {
+// TestFollowAfterAFullBatch fills a batch exactly with the last event that existed when the read started, while the
+// index already lists later ones. It then appends more than the tail holds.
+func TestFollowAfterAFullBatch(t *testing.T) {
 	for name, spec := range map[string]event.ReadSpec{
 		"stream": {Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("1")},
 		"topic":  {Scope: event.ScopeTopic, Topic: []byte("a")},

@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// group is a few stepped replicas of one shard, on disks and a network that obey the test.
+// group is a set of stepped replicas of one shard, with disks and a network that the test controls.
 type group struct {
 	t       *testing.T
 	members []*member
@@ -30,17 +30,17 @@ type group struct {
 	shared  func() bool
 }
 
-// member is one replica; its disk outlives it.
+// member is one replica. Its disk survives restarts.
 type member struct {
 	id      uint64
 	disk    *crashfs.FS
 	faults  *faultfs.FS
-	mem     *vfs.MemFS // the index, and the tables beside the segments
+	mem     *vfs.MemFS // holds the index and the per-segment tables
 	ix      *index.Index
 	s       *Stepped // nil while it is down
 	pending []*replica.Write
 	offer   *Manifest
-	deaf    bool // it gets no messages
+	deaf    bool // it receives no messages
 	lazy    bool // it seals nothing
 }
 
@@ -101,7 +101,7 @@ func (g *group) tryStart(m *member) error {
 	return err
 }
 
-// stop closes a member as a clean end of its process would.
+// stop closes a member cleanly.
 func (g *group) stop(m *member) {
 	if m.s != nil {
 		_ = m.s.Close()
@@ -113,7 +113,7 @@ func (g *group) stop(m *member) {
 	}
 }
 
-// round gives every member a little time.
+// round steps every member once.
 func (g *group) round(tick bool) {
 	g.t.Helper()
 	g.now = g.now.Add(10 * time.Millisecond)
@@ -168,7 +168,7 @@ func (g *group) step(m *member) {
 	m.s.Wrote(writes)
 }
 
-// until lets time pass until something holds.
+// until advances time until a condition is true.
 func (g *group) until(what string, holds func() bool) {
 	g.t.Helper()
 	for i := range 4000 {
@@ -182,7 +182,7 @@ func (g *group) until(what string, holds func() bool) {
 			g.t.Logf("member %d: %+v", m.id, m.s.Status().Status)
 		}
 	}
-	g.t.Fatalf("it never came about: %s", what)
+	g.t.Fatalf("timed out waiting for: %s", what)
 }
 
 func (g *group) leader() *member {
@@ -200,7 +200,7 @@ func (g *group) mustLead() *member {
 	return g.leader()
 }
 
-// fill appends until the leader has sealed that many more segments.
+// fill appends until the leader has sealed the given number of additional segments.
 func (g *group) fill(segments int) {
 	g.t.Helper()
 	sealed := func() (n int) {
@@ -230,8 +230,8 @@ func (g *group) append() {
 	}
 }
 
-// even tells that all open members have applied the same.
-func (g *group) even() bool {
+// inSync reports whether all open members have applied the same entries.
+func (g *group) inSync() bool {
 	var want uint64
 	for _, m := range g.members {
 		if m.s == nil || m.deaf {
@@ -248,10 +248,10 @@ func (g *group) even() bool {
 	return true
 }
 
-// mustBeEven compares logs, segments and indexes.
-func (g *group) mustBeEven() {
+// mustBeInSync compares the members' logs, segments and indexes.
+func (g *group) mustBeInSync() {
 	g.t.Helper()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	first := g.members[0].s
 	want, err := first.Entries(1, first.Status().Last+1)
 	if err != nil {
@@ -277,7 +277,7 @@ func (g *group) mustBeEven() {
 	}
 }
 
-// source gives a member's files in small pieces; change may damage one, or break the transfer off.
+// source serves a member's files in small chunks. change may corrupt a chunk or abort the transfer.
 type source struct {
 	m      *member
 	change func(at int64, piece []byte) error
@@ -317,14 +317,15 @@ func (g *group) fetching(m *member, from ...Source) Fetching {
 	return Fetching{FS: m.faults, Dir: "data", Manifest: *m.offer, Sources: from}
 }
 
-// lag leaves the last member behind by that many segments, with a suffix of its own, and lets it have its offer.
+// lag leaves the last member the given number of segments behind, with a divergent suffix, and waits for its snapshot
+// offer.
 func (g *group) lag(segments int) *member {
 	g.t.Helper()
 	g.mustLead()
 	for range 5 {
 		g.append()
 	}
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	slow := g.members[len(g.members)-1]
 	if g.leader() == slow {
 		slow = g.members[0]

@@ -12,14 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// begin makes an append with which a stream begins at a revision.
+// begin returns an append that starts a stream at the given revision.
 func begin(key string, at uint64, ids ...string) *event.Commit {
 	c := one("bank", key, event.Expect{Kind: event.None}, ids...)
 	c.Streams[0].FirstRevision = at
 	return c
 }
 
-// revisions reads a stream, and gives the revisions as they come.
+// revisions reads a stream and returns the revisions in the order read.
 func (r *rig) revisions(spec event.ReadSpec) (all []uint64) {
 	r.t.Helper()
 	spec.Scope, spec.Topic = event.ScopeStream, []byte("bank")
@@ -40,21 +40,21 @@ func (r *rig) revisions(spec event.ReadSpec) (all []uint64) {
 	return all
 }
 
-// inEveryState holds what a log says while it is in memory, opened again, sealed, and sealed and opened again.
+// inEveryState runs a check with the log in memory, reopened, sealed, and sealed and reopened.
 func (r *rig) inEveryState(check func(when string)) {
 	r.t.Helper()
 	check("new")
 	r.close()
 	r.open().mustServe()
-	check("opened again")
+	check("reopened")
 	r.fill("filler", 3)
 	check("sealed")
 	r.close()
 	r.open().mustServe()
-	check("sealed and opened again")
+	check("sealed and reopened")
 }
 
-// TestStreamBeginsAbove1 reads a stream whose first event has revision 57, from everywhere.
+// TestStreamBeginsAbove1 reads a stream that starts at revision 57, from every kind of starting point.
 func TestStreamBeginsAbove1(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -94,7 +94,7 @@ func TestStreamBeginsAbove1(t *testing.T) {
 	})
 }
 
-// TestBeginsOnce holds what is expected of a stream that is to begin above revision 1, and of one that did.
+// TestBeginsOnce checks the expectations for a stream that is about to start above revision 1, and for one that has.
 func TestBeginsOnce(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.IDWindowEvents = 10
@@ -120,12 +120,12 @@ func TestBeginsOnce(t *testing.T) {
 			t.Fatalf("%s: the same event at another revision: %v", when, err)
 		}
 	})
-	// Beyond the window an event is recognised by its place alone, and the place is another.
+	// Outside the window, a duplicate is recognized only by its revision, which differs here.
 	_, err := r.append(one("bank", "a", event.Expect{Kind: event.Exact, Revision: 5}, "e57"))
 	wantCode(t, err, errs.Conflict)
 }
 
-// TestBeginsInFlight appends behind a first event that is not stored yet.
+// TestBeginsInFlight appends after a first event that is not durable yet.
 func TestBeginsInFlight(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -146,8 +146,8 @@ func TestBeginsInFlight(t *testing.T) {
 	wantCode(t, await(t, twice).Err, errs.Conflict)
 }
 
-// TestLoadBeginsAbove1 loads an entity whose stream begins with a state: that one stands for what never came here, also for who
-// wants no carried state, or another one.
+// TestLoadBeginsAbove1 loads an entity whose stream starts with a snapshot. That snapshot represents the missing
+// history, so it is returned even if the caller accepts no snapshot or another type.
 func TestLoadBeginsAbove1(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -183,7 +183,7 @@ func TestLoadBeginsAbove1(t *testing.T) {
 			_, err := r.s.Load(t.Context(), event.LoadSpec{Topic: []byte("bank"), Key: []byte(key), AtMost: 56, Accept: event.States{All: true}})
 			wantCode(t, err, errs.NotFound)
 			if got := errs.As(err).Details["first_revision"]; got != "57" {
-				t.Fatalf("%s: the error tells that it begins at %q", when, got)
+				t.Fatalf("%s: the error reports first revision %q", when, got)
 			}
 		}
 		if l := r.mustLoad(event.LoadSpec{Key: []byte("bare"), Bytes: 1 << 20}); l.Base != 0 || l.Carried != nil || l.Revision != 58 || len(l.Events) != 2 {
@@ -195,7 +195,8 @@ func TestLoadBeginsAbove1(t *testing.T) {
 	})
 }
 
-// TestDeletedAbove1 ends a stream that begins above revision 1, with its only event and with a later one, and lets it begin anew.
+// TestDeletedAbove1 deletes a stream that starts above revision 1, with its first event and with a later one, and then
+// recreates it.
 func TestDeletedAbove1(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -217,7 +218,7 @@ func TestDeletedAbove1(t *testing.T) {
 		anew := one("bank", key, event.Expect{}, "anew")
 		anew.NewLife = [][]byte{[]byte("bank")}
 		if o := r.mustAppend(anew); o.Streams[0].FirstRevision != max(57, after+1)+1 {
-			t.Fatalf("%s: a new life counts on: %+v", key, o)
+			t.Fatalf("%s: revisions do not continue after recreation: %+v", key, o)
 		}
 		if l := r.mustLoad(event.LoadSpec{Key: []byte(key), Bytes: 1 << 20}); l.Deleted || l.Carried != nil || len(l.Events) != 1 {
 			t.Fatalf("%s: %+v", key, l)

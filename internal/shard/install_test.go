@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// install closes a member, installs what it was offered, and opens it again.
+// install closes a member, installs its snapshot offer, and reopens it.
 func (g *group) install(m *member) bool {
 	g.t.Helper()
 	offer := *m.offer
@@ -39,7 +39,7 @@ func TestCatchUpBySegments(t *testing.T) {
 	if err := Fetch(t.Context(), g.fetching(slow, src)); err != nil {
 		t.Fatal(err)
 	}
-	g.append() // it goes on meanwhile
+	g.append() // the leader continues meanwhile
 	index := slow.offer.Index
 	if !g.install(slow) {
 		t.Fatal("nothing was installed")
@@ -48,16 +48,17 @@ func TestCatchUpBySegments(t *testing.T) {
 		t.Fatalf("installed up to %d: %+v", index, s)
 	}
 	g.leader().s.ReportSnapshot(slow.id, true)
-	g.mustBeEven()
+	g.mustBeInSync()
 	asked := src.asked
 	slow.offer = &Manifest{}
 	if err := Fetch(t.Context(), g.fetching(slow, src)); err != nil || src.asked != asked {
-		t.Fatal("a fetch of nothing")
+		t.Fatal("fetching an empty manifest failed or contacted the source")
 	}
 }
 
-// TestCatchUpWithoutAWord loses the first offer, and the word that the second is installed: the leader finds out.
-func TestCatchUpWithoutAWord(t *testing.T) {
+// TestCatchUpWithLostMessages drops the first offer and the report that the second was installed. The leader must
+// recover from both.
+func TestCatchUpWithLostMessages(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(5)
 	slow.offer = nil
@@ -66,17 +67,17 @@ func TestCatchUpWithoutAWord(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestVoteWhileFetching loses the leader while a follower is far behind: it votes for the other.
+// TestVoteWhileFetching stops the leader while a follower is far behind. That follower must vote for the third replica.
 func TestVoteWhileFetching(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(5)
 	was := g.leader()
 	src := &source{m: was, change: func(int64, []byte) error { return errors.New("the leader is gone") }}
 	if Fetch(t.Context(), g.fetching(slow, src)) == nil {
-		t.Fatal("it came from nowhere")
+		t.Fatal("the fetch succeeded without a source")
 	}
 	g.stop(was)
 	other := g.member(6 - was.id - slow.id)
@@ -87,15 +88,15 @@ func TestVoteWhileFetching(t *testing.T) {
 	}
 	g.install(slow)
 	g.start(was)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestOwnSuffixGoes has a leader that was cut off with entries nobody else got: they are dropped with what is installed.
-func TestOwnSuffixGoes(t *testing.T) {
+// TestDivergentSuffixIsDropped isolates a leader with unreplicated entries. Installing a snapshot must discard them.
+func TestDivergentSuffixIsDropped(t *testing.T) {
 	g := newGroup(t, 3)
 	old := g.mustLead()
 	g.append()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	for i := range 3 {
 		call := &event.Call{Commit: one("lost", "", event.Expect{}, string(rune('a'+i))), Done: func(*event.Call) {}}
 		if err := old.s.Submit(call); err != nil {
@@ -103,7 +104,7 @@ func TestOwnSuffixGoes(t *testing.T) {
 		}
 	}
 	g.step(old)
-	g.net, old.deaf = nil, true // nobody hears of them
+	g.net, old.deaf = nil, true // the entries are never delivered
 	g.fill(6)
 	old.deaf = false
 	g.until("an offer", func() bool { return old.offer != nil })
@@ -113,13 +114,14 @@ func TestOwnSuffixGoes(t *testing.T) {
 	if !g.install(old) {
 		t.Fatal("nothing was installed")
 	}
-	g.mustBeEven()
+	g.mustBeInSync()
 	if h, err := old.s.Head([]byte("lost"), nil); err != nil || h.Revision != 0 {
 		t.Fatalf("%+v, %v", h, err)
 	}
 }
 
-// TestInstallLeavesALogThatIsNotBehind is late: the log has caught up by entries meanwhile, and has more than the offer.
+// TestInstallLeavesALogThatIsNotBehind installs an offer after the log has already passed it through normal
+// replication.
 func TestInstallLeavesALogThatIsNotBehind(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
@@ -129,9 +131,9 @@ func TestInstallLeavesALogThatIsNotBehind(t *testing.T) {
 	late := *slow.offer
 	g.install(slow)
 	g.append()
-	g.mustBeEven()
+	g.mustBeInSync()
 	last := slow.s.Status().Last
-	// What was fetched for nothing does not stay.
+	// Obsolete fetched files must be deleted.
 	for _, name := range []string{late.name(0), late.name(1) + partExt, "00000000000000009999.seg"} {
 		f, err := slow.disk.Create(filepath.Join("data", incomingDir, name))
 		if err != nil {
@@ -155,13 +157,13 @@ func TestInstallLeavesALogThatIsNotBehind(t *testing.T) {
 	if names, err := slow.disk.List(filepath.Join("data", incomingDir)); err != nil || len(names) != 1 {
 		t.Fatalf("left: %v, %v", names, err)
 	}
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
 func (m *Manifest) name(i int) string { return seglog.Name(m.Segments[i].First) }
 
-// TestNewReplica joins with an empty folder, though it is not in the group's first configuration: it campaigns for nothing, takes what
-// is offered, and becomes a voter.
+// TestNewReplica adds a replica with an empty directory that is not in the initial configuration. It must not campaign,
+// must install the offer, and must become a voter.
 func TestNewReplica(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(5)
@@ -188,11 +190,11 @@ func TestNewReplica(t *testing.T) {
 		t.Fatalf("the configuration of entry %d: %+v of %d", m.offer.Index, m.offer.Conf, m.offer.ConfIndex)
 	}
 	g.install(m)
-	g.mustBeEven()
+	g.mustBeInSync()
 	change(replica.AddVoter)
-	g.mustBeEven()
+	g.mustBeInSync()
 	g.fill(3)
-	g.mustBeEven()
+	g.mustBeInSync()
 	for _, m := range g.members {
 		if c := m.s.core.rep.Conf(); len(c.Voters) != 4 {
 			t.Fatalf("member %d: %+v", m.id, c)
@@ -200,7 +202,7 @@ func TestNewReplica(t *testing.T) {
 	}
 }
 
-// TestFetchResumes breaks a transfer off again and again: what has arrived whole does not come twice.
+// TestFetchResumes aborts a transfer repeatedly. Intact data must not be fetched twice.
 func TestFetchResumes(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
@@ -224,7 +226,7 @@ func TestFetchResumes(t *testing.T) {
 			break
 		}
 		if tries%2 == 0 {
-			slow.disk = slow.disk.CrashKeepSynced() // and at times it crashes over it
+			slow.disk = slow.disk.CrashKeepSynced() // sometimes crash as well
 			g.stop(slow)
 			g.start(slow)
 		}
@@ -233,17 +235,18 @@ func TestFetchResumes(t *testing.T) {
 		}
 	}
 	if tries < 3 || int64(bytes) > 2*total {
-		t.Fatalf("%d bytes came in %d tries for %d", bytes, tries, total)
+		t.Fatalf("transferred %d bytes in %d attempts, for %d", bytes, tries, total)
 	}
 	if slow.offer == nil {
 		t.Fatal("the offer is gone")
 	}
 	g.install(slow)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestFetchMeetsDamage has pieces that arrive damaged, a source that is damaged for good, and one that lies about its length.
-func TestFetchMeetsDamage(t *testing.T) {
+// TestFetchCorruption covers chunks that arrive corrupt, a source that is permanently corrupt, and one that misreports
+// its length.
+func TestFetchCorruption(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
 	flips := 0
@@ -271,16 +274,16 @@ func TestFetchMeetsDamage(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := Fetch(ctx, g.fetching(slow, long)); err == nil {
-		t.Fatal("a fetch goes on after its end")
+		t.Fatal("a canceled fetch succeeded")
 	}
 	if err := Fetch(t.Context(), g.fetching(slow, always, long)); err != nil {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// endless is a source whose files go on and on.
+// endless is a source whose files never end.
 type endless struct{ *source }
 
 func (e endless) Fetch(ctx context.Context, name string, from int64, take func([]byte) error) error {
@@ -290,7 +293,7 @@ func (e endless) Fetch(ctx context.Context, name string, from int64, take func([
 	return take(make([]byte, 100))
 }
 
-// TestFetchOntoAFullDisk says so, and goes on when there is space.
+// TestFetchOntoAFullDisk checks that a fetch reports a full disk, and resumes once there is space.
 func TestFetchOntoAFullDisk(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(4)
@@ -305,11 +308,11 @@ func TestFetchOntoAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestInstallThroughEveryCrash cuts the power at every operation of fetching and installing: the folder opens, as it was or with all of
-// the offer, and with all of it once Install has said so.
+// TestInstallThroughEveryCrash simulates a power failure at every operation of a fetch and an installation. The
+// directory must open either unchanged or with the whole offer, and with the offer once Install has succeeded.
 func TestInstallThroughEveryCrash(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(3)
@@ -329,7 +332,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 			t.Fatal("nothing was installed")
 		}
 		for _, crashed := range []*crashfs.FS{disk.CrashKeepSynced(), disk.CrashKeepAll(), disk.Crash()} {
-			if n%3 == 0 { // and once more while it ends what was begun
+			if n%3 == 0 { // Crash again while completing the installation.
 				again := faultfs.New(crashed)
 				again.FailNth(1 + n/3)
 				_ = finishInstall(g.config(slow), again, "data")
@@ -346,10 +349,10 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 	slow.disk = fetched
 	g.start(slow)
 	g.install(slow)
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// opensWith opens a folder and tells whether it has the offer; it must have that, or what it had before.
+// opensWith opens a directory and reports whether it has the offer. Otherwise it must have its previous log.
 func opensWith(t *testing.T, g *group, m *member, disk *crashfs.FS, before uint64, offer Manifest) bool {
 	t.Helper()
 	at := &member{id: m.id, disk: disk, mem: newMem()}
@@ -369,7 +372,7 @@ func opensWith(t *testing.T, g *group, m *member, disk *crashfs.FS, before uint6
 		t.Fatalf("%+v", st)
 	}
 	if h, err := at.s.Head([]byte("filler"), []byte("1")); err != nil || h.Revision == 0 {
-		t.Fatalf("the index is not brought up to it: %+v, %v", h, err)
+		t.Fatalf("the index is not up to date: %+v, %v", h, err)
 	}
 	names, err := disk.List("data")
 	if err != nil {
@@ -379,7 +382,7 @@ func opensWith(t *testing.T, g *group, m *member, disk *crashfs.FS, before uint6
 	for _, name := range names {
 		switch {
 		case name == intentName:
-			t.Fatal("the note is left")
+			t.Fatal("the intent file remains")
 		case filepath.Ext(name) == ".seg":
 			segments++
 		}

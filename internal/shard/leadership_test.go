@@ -8,14 +8,14 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Whoever works beside the leader hears from when to when it leads, and writes in no other term.
-func TestWhoListensHearsWhatIsLed(t *testing.T) {
+// Options.Leads reports the start and end of leadership, and an append bound to one term is rejected in any other.
+func TestLeadershipIsReported(t *testing.T) {
 	r, heard := newRig(t), make(chan uint64, 8)
 	r.o.Leads = func(_ *Shard, term uint64) { heard <- term }
 	r.open().mustServe()
 	term := <-heard
 	if st := r.s.Status(); term == 0 || term != st.Term {
-		t.Fatalf("it heard of term %d, and the replica leads in %d", term, st.Term)
+		t.Fatalf("Leads reported term %d, want %d", term, st.Term)
 	}
 	ended := &event.Tenure{Term: term}
 	ended.End()
@@ -32,6 +32,6 @@ func TestWhoListensHearsWhatIsLed(t *testing.T) {
 	}
 	r.close()
 	if term := <-heard; term != 0 {
-		t.Errorf("after the end it heard of term %d", term)
+		t.Errorf("after Close, Leads reported term %d", term)
 	}
 }

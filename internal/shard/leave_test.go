@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// leave has a member that is stopped give up its log.
+// leave deletes the log of a stopped member.
 func (g *group) leave(m *member) (bool, error) {
 	return Leave(Options{Config: g.config(m), FS: m.disk, Dir: "data", IndexDir: "index", IndexFS: m.mem})
 }
 
-// segments are the files of a member's log.
+// segments returns the files of a member's log.
 func (m *member) segments(t *testing.T) []string {
 	t.Helper()
 	names, err := m.disk.List("data")
@@ -25,7 +25,7 @@ func (m *member) segments(t *testing.T) []string {
 	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasSuffix(n, ".seg") })
 }
 
-// part takes a follower out of the group, and stops it.
+// part removes a follower from the group and stops it.
 func (g *group) part() (gone, stays *member) {
 	g.t.Helper()
 	leader := g.mustLead()
@@ -42,13 +42,14 @@ func (g *group) part() (gone, stays *member) {
 	return gone, stays
 }
 
-// TestLeaveAndComeBack gives up a log, asks what is left of the replica for a vote that it must not give, and lets it in again.
-func TestLeaveAndComeBack(t *testing.T) {
+// TestLeaveAndRejoin deletes a replica's log, checks that the replica withholds its vote, and adds it to the group
+// again.
+func TestLeaveAndRejoin(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	stale := g.others(g.mustLead())[1]
-	stale.deaf = true // it misses what is committed from now on, and the change
+	stale.deaf = true // it misses all later commits, including the change
 	g.append()
 	leader := g.mustLead()
 	gone := g.others(leader)[0]
@@ -61,7 +62,7 @@ func TestLeaveAndComeBack(t *testing.T) {
 		t.Fatalf("left: %v", left)
 	}
 	if ok, err := g.leave(gone); ok || err != nil {
-		t.Fatalf("there was something left to be given up: %v", err)
+		t.Fatalf("a second Leave deleted something: %v", err)
 	}
 
 	g.stop(leader)
@@ -79,21 +80,21 @@ func TestLeaveAndComeBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(gone)
-	g.mustBeEven()
+	g.mustBeInSync()
 
-	g.stop(leader) // now it counts again
+	g.stop(leader) // the quorum now needs the rejoined replica
 	g.append()
 }
 
-// TestTwoThatLeft asks two replicas for their votes that had an acknowledged entry, and have both given up their logs: neither may take what
-// the other says for all there was.
-func TestTwoThatLeft(t *testing.T) {
+// TestTwoReplicasLeave requests votes from two replicas that had an acknowledged entry and have both deleted their
+// logs. Neither may trust the other's log as complete.
+func TestTwoReplicasLeave(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	leader := g.mustLead()
 	gone, stale := g.others(leader)[0], g.others(leader)[1]
-	stale.deaf = true // it misses what is committed from now on, and that the shard moved
+	stale.deaf = true // it misses all later commits, including the move
 	g.append()
 	g.until("the other has it", func() bool { return gone.s.Status().Last == leader.s.Status().Last })
 	for _, m := range []*member{leader, gone} {
@@ -113,7 +114,7 @@ func TestTwoThatLeft(t *testing.T) {
 	}
 }
 
-// TestLeaveAfterARemoval lets one go as a cluster does.
+// TestLeaveAfterARemoval removes a replica in the same way as package cluster.
 func TestLeaveAfterARemoval(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
@@ -131,11 +132,12 @@ func TestLeaveAfterARemoval(t *testing.T) {
 	g.fill(2)
 }
 
-// TestLeaveIsOneStep cuts the power at every operation: the folder opens with its log, or with none.
-func TestLeaveIsOneStep(t *testing.T) {
+// TestLeaveIsAtomic simulates a power failure at every operation. The directory must open with its whole log or with
+// none.
+func TestLeaveIsAtomic(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	gone, _ := g.part()
 	before, whole, seen := gone.disk, len(gone.segments(t)), map[int]int{}
 	for n := 1; ; n++ {
@@ -160,12 +162,12 @@ func TestLeaveIsOneStep(t *testing.T) {
 	}
 }
 
-// TestALeftDoubtEnds lets a replica back in that had, when it left, an older doubt beyond the end of its log: the group never reaches that, and
-// still decides with it when another is lost.
-func TestALeftDoubtEnds(t *testing.T) {
+// TestDoubtEndsAfterRejoin re-adds a replica that left while in doubt about entries beyond the end of its log. The
+// group never reaches that index, but must still be able to commit with the replica after losing another.
+func TestDoubtEndsAfterRejoin(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	leader := g.mustLead()
 	back := g.others(leader)[0]
 	g.stop(back)
@@ -186,16 +188,16 @@ func TestALeftDoubtEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(back)
-	g.mustBeEven()
+	g.mustBeInSync()
 	g.stop(g.mustLead())
-	g.stop(back) // what it had heard of the others is forgotten
+	g.stop(back) // it forgets the others' responses
 	g.start(back)
 	g.append()
 }
 
-// TestWhatIsLeftGoesOnAlone makes what is left of a replica the only one, as a rescue may, and lets others join: when one of them is lost, it
-// leads again, being the only one with all.
-func TestWhatIsLeftGoesOnAlone(t *testing.T) {
+// TestEmptiedReplicaRecoversAlone makes a replica without a log the sole member, as a rescue may, and then adds others.
+// When one of them is lost, it must lead again, since only it has all entries.
+func TestEmptiedReplicaRecoversAlone(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
 	alone, _ := g.part()
@@ -218,12 +220,12 @@ func TestWhatIsLeftGoesOnAlone(t *testing.T) {
 		if err := alone.s.ChangeConf(replica.ConfChange{Change: replica.AddLearner, ID: m.id}); err != nil {
 			t.Fatal(err)
 		}
-		g.until("it has everything", func() bool { c := alone.s.Conf(); return g.even() && c.Counts(m.id) })
+		g.until("it has everything", func() bool { c := alone.s.Conf(); return g.inSync() && c.Counts(m.id) })
 	}
 	if err := alone.s.ChangeConf(replica.ConfChange{Change: replica.AddVoter, ID: lost.id}, replica.ConfChange{Change: replica.AddVoter, ID: slow.id}); err != nil {
 		t.Fatal(err)
 	}
-	g.until("three vote", func() bool { c := slow.s.Conf(); return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 && g.even() })
+	g.until("three vote", func() bool { c := slow.s.Conf(); return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 && g.inSync() })
 	slow.deaf = true
 	g.append()
 	slow.deaf = false

@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestRefusedPositionsSayWhatIsKept reads from places beyond a fork: the refusal says up to where the log has what was there before, so
-// that a reader can go on from there.
-func TestRefusedPositionsSayWhatIsKept(t *testing.T) {
+// TestRejectedPositionReportsKeptOffset reads from positions beyond a fork. The error must report the last shared
+// offset, so that a reader can resume there.
+func TestRejectedPositionReportsKeptOffset(t *testing.T) {
 	r := newRig(t)
 	r.o.Lineage = &Lineage{}
 	r.open().mustServe()
@@ -19,11 +19,11 @@ func TestRefusedPositionsSayWhatIsKept(t *testing.T) {
 	r.o.Lineage.Set(9, []Fork{{History: 7, Offset: 2}})
 	for _, c := range []struct {
 		history, offset uint64
-		kept            string // empty: nothing is known of that history
+		kept            string // empty if the history is unknown
 		refused         bool
 	}{
 		{7, 2, "", false}, {9, 4, "", false}, {7, 3, "2", true}, {9, 5, "4", true}, {8, 1, "", true},
-		{0, 0, "", false}, {0, 1, "", true}, // a replica that had nothing yet has no history either
+		{0, 0, "", false}, {0, 1, "", true}, // an empty replica has no history
 	} {
 		at := position.Position{Shard: 1, History: c.history, Offset: c.offset}
 		_, err := r.read(event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.AtPosition, Position: at}})

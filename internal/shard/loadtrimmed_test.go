@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TestLoadWithoutBeginning loads an entity that begins with a state, its earlier events being gone: from that state, never from the middle. What was before
-// cannot be told, and the error says from when on it can.
+// TestLoadWithoutBeginning loads an entity whose early events are removed. It must load from a snapshot, never from the
+// middle. Earlier revisions are unavailable, and the error reports the first available one.
 func TestLoadWithoutBeginning(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -19,7 +19,7 @@ func TestLoadWithoutBeginning(t *testing.T) {
 	for i := uint64(0); i < last; i++ {
 		c := command("a", fmt.Sprint("c", i), i, fmt.Sprint("e", i))
 		if revision := i + 1; revision%10 == 0 {
-			withState(c, uint32(1+revision/10%2), fmt.Sprint(revision)) // 2 at 10, 30 and 50
+			withState(c, uint32(1+revision/10%2), fmt.Sprint(revision)) // version 2 at revisions 10, 30 and 50
 		}
 		r.mustAppend(c)
 		r.fill(fmt.Sprint("filler", i), 1)
@@ -60,7 +60,7 @@ func TestLoadWithoutBeginning(t *testing.T) {
 				want = fmt.Sprint(c.should)
 			}
 			if got := errs.As(err).Details["first_revision"]; got != want {
-				t.Errorf("%s, version %d at %d behind %d: it can be told from %q on, want %q: %v", when, c.version, c.at, c.after, got, want, err)
+				t.Errorf("%s, version %d at %d after %d: first available revision %q, want %q: %v", when, c.version, c.at, c.after, got, want, err)
 			}
 		}
 	}

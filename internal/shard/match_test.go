@@ -27,7 +27,7 @@ type match struct {
 	*rig
 	*rapid.T
 	m    model
-	next int // for new ids
+	next int // counter for new IDs
 	past []*event.Commit
 }
 
@@ -37,8 +37,8 @@ var (
 	types  = []string{"Placed", "Paid"}
 )
 
-// TestShardLikeModel appends, repeats, reads and restarts at random: the shard answers like a list in memory, whatever was sealed,
-// deleted or damaged of what is derived.
+// TestShardLikeModel appends, retries, reads and restarts at random. The shard must behave like an in-memory list,
+// regardless of sealing and of lost or corrupt derived data.
 func TestShardLikeModel(t *testing.T) {
 	var sealed atomic.Int64
 	rapid.Check(t, func(rt *rapid.T) {
@@ -91,7 +91,7 @@ func (m *match) commit(t *rapid.T, id func() string) *event.Commit {
 	return c
 }
 
-// drawTags draws few of few, one of them rare.
+// drawTags draws a few tags from a small set, one of which is rare.
 func drawTags(t *rapid.T) (tags []string) {
 	for range rapid.SampledFrom([]int{0, 0, 1, 2}).Draw(t, "tags") {
 		tags = append(tags, rapid.SampledFrom([]string{"x", "x", "y", "order:7", ""}).Draw(t, "tag"))
@@ -113,7 +113,7 @@ func twice(c *event.Commit, a *event.Append) bool {
 	return false
 }
 
-// expect draws what an append expects, and at times where it begins its stream.
+// expect draws an append's expectation, and sometimes a first revision for its stream.
 func (m *match) expect(t *rapid.T, a *event.Append) {
 	if a.Expect, a.FirstRevision = m.expectation(t, a), 0; a.Expect.Kind == event.None {
 		a.FirstRevision = rapid.SampledFrom([]uint64{0, 2, 5, 57}).Draw(t, "first")
@@ -137,14 +137,14 @@ func (m *match) newID() string {
 
 func (m *match) appendNew(t *rapid.T) { m.do(m.commit(t, m.newID)) }
 
-// appendMany makes the log roll and the window pass.
+// appendMany appends enough to roll the log and pass the deduplication window.
 func (m *match) appendMany(t *rapid.T) {
 	for range rapid.SampledFrom([]int{3, 10, 60}).Draw(t, "many") {
 		m.do(m.commit(t, m.newID))
 	}
 }
 
-// repeatPast sends a commit again: as it was, with other expectations, with other content, or with some of its ids.
+// repeatPast resends a commit: unchanged, with other expectations, with other content, or with only some of its IDs.
 func (m *match) repeatPast(t *rapid.T) {
 	if len(m.past) == 0 {
 		t.Skip("nothing was appended yet")
@@ -180,9 +180,9 @@ func (m *match) repeatPast(t *rapid.T) {
 func (m *match) do(c *event.Commit) {
 	m.T.Helper()
 	now := m.clock.Now()
-	want := m.m.judge(c, now)
+	want := m.m.validate(c, now)
 	got, err := m.append(c)
-	for errs.CodeOf(err) == errs.Busy { // more segments are full than the sealer has done, as on a busy machine; nothing was written
+	for errs.CodeOf(err) == errs.Busy { // sealing has fallen behind, as on a busy machine; nothing was written
 		runtime.Gosched()
 		got, err = m.append(c)
 	}
@@ -210,7 +210,7 @@ func (m *match) refused(c *event.Commit, want expected, err error) {
 			continue
 		}
 		if code == errs.Conflict && want.actual != ^uint64(0) && errs.As(err).Details["actual_revision"] != fmt.Sprint(want.actual) {
-			m.T.Fatalf("%s\n%v tells revision %s, want %d", show(c), err, errs.As(err).Details["actual_revision"], want.actual)
+			m.T.Fatalf("%s\n%v reports revision %s, want %d", show(c), err, errs.As(err).Details["actual_revision"], want.actual)
 		}
 		return
 	}
@@ -283,7 +283,7 @@ func (m *match) point(t *rapid.T) event.Point {
 	return p
 }
 
-// readable tells which error a read must end with; "" when it must not.
+// readable returns the error code with which a read must fail, or "" if it must succeed.
 func (m *match) readable(s event.ReadSpec) errs.Code {
 	switch s.From.Kind {
 	case event.Number:
@@ -333,7 +333,7 @@ func (m *match) several(s event.ReadSpec) bool {
 	return n > 1
 }
 
-// readPages reads on from where a page ended: together the pages are the whole.
+// readPages reads page by page. The pages together must equal the whole read.
 func (m *match) readPages(t *rapid.T) {
 	s := m.spec(t)
 	s.From, s.Limit = event.Point{Kind: event.Start}, 0
@@ -368,7 +368,7 @@ func (m *match) compareHeads(t *rapid.T) {
 	topic := []byte(rapid.SampledFrom(topics).Draw(t, "topic"))
 	var events uint64
 	var want []event.StreamHead
-	for _, key := range []string{"", "\x00", "1", "12", "customer/é"} { // in the order of their bytes
+	for _, key := range []string{"", "\x00", "1", "12", "customer/é"} { // in byte order
 		h := m.m.head(topic, []byte(key))
 		got, _, err := m.s.Head(t.Context(), topic, []byte(key))
 		if err != nil || got != h {
@@ -392,15 +392,15 @@ func (m *match) compareHeads(t *rapid.T) {
 	}
 }
 
-// restart ends the shard in one of the ways in which a process ends, harms what is derived, and opens it again.
+// restart stops the shard in one of the ways in which a process can end, corrupts derived data, and reopens it.
 func (m *match) restart(t *rapid.T) {
 	disk := m.disk
 	switch rapid.IntRange(0, 2).Draw(t, "end") {
-	case 0: // as kill -9 leaves it
+	case 0: // as after kill -9
 		copied := disk.Clone()
 		m.close()
 		disk = copied
-	case 1: // as a power cut leaves it
+	case 1: // as after a power failure
 		m.close()
 		disk = disk.Crash()
 	default:
@@ -416,7 +416,7 @@ func (m *match) restart(t *rapid.T) {
 	m.open()
 }
 
-// harmTables deletes, empties or damages some tables beside the segments.
+// harmTables deletes, empties or corrupts some per-segment index tables.
 func (m *match) harmTables(t *rapid.T) {
 	names, err := m.mem.List(m.o.Dir)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// model is a shard as one would write it without a disk: a list of events, searched from end to end.
+// model is a shard without a disk: a list of events that is searched linearly.
 type model struct {
 	events   []kept
 	commands []keptCommand
@@ -24,7 +24,7 @@ type kept struct {
 	bytes          []byte
 	tags           []string
 	revision       uint64
-	begins         bool // its stream, above revision 1
+	begins         bool // starts its stream above revision 1
 	time           int64
 }
 
@@ -34,7 +34,7 @@ type keptCommand struct {
 	time    int64
 }
 
-// order gives the places in c of the streams of a kept commit; ok is false when they are not the same ones.
+// order returns the indexes in c of a stored commit's streams. ok is false if the streams differ.
 func (k *keptCommand) order(c *event.Commit) (places []int, ok bool) {
 	for i := range k.commit.Streams {
 		was := &k.commit.Streams[i]
@@ -49,7 +49,7 @@ func (m *model) last() uint64 { return uint64(len(m.events)) }
 
 func (m *model) lastTime() int64 {
 	if len(m.events) == 0 {
-		return rigStart.UnixNano() // of the shard's settings
+		return rigStart.UnixNano() // the time of the shard's settings
 	}
 	return m.events[len(m.events)-1].time
 }
@@ -63,7 +63,7 @@ func (m *model) head(topic, key []byte) (h event.Head) {
 	return h
 }
 
-// first is the revision of a stream's first event; 0: it has none.
+// first returns the revision of a stream's first event, or 0 if it has none.
 func (m *model) first(topic, key []byte) uint64 {
 	for i := range m.events {
 		if e := &m.events[i]; e.topic == string(topic) && e.key == string(key) {
@@ -73,7 +73,7 @@ func (m *model) first(topic, key []byte) uint64 {
 	return 0
 }
 
-// expects gives the revision that the first event of an append has when its expectation holds; 0: any.
+// expects returns the revision of an append's first event if its expectation is met, or 0 if any is possible.
 func (m *model) expects(s *event.Append) uint64 {
 	switch {
 	case s.Expect.Kind == event.Exact && s.Expect.Revision > 0:
@@ -84,7 +84,7 @@ func (m *model) expects(s *event.Append) uint64 {
 	return 0
 }
 
-// beginsAt reports whether an append can have put its first event at a revision.
+// beginsAt reports whether an append could have written its first event at a revision.
 func beginsAt(s *event.Append, revision uint64) bool {
 	return s.FirstRevision == 0 || s.FirstRevision == revision
 }
@@ -93,16 +93,17 @@ func (m *model) inWindow(offset uint64, at, now int64) bool {
 	return m.last()-offset < m.window && max(now, m.lastTime())-at < int64(m.age)
 }
 
-// verdict is what an append may come to; an error of more than one code is allowed only where the promise leaves it open.
+// expected lists the permitted results of an append. It has several error codes only where the guarantees allow a
+// choice.
 type expected struct {
 	outcome event.Outcome
-	codes   []errs.Code // of the errors allowed; empty: only the outcome
+	codes   []errs.Code // permitted error codes; if empty, only the outcome is permitted
 	repeat  bool
-	actual  uint64 // that a conflict must tell
+	actual  uint64 // the revision that a conflict must report
 }
 
-// judge tells what an append must come to, and takes it in when it is a new one.
-func (m *model) judge(c *event.Commit, now time.Time) expected {
+// validate returns the expected result of an append, and records the append if it is new.
+func (m *model) validate(c *event.Commit, now time.Time) expected {
 	at := now.UnixNano()
 	if x, ok := m.command(c, at); ok {
 		return x
@@ -144,7 +145,7 @@ func (m *model) command(c *event.Commit, now int64) (expected, bool) {
 	return expected{}, false
 }
 
-// known finds the commit's events among what is kept.
+// known looks for the commit's events among the stored ones.
 func (m *model) known(c *event.Commit, now int64) (expected, bool) {
 	x := expected{repeat: true}
 	taken, whole, atExpected := 0, true, false
@@ -176,7 +177,7 @@ func (m *model) known(c *event.Commit, now int64) (expected, bool) {
 	switch events := count(c); {
 	case taken == events && whole:
 		return x, true
-	case taken > 0 && whole: // the edge of the window runs through it: what is beyond may be forgotten
+	case taken > 0 && whole: // It straddles the edge of the window, so the older part may be forgotten.
 		x.codes = []errs.Code{errs.Invalid}
 		return x, true
 	case taken > 0:
@@ -198,8 +199,8 @@ func count(c *event.Commit) (n int) {
 	return n
 }
 
-// find gives the offset of an event with the id of the j-th of an append: the newest one in the window, else the one at the expected
-// revision, else the newest; 0 when there is none.
+// find returns the offset of an event with the ID of an append's j-th event, or 0. It prefers the newest in the window,
+// then the one at the expected revision, and then the newest.
 func (m *model) find(s *event.Append, j int, now int64) (offset uint64, in bool) {
 	atExpected, first := false, m.expects(s)
 	for i := range m.events {
@@ -247,7 +248,7 @@ func (m *model) take(c *event.Commit, now int64) (x expected) {
 	return x
 }
 
-// read gives the payloads that a read must give.
+// read returns the payloads that a read must return.
 func (m *model) read(spec event.ReadSpec, now time.Time) (payloads [][]byte) {
 	var offsets []uint64
 	for i := range m.events {
@@ -303,7 +304,7 @@ func wanted(spec event.ReadSpec, e *kept) bool {
 	return len(spec.Types) == 0 || slices.ContainsFunc(spec.Types, func(t []byte) bool { return string(t) == e.kind })
 }
 
-// pastPoint reports whether an event lies at or behind the starting point, in the direction of the read.
+// pastPoint reports whether an event is at or after the starting point, in the direction of the read.
 func (m *model) pastPoint(spec event.ReadSpec, e *kept, offset uint64, now time.Time) bool {
 	at, here := uint64(0), offset
 	switch p := spec.From; p.Kind {
@@ -338,7 +339,7 @@ func (m *model) pastPoint(spec event.ReadSpec, e *kept, offset uint64, now time.
 	return here >= at
 }
 
-// offsetOf is the offset of the one event of a stream that has an id; 0 when there is none, or several.
+// offsetOf returns the offset of a stream's event with an ID, or 0 if there is none or more than one.
 func (m *model) offsetOf(spec event.ReadSpec, id string) (offset uint64) {
 	for i := range m.events {
 		if e := &m.events[i]; m.inScope(spec, e) && e.id == id {

@@ -2,7 +2,7 @@
 
 package shard
 
-// Under the race detector everything takes several times as long: it looks at fewer runs of the same kind.
+// Everything is several times slower under the race detector, so fewer cases run.
 const (
 	modelChecks = "10"
 	crashEvery  = 7

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestRemovals holds up compaction: what is still in the files counts, with its age, until it is gone from them.
+// TestRemovals blocks compaction. Removed events must be reported, with their age, until they have left the files.
 func TestRemovals(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -36,7 +36,8 @@ func TestRemovals(t *testing.T) {
 	})
 }
 
-// TestOneSegmentFails has damage in one of three segments that are to be compacted: it is told, and the others are done.
+// TestOneSegmentFails corrupts one of three segments that are due for compaction. That is reported, and the others are
+// compacted.
 func TestOneSegmentFails(t *testing.T) {
 	r := newRig(t)
 	reportCorruption := make(chan error, 100)
@@ -47,7 +48,8 @@ func TestOneSegmentFails(t *testing.T) {
 	eventually(t, func() bool { return len(r.s.ix.Ingested()) > recentSegments+1 })
 	marks := r.s.ix.Ingested()[:3]
 	bad := r.s.Segments()[0]
-	for _, at := range []int64{bad.Bytes / 2, bad.Bytes/2 + 64} { // a batch's header, of which nobody needs anything, takes one at most
+	// At most one flip hits a batch header, which is not needed.
+	for _, at := range []int64{bad.Bytes / 2, bad.Bytes/2 + 64} {
 		if err := r.disk.Flip(filepath.Join(r.o.Dir, bad.Name), at); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +70,7 @@ func TestOneSegmentFails(t *testing.T) {
 	}
 	list := twoOfThree(marks[0])
 	if got := r.s.Removals(); got.Events != list.Gone.Len() || got.Oldest.IsZero() {
-		t.Errorf("%+v while the damaged segment waits", got)
+		t.Errorf("%+v while the corrupt segment waits", got)
 	}
 	if _, _, err := r.s.ErasedUpTo(); err != nil {
 		t.Error(err)

@@ -18,7 +18,7 @@ func until(t fataler, what string, met func() bool) {
 	t.Helper()
 	for began := time.Now(); !met(); runtime.Gosched() {
 		if time.Since(began) > time.Minute {
-			t.Fatalf("it takes too long: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 	}
 }
@@ -48,8 +48,8 @@ func (r *rig) trim(n int) event.Removal {
 	return got
 }
 
-// TestTrim removes the beginning of a log: readers begin behind it or are refused, numbers never come again, and all of that holds after a start without the
-// index as well.
+// TestTrim trims the start of a log. Readers start after it or are rejected, and offsets and revisions are never
+// reused, also after a restart without the index.
 func TestTrim(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -99,11 +99,11 @@ func TestTrim(t *testing.T) {
 		t.Errorf("a stream begins at revision %d, where others had a thousand", o.Streams[0].FirstRevision)
 	}
 	if o = r.mustAppend(one("filler", "new", event.Expect{Kind: event.Exact, Revision: 1001}, "next")); o.Streams[0].FirstRevision != 1002 {
-		t.Errorf("it goes on at revision %d", o.Streams[0].FirstRevision)
+		t.Errorf("the stream continues at revision %d", o.Streams[0].FirstRevision)
 	}
 }
 
-// TestCompactedShard removes two of three events from every sealed segment, and reads what is left by every way.
+// TestCompactedShard removes two of every three events from each sealed segment, and reads the rest in every way.
 func TestCompactedShard(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -187,12 +187,12 @@ func TestCompactedShard(t *testing.T) {
 		check(fmt.Sprintf("after a start, with index %v", index))
 	}
 	if o := r.mustAppend(one("a", "0", event.Expect{}, "more")); o.Streams[0].FirstRevision != 3*commits/4+1 {
-		t.Errorf("the stream goes on at revision %d", o.Streams[0].FirstRevision)
+		t.Errorf("the stream continues at revision %d", o.Streams[0].FirstRevision)
 	}
 }
 
-// TestRemoveSelected removes events of a stream one after the other, some of them twice, and what they leave of the others stays. Then whole segments go, as far as no
-// stream of the server's own is lost.
+// TestRemoveSelected removes a stream's events one by one, some of them twice, and checks that the others stay. It then
+// trims whole segments, as long as no system stream is lost.
 func TestRemoveSelected(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -235,7 +235,7 @@ func TestRemoveSelected(t *testing.T) {
 	}
 }
 
-// TestCompactionWaitsForItsRemoval holds that nothing is taken out of a file for the sake of what can still be cut away.
+// TestCompactionWaitsForItsRemoval checks that no file is compacted for a removal record that can still be truncated.
 func TestCompactionWaitsForItsRemoval(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -253,8 +253,9 @@ func TestCompactionWaitsForItsRemoval(t *testing.T) {
 	}
 }
 
-// TestFreedBesideDeletions holds that segments are freed once a removal that says so is sealed, though newer ones never are: people delete streams all the time.
-func TestFreedBesideDeletions(t *testing.T) {
+// TestFreeWithOngoingDeletions checks that trimmed segments are deleted once their removal record is sealed, even if
+// ongoing stream deletions keep the newest record unsealed.
+func TestFreeWithOngoingDeletions(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.fill("x", 4)
@@ -267,7 +268,7 @@ func TestFreedBesideDeletions(t *testing.T) {
 	}{{sealed, 2, true}, {open, 2, true}, {open + 1, 2, true}, {open + 2, 3, false}} {
 		l.apply(c.at, &event.Removal{Entry: c.begins})
 		if is := canFree(r.s.disk.Log, l.load(), false); is != c.canFree {
-			t.Errorf("behind a removal at %d, what is before %d can be freed: %v", c.at, c.begins, is)
+			t.Errorf("after a removal at %d, canFree before %d = %v", c.at, c.begins, is)
 		}
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// unremoved is a replica of one that is to take events out of its files: two segments whole, and two of three events of three others. Want is what
-// readers are given.
+// unremoved is a sole replica with outstanding removals: two whole segments, and two of every three events in three
+// more. want lists the events that readers must see.
 type unremoved struct {
 	g    *group
 	m    *member
@@ -83,7 +83,7 @@ func copyIndex(t *testing.T, from *vfs.MemFS) *vfs.MemFS {
 	return to
 }
 
-// rig is a running shard on the replica's disk.
+// rig returns a running shard on the replica's disk.
 func (u *unremoved) rig(disk *crashfs.FS, mem *vfs.MemFS) *rig {
 	r := newRig(u.g.t)
 	r.o.Config, r.o.Dir, r.mem = u.g.config(u.m), "data", mem
@@ -91,7 +91,7 @@ func (u *unremoved) rig(disk *crashfs.FS, mem *vfs.MemFS) *rig {
 	return r
 }
 
-// work removes all that is due, until something fails.
+// work applies all due removals to the files, until one fails.
 func work(s *Stepped) error {
 	if err := s.Free(); err != nil {
 		return err
@@ -103,8 +103,9 @@ func work(s *Stepped) error {
 	}
 }
 
-// holds opens what a crash or failure left: what is gone stays so, all else is there, and in the end files, tables and index hold the same.
-func (u *unremoved) holds(name string, disk *crashfs.FS, mem *vfs.MemFS) {
+// checkRecovered opens a disk after a crash or failure. Removed events must stay removed, all others must be present,
+// and the files, tables and index must eventually agree.
+func (u *unremoved) checkRecovered(name string, disk *crashfs.FS, mem *vfs.MemFS) {
 	t := u.g.t
 	t.Helper()
 	r := u.rig(disk, mem)
@@ -125,7 +126,7 @@ func (u *unremoved) holds(name string, disk *crashfs.FS, mem *vfs.MemFS) {
 	}
 }
 
-// removed waits until all that is gone is out of the files, and compares these with their tables and the index.
+// removed waits until all removed events have left the files, and compares the files with their tables and the index.
 func (r *rig) removed(name string) {
 	r.t.Helper()
 	log := r.s.disk.Log
@@ -140,10 +141,10 @@ func (r *rig) removed(name string) {
 	for i, p := range r.s.Pieces() {
 		beside, err := index.ReadMark(r.mem, p.First, IndexFile(r.o.Dir, p.First))
 		if err != nil || marks[i] != beside || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
-			r.t.Fatalf("%s: file %+v, beside it %+v, the index has %+v: %v", name, p, beside, marks[i], err)
+			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, beside, marks[i], err)
 		}
 	}
-	until(r.t, name+": no table is left of what is gone", func() bool {
+	until(r.t, name+": the tables of trimmed segments are deleted", func() bool {
 		names, err := r.mem.List(r.o.Dir)
 		return err == nil && !slices.ContainsFunc(names, func(name string) bool {
 			number, is := strings.CutSuffix(name, tableExt)
@@ -156,8 +157,8 @@ func (r *rig) removed(name string) {
 	}
 }
 
-// TestRemovalThroughEveryCrash fails the n-th operation of a trim and of compactions and all that follow, for every n, then loses power. The index may be as it
-// was before, as it was then, or lost.
+// TestRemovalThroughEveryCrash fails the n-th and all later operations of a trim and of compactions, for every n, and
+// then simulates a power failure. The index may be old, current or lost.
 func TestRemovalThroughEveryCrash(t *testing.T) {
 	u := newUnremoved(t)
 	disk, mem := u.m.disk, u.m.mem
@@ -171,7 +172,7 @@ func TestRemovalThroughEveryCrash(t *testing.T) {
 		u.m.disk.Reseed(uint64(n))
 		for i, crashed := range []*crashfs.FS{u.m.disk.CrashKeepSynced(), u.m.disk.CrashKeepAll(), u.m.disk.Clone().Crash()} {
 			left := []*vfs.MemFS{copyIndex(t, u.m.mem), copyIndex(t, mem), newMem()}[(n+i)%3]
-			u.holds(fmt.Sprintf("operation %d, crash %d", n, i), crashed, left)
+			u.checkRecovered(fmt.Sprintf("operation %d, crash %d", n, i), crashed, left)
 		}
 		if failed == nil {
 			t.Logf("fewer than %d operations", n)
@@ -180,7 +181,8 @@ func TestRemovalThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// TestRemovalOnAFullDisk has no space for one operation after the other: nothing is lost, and the next try goes through.
+// TestRemovalOnAFullDisk fails each operation in turn for lack of space. Nothing may be lost, and the next attempt must
+// succeed.
 func TestRemovalOnAFullDisk(t *testing.T) {
 	u := newUnremoved(t)
 	disk, mem := u.m.disk, u.m.mem
@@ -192,7 +194,7 @@ func TestRemovalOnAFullDisk(t *testing.T) {
 		u.m.faults.Heal()
 		if failed != nil && u.m.s.disk.Log.Last() > 0 {
 			if err := work(u.m.s); err != nil {
-				u.g.stop(u.m) // the log is known again after an open
+				u.g.stop(u.m) // reopening restores the log's state
 				u.g.start(u.m)
 				if err := work(u.m.s); err != nil {
 					t.Fatalf("operation %d failed with %v, and then: %v", n, failed, err)
@@ -200,14 +202,14 @@ func TestRemovalOnAFullDisk(t *testing.T) {
 			}
 		}
 		u.g.stop(u.m)
-		u.holds(fmt.Sprint("no space for operation ", n), u.m.disk, u.m.mem)
+		u.checkRecovered(fmt.Sprint("no space for operation ", n), u.m.disk, u.m.mem)
 		if failed == nil {
 			return
 		}
 	}
 }
 
-// fullIndex is a file system that says it is full, as long as it is told to.
+// fullIndex is a file system that can be set to report that it is full.
 type fullIndex struct {
 	vfs.FS
 	full bool
@@ -220,8 +222,9 @@ func (f *fullIndex) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	return f.FS.GetDiskUsage(dir)
 }
 
-// TestIndexTakesNoTable has no space for the index when a segment's file is exchanged already: the old one comes back, so the two fit.
-func TestIndexTakesNoTable(t *testing.T) {
+// TestIndexRejectsTable fills the index's disk after a segment's file has been swapped. The old file must be restored,
+// so that the two match.
+func TestIndexRejectsTable(t *testing.T) {
 	u := newUnremoved(t)
 	disk := &fullIndex{FS: u.m.mem}
 	ix, err := index.Open(index.Options{Dir: "index", FS: disk, BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 16})
@@ -248,5 +251,5 @@ func TestIndexTakesNoTable(t *testing.T) {
 	if err := ix.Close(); err != nil {
 		t.Fatal(err)
 	}
-	u.holds("the index had no space", u.m.disk, u.m.mem)
+	u.checkRecovered("the index had no space", u.m.disk, u.m.mem)
 }

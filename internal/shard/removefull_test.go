@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestRemovalFreesAFullDisk fills the disk at every few bytes, and then removes whole segments: appends are taken again by themselves.
+// TestRemovalFreesAFullDisk fills the disk at many different sizes and then trims whole segments. Appends must resume
+// automatically.
 func TestRemovalFreesAFullDisk(t *testing.T) {
 	for free := uint64(0); free < 40<<10; free += 5 << 10 {
 		r := newRig(t).open().mustServe()
@@ -22,7 +23,7 @@ func TestRemovalFreesAFullDisk(t *testing.T) {
 			if _, full = r.append(one("a", "1", event.Expect{}, fmt.Sprint(i))); full != nil {
 				wantCode(t, full, errs.NoSpace)
 			}
-			eventually(t, func() bool { // the keeper is ahead of large segments
+			eventually(t, func() bool { // wait for the maintainer to catch up
 				r.s.maint.wake()
 				return r.s.refusal.Load() != nil || r.s.disk.Log.Prepare() == nil
 			})

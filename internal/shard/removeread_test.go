@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// holed is a stream of ten events without its second, fourth, fifth and sixth. Each is tested while they are hidden, and when they are out of the files.
+// holed runs a test on a stream of ten events without its second, fourth, fifth and sixth, both while those are hidden
+// and after compaction.
 func holed(t *testing.T, test func(*testing.T, *rig)) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -37,7 +38,7 @@ func holed(t *testing.T, test func(*testing.T, *rig)) {
 	t.Run("compacted", func(t *testing.T) { test(t, r) })
 }
 
-// TestReadAcrossAGap begins a stream at revisions that are gone, in both directions.
+// TestReadAcrossAGap starts reads at removed revisions, in both directions.
 func TestReadAcrossAGap(t *testing.T) {
 	holed(t, func(t *testing.T, r *rig) {
 		for _, test := range []struct {
@@ -60,11 +61,12 @@ func TestReadAcrossAGap(t *testing.T) {
 	})
 }
 
-// TestRetryOfWhatIsGone sends appends again that expected a revision, long after their ids were forgotten. One whose events are in the files is recognised. One whose
-// events are gone is a conflict, of which nobody may conclude that nothing was written.
-func TestRetryOfWhatIsGone(t *testing.T) {
+// TestRetryOfRemovedEvents retries appends with an expected revision long after the deduplication window. One whose
+// events are still in the files is recognized. One whose events are gone gets a conflict that does not claim that
+// nothing was written.
+func TestRetryOfRemovedEvents(t *testing.T) {
 	holed(t, func(t *testing.T, r *rig) {
-		r.clock.Advance(2 * time.Hour) // past the id window
+		r.clock.Advance(2 * time.Hour) // past the deduplication window
 		if o, err := r.append(one("a", "k", event.Expect{Kind: event.Exact, Revision: 2}, "3")); err != nil || !o.Repeated {
 			t.Errorf("%+v, %v", o, err)
 		}
@@ -78,7 +80,7 @@ func TestRetryOfWhatIsGone(t *testing.T) {
 			}
 			wantCode(t, err, errs.Conflict)
 			if errs.As(err).Details["lasting"] != "" {
-				t.Errorf("event %s was written, and the conflict says that it cannot have been: %v", lost.id, err)
+				t.Errorf("event %s was written, but the conflict is marked as lasting: %v", lost.id, err)
 			}
 		}
 		_, err := r.append(one("filler", "x", event.Expect{Kind: event.Exact, Revision: 1}, "never"))
@@ -88,7 +90,7 @@ func TestRetryOfWhatIsGone(t *testing.T) {
 	})
 }
 
-// TestStartAfterATrim builds nothing anew, though the index still knows segments that are gone.
+// TestStartAfterATrim checks that nothing is rebuilt, although the index still lists trimmed segments.
 func TestStartAfterATrim(t *testing.T) {
 	u := newUnremoved(t)
 	u.g.start(u.m)
@@ -122,7 +124,7 @@ func TestStartAfterATrim(t *testing.T) {
 	}
 }
 
-// TestRecoverWithRemovals makes the replica the only one of its shard, before and after its files lack what is gone.
+// TestRecoverWithRemovals makes the replica the sole member of its shard, before and after its files are compacted.
 func TestRecoverWithRemovals(t *testing.T) {
 	u := newUnremoved(t)
 	for _, name := range []string{"before", "after"} {
@@ -130,7 +132,7 @@ func TestRecoverWithRemovals(t *testing.T) {
 		if err := Recover(u.g.config(u.m), disk, "data"); err != nil {
 			t.Fatal(err)
 		}
-		u.holds("recovered "+name, disk, mem)
+		u.checkRecovered("recovered "+name, disk, mem)
 		u.g.start(u.m)
 		if err := work(u.m.s); err != nil {
 			t.Fatal(err)
@@ -139,12 +141,12 @@ func TestRecoverWithRemovals(t *testing.T) {
 	}
 }
 
-// TestNoEntriesOfCompacted has a follower that lacks entries which the leader has compacted since: it is given files, for other entries under the same numbers would
-// be another log.
-func TestNoEntriesOfCompacted(t *testing.T) {
+// TestCompactedEntriesAreNotReplicated has a follower that lacks entries which the leader has since compacted. It must
+// receive files, because different entries under the same indexes would be a different log.
+func TestCompactedEntriesAreNotReplicated(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(5)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	leader := g.leader()
 	slow := g.members[0]
 	if slow == leader {
@@ -152,7 +154,7 @@ func TestNoEntriesOfCompacted(t *testing.T) {
 	}
 	slow.deaf = true
 	lacks := slow.s.Status().Last + 1
-	g.fill(1) // so little that entries would do
+	g.fill(1) // few enough for log replication
 	marks := leader.s.ix.Ingested()
 	removed := false
 	leader.s.Remove(false, func(r *event.Removal) error {
@@ -165,7 +167,7 @@ func TestNoEntriesOfCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	if seg := leader.s.disk.Log.SegmentOf(lacks); !slices.ContainsFunc(leader.s.Segments(), func(s seglog.Segment) bool { return s.First >= seg && s.Generation > 0 }) {
-		t.Fatal("nothing was compacted of what it lacks")
+		t.Fatal("none of the missing entries were compacted")
 	}
 	slow.deaf = false
 	g.until("an offer", func() bool { return slow.offer != nil })
@@ -173,5 +175,5 @@ func TestNoEntriesOfCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// remove removes the segments before the n-th, and two of three events of so many segments from there on.
+// remove trims the segments before the n-th, and removes two of every three events from the given number of following
+// segments.
 func (g *group) remove(whole, compacted int) {
 	g.t.Helper()
 	s := g.mustLead().s
@@ -61,7 +62,7 @@ func twoOfThree(m index.SegmentMark) event.List {
 	return list
 }
 
-// given are the ids of the events that a member gives to readers, and stored is how many it has in its files.
+// given returns the IDs of the events that a member returns to readers, and the number of events in its files.
 func (g *group) given(m *member) (ids []string, stored int) {
 	g.t.Helper()
 	es, err := m.s.Entries(m.s.disk.Log.First(), m.s.Status().Last+1)
@@ -88,10 +89,10 @@ func (g *group) given(m *member) (ids []string, stored int) {
 	return ids, stored
 }
 
-// mustLackAlike lets every member take out of its files what is due, and compares them. Each must have done it by itself, and yet they are the same.
-func (g *group) mustLackAlike() {
+// mustCompactAlike lets every member apply its due removals independently, and checks that the results are identical.
+func (g *group) mustCompactAlike() {
 	g.t.Helper()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	var ids []string
 	var pieces []Piece
 	for _, m := range g.members {
@@ -100,11 +101,11 @@ func (g *group) mustLackAlike() {
 		}
 		got, stored := g.given(m)
 		if stored != len(got) {
-			g.t.Fatalf("member %d gives %d events, and has %d in its files", m.id, len(got), stored)
+			g.t.Fatalf("member %d returns %d events, but has %d in its files", m.id, len(got), stored)
 		}
 		its := m.s.Pieces()
 		for i := range its {
-			its[i].Bytes = 0 // batches may be others
+			its[i].Bytes = 0 // the batching may differ
 		}
 		marks := m.s.ix.Ingested()
 		if len(marks) != len(its) {
@@ -119,40 +120,40 @@ func (g *group) mustLackAlike() {
 			ids, pieces = got, its
 		}
 		if !slices.Equal(ids, got) || !slices.Equal(pieces, its) {
-			g.t.Fatalf("member %d gives %d events of %d segments, the first %d of %d\n%+v\n%+v", m.id, len(got), len(its), len(ids), len(pieces), its, pieces)
+			g.t.Fatalf("member %d returns %d events from %d segments, the first member %d from %d\n%+v\n%+v", m.id, len(got), len(its), len(ids), len(pieces), its, pieces)
 		}
 	}
 }
 
-// TestReplicasCompactAlike has each replica compact by itself, one of them after each removal and the others once.
+// TestReplicasCompactAlike has each replica compact independently, one after every removal and the others only once.
 func TestReplicasCompactAlike(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
 	g.remove(0, 2)
 	g.fill(2)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	if err := work(g.members[1].s); err != nil {
 		t.Fatal(err)
 	}
 	g.remove(1, 4)
 	g.fill(2)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 	g.stop(g.members[2])
 	g.members[2].mem = newMem()
 	g.start(g.members[2])
 	g.append()
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestCatchUpBehindRemovals has a replica that was away while the log lost its beginning, and more. It takes what the leader offers and keeps what it has, whether
-// that lacks less than the leader's or more.
-func TestCatchUpBehindRemovals(t *testing.T) {
+// TestCatchUpAfterRemovals has a replica that was down while the log was trimmed and compacted. It installs the
+// leader's offer and keeps its own segments, whether they are more or less compacted than the leader's.
+func TestCatchUpAfterRemovals(t *testing.T) {
 	for _, who := range []string{"nobody", "the leader", "the replica"} {
 		g := newGroup(t, 3)
 		g.fill(6)
 		g.remove(0, 3)
 		g.fill(2)
-		g.until("all are even", g.even)
+		g.until("all replicas are in sync", g.inSync)
 		leader := g.leader()
 		slow := g.members[0]
 		if leader == slow {
@@ -188,22 +189,22 @@ func TestCatchUpBehindRemovals(t *testing.T) {
 		}
 		for _, p := range had {
 			if i := slices.IndexFunc(slow.s.Pieces(), func(q Piece) bool { return q.First == p.First }); i >= 0 && slow.s.Pieces()[i].Generation != p.Generation {
-				t.Errorf("%s has compacted: segment %d of generation %d was fetched in the place of one's own, of %d", who, p.First, slow.s.Pieces()[i].Generation, p.Generation)
+				t.Errorf("%s has compacted: segment %d of generation %d was fetched instead of keeping the local generation %d", who, p.First, slow.s.Pieces()[i].Generation, p.Generation)
 			}
 		}
 		leader.s.ReportSnapshot(slow.id, true)
-		g.mustLackAlike()
+		g.mustCompactAlike()
 	}
 }
 
-// TestNewReplicaBehindRemovals joins with an empty folder while the leader's log begins later, and some of it is compacted.
-func TestNewReplicaBehindRemovals(t *testing.T) {
+// TestNewReplicaAfterRemovals adds an empty replica after the leader's log was trimmed and partly compacted.
+func TestNewReplicaAfterRemovals(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
 	g.remove(2, 2)
 	g.fill(2)
-	g.mustLackAlike()
-	g.remove(3, 2) // which is not done by the time of the offer
+	g.mustCompactAlike()
+	g.remove(3, 2) // not applied to the files before the offer
 	g.fill(2)
 	m := g.add(4)
 	g.start(m)
@@ -218,16 +219,17 @@ func TestNewReplicaBehindRemovals(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(m)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 	g.append()
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestCompactedSegmentsGoAsFiles has a replica miss entries that would be given as such, and are compacted meanwhile: what is left of them is another log under the same indexes and terms.
-func TestCompactedSegmentsGoAsFiles(t *testing.T) {
+// TestCompactedSegmentsAreSentAsFiles has a replica miss recent entries that are then compacted. Their remains would be
+// a different log under the same indexes and terms.
+func TestCompactedSegmentsAreSentAsFiles(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(4)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	leader := g.leader()
 	slow := g.others(leader)[0]
 	slow.deaf = true
@@ -247,11 +249,11 @@ func TestCompactedSegmentsGoAsFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestFetchWaitsForTheRemoval has the source compact segments after they were offered, for a removal that the offer lacks: who took them would have neither the events nor what
-// they went for.
+// TestFetchWaitsForTheRemoval has the source compact segments after the offer, for a removal record that the offer
+// lacks. A replica that accepted them would have neither the events nor those that supersede them.
 func TestFetchWaitsForTheRemoval(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(5)
@@ -270,11 +272,12 @@ func TestFetchWaitsForTheRemoval(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(slow)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestOfferSaysTheBeginning has a replica with a full disk, which frees segments at once: it offers nothing before the removal of these is sealed.
-func TestOfferSaysTheBeginning(t *testing.T) {
+// TestOfferCoversLogStart has a replica with a full disk, which deletes trimmed segments immediately. It must make no
+// offer until their removal record is sealed.
+func TestOfferCoversLogStart(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
 	g.remove(1, 1)
@@ -291,17 +294,17 @@ func TestOfferSaysTheBeginning(t *testing.T) {
 	_, err := m.s.Sealed()
 	wantCode(t, err, errs.Unavailable)
 	m.lazy = false
-	g.until("an offer that says how the log begins", func() bool { _, err := m.s.Sealed(); return err == nil })
+	g.until("an offer that covers the start of the log", func() bool { _, err := m.s.Sealed(); return err == nil })
 }
 
-// TestOfferBehindASmallDeletion joins while the newest removal stands in the segment that is being written, which it did not end, and nobody appends. Only sealed segments can be
-// offered, and an older removal in them says how the log begins.
-func TestOfferBehindASmallDeletion(t *testing.T) {
+// TestOfferAfterASmallDeletion adds a replica while the newest removal record is in the active segment of an idle log.
+// Only sealed segments can be offered, and an older removal record in them covers the start of the log.
+func TestOfferAfterASmallDeletion(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(5)
 	g.remove(2, 1)
 	g.fill(2)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 	done := false
 	g.mustLead().s.Remove(true, func(*event.Removal) error { return nil }, func(err error) {
 		if done = true; err != nil {
@@ -319,18 +322,18 @@ func TestOfferBehindASmallDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.install(m)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestRepairOfAnotherGeneration has damage in a segment that was compacted, while no other replica has done that, and the other way round: what is gone stays hidden,
-// and is taken out again.
+// TestRepairOfAnotherGeneration corrupts a segment that only this replica has compacted, and vice versa. Removed events
+// must stay hidden and be compacted again.
 func TestRepairOfAnotherGeneration(t *testing.T) {
 	for _, first := range []bool{true, false} {
 		g := newGroup(t, 3)
 		g.fill(6)
 		g.remove(0, 3)
 		g.fill(2)
-		g.until("all are even", g.even)
+		g.until("all replicas are in sync", g.inSync)
 		m := g.members[1]
 		want, _ := g.given(m)
 		for _, other := range g.members {
@@ -344,29 +347,29 @@ func TestRepairOfAnotherGeneration(t *testing.T) {
 		s := g.scrub(m)
 		NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 		if len(s.repaired) != 1 || len(s.damages) != 0 {
-			t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+			t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 		}
 		if generation := m.s.Segments()[1].Generation; (generation > 0) == first {
 			t.Fatalf("the repaired segment has generation %d", generation)
 		}
 		if got, _ := g.given(m); !slices.Equal(got, want) {
-			t.Fatalf("%d events are given after the repair, %d before", len(got), len(want))
+			t.Fatalf("%d events are readable after the repair, %d before", len(got), len(want))
 		}
 		g.stop(m)
 		g.start(m)
 		if got, _ := g.given(m); !slices.Equal(got, want) {
-			t.Fatalf("%d events are given after the repair and a start, %d before", len(got), len(want))
+			t.Fatalf("%d events are readable after the repair and a restart, %d before", len(got), len(want))
 		}
-		g.mustLackAlike()
+		g.mustCompactAlike()
 	}
 }
 
-// TestRepairWaitsForTheRemoval has damage in a segment, while the others have compacted theirs for a removal that is not sealed here: it is not taken, for this
-// replica could lose the removal again.
+// TestRepairWaitsForTheRemoval corrupts a segment that the others have compacted for a removal record that is not
+// sealed locally. Their copy must be rejected, because this replica could still lose that record.
 func TestRepairWaitsForTheRemoval(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	m := g.members[1]
 	if m == g.leader() {
 		m = g.members[2]
@@ -385,24 +388,24 @@ func TestRepairWaitsForTheRemoval(t *testing.T) {
 	s := g.scrub(m)
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.repaired) != 0 || len(s.damages) != 1 {
-		t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
 	m.deaf = false
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.repaired) != 1 {
-		t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestMendOfAnotherGeneration lets a folder open again that lacks a segment, and whose log lacks its beginning.
-func TestMendOfAnotherGeneration(t *testing.T) {
+// TestOfflineRepairOfAnotherGeneration repairs a directory that lacks a segment and whose log was trimmed.
+func TestOfflineRepairOfAnotherGeneration(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(7)
 	g.remove(1, 3)
 	g.fill(2)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	m := g.members[2]
 	for _, one := range []*member{m, g.members[0]} {
 		if err := work(one.s); err != nil {
@@ -422,17 +425,18 @@ func TestMendOfAnotherGeneration(t *testing.T) {
 	wantCode(t, cause, errs.Corrupt)
 	n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause)
 	if err != nil || n != len(lacking) {
-		t.Fatalf("%d are mended: %v", n, err)
+		t.Fatalf("%d segments repaired: %v", n, err)
 	}
 	g.start(m)
 	if got, _ := g.given(m); !slices.Equal(got, want) {
-		t.Fatalf("%d events are given after the repair, %d before", len(got), len(want))
+		t.Fatalf("%d events are readable after the repair, %d before", len(got), len(want))
 	}
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }
 
-// TestErasedInWhatWasFetched has a replica catch up by entries after it had fetched files: an erasure reaches those as well.
-func TestErasedInWhatWasFetched(t *testing.T) {
+// TestErasureReachesFetchedFiles has a replica catch up through log replication after it has fetched files. An erasure
+// must delete those too.
+func TestErasureReachesFetchedFiles(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(3)
 	if err := Fetch(t.Context(), g.fetching(slow, &source{m: g.leader()})); err != nil {
@@ -460,8 +464,8 @@ func TestErasedInWhatWasFetched(t *testing.T) {
 	}
 	g.remove(0, 3)
 	g.fill(2)
-	g.mustLackAlike()
+	g.mustCompactAlike()
 	if names, err := slow.disk.List(filepath.Dir(fetched)); err != nil || len(names) > 0 {
-		t.Fatalf("%v is left of what was fetched: %v", names, err)
+		t.Fatalf("fetched files remain: %v, %v", names, err)
 	}
 }

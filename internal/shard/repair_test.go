@@ -14,13 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// removedElsewhere has a replica that is down with a damaged segment, of which the others have removed events meanwhile, or all. Behind says that it was told of the removal, and
-// had not sealed it.
-func removedElsewhere(t *testing.T, reportCorruption int, behind bool) (*group, *member, error) {
+// removedElsewhere returns a stopped replica with a corrupt segment that the others have since compacted or trimmed. If
+// behind is set, it received the removal record but did not seal it.
+func removedElsewhere(t *testing.T, corrupt int, behind bool) (*group, *member, error) {
 	t.Helper()
 	g := newGroup(t, 3)
 	g.fill(7)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	m := g.members[2]
 	if g.leader() == m {
 		m = g.members[0]
@@ -29,7 +29,7 @@ func removedElsewhere(t *testing.T, reportCorruption int, behind bool) (*group, 
 	g.remove(2, 3)
 	g.fill(2)
 	if behind {
-		g.until("all are even", g.even)
+		g.until("all replicas are in sync", g.inSync)
 	}
 	for _, other := range g.members {
 		if other != m {
@@ -38,7 +38,7 @@ func removedElsewhere(t *testing.T, reportCorruption int, behind bool) (*group, 
 			}
 		}
 	}
-	g.flip(m, reportCorruption, func(seglog.Segment) int64 { return 30 })
+	g.flip(m, corrupt, func(seglog.Segment) int64 { return 30 })
 	g.stop(m)
 	m.deaf, m.lazy = false, false
 	cause := g.tryStart(m)
@@ -46,25 +46,25 @@ func removedElsewhere(t *testing.T, reportCorruption int, behind bool) (*group, 
 	return g, m, cause
 }
 
-// TestMendWhatOthersRemoved lets a folder open again whose damaged segment nobody has any more as it was: it is not missed when it is gone for all, and otherwise taken together
-// with the removal for which it was compacted. What this replica alone has stays.
-func TestMendWhatOthersRemoved(t *testing.T) {
+// TestRepairOfRemovedSegment repairs a corrupt segment of which no replica has the original. A trimmed segment is
+// dropped, and a compacted one is fetched with its removal record. Entries that only this replica has must stay.
+func TestRepairOfRemovedSegment(t *testing.T) {
 	for _, behind := range []bool{true, false} {
-		for _, reportCorruption := range []int{0, 1, 2, 4} {
-			g, m, cause := removedElsewhere(t, reportCorruption, behind)
+		for _, corrupt := range []int{0, 1, 2, 4} {
+			g, m, cause := removedElsewhere(t, corrupt, behind)
 			last := lastStored(t, g, m)
 			if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n != 1 {
-				t.Fatalf("segment %d, behind %v: %d are mended: %v", reportCorruption, behind, n, err)
+				t.Fatalf("segment %d, behind %v: %d segments repaired: %v", corrupt, behind, n, err)
 			}
 			g.start(m)
 			if now := m.s.Status().Last; now < last {
-				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", reportCorruption, behind, last, now)
+				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", corrupt, behind, last, now)
 			}
 			if sealed := m.s.disk.Log.Behind(0); m.s.Kept() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
-				t.Errorf("segment %d, behind %v: files rest on removals that are not sealed", reportCorruption, behind)
+				t.Errorf("segment %d, behind %v: files depend on unsealed removal records", corrupt, behind)
 			}
 			g.append()
-			g.mustLackAlike()
+			g.mustCompactAlike()
 		}
 	}
 }
@@ -76,7 +76,7 @@ func newestGeneration(m *member) (newest uint64) {
 	return newest
 }
 
-// lastStored is the last entry in the folder of a member that does not open.
+// lastStored returns the last entry in the directory of a member that fails to open.
 func lastStored(t *testing.T, g *group, m *member) uint64 {
 	t.Helper()
 	c := g.config(m)
@@ -87,8 +87,9 @@ func lastStored(t *testing.T, g *group, m *member) uint64 {
 	return report.Last
 }
 
-// TestMendThroughEveryCrash cuts the power at every operation of such a repair: another one always ends it.
-func TestMendThroughEveryCrash(t *testing.T) {
+// TestRepairThroughEveryCrash simulates a power failure at every operation of such a repair. Another repair must always
+// complete it.
+func TestRepairThroughEveryCrash(t *testing.T) {
 	for reportCorruption, behind := range map[int]bool{0: true, 3: false} {
 		g, m, cause := removedElsewhere(t, reportCorruption, behind)
 		last, before := lastStored(t, g, m), m.disk
@@ -103,12 +104,12 @@ func TestMendThroughEveryCrash(t *testing.T) {
 				crashed = disk.CrashKeepAll()
 			}
 			at := &member{id: m.id, disk: crashed, mem: newMem()}
-			mendUntilOpen(t, g, at, failed == nil)
+			repairUntilOpen(t, g, at, failed == nil)
 			if s := at.s.Status(); s.Last < last {
 				t.Fatalf("operation %d: the log ended with entry %d, and now with %d", n, last, s.Last)
 			}
 			if got, _ := g.given(at); len(got) > len(want) || !slices.Equal(got, want[:len(got)]) {
-				t.Fatalf("operation %d: %d events are given, the leader gives %d", n, len(got), len(want))
+				t.Fatalf("operation %d: %d events are readable, %d on the leader", n, len(got), len(want))
 			}
 			g.stop(at)
 			if failed == nil {
@@ -118,8 +119,8 @@ func TestMendThroughEveryCrash(t *testing.T) {
 	}
 }
 
-// mendUntilOpen does what a node does: it opens the folder, and mends it as often as it does not open.
-func mendUntilOpen(t *testing.T, g *group, m *member, repaired bool) {
+// repairUntilOpen acts like a node: it opens the directory and repairs it after each failure.
+func repairUntilOpen(t *testing.T, g *group, m *member, repaired bool) {
 	t.Helper()
 	for range 5 {
 		cause := g.tryStart(m)
@@ -127,21 +128,22 @@ func mendUntilOpen(t *testing.T, g *group, m *member, repaired bool) {
 			return
 		}
 		if wantCode(t, cause, errs.Corrupt); repaired {
-			t.Fatalf("it was mended, and does not open: %v", cause)
+			t.Fatalf("the repaired directory does not open: %v", cause)
 		}
 		if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n == 0 {
-			t.Fatalf("%d are mended of %v: %v", n, cause, err)
+			t.Fatalf("%d segments repaired after %v: %v", n, cause, err)
 		}
 	}
-	t.Fatal("it does not open, however often it is mended")
+	t.Fatal("the directory does not open after repeated repairs")
 }
 
-// TestMendWhatWasNeverCommitted damages a segment of which the others have the beginning alone: a leader that was cut off wrote the rest, and nobody heard of it.
-func TestMendWhatWasNeverCommitted(t *testing.T) {
+// TestRepairOfUncommittedSegment corrupts a segment of which the others have only the start, because an isolated leader
+// wrote the rest.
+func TestRepairOfUncommittedSegment(t *testing.T) {
 	g := newGroup(t, 3)
 	old := g.mustLead()
 	g.append()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	common := old.s.Status().Last
 	old.lazy = true
 	for i := 0; len(old.s.Segments()) < 3; i++ {
@@ -150,56 +152,57 @@ func TestMendWhatWasNeverCommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if g.step(old); i > 10_000 {
-			t.Fatal("it takes no more")
+			t.Fatal("the log stopped growing")
 		}
 	}
 	g.net, old.deaf = nil, true
 	g.fill(5)
-	reportCorruption := old.s.Segments()[1]
-	if reportCorruption.First <= common {
-		t.Fatalf("segment %d has what was committed", reportCorruption.First)
+	corrupt := old.s.Segments()[1]
+	if corrupt.First <= common {
+		t.Fatalf("segment %d contains committed entries", corrupt.First)
 	}
 	g.stop(old)
 	old.deaf, old.lazy = false, false
-	if err := old.disk.Flip(filepath.Join("data", reportCorruption.Name), 30); err != nil {
+	if err := old.disk.Flip(filepath.Join("data", corrupt.Name), 30); err != nil {
 		t.Fatal(err)
 	}
 	cause := g.tryStart(old)
 	wantCode(t, cause, errs.Corrupt)
 	if n, err := Mend(t.Context(), g.config(old), g.scrub(old).Scrubbing, cause); err != nil || n != 1 {
-		t.Fatalf("%d are mended: %v", n, err)
+		t.Fatalf("%d segments repaired: %v", n, err)
 	}
 	g.start(old)
 	g.append()
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestMendWaits has nobody who can say what followed, or a group that was made anew without this replica: the error names the damage, and the folder stays as it is.
-func TestMendWaits(t *testing.T) {
-	for _, peers := range []func(Peers) Peers{func(p Peers) Peers { return discreet{p} }, func(p Peers) Peers { return without{p} }} {
+// TestRepairWaits covers peers that cannot provide the dependencies, and a group that was recreated without this
+// replica. The error must identify the corruption, and the directory must be unchanged.
+func TestRepairWaits(t *testing.T) {
+	for _, peers := range []func(Peers) Peers{func(p Peers) Peers { return legacyPeers{p} }, func(p Peers) Peers { return excludingPeers{p} }} {
 		g, m, cause := removedElsewhere(t, 0, false)
 		s := g.scrub(m)
 		s.Peers = peers(s.Peers)
 		before := lastStored(t, g, m)
 		n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause)
 		if wantCode(t, err, errs.Corrupt); n != 0 || errs.As(err).Details["file"] != filepath.Join("data", seglog.Name(1)) {
-			t.Fatalf("%d are mended: %+v", n, errs.As(err))
+			t.Fatalf("%d segments repaired: %+v", n, errs.As(err))
 		}
 		if lastStored(t, g, m) != before {
-			t.Fatal("the folder has changed")
+			t.Fatal("the directory has changed")
 		}
 	}
 }
 
-// discreet are peers that say which segments they have, and not what those rest on, as earlier releases do.
-type discreet struct{ Peers }
+// legacyPeers list their segments but offer no manifests, like earlier releases.
+type legacyPeers struct{ Peers }
 
-func (discreet) Offers(context.Context, uint32) (map[uint64]Manifest, error) { return nil, nil }
+func (legacyPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error) { return nil, nil }
 
-// without are peers whose group does not count who asks.
-type without struct{ Peers }
+// excludingPeers are peers whose group does not include the caller.
+type excludingPeers struct{ Peers }
 
-func (p without) Offers(ctx context.Context, shard uint32) (map[uint64]Manifest, error) {
+func (p excludingPeers) Offers(ctx context.Context, shard uint32) (map[uint64]Manifest, error) {
 	all, err := p.Peers.Offers(ctx, shard)
 	for id, m := range all {
 		m.Conf = replica.Conf{Voters: []uint64{id}}
@@ -208,13 +211,14 @@ func (p without) Offers(ctx context.Context, shard uint32) (map[uint64]Manifest,
 	return all, err
 }
 
-// TestDamageInWhatIsGone has damage in a segment that is gone for the whole shard, and waits to be removed here: nobody is asked for it, and nothing is reported.
-func TestDamageInWhatIsGone(t *testing.T) {
+// TestCorruptionInTrimmedSegment corrupts a trimmed segment that awaits deletion. It must be neither fetched nor
+// reported.
+func TestCorruptionInTrimmedSegment(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(5)
 	g.remove(2, 1)
 	g.fill(1)
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	m := g.members[0]
 	for _, other := range g.others(m) {
 		if err := work(other.s); err != nil {
@@ -225,7 +229,7 @@ func TestDamageInWhatIsGone(t *testing.T) {
 	s := g.scrub(m)
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.repaired) != 0 || len(s.damages) != 0 {
-		t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
-	g.mustLackAlike()
+	g.mustCompactAlike()
 }

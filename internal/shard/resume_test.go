@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestFetchAfterAFailedSync breaks a transfer off, and fails the sync of what has come: the next one goes on from there, and what it brings is
-// whole after a power cut, too.
+// TestFetchAfterAFailedSync aborts a transfer and fails the sync of the partial file. The next transfer resumes there,
+// and its result must survive a power failure.
 func TestFetchAfterAFailedSync(t *testing.T) {
 	g := newGroup(t, 3)
 	slow := g.lag(3)

@@ -27,19 +27,19 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("rapid.checks", modelChecks) // the command line may say otherwise
+	_ = flag.Set("rapid.checks", modelChecks) // the command line may override this
 	goleak.VerifyTestMain(m)
 }
 
-// fataler is what a rig needs of a test, also of a rapid one.
+// fataler is the part of a test that a rig needs. Rapid tests implement it too.
 type fataler interface {
 	Helper()
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }
 
-// rig is a shard whose log is on a simulated disk, with segments so small that it rolls and seals all the time. Its index and the
-// tables beside the segments are on another one.
+// rig is a shard whose log is on a simulated disk, with segments so small that it constantly rolls and seals them. Its
+// index and per-segment tables are on another file system.
 type rig struct {
 	t      fataler
 	disk   *crashfs.FS
@@ -74,7 +74,7 @@ func newRig(t fataler) *rig {
 	return r
 }
 
-// use puts another disk under the rig, for the next open.
+// use sets the disk for the next open.
 func (r *rig) use(d *crashfs.FS) {
 	r.disk, r.faults = d, faultfs.New(d)
 	r.o.FS = r.faults
@@ -105,7 +105,7 @@ func (r *rig) tryOpen() (err error) {
 	return err
 }
 
-// close closes the shard; what a test has broken on purpose may fail to close.
+// close closes the shard. It ignores errors, since a test may have broken the disk on purpose.
 func (r *rig) close() {
 	if r.s != nil {
 		_ = r.s.Close()
@@ -127,8 +127,8 @@ func (r *rig) appendWithin(ctx context.Context, c *event.Commit) (o event.Outcom
 	}
 }
 
-// sealing tells that an append was refused because full segments wait to be sealed, and waits until they are. Segments are so small here
-// that the keeper, which gets its turn beside those who append, may fall that far behind.
+// sealing reports whether an append was rejected because of a sealing backlog, and if so waits for the backlog to
+// clear. With such small segments, the maintainer can fall that far behind the appends.
 func (r *rig) sealing(err error) bool {
 	if err == nil || errs.As(err).Details["reason"] != "sealing" {
 		return false
@@ -148,16 +148,17 @@ func (r *rig) mustAppend(c *event.Commit) event.Outcome {
 	return o
 }
 
-// submit hands in a call and gives the channel on which it comes back. A second answer to it fails the test.
+// submit submits a call and returns the channel on which it completes. A second completion fails the test.
 func (r *rig) submit(c *event.Commit, deadline time.Time) <-chan *event.Call {
 	got := make(chan *event.Call, 2)
 	r.s.Submit([]*event.Call{{Commit: c, Deadline: deadline, Done: func(c *event.Call) { got <- c }}})
 	return got
 }
 
-// pass waits until the shard's loop has gone round once since the call: what was submitted before is judged, as far as it can be.
+// pass waits for a full iteration of the shard's loop, after which earlier submissions are validated as far as
+// possible.
 func (r *rig) pass() {
-	for range 2 { // the first round may have begun before
+	for range 2 { // the first iteration may have started earlier
 		was := r.s.status.Load()
 		for r.s.status.Load() == was {
 			r.s.wake()
@@ -166,7 +167,7 @@ func (r *rig) pass() {
 	}
 }
 
-// read collects a whole read that does not follow.
+// read returns all events of a non-following read.
 func (r *rig) read(spec event.ReadSpec) (events [][]byte, err error) {
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
@@ -179,7 +180,7 @@ func (r *rig) read(spec event.ReadSpec) (events [][]byte, err error) {
 	return events, err
 }
 
-// ids reads the ids of all events in the shard's order.
+// ids returns the IDs of all events in log order.
 func (r *rig) ids() []string {
 	r.t.Helper()
 	events, err := r.read(event.ReadSpec{Scope: event.ScopeAll})
@@ -208,7 +209,7 @@ func wantCode(t fataler, err error, want errs.Code) {
 	}
 }
 
-// fill appends commits of one event until the log has begun that many further segments.
+// fill appends single-event commits until the log has started the given number of additional segments.
 func (r *rig) fill(name string, segments int) (ids []string) {
 	r.t.Helper()
 	want := r.s.Status().Segments + segments
@@ -220,7 +221,7 @@ func (r *rig) fill(name string, segments int) (ids []string) {
 	return ids
 }
 
-// drain takes everything from a reader that does not follow, and the position it ended at.
+// drain returns all events of a non-following reader and its final position.
 func drain(ctx context.Context, r event.Reader) (events [][]byte, at position.Position, err error) {
 	for {
 		b, err := r.Next(ctx)

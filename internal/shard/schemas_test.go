@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// copied is a node's copy of the schemas. From change 5 on, they refuse events whose ids begin with bad.
-type copied struct {
+// fakeSchemas is a node's copy of the schemas. From version 5 on, they reject events whose IDs start with "bad".
+type fakeSchemas struct {
 	change atomic.Uint64
-	behind error         // why the copy cannot be brought up to date; nil: it can
-	asked  atomic.Uint64 // the highest change that was wanted
-	during func()        // happens while the first commit is checked
+	behind error         // if set, the copy cannot be updated
+	asked  atomic.Uint64 // the highest version requested
+	during func()        // runs while the first commit is checked
 }
 
-func (c *copied) check(commit *event.Commit, minSchemas uint64) (event.Checked, error) {
+func (c *fakeSchemas) check(commit *event.Commit, minSchemas uint64) (event.Checked, error) {
 	c.asked.Store(max(c.asked.Load(), minSchemas))
 	if c.change.Load() < minSchemas {
 		if c.behind != nil {
@@ -36,17 +36,16 @@ func (c *copied) check(commit *event.Commit, minSchemas uint64) (event.Checked, 
 	return checked, nil
 }
 
-func schemasRig(t *testing.T, c *copied) *rig {
+func schemasRig(t *testing.T, c *fakeSchemas) *rig {
 	r := newRig(t)
 	r.o.Check = c.check
 	t.Cleanup(r.close)
 	return r.open()
 }
 
-// What was written before its schema was enforced, and whose answer got lost, has its first outcome when it is
-// repeated.
-func TestARepeatIsNotHeldAgainstNewSchemas(t *testing.T) {
-	c := &copied{}
+// A retry of a commit written before its schema was enforced gets the original outcome.
+func TestDuplicateSkipsNewSchemas(t *testing.T) {
+	c := &fakeSchemas{}
 	r := schemasRig(t, c)
 	first := r.mustAppend(one("a", "1", event.Expect{}, "bad-1"))
 	c.change.Store(5)
@@ -62,29 +61,29 @@ func TestARepeatIsNotHeldAgainstNewSchemas(t *testing.T) {
 	}
 }
 
-// A commit that was checked before the change came into the log is checked again.
-func TestACommitIsHeldAgainstTheSchemasOfItsPlace(t *testing.T) {
-	c := &copied{}
+// A commit that was checked before a schema change reached the log is checked again.
+func TestCommitIsRecheckedAfterSchemaChange(t *testing.T) {
+	c := &fakeSchemas{}
 	c.change.Store(3)
 	r := schemasRig(t, c)
 	c.during = func() { r.mustAppend(event.NewSchemas(5)) }
 	_, err := r.append(one("a", "1", event.Expect{}, "bad-1"))
 	wantCode(t, err, errs.Invalid)
 	if c.asked.Load() != 5 {
-		t.Errorf("it was held against change %d", c.asked.Load())
+		t.Errorf("checked against schema version %d", c.asked.Load())
 	}
 }
 
-// Whoever leads next knows from the log which schemas hold, and lets nothing through by older ones, also when the log
-// was sealed since.
+// A new leader learns the current schema version from the log, even from a sealed segment, and accepts nothing under an
+// older one.
 func TestALeaderWithOldSchemasWaits(t *testing.T) {
-	c := &copied{}
+	c := &fakeSchemas{}
 	r := schemasRig(t, c)
 	r.mustAppend(event.NewSchemas(5))
 	r.fill("a", 3)
 	for _, behind := range []error{errs.New(errs.NoLeader, "the copy is old"), nil} {
 		r.close()
-		old := &copied{behind: behind}
+		old := &fakeSchemas{behind: behind}
 		old.change.Store(3)
 		r.o.Check = old.check
 		r.open().mustServe()

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// Digests and Source let a group's members be each other's peers.
+// groupPeers implements Peers with the other members of a group.
 type groupPeers struct {
 	g    *group
 	self *member
@@ -52,7 +52,7 @@ func (p groupPeers) Offers(context.Context, uint32) (map[uint64]Manifest, error)
 
 func (p groupPeers) Source(_ uint32, id uint64) Source { return &source{m: p.g.member(id)} }
 
-// scrub is what a member's scrubber works with, and what it tells.
+// scrub holds a member's scrubber options and the events that it reported.
 type scrub struct {
 	Scrubbing
 	repaired []uint64
@@ -69,7 +69,7 @@ func (g *group) scrub(m *member) *scrub {
 	return s
 }
 
-// flip damages a sealed segment of a member, somewhere.
+// flip corrupts a member's sealed segment at a chosen position.
 func (g *group) flip(m *member, segment int, at func(seglog.Segment) int64) seglog.Segment {
 	g.t.Helper()
 	s := m.s.Segments()[segment]
@@ -82,11 +82,12 @@ func (g *group) flip(m *member, segment int, at func(seglog.Segment) int64) segl
 	return s
 }
 
-// TestScrubRepairs damages segments in the middle, in the footer and in the header, and removes one: one round replaces them by a peer's.
+// TestScrubRepairs corrupts segments in the middle, the footer and the header, and deletes one. One round must replace
+// them all with a peer's copies.
 func TestScrubRepairs(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(6)
-	g.mustBeEven()
+	g.mustBeInSync()
 	m := g.members[1]
 	g.flip(m, 0, func(s seglog.Segment) int64 { return s.Bytes / 2 })
 	g.flip(m, 2, func(s seglog.Segment) int64 { return s.Bytes + 5 })
@@ -97,24 +98,25 @@ func TestScrubRepairs(t *testing.T) {
 	s := g.scrub(m)
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.repaired) != 4 || len(s.damages) != 0 {
-		t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
-	g.mustBeEven()
+	g.mustBeInSync()
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.repaired) != 4 {
-		t.Fatal("what was repaired is damaged again")
+		t.Fatal("a repaired segment is corrupt again")
 	}
 	g.stop(m)
 	g.start(m)
 	g.append()
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
-// TestScrubWithoutAWholeCopy damages the same segment everywhere: the report names file and offset.
-func TestScrubWithoutAWholeCopy(t *testing.T) {
+// TestScrubWithoutAnIntactCopy corrupts the same segment on every replica. The report must include the file and the
+// offset.
+func TestScrubWithoutAnIntactCopy(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.mustBeEven()
+	g.mustBeInSync()
 	for _, m := range g.members {
 		g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 20 })
 	}
@@ -122,7 +124,7 @@ func TestScrubWithoutAWholeCopy(t *testing.T) {
 	s := g.scrub(m)
 	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
 	if len(s.damages) != 1 || len(s.repaired) != 0 {
-		t.Fatalf("repaired %v, damages %v", s.repaired, s.damages)
+		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
 	e := errs.As(s.damages[0])
 	if e.Code != errs.Corrupt || filepath.Base(e.Details["file"]) != m.s.Segments()[1].Name || e.Details["offset"] == "" {
@@ -135,7 +137,7 @@ func TestScrubWithoutAWholeCopy(t *testing.T) {
 	}
 }
 
-// trimming is a log whose only segment goes while it is read.
+// trimming is a log whose only segment is trimmed while it is read.
 type trimming struct{ segments []seglog.Segment }
 
 func (l *trimming) Segments() []seglog.Segment {
@@ -148,28 +150,28 @@ func (*trimming) Kept() uint64 { return 1 }
 
 func (*trimming) Replace(uint64, string) error { return errors.New("nothing is to be replaced") }
 
-// TestScrubOfWhatGoes reads a segment that is removed meanwhile: nothing is wrong with that.
-func TestScrubOfWhatGoes(t *testing.T) {
-	var said strings.Builder
+// TestScrubOfTrimmedSegment checks that a segment trimmed during verification is not reported.
+func TestScrubOfTrimmedSegment(t *testing.T) {
+	var logged strings.Builder
 	s := newGroup(t, 1).scrub(&member{faults: faultfs.New(crashfs.New(1))})
-	s.Logger = slog.New(slog.NewTextHandler(&said, nil))
+	s.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	gone := seglog.Segment{First: 1, Name: seglog.Name(1), Sealed: true}
 	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
-	if said.Len() == 0 {
-		t.Error("a file that is missing is no problem")
+	if logged.Len() == 0 {
+		t.Error("a missing file was not reported")
 	}
-	said.Reset()
+	logged.Reset()
 	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).Round(t.Context())
-	if said.Len() > 0 {
-		t.Error(said.String())
+	if logged.Len() > 0 {
+		t.Error(logged.String())
 	}
 }
 
-// TestScrubCompares meets a replica whose segment is whole and has other entries.
+// TestScrubCompares finds a replica whose segment has valid checksums but different entries.
 func TestScrubCompares(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(3)
-	g.mustBeEven()
+	g.mustBeInSync()
 	m := g.members[0]
 	s := g.scrub(m)
 	theirs, err := s.Peers.Digests(t.Context(), 1)
@@ -186,13 +188,13 @@ func TestScrubCompares(t *testing.T) {
 	}
 }
 
-// TestDamageMetForAPeer lets a leader meet damage while it reads entries for a follower: the follower is offered segments instead, and
-// gets them from who has them whole.
-func TestDamageMetForAPeer(t *testing.T) {
+// TestCorruptionFoundWhileReplicating has a leader hit corruption while reading entries for a follower. The follower is
+// offered segments instead, and fetches them from an intact replica.
+func TestCorruptionFoundWhileReplicating(t *testing.T) {
 	g := newGroup(t, 3)
 	g.mustLead()
 	g.append()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	slow := g.members[0]
 	if g.leader() == slow {
 		slow = g.members[1]
@@ -202,7 +204,7 @@ func TestDamageMetForAPeer(t *testing.T) {
 	leader := g.leader()
 	other := g.member(6 - slow.id - leader.id)
 	at := slow.s.Status().Last + 2
-	g.stop(leader) // what it has in memory is of no use then
+	g.stop(leader) // drop its in-memory cache
 	g.mustStart(leader, func() {
 		for i, s := range leader.s.Segments() {
 			if s.Sealed && s.Last >= at {
@@ -225,7 +227,7 @@ func TestDamageMetForAPeer(t *testing.T) {
 	g.install(slow)
 	s := g.scrub(leader)
 	NewScrubber(s.Scrubbing, leader.s).Round(t.Context())
-	g.mustBeEven()
+	g.mustBeInSync()
 }
 
 func (g *group) mustStart(m *member, then func()) {
@@ -246,11 +248,11 @@ func (g *group) lead(m *member) {
 	})
 }
 
-// TestMend lets a folder open again whose segments are damaged where an open looks, or gone.
-func TestMend(t *testing.T) {
+// TestRepair repairs a directory with missing segments, and with corruption that an open detects.
+func TestRepair(t *testing.T) {
 	g := newGroup(t, 3)
 	g.fill(5)
-	g.mustBeEven()
+	g.mustBeInSync()
 	m := g.members[2]
 	g.flip(m, 1, func(seglog.Segment) int64 { return 30 })
 	g.flip(m, 2, func(seglog.Segment) int64 { return 520 })
@@ -267,11 +269,11 @@ func TestMend(t *testing.T) {
 	}
 	g.start(m)
 	g.append()
-	g.mustBeEven()
+	g.mustBeInSync()
 	if n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause); err != nil || n != 0 {
 		t.Fatalf("%d, %v", n, err)
 	}
-	// Damage in the middle of a segment is met when the index is built anew.
+	// Corruption in the middle of a segment is found when the index is rebuilt.
 	g.flip(m, 2, func(s seglog.Segment) int64 { return s.Bytes - 30 })
 	g.stop(m)
 	m.mem = newMem()
@@ -281,7 +283,7 @@ func TestMend(t *testing.T) {
 		t.Fatalf("%d, %v", n, err)
 	}
 	g.start(m)
-	// What only this replica may have acknowledged is nobody else's to give back.
+	// Peers cannot restore entries that only this replica may have acknowledged.
 	segs := m.s.Segments()
 	g.stop(m)
 	if err := m.disk.Flip(filepath.Join("data", segs[len(segs)-1].Name), 20); err != nil {
@@ -294,7 +296,8 @@ func TestMend(t *testing.T) {
 	}
 }
 
-// TestSuspect has a read of a running shard meet damage: it fails, the segment is replaced at once, and the next read is whole.
+// TestSuspect has a read hit corruption in a running shard. The read fails, the segment is replaced immediately, and
+// the next read succeeds.
 func TestSuspect(t *testing.T) {
 	r := newRig(t).open()
 	ids := append(r.fill("a", 4), r.fill("b", 1)...)
@@ -333,7 +336,7 @@ func TestSuspect(t *testing.T) {
 	b.Run(ended)
 }
 
-// copyPeers is one replica: a copy of the folder.
+// copyPeers is a single peer, backed by a copy of the directory.
 type copyPeers struct {
 	r    *rig
 	disk *crashfs.FS
@@ -371,10 +374,10 @@ func (s copySource) Fetch(ctx context.Context, name string, from int64, take fun
 	return take(b)
 }
 
-// TestBudget holds that a pace adds up, and that nobody waits beyond the end.
+// TestBudget checks that a Pace accumulates its debt, and that a canceled context ends the wait.
 func TestBudget(t *testing.T) {
 	if Budget(0) != nil {
-		t.Fatal("no budget is no pace")
+		t.Fatal("Budget(0) is not nil")
 	}
 	p := Budget(100 << 20)
 	began := time.Now()

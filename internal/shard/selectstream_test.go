@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestRemovedStream deletes a stream with all that it had: it goes on, readers with any filter hear of it, and files have it until they are compacted.
+// TestRemovedStream deletes a stream with its history. The stream accepts new events, readers with any filter see the
+// tombstone, and the files keep the events until they are compacted.
 func TestRemovedStream(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -31,7 +32,7 @@ func TestRemovedStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	removal := r.s.Removed()
-	until(t, "the files lack the events", func() bool {
+	until(t, "the events are erased from the files", func() bool {
 		upTo, known, err := r.s.ErasedUpTo()
 		return err == nil && known && upTo >= removal
 	})
@@ -59,7 +60,7 @@ func TestRemovedStream(t *testing.T) {
 	}
 }
 
-// TestHeldIDs deletes events whose ids are remembered: a late repeat is recognised, until they are erased.
+// TestHeldIDs deletes events within the deduplication window. A late retry must be recognized until they are erased.
 func TestHeldIDs(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -82,7 +83,7 @@ func TestHeldIDs(t *testing.T) {
 		until(t, "the removal is sealed", func() bool { return len(r.s.ix.Ingested()) > 0 })
 		r.s.maint.compact(r.s.maint.compactionPolicy())
 		if !hold {
-			until(t, "the files lack the event", func() bool { return r.s.Segments()[0].Generation > 0 })
+			until(t, "the event is erased from the files", func() bool { return r.s.Segments()[0].Generation > 0 })
 		}
 		if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); o.Repeated != hold {
 			t.Errorf("held %v, and the repeat is %+v", hold, o)
@@ -90,9 +91,10 @@ func TestHeldIDs(t *testing.T) {
 	}
 }
 
-// TestHeldBesideErased deletes an event from a file that has lost an erased one: it is no reason to write the file again, and a late repeat is recognised. After a
-// restart it is not known whether the file has followed, and it does so once more.
-func TestHeldBesideErased(t *testing.T) {
+// TestHeldAfterErasure deletes an event from a file that was rewritten for an erasure. That must not trigger another
+// rewrite, and a late retry must be recognized. After a restart, the file's state is unknown, so it is rewritten once
+// more.
+func TestHeldAfterErasure(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	for _, id := range []string{"x", "y", "newest"} {
@@ -122,7 +124,7 @@ func TestHeldBesideErased(t *testing.T) {
 	until(t, "the removal is sealed", func() bool { open, _ := r.s.RemovalOpen(); return !open })
 	r.s.maint.compact(r.s.maint.compactionPolicy())
 	if now := r.s.Segments()[0].Generation; now != generation || !erased() {
-		t.Errorf("the file was written again, by removal %d", now)
+		t.Errorf("the file was rewritten by removal %d", now)
 	}
 	if o := r.mustAppend(one("a", "1", event.Expect{}, "y")); !o.Repeated {
 		t.Errorf("the repeat is %+v", o)

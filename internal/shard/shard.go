@@ -305,7 +305,7 @@ func (s *Shard) advance(step Step) {
 	s.publish() // first, so that an acknowledged caller sees its events in the status
 	s.finishAll(step.Done)
 	for _, t := range step.Resolve {
-		s.group.Go(func() { s.resolveAgain(t) })
+		s.group.Go(func() { s.retryResolve(t) })
 	}
 	s.reportLeads(s.core.leaderTerm())
 	if s.core.segment != was {
@@ -320,7 +320,7 @@ func (s *Shard) advance(step Step) {
 	}
 }
 
-func (s *Shard) resolveAgain(t *task) {
+func (s *Shard) retryResolve(t *task) {
 	var err error
 	if len(t.unmarked) > 0 {
 		err = s.o.Use(t.unmarked)

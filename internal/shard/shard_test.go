@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// options are those of a shard of one on the real disk.
+// options returns the options for a single-replica shard on the real disk.
 func options(dir string) Options {
 	return Options{
 		Config: Config{
@@ -23,7 +23,7 @@ func options(dir string) Options {
 	}
 }
 
-// open opens a shard and closes it with the test.
+// open opens a shard and closes it when the test ends.
 func open(t testing.TB, o Options) *Shard {
 	t.Helper()
 	s, err := Open(o)
@@ -38,7 +38,7 @@ func open(t testing.TB, o Options) *Shard {
 	return s
 }
 
-// one makes a commit of events of one stream; an id of "" gets one.
+// one returns a commit with events of one stream. An empty ID is replaced with a generated one.
 func one(topic, key string, expect event.Expect, ids ...string) *event.Commit {
 	a := event.Append{Topic: []byte(topic), Key: []byte(key), Expect: expect}
 	c := &event.Commit{}
@@ -51,7 +51,7 @@ func one(topic, key string, expect event.Expect, ids ...string) *event.Commit {
 	return c
 }
 
-// BenchmarkAppend measures the write path without a network: callers that each wait for their event.
+// BenchmarkAppend measures the write path without a network, with callers that each wait for their append.
 func BenchmarkAppend(b *testing.B) {
 	for _, callers := range []int{1, 64, 256, 1024} {
 		b.Run(fmt.Sprint(callers), func(b *testing.B) {

@@ -18,32 +18,33 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestDeadlineTellsTheTruth lets deadlines pass: what waits in the queue was not written and never will be, what is in flight may be.
-func TestDeadlineTellsTheTruth(t *testing.T) {
+// TestDeadlineErrors lets deadlines expire. A queued call was not and will never be written, whereas one in flight may
+// be.
+func TestDeadlineErrors(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	g := r.holdSyncs()
 	defer g.open()
 	soon := r.clock.Now().Add(time.Second)
 	var flying []<-chan *event.Call
-	for i := range pipelineDepth { // as many writes as may be under way
+	for i := range pipelineDepth { // fill the write pipeline
 		flying = append(flying, r.submit(one("a", "1", event.Expect{}, fmt.Sprint("flying", i)), soon))
 		if i == 0 {
 			<-g.held
 		}
-		r.pass() // it is proposed
+		r.pass() // wait until it is proposed
 	}
 	queued := r.submit(one("a", "1", event.Expect{}, "queued"), soon)
-	deferred := r.submit(one("a", "1", event.Expect{}, "patient"), time.Time{})
+	noDeadline := r.submit(one("a", "1", event.Expect{}, "patient"), time.Time{})
 	r.pass()
 	r.clock.Advance(2 * time.Second)
 	wantCode(t, await(t, queued).Err, errs.Busy)
 	for _, got := range flying {
 		wantCode(t, await(t, got).Err, errs.UnknownOutcome)
 	}
-	none(t, deferred, "a call without a deadline")
+	none(t, noDeadline, "a call without a deadline")
 	g.open()
-	if err := await(t, deferred).Err; err != nil {
+	if err := await(t, noDeadline).Err; err != nil {
 		t.Fatal(err)
 	}
 	if got, want := r.ids(), []string{"flying0", "flying1", "patient"}; !slices.Equal(got, want) {
@@ -51,7 +52,8 @@ func TestDeadlineTellsTheTruth(t *testing.T) {
 	}
 }
 
-// TestQueueIsBounded fills the shard's queue: the next call is told busy at once, and taken when there is room.
+// TestQueueIsBounded fills the shard's queue. The next call fails immediately with busy, and succeeds once there is
+// room.
 func TestQueueIsBounded(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.UncommittedBytes = 2 << 10
@@ -81,20 +83,21 @@ func TestQueueIsBounded(t *testing.T) {
 	}
 }
 
-// TestSealingHangs lets the disk hang while a segment is sealed: appends go on until four segments wait, then they are told busy, at
-// once; when the disk comes back, so do the appends.
+// TestSealingHangs blocks the disk while a segment is sealed. Appends continue until four segments wait, then fail
+// immediately with busy, and resume when the disk recovers.
 func TestSealingHangs(t *testing.T) {
 	r := newRig(t)
 	opened := make(chan struct{})
 	var once sync.Once
-	r.faults.Fail(faultfs.Rule{Op: faultfs.Truncate, Block: func() { <-opened }}) // sealing gives back what was filled ahead
+	// sealing truncates the preallocated space
+	r.faults.Fail(faultfs.Rule{Op: faultfs.Truncate, Block: func() { <-opened }})
 	r.open().mustServe()
 	defer r.close()
 	defer once.Do(func() { close(opened) })
 	var busy error
 	for i := 0; busy == nil; i++ {
 		if _, busy = r.s.Append(t.Context(), one("a", "1", event.Expect{}, fmt.Sprint(i))); i > 10_000 {
-			t.Fatal("appends are never held back")
+			t.Fatal("appends were never rejected")
 		}
 	}
 	wantCode(t, busy, errs.Busy)
@@ -108,18 +111,18 @@ func TestSealingHangs(t *testing.T) {
 	r.mustAppend(one("a", "1", event.Expect{}, "again"))
 }
 
-// eventually waits for what another goroutine of the product does by itself.
+// eventually waits for a condition that a background goroutine brings about.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); !ok(); runtime.Gosched() {
 		if time.Now().After(end) {
-			t.Fatal("it never came")
+			t.Fatal("timed out waiting for a condition")
 		}
 	}
 }
 
-// TestDiskFull fills the disk at every few bytes: what was acknowledged stays, the error says what to do, and when space returns the
-// shard goes on by itself.
+// TestDiskFull fills the disk at many different sizes. Acknowledged events must survive, the error must give a remedy,
+// and the shard must resume by itself once there is space.
 func TestDiskFull(t *testing.T) {
 	for free := uint64(0); free < 40<<10; free += 5 << 10 {
 		r := newRig(t).open().mustServe()
@@ -143,19 +146,19 @@ func TestDiskFull(t *testing.T) {
 		}
 		wantCode(t, full, errs.NoSpace)
 		if !strings.Contains(full.Error(), "free space") {
-			t.Fatalf("%v does not say what to do", full)
+			t.Fatalf("%v has no remedy", full)
 		}
 		if ready, _ := r.s.Ready(); ready {
-			t.Fatal("a shard without space says that it is ready")
+			t.Fatal("a shard without space reports that it is ready")
 		}
 		r.disk.SetCapacity(1 << 40)
 		if doubt != nil {
 			if err := await(t, doubt).Err; err != nil {
-				t.Fatalf("what waited for space: %v", err)
+				t.Fatalf("the append that waited for space: %v", err)
 			}
 		}
 		eventually(t, func() bool {
-			r.s.maint.wake() // it would look again within a second
+			r.s.maint.wake() // skip the retry interval
 			_, err := r.append(one("a", "1", event.Expect{}, "after"))
 			return err == nil
 		})
@@ -166,13 +169,13 @@ func TestDiskFull(t *testing.T) {
 		r.close()
 		r.use(r.disk.Crash())
 		if got := r.open().ids(); !slices.Equal(got, acked) {
-			t.Fatalf("%d bytes free, after a power cut:\ngot  %v\nwant %v", free, got, acked)
+			t.Fatalf("%d bytes free, after a power failure:\ngot  %v\nwant %v", free, got, acked)
 		}
 		r.close()
 	}
 }
 
-// used is how much of the disk is taken.
+// used returns the disk space in use.
 func (r *rig) used() uint64 {
 	free, err := r.disk.Free(".")
 	if err != nil {
@@ -181,20 +184,20 @@ func (r *rig) used() uint64 {
 	return 1<<40 - free
 }
 
-// waits tells that what is in flight waits for space.
+// waits reports whether a write in flight is waiting for space.
 func (r *rig) waits() bool {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
 	return r.s.refusals["storing"] != nil
 }
 
-// TestFailedSyncStops fails one sync: the shard stops and says so, what was in flight is unknown, what waited was not written, and the
-// next open finds every acknowledged event.
+// TestFailedSyncStops fails one sync. The shard must stop and report it, calls in flight get an unknown outcome, queued
+// calls are not written, and the next open finds every acknowledged event.
 func TestFailedSyncStops(t *testing.T) {
 	for _, op := range []faultfs.Op{faultfs.Write, faultfs.SyncData} {
 		r := newRig(t)
-		told := make(chan error, 1)
-		r.o.Listener.Stopped = func(err error) { told <- err }
+		reported := make(chan error, 1)
+		r.o.Listener.Stopped = func(err error) { reported <- err }
 		r.open().mustServe()
 		r.mustAppend(one("a", "1", event.Expect{}, "acked"))
 		if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
@@ -202,7 +205,7 @@ func TestFailedSyncStops(t *testing.T) {
 		}
 		hold := make(chan struct{})
 		held := make(chan struct{}, 10)
-		r.faults.Fail(faultfs.Rule{Op: op, Err: errors.New("the disk says no"), Block: func() { held <- struct{}{}; <-hold }})
+		r.faults.Fail(faultfs.Rule{Op: op, Err: errors.New("injected disk error"), Block: func() { held <- struct{}{}; <-hold }})
 		var flying, queued []<-chan *event.Call
 		for i := range pipelineDepth {
 			flying = append(flying, r.submit(one("a", "1", event.Expect{}, fmt.Sprint("flying", i)), time.Time{}))
@@ -222,11 +225,11 @@ func TestFailedSyncStops(t *testing.T) {
 		for _, got := range queued {
 			wantCode(t, await(t, got).Err, errs.Unavailable)
 		}
-		if err := <-told; !strings.Contains(err.Error(), "the disk says no") {
+		if err := <-reported; !strings.Contains(err.Error(), "injected disk error") {
 			t.Fatalf("stopped because of %v", err)
 		}
 		ready, why := r.s.Ready()
-		if ready || !strings.Contains(strings.Join(why, " "), "the disk says no") {
+		if ready || !strings.Contains(strings.Join(why, " "), "injected disk error") {
 			t.Fatalf("ready %v: %v", ready, why)
 		}
 		_, err := r.append(one("a", "1", event.Expect{}, "later"))
@@ -244,20 +247,20 @@ func TestFailedSyncStops(t *testing.T) {
 	}
 }
 
-// TestLookUpFails lets reading the disk fail for one call: it fails alone, and the shard goes on.
-func TestLookUpFails(t *testing.T) {
+// TestLookupFails fails the disk reads of one call. Only that call fails, and the shard keeps running.
+func TestLookupFails(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
 	r.fill("filler", 3)
 	r.s.tail.limit = 0
 	r.mustAppend(one("a", "2", event.Expect{}, "y")) // drops the tail
-	r.faults.Fail(faultfs.Rule{Op: faultfs.Read, Err: errors.New("the disk says no")})
-	if _, err := r.append(one("a", "1", event.Expect{}, "x")); err == nil || !strings.Contains(err.Error(), "the disk says no") {
+	r.faults.Fail(faultfs.Rule{Op: faultfs.Read, Err: errors.New("injected disk error")})
+	if _, err := r.append(one("a", "1", event.Expect{}, "x")); err == nil || !strings.Contains(err.Error(), "injected disk error") {
 		t.Fatalf("a repeat that cannot be compared: %v", err)
 	}
 	if _, err := r.read(event.ReadSpec{Scope: event.ScopeAll}); err == nil {
-		t.Fatal("a read that cannot read")
+		t.Fatal("a read succeeded despite disk errors")
 	}
 	r.faults.Heal()
 	if o := r.mustAppend(one("a", "1", event.Expect{}, "x")); !o.Repeated {
@@ -265,9 +268,9 @@ func TestLookUpFails(t *testing.T) {
 	}
 }
 
-// TestWithoutALeaderCallersAreToldSo: one of three replicas alone. Neither a read nor an append waits for ever, and neither says that
+// TestNoLeaderErrors runs one of three replicas alone. Reads and appends must time out, and must not report that
 // something is full.
-func TestWithoutALeaderCallersAreToldSo(t *testing.T) {
+func TestNoLeaderErrors(t *testing.T) {
 	r := newRig(t)
 	r.o.Voters, r.o.ReadPatience = []uint64{1, 2, 3}, 20*time.Millisecond
 	r.open()
@@ -291,8 +294,9 @@ func TestWithoutALeaderCallersAreToldSo(t *testing.T) {
 	wantCode(t, await(t, late).Err, errs.NoLeader)
 }
 
-// TestRaftGivesUp: what Raft finds impossible in one group stops that shard alone, and it says why. Here more is applied than there is.
-func TestRaftGivesUp(t *testing.T) {
+// TestRaftInvariantStopsShard checks that a violated Raft invariant, here an applied index beyond the log, stops only
+// that shard, which reports the reason.
+func TestRaftInvariantStopsShard(t *testing.T) {
 	r := newRig(t)
 	r.o.Voters = []uint64{1, 2, 3}
 	stopped := make(chan error, 1)

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// BenchmarkManyStreams appends commits as sources do: thousands of events, each to another stream.
+// BenchmarkManyStreams appends commits as sources do, with thousands of events that each go to a different stream.
 func BenchmarkManyStreams(b *testing.B) {
 	s := open(b, options(b.TempDir()))
 	const events, keys = 4000, 100_000

@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// replace removes what the segments from one on have replaced, a few of them with each removal, and gives the last one that was looked at.
+// replace removes the events superseded by the segments from the given one on, a few segments per removal. It returns
+// the last segment scanned.
 func (r *rig) replace(from uint64, at int, mode Replacing) (last uint64) {
 	r.t.Helper()
 	var x Selection
@@ -43,7 +44,7 @@ func (r *rig) remove(x *Selection) {
 	}
 }
 
-// kept are the revisions that are left of the keys of bank.
+// kept returns the remaining revisions of each key in the bank topic.
 func (r *rig) kept(keys int) (all [][]uint64) {
 	r.t.Helper()
 	for key := range keys {
@@ -64,17 +65,17 @@ func (r *rig) kept(keys int) (all [][]uint64) {
 	return all
 }
 
-// TestReplaced lets go what newer events and states have replaced, in several rounds, with files rewritten in between: of the segments that were looked at, just
-// the newest event of each key stays, or the state that a newer one stands behind, and all that follows.
-func TestReplaced(t *testing.T) {
+// TestSuperseded compacts by newest event and by snapshot in several rounds, with file rewrites in between. In the
+// scanned segments, each key keeps only its newest event, or its second newest snapshot and everything after it.
+func TestSuperseded(t *testing.T) {
 	for _, states := range []bool{false, true} {
 		for _, at := range []int{1, 3, 100} {
-			t.Run(fmt.Sprint(states, at), func(t *testing.T) { testReplaced(t, states, at) })
+			t.Run(fmt.Sprint(states, at), func(t *testing.T) { testSuperseded(t, states, at) })
 		}
 	}
 }
 
-func testReplaced(t *testing.T, states bool, at int) {
+func testSuperseded(t *testing.T, states bool, at int) {
 	const keys = 7
 	r, dice := newRig(t).open().mustServe(), rand.New(rand.NewPCG(uint64(at), 2))
 	defer func() { r.close() }()
@@ -84,13 +85,13 @@ func testReplaced(t *testing.T, states bool, at int) {
 	}
 	type written struct{ revision, offset uint64 }
 	var all [keys][]written
-	var with [keys][]uint64 // the revisions with a state of version 2
+	var with [keys][]uint64 // revisions with a snapshot of version 2
 	looked := uint64(0)
 	for round := range 4 {
 		for i := range 300 {
 			key := dice.IntN(keys)
 			if key == 0 && round != 1 {
-				key = 1 // it rests
+				key = 1 // key 0 is idle
 			}
 			after := uint64(len(all[key]))
 			c := command(fmt.Sprint(key), fmt.Sprint("c", round, i), after, fmt.Sprint("e", round, i))
@@ -113,7 +114,7 @@ func testReplaced(t *testing.T, states bool, at int) {
 		}
 		got := r.kept(keys)
 		for key := range keys {
-			newest := uint64(0) // in what was looked at
+			newest := uint64(0) // within the scanned segments
 			for _, w := range all[key] {
 				if w.offset <= end {
 					newest = w.revision
@@ -133,7 +134,7 @@ func testReplaced(t *testing.T, states bool, at int) {
 				want = append(want, revision)
 			}
 			if !slices.Equal(got[key], want) {
-				t.Errorf("round %d: of key %d there are %v, want %v", round, key, got[key], want)
+				t.Errorf("round %d: revisions of key %d = %v, want %v", round, key, got[key], want)
 			}
 		}
 		if round == 1 {
@@ -142,7 +143,7 @@ func testReplaced(t *testing.T, states bool, at int) {
 		if round == 2 {
 			r.close()
 			r.open().mustServe()
-			looked = 0 // another leader begins at the beginning
+			looked = 0 // a new leader rescans from the start
 		}
 	}
 }

@@ -16,8 +16,8 @@ func (r *rig) moveCursor(expect event.Expect, id string) {
 	r.mustAppend(event.NewSystem(event.Cursors, "orders", expect, e, nil))
 }
 
-// TestSystemTopics holds that the server's own events are written and read like others where they are named, and are
-// nothing where a whole shard is read or counted; also after a start.
+// TestSystemTopics checks that system events are written and read normally by name, but are excluded from reads and
+// counts of the whole shard, also after a restart.
 func TestSystemTopics(t *testing.T) {
 	r := newRig(t)
 	r.o.Used = func(topic []byte) bool { return string(topic) == "a" }
@@ -35,15 +35,15 @@ func TestSystemTopics(t *testing.T) {
 		for _, backwards := range []bool{false, true} {
 			got := r.offsets(event.ReadSpec{Scope: event.ScopeAll, Backwards: backwards, From: ends(backwards)})
 			if len(got) != 2 || got[0]+got[1] != 4 {
-				t.Fatalf("a read of the shard gives %v", got)
+				t.Fatalf("a read of the shard returned %v", got)
 			}
 		}
 		if got := r.offsets(event.ReadSpec{Scope: event.ScopeAll, Types: [][]byte{[]byte("moved")}}); len(got) != 0 {
-			t.Fatalf("a read by type gives %v", got)
+			t.Fatalf("a read by type returned %v", got)
 		}
 		stream := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Cursors), Key: []byte("orders")}
 		if got := r.offsets(stream); len(got) != 3 {
-			t.Fatalf("a read of the cursor gives %v", got)
+			t.Fatalf("a read of the cursor returned %v", got)
 		}
 		counts, err := r.s.Counts(t.Context(), nil, time.Unix(0, 0), rigStart.AddDate(1, 0, 0), 1)
 		if err != nil || counts[0] != 2 {

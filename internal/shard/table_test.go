@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestEachTableLost deletes the index, and each time one other table beside the segments: judging and reading know of every stream what
-// its newest segment says.
+// TestEachTableLost deletes the index and each per-segment table in turn. Validation and reads must still see every
+// stream's newest head.
 func TestEachTableLost(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	const streams = 4
@@ -24,7 +24,7 @@ func TestEachTableLost(t *testing.T) {
 		r.mustAppend(one("a", key, event.Expect{Kind: event.Exact, Revision: heads[key]}, id))
 		heads[key]++
 	}
-	// Every stream is in every segment that will be sealed, and not in the one that is being written.
+	// Every stream appears in each segment that will be sealed, but not in the active one.
 	for i := 0; r.s.Status().Segments <= 5; i++ {
 		for n := range streams {
 			if r.s.Status().Segments <= 5 {
@@ -56,12 +56,12 @@ func TestEachTableLost(t *testing.T) {
 		}
 		r.close()
 		if got := r.table(lost); !bytes.Equal(got, table) {
-			t.Fatalf("table %d was built anew with other bytes", n)
+			t.Fatalf("table %d was rebuilt with different content", n)
 		}
 	}
 }
 
-// tables names the tables beside the segments.
+// tables returns the names of the per-segment index tables.
 func (r *rig) tables() (names []string) {
 	r.t.Helper()
 	list, err := r.mem.List(r.o.Dir)

@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// TestTicks counts the ticks of a leader and a follower, at rest and not: as many as time has passed, whenever the timer rings.
+// TestTicks checks that a leader and a follower, idle or busy, count one tick per elapsed interval whenever the timer
+// fires.
 func TestTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTicker(replica.NewTurns())
@@ -20,7 +21,7 @@ func TestTicks(t *testing.T) {
 			began := time.Now()
 			<-k.timer.C
 			if took := time.Since(began); took != after {
-				t.Errorf("rang after %v, want %v", took, after)
+				t.Errorf("fired after %v, want %v", took, after)
 			}
 			if got := k.elapsed(); got != want {
 				t.Errorf("%d ticks passed, want %d", got, want)
@@ -28,17 +29,17 @@ func TestTicks(t *testing.T) {
 		}
 		const leads, follows = true, false
 		ring(TickEvery, 1)
-		k.reschedule(true, true, follows) // nobody was heard: it may have to ask for votes
+		k.reschedule(true, true, follows) // no leader was heard, so an election may be due
 		ring(TickEvery, 1)
-		k.reschedule(true, false, leads) // something waits
+		k.reschedule(true, false, leads) // work is pending
 		ring(TickEvery, 1)
 		k.reschedule(true, true, leads)
-		k.reschedule(false, true, leads) // a message that left nothing to wait for
+		k.reschedule(false, true, leads) // a message that left no pending work
 		ring(heartbeatTicks*TickEvery, heartbeatTicks)
 
 		k.reschedule(true, true, leads)
 		<-time.After(TickEvery + TickEvery/2)
-		k.reschedule(false, false, leads) // something began to wait: its time is looked after at once
+		k.reschedule(false, false, leads) // new work needs its timeouts checked promptly
 		ring(TickEvery/2, 2)
 
 		k.reschedule(true, false, follows)
@@ -46,17 +47,17 @@ func TestTicks(t *testing.T) {
 		ring(TickEvery, 1)
 		k.reschedule(true, true, follows)
 		<-time.After(TickEvery + TickEvery/5)
-		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()}) // the wait for the leader begins anew
+		k.observe(&pb.Message{Type: pb.MsgHeartbeat.Enum()}) // restarts the election timeout
 		ring(heartbeatTicks*TickEvery-TickEvery-TickEvery/5, 2)
 		k.reschedule(true, true, follows)
 		ring(heartbeatTicks*TickEvery, heartbeatTicks)
-		k.reschedule(true, true, follows) // it has not been heard since
+		k.reschedule(true, true, follows) // no leader was heard since
 		ring(TickEvery, 1)
 
 		k.reschedule(true, true, leads)
-		<-time.After(time.Hour) // the process stood still
+		<-time.After(time.Hour) // the process was paused
 		if got := k.elapsed(); got != heartbeatTicks {
-			t.Errorf("%d ticks passed in an hour of standing still", got)
+			t.Errorf("%d ticks elapsed during a one-hour pause", got)
 		}
 	})
 }

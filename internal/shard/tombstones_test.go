@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// deletion ends entities of the bank, after another event of each.
+// deletion returns a commit that appends an event and then a tombstone to each of the given bank entities.
 func deletion(t *testing.T, keys ...string) *event.Commit {
 	t.Helper()
 	lim, m := limits.Default(), &gestav1.AppendRequest{}
@@ -27,8 +27,8 @@ func deletion(t *testing.T, keys ...string) *event.Commit {
 	return c
 }
 
-// TestNothingFollowsADeletion appends behind deletions that are proposed, in memory, sealed, and found again after a
-// start.
+// TestNothingFollowsADeletion appends after tombstones that are proposed, in memory, sealed, and reloaded after a
+// restart.
 func TestNothingFollowsADeletion(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -64,25 +64,25 @@ func TestNothingFollowsADeletion(t *testing.T) {
 	check("new")
 	r.close()
 	r.open().mustServe()
-	check("opened again")
+	check("reopened")
 	r.fill("filler", 3)
 	check("sealed")
 	r.close()
 	r.open().mustServe()
-	check("sealed and opened again")
+	check("sealed and reopened")
 	if err := late("a", func(c *event.Commit) { c.NewLife = [][]byte{[]byte("bank")} }); err != nil {
-		t.Fatal("a new life:", err)
+		t.Fatal("recreating the stream:", err)
 	}
 	if err := late("a", plain); err != nil {
-		t.Fatal("in the new life:", err)
+		t.Fatal("appending to the recreated stream:", err)
 	}
 	if err := late("b", func(c *event.Commit) { c.RestsOn = []byte("end") }); err != nil {
 		t.Fatal("decided on the deletion:", err)
 	}
 }
 
-// TestWithoutAKeyNothingEnds appends behind what the first release took for a stream without a key.
-func TestWithoutAKeyNothingEnds(t *testing.T) {
+// TestKeylessStreamNeverEnds appends after a tombstone that the first release accepted in a stream without a key.
+func TestKeylessStreamNeverEnds(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
 	end := one("news", "", event.Expect{}, "end")
@@ -95,8 +95,8 @@ func TestWithoutAKeyNothingEnds(t *testing.T) {
 	r.mustAppend(one("news", "", event.Expect{}, "later"))
 }
 
-// TestEndingsAreBounded has more deletions than are kept: what was forgotten is read again.
-func TestEndingsAreBounded(t *testing.T) {
+// TestTombstoneCacheIsBounded adds more tombstones than the cache holds. Evicted blocks must be loaded again.
+func TestTombstoneCacheIsBounded(t *testing.T) {
 	var e tombstoneCache
 	for number := range uint64(40) {
 		p := &tombstoneBlock{whole: true}
@@ -108,16 +108,16 @@ func TestEndingsAreBounded(t *testing.T) {
 		e.mu.Unlock()
 	}
 	if kept := len(e.blocks); kept > 18 || e.n != kept*maxTombstones/16 {
-		t.Errorf("%d stretches with %d deletions", kept, e.n)
+		t.Errorf("%d blocks with %d tombstones", kept, e.n)
 	}
 	if deleted, known := e.at(39*blockSize + 7); !deleted || !known {
-		t.Error("the newest stretch was forgotten")
+		t.Error("the newest block was evicted")
 	}
 }
 
-// TestMoreEndingsThanAreKept appends to streams whose newest events are far apart, in a log with more deletions than are
-// kept: whether each was deleted is known all the same.
-func TestMoreEndingsThanAreKept(t *testing.T) {
+// TestTombstoneCacheOverflow appends to streams whose heads are far apart, in a log with more tombstones than the cache
+// holds. Deleted streams must still be detected.
+func TestTombstoneCacheOverflow(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits = limits.Default()
 	r.open().mustServe()
@@ -136,7 +136,7 @@ func TestMoreEndingsThanAreKept(t *testing.T) {
 	}
 	e := &r.s.core.tombstones
 	e.mu.Lock()
-	e.n = 2 * maxTombstones // each stretch pushes out the others
+	e.n = 2 * maxTombstones // each block evicts the others
 	clear(e.blocks)
 	e.mu.Unlock()
 	c := &event.Commit{}

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// try hands in a commit that is only to be judged.
+// try submits a commit for validation only.
 func (r *rig) try(t *testing.T, c *event.Commit) *event.Call {
 	t.Helper()
 	got := make(chan *event.Call, 1)
@@ -16,12 +16,12 @@ func (r *rig) try(t *testing.T, c *event.Commit) *event.Call {
 	return await(t, got)
 }
 
-// TestTryWritesNothing: what is only tried is judged as anything else, and leaves no trace.
+// TestTryWritesNothing checks that a trial commit is validated normally and leaves no trace.
 func TestTryWritesNothing(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	first := event.Expect{Kind: event.None}
-	for range 2 { // the second is judged as if the first had not been
+	for range 2 { // the first trial does not affect the second
 		if c := r.try(t, one("a", "1", first, "x")); c.Err != nil || c.Outcome.Streams != nil {
 			t.Fatalf("%+v, %v", c.Outcome, c.Err)
 		}
@@ -38,9 +38,9 @@ func TestTryWritesNothing(t *testing.T) {
 	}
 }
 
-// TestTriedIdsStayKnown: what was tried may come at another revision than it expected, and is found by its id also when the window for other
-// appends has passed.
-func TestTriedIdsStayKnown(t *testing.T) {
+// TestTriedIDsStayKnown checks that a trial finds its events by ID, even at another revision than it expected and after
+// the deduplication window.
+func TestTriedIDsStayKnown(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "somebody else's"))
@@ -52,13 +52,13 @@ func TestTriedIdsStayKnown(t *testing.T) {
 		t.Errorf("%+v, %v", c.Outcome, c.Err)
 	}
 	if _, err := r.append(again); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("another append is judged so too: %v", err)
+		t.Errorf("a normal append: got %v, want conflict", err)
 	}
 }
 
-// TestBesideComesWithItsEvent: what single events of a commit bring is found as if each had been written alone, but no state that belongs to
-// another revision.
-func TestBesideComesWithItsEvent(t *testing.T) {
+// TestAttachmentsFollowTheirEvent checks that the attachments of individual events are found as if each event had been
+// written alone, except for a snapshot of another revision.
+func TestAttachmentsFollowTheirEvent(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	state := func(text string) *event.State {
@@ -91,8 +91,9 @@ func TestBesideComesWithItsEvent(t *testing.T) {
 	}
 }
 
-// TestWhatStandsIsWritten: facts that stand elsewhere are written whatever ids they have; a condition still holds.
-func TestWhatStandsIsWritten(t *testing.T) {
+// TestExternalEventsSkipDeduplication checks that events already stored in another system are written regardless of
+// their IDs, while conditions still apply.
+func TestExternalEventsSkipDeduplication(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
@@ -107,6 +108,6 @@ func TestWhatStandsIsWritten(t *testing.T) {
 		t.Error(err)
 	}
 	if c := r.submit(one("a", "1", event.Expect{}, "z"), time.Time{}); await(t, c).Outcome.Streams[0].FirstRevision != 3 {
-		t.Error("what was written so is not found by its id")
+		t.Error("an external event is not found by its ID")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// stirred gives where a wait is told to go on, or 0 while it is not woken.
-func stirred(w *watcher) uint64 {
+// wokenAt returns the offset with which a watcher was woken, or 0 if it was not.
+func wokenAt(w *watcher) uint64 {
 	select {
 	case <-w.hit:
 		return w.next
@@ -20,30 +20,31 @@ func stirred(w *watcher) uint64 {
 	}
 }
 
-// TestWatchersWakeOnlyWhoIsMeant tells events of several streams: each wait ends with the first one of its own that it has not seen.
-func TestWatchersWakeOnlyWhoIsMeant(t *testing.T) {
+// TestOnlyMatchingWatchersWake notifies events of several streams. Each watcher must wake at the first matching event
+// that it has not seen.
+func TestOnlyMatchingWatchersWake(t *testing.T) {
 	s := newWatchers()
 	wait := func(scope event.Scope, topic, key string, from uint64) *watcher {
 		return s.add(&event.ReadSpec{Scope: scope, Topic: []byte(topic), Key: []byte(key)}, from)
 	}
-	told := func(topic, key string, offset uint64) index.Event {
+	eventAt := func(topic, key string, offset uint64) index.Event {
 		return index.Event{Topic: []byte(topic), Key: []byte(key), Offset: offset}
 	}
 	topic, stream := wait(event.ScopeTopic, "a", "", 5), wait(event.ScopeStream, "a", "1", 5)
 	other, plain := wait(event.ScopeStream, "b", "1", 5), wait(event.ScopeStream, "a", "", 5)
 	seen, gone := wait(event.ScopeStream, "a", "1", 7), wait(event.ScopeTopic, "a", "", 5)
 	s.remove(gone)
-	s.notify([]index.Event{told("a", "2", 5), told("a", "1", 6)})
-	got := []uint64{stirred(topic), stirred(stream), stirred(other), stirred(plain), stirred(seen), stirred(gone)}
+	s.notify([]index.Event{eventAt("a", "2", 5), eventAt("a", "1", 6)})
+	got := []uint64{wokenAt(topic), wokenAt(stream), wokenAt(other), wokenAt(plain), wokenAt(seen), wokenAt(gone)}
 	if want := []uint64{5, 6, 0, 0, 0, 0}; !slices.Equal(got, want) {
 		t.Fatalf("woken at %v, want %v", got, want)
 	}
-	s.notify([]index.Event{told("a", "1", 7)})
-	if got := stirred(seen); got != 7 {
+	s.notify([]index.Event{eventAt("a", "1", 7)})
+	if got := wokenAt(seen); got != 7 {
 		t.Fatalf("woken at %d, want 7", got)
 	}
-	s.notify([]index.Event{told("c", "", 8+batchOffsets)})
-	if got := []uint64{stirred(other), stirred(plain)}; !slices.Equal(got, []uint64{9 + batchOffsets, 9 + batchOffsets}) {
+	s.notify([]index.Event{eventAt("c", "", 8+batchOffsets)})
+	if got := []uint64{wokenAt(other), wokenAt(plain)}; !slices.Equal(got, []uint64{9 + batchOffsets, 9 + batchOffsets}) {
 		t.Fatalf("after long, woken at %v", got)
 	}
 	for _, w := range []*watcher{topic, stream, other, plain, seen, gone} {
@@ -54,8 +55,8 @@ func TestWatchersWakeOnlyWhoIsMeant(t *testing.T) {
 	}
 }
 
-// TestQuietFollowerSleeps follows a stream in which nothing happens while much happens beside it: it looks at none of that, holds no
-// memory for it, and gets its own event when there is one.
+// TestQuietFollowerSleeps follows an idle stream in a busy shard. The reader must not examine or buffer unrelated
+// events, and must receive its own when one arrives.
 func TestQuietFollowerSleeps(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()
@@ -98,9 +99,9 @@ func TestQuietFollowerSleeps(t *testing.T) {
 	}
 }
 
-// TestSparseFollowerTellsHowFar follows what does not come while other things do: without an event it hears where the shard is, also
-// when nothing has been appended for a while.
-func TestSparseFollowerTellsHowFar(t *testing.T) {
+// TestSparseFollowerReportsProgress follows a stream without events while others are written. The reader must report
+// the shard's position, also after the appends have stopped.
+func TestSparseFollowerReportsProgress(t *testing.T) {
 	for _, spec := range []event.ReadSpec{
 		{Scope: event.ScopeAll, Types: [][]byte{[]byte("None")}},
 		{Scope: event.ScopeAll, Tags: [][]byte{[]byte("none")}},

@@ -7,9 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// TestAnswerRestsOnWhatItWasJudgedOn has a change of the members under way when a conflict is judged on an append: the change, which comes
-// before the append, does not confirm the conflict.
-func TestAnswerRestsOnWhatItWasJudgedOn(t *testing.T) {
+// TestReplyWaitsForItsDependencies validates a conflict against a pending append while a membership change is in
+// flight. The change precedes the append, so it must not release the conflict.
+func TestReplyWaitsForItsDependencies(t *testing.T) {
 	g := newGroup(t, 1)
 	m := g.mustLead()
 	if err := m.s.ChangeConf(replica.ConfChange{Change: replica.AddLearner, ID: 2}); err != nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestReadBesideRemovals reads in every way while events are appended and removed, and segments compacted: no read has what was gone before it began, none lacks what
-// stays, and no event comes twice.
-func TestReadBesideRemovals(t *testing.T) {
+// TestReadDuringRemovals reads in every way during appends, removals and compactions. No read may return an event
+// removed before it started, miss a retained one, or return one twice.
+func TestReadDuringRemovals(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	var mu sync.Mutex
@@ -41,7 +41,7 @@ func TestReadBesideRemovals(t *testing.T) {
 					return
 				default:
 				}
-				before, minSchemas := known()
+				before, minStay := known()
 				events, err := r.read(spec)
 				if err != nil {
 					t.Errorf("%+v: %v", spec, err)
@@ -57,8 +57,8 @@ func TestReadBesideRemovals(t *testing.T) {
 						stay++
 					}
 				}
-				if stay < minSchemas {
-					t.Errorf("%+v: %d of %d events are there", spec, stay, minSchemas)
+				if stay < minStay {
+					t.Errorf("%+v: %d of %d events are there", spec, stay, minStay)
 					return
 				}
 			}

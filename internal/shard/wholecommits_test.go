@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// TestBatchesHoldWholeCommits reads a topic by the index, in batches that are full in the middle of a commit: it comes whole all the
-// same, so that who copies commits need not wait for the rest of one.
+// TestBatchesHoldWholeCommits reads a topic through the index with batches that fill up in the middle of a commit. The
+// commit must still arrive whole, so that a consumer that copies commits never waits for the rest of one.
 func TestBatchesHoldWholeCommits(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// propose hands the leader a commit and lets it store what it makes of it; nothing is delivered.
+// propose submits a commit to the leader and lets it store the entry. No messages are delivered.
 func (g *group) propose(m *member, id string) *event.Call {
 	g.t.Helper()
 	call := &event.Call{Commit: one("filler", id, event.Expect{}, id), Done: func(c *event.Call) {}}
@@ -24,7 +24,7 @@ func (g *group) propose(m *member, id string) *event.Call {
 	return call
 }
 
-// taken takes the messages that are on their way, and gives those of one type.
+// taken removes the messages in flight and returns those of one type.
 func (g *group) taken(kind pb.MessageType) (ms []*pb.Message) {
 	for _, m := range g.net {
 		if m.GetType() == kind {
@@ -35,12 +35,13 @@ func (g *group) taken(kind pb.MessageType) (ms []*pb.Message) {
 	return ms
 }
 
-// While entries are under way nobody is told that those before are committed; at the end all are.
-func TestWhatIsCommittedIsToldWithEntriesOrAtTheEnd(t *testing.T) {
+// While entries are in flight, the leader sends no separate commit notices. It notifies all followers after the last
+// one.
+func TestCommitNoticesArePiggybacked(t *testing.T) {
 	g := newGroup(t, 3)
 	leader := g.mustLead()
-	g.until("all are even", g.even)
-	g.round(false) // what was stored last is acknowledged
+	g.until("all replicas are in sync", g.inSync)
+	g.round(false) // acknowledge the last write
 	g.net = nil
 	g.propose(leader, "a")
 	g.propose(leader, "b")
@@ -66,18 +67,18 @@ func TestWhatIsCommittedIsToldWithEntriesOrAtTheEnd(t *testing.T) {
 			t.Fatalf("%d is committed, want %d", st.Commit, acks[0].GetIndex())
 		}
 		if want := map[bool]int{false: 0, true: 2}[st.Commit == st.Last]; notices != want {
-			t.Errorf("%d of %d entries are committed, and %d were told, want %d", st.Commit, st.Last, notices, want)
+			t.Errorf("%d of %d entries are committed, with %d commit notices, want %d", st.Commit, st.Last, notices, want)
 		}
 	}
 	if notices != 2 {
 		t.Errorf("the end was not reached: %d notices", notices)
 	}
-	g.until("all are even", g.even)
-	g.mustBeEven()
+	g.until("all replicas are in sync", g.inSync)
+	g.mustBeInSync()
 }
 
-// besideOthers is a group whose leader's node has other shards, which are busy from now on, or not.
-func besideOthers(t *testing.T, busy bool) (*group, *member) {
+// groupOnSharedNode returns a group whose leader shares its node with other shards, which may be busy.
+func groupOnSharedNode(t *testing.T, busy bool) (*group, *member) {
 	g := newGroup(t, 3)
 	are := false
 	g.shared = func() bool { return are }
@@ -86,16 +87,16 @@ func besideOthers(t *testing.T, busy bool) (*group, *member) {
 		g.start(m)
 	}
 	leader := g.mustLead()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	are = busy
 	return g, leader
 }
 
-// Among other busy shards a leader waits with its next entry until the one before is committed, but not for long.
+// On a node with other busy shards, a leader delays its next entry until the previous one commits, but not for long.
 func TestOneEntryAtATimeAmongBusyShards(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		t.Run(fmt.Sprint(shared), func(t *testing.T) {
-			g, leader := besideOthers(t, shared)
+			g, leader := groupOnSharedNode(t, shared)
 			before := leader.s.Status().Last
 			for i := range 5 {
 				g.propose(leader, fmt.Sprint(i))
@@ -112,16 +113,16 @@ func TestOneEntryAtATimeAmongBusyShards(t *testing.T) {
 			if got := leader.s.Status().Last - before; got != max(want, 2) {
 				t.Errorf("%d entries after a while, want %d", got, max(want, 2))
 			}
-			g.until("all are even", g.even)
-			g.mustBeEven()
+			g.until("all replicas are in sync", g.inSync)
+			g.mustBeInSync()
 		})
 	}
 }
 
-// Among other busy shards a leader waits, when an entry is committed, for most of those who were answered, but not for long; and as more
-// follows at once, nobody is told of the commit by a message of its own.
-func TestTheNextEntryGathers(t *testing.T) {
-	g, leader := besideOthers(t, true)
+// On a node with other busy shards, a leader lingers briefly after a commit for most of the acknowledged callers. Since
+// another entry follows at once, it sends no separate commit notice.
+func TestNextEntryLingers(t *testing.T) {
+	g, leader := groupOnSharedNode(t, true)
 	submit := func(ids ...string) {
 		for _, id := range ids {
 			if err := leader.s.Submit(&event.Call{Commit: one("filler", id, event.Expect{}, id), Done: func(*event.Call) {}}); err != nil {
@@ -152,13 +153,13 @@ func TestTheNextEntryGathers(t *testing.T) {
 	if st := leader.s.Status(); st.Commit != first || st.Last != first {
 		t.Fatalf("committed %d of %d, want both %d: one waits for others", st.Commit, st.Last, first)
 	}
-	if told := g.taken(pb.MsgApp); len(told) != 0 {
-		t.Errorf("%d messages tell of the commit, though more follows", len(told))
+	if reported := g.taken(pb.MsgApp); len(reported) != 0 {
+		t.Errorf("%d commit notices were sent although more entries follow", len(reported))
 	}
-	submit("6", "7") // 3 of the 5 that are known of are most
+	submit("6", "7") // 3 of the 5 known callers are enough
 	g.step(leader)
 	if got := entries(); got != first+1 {
-		t.Errorf("%d entries more when most were there, want 1", got-first)
+		t.Errorf("%d more entries once most callers had returned, want 1", got-first)
 	}
 	commit(time.Millisecond)
 	submit("8")
@@ -171,15 +172,15 @@ func TestTheNextEntryGathers(t *testing.T) {
 	if got := entries(); got != first+2 {
 		t.Errorf("%d entries more after half the time that the last one took, want 2", got-first)
 	}
-	g.until("all are even", g.even)
-	g.mustBeEven()
+	g.until("all replicas are in sync", g.inSync)
+	g.mustBeInSync()
 }
 
-// A group that nobody uses stores nothing, however long it is led: its heartbeats cost no sync.
+// An idle group stores nothing, however long it runs. Its heartbeats cause no sync.
 func TestAnIdleGroupStoresNothing(t *testing.T) {
 	g := newGroup(t, 3)
 	g.append()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	leader := g.mustLead()
 	for _, m := range g.members {
 		if err := m.s.Mark(); err != nil {
@@ -194,14 +195,14 @@ func TestAnIdleGroupStoresNothing(t *testing.T) {
 	for range 200 {
 		g.round(true)
 		for _, m := range g.members {
-			if err := m.s.Mark(); err != nil { // as the pump does whenever it rests
+			if err := m.s.Mark(); err != nil { // as the pump does when it is idle
 				t.Fatal(err)
 			}
 		}
 	}
 	for _, m := range g.members {
 		if n := m.disk.Counts().Syncs - stored[m.id]; n != 0 || m.s.Status().Term != before[m.id] {
-			t.Errorf("member %d synced %d times for nothing; its term was %d and is %d", m.id, n, before[m.id], m.s.Status().Term)
+			t.Errorf("member %d synced %d times while idle; its term was %d and is %d", m.id, n, before[m.id], m.s.Status().Term)
 		}
 	}
 	if g.leader() != leader {
@@ -209,11 +210,12 @@ func TestAnIdleGroupStoresNothing(t *testing.T) {
 	}
 }
 
-// TestALonelyLeaderAnswers asks the leader while the only other voter goes: nobody is left to confirm what it was asked.
-func TestALonelyLeaderAnswers(t *testing.T) {
+// TestSoleRemainingLeaderConfirms sends barriers to the leader while the only other voter is removed, so that no peer
+// is left to confirm them.
+func TestSoleRemainingLeaderConfirms(t *testing.T) {
 	g := newGroup(t, 2)
 	leader := g.mustLead()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	gone := g.others(leader)[0]
 	if err := leader.s.ChangeConf(replica.ConfChange{Change: replica.Remove, ID: gone.id}); err != nil {
 		t.Fatal(err)

@@ -13,9 +13,10 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TestDamageAlone damages an event in a sealed segment of the only replica: the shard opens, with its index or without, and goes on; the reads
-// that need the damaged bytes, and no others, are refused, with file, offset and what to do.
-func TestDamageAlone(t *testing.T) {
+// TestCorruptionWithoutPeers corrupts an event in a sealed segment of a sole replica. The shard must open, with or
+// without its index, and keep working. Only reads that need the corrupt bytes fail, with the file, the offset and a
+// remedy.
+func TestCorruptionWithoutPeers(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	r.mustAppend(one("a", "ill", event.Expect{}, "ill-event"))
 	r.mustAppend(one("a", "well", event.Expect{}, "well-event"))
@@ -47,10 +48,10 @@ func TestDamageAlone(t *testing.T) {
 			t.Fatalf("%v, %v", e, e.Details)
 		}
 		if got, err := stream("well"); err != nil || !slices.Equal(idsOf(t, got), []string{"well-event"}) {
-			t.Fatalf("what is whole beside it: %v", err)
+			t.Fatalf("reading an intact stream: %v", err)
 		}
 		if h, _, err := r.s.Head(t.Context(), []byte("a"), []byte("ill")); err != nil || h.Revision == 0 {
-			t.Fatalf("where the stream ends is known: %+v, %v", h, err)
+			t.Fatalf("head of the corrupt stream: %+v, %v", h, err)
 		}
 		last := r.s.Status().LastOffset
 		if o := r.mustAppend(one("a", "ill", event.Expect{Kind: event.Exists}, fmt.Sprint("later-", indexed))); o.Position.Offset != last+1 {
@@ -58,12 +59,12 @@ func TestDamageAlone(t *testing.T) {
 		}
 		r.close()
 	}
-	// Without its header nothing is known of a segment: there is no opening around that.
+	// A segment without a valid header cannot be skipped, so the shard does not open.
 	if err := r.disk.Flip(first, 20); err != nil {
 		t.Fatal(err)
 	}
 	r.use(r.disk)
 	if err := r.tryOpen(); errs.CodeOf(err) != errs.Corrupt || errs.As(err).Details["file"] != first {
-		t.Fatalf("a header is damaged: %v", err)
+		t.Fatalf("with a corrupt header: %v", err)
 	}
 }

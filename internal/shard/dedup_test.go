@@ -15,14 +15,14 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// gate holds back syncs until it is opened.
+// gate blocks syncs until it is opened.
 type gate struct {
-	held   chan struct{} // gets one for each sync that waits
+	held   chan struct{} // receives one value for each blocked sync
 	opened chan struct{}
 	once   sync.Once
 }
 
-// holdSyncs lets every later sync wait. What is due beside appends is done first, so that what is held is an append.
+// holdSyncs blocks all later syncs. It first lets background work finish, so that a blocked sync belongs to an append.
 func (r *rig) holdSyncs() *gate {
 	r.t.Helper()
 	if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
@@ -61,8 +61,8 @@ func await(t *testing.T, got <-chan *event.Call) *event.Call {
 	}
 }
 
-// TestRepeatInFlightWaits sends a commit again while the first is being stored: all get the first outcome, and nothing before it is
-// durable.
+// TestRepeatInFlightWaits retries a commit while the original is being stored. All attempts get the original outcome,
+// and none before it is durable.
 func TestRepeatInFlightWaits(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -87,15 +87,16 @@ func TestRepeatInFlightWaits(t *testing.T) {
 	c := await(t, conflict)
 	wantCode(t, c.Err, errs.Conflict)
 	if got := errs.As(c.Err).Details["actual_revision"]; got != "2" {
-		t.Fatalf("the conflict tells revision %q, want 2", got)
+		t.Fatalf("the conflict reports revision %q, want 2", got)
 	}
 	if err := await(t, after).Err; err != nil {
 		t.Fatal(err)
 	}
 }
 
-// TestConflictWaitsForWhatItRestsOn holds that a refusal is not given while the append that it rests on may still be lost.
-func TestConflictWaitsForWhatItRestsOn(t *testing.T) {
+// TestConflictWaitsForItsCause checks that a conflict is not returned while the append that caused it may still be
+// lost.
+func TestConflictWaitsForItsCause(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	g := r.holdSyncs()
@@ -104,19 +105,19 @@ func TestConflictWaitsForWhatItRestsOn(t *testing.T) {
 	<-g.held
 	conflict := r.submit(one("a", "1", event.Expect{Kind: event.None}, "y"), time.Time{})
 	r.pass()
-	none(t, conflict, "a conflict with what may still be lost")
+	none(t, conflict, "a conflict with an uncommitted append")
 	r.faults.Heal()
 	r.faults.FailNth(1)
-	g.open() // the sync that is held passes; all that follows fails
+	g.open() // the blocked sync succeeds, and all later ones fail
 	if err := await(t, first).Err; err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, await(t, conflict).Err, errs.Conflict)
 }
 
-// TestExactRetryForEver repeats an append with an exact expectation when its ids have long left the window, also after sealing and a
-// restart; one without an expectation is a new append then.
-func TestExactRetryForEver(t *testing.T) {
+// TestExactRetryForever retries an append with an exact expected revision long after the deduplication window, also
+// after sealing and a restart. Without an expectation, the retry is a new append.
+func TestExactRetryForever(t *testing.T) {
 	for _, mode := range []string{"events", "time"} {
 		r := newRig(t)
 		r.o.Limits.IDWindowEvents = 10
@@ -157,7 +158,7 @@ func TestExactRetryForEver(t *testing.T) {
 	}
 }
 
-// TestRetryAcrossTheWindowsEdge repeats a commit of which one half has left the window: it is still the same commit.
+// TestRetryAcrossTheWindowsEdge retries a commit half of which has left the window. It must still count as a duplicate.
 func TestRetryAcrossTheWindowsEdge(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.IDWindowEvents = 10
@@ -182,7 +183,8 @@ func withCommand(id string, c *event.Commit) *event.Commit {
 	return c
 }
 
-// TestCommandRepeats gives a command's first outcome again, also after a power cut, sealing and a restart; other content under its id is invalid.
+// TestCommandRepeats checks that a retried command gets its first outcome, also after a power failure, sealing and a
+// restart. Different content under the same ID is invalid.
 func TestCommandRepeats(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -206,7 +208,7 @@ func TestCommandRepeats(t *testing.T) {
 	r.use(r.disk.CrashKeepSynced())
 	r.open().mustServe()
 	if got := r.mustAppend(two()); !cmp.Equal(got, first) {
-		t.Fatalf("after a power cut: %+v, want %+v", got, first)
+		t.Fatalf("after a power failure: %+v, want %+v", got, first)
 	}
 	r.fill("filler", 2)
 	r.close()
@@ -226,8 +228,8 @@ func TestCommandRepeats(t *testing.T) {
 	wantCode(t, err, errs.Invalid)
 }
 
-// TestCommandRepeatsInAnyOrder sends a commit again with its streams in every order, while the first is in flight, from memory and from
-// sealed segments. The same command id with other content, or for other streams, is as it is for streams in the same order.
+// TestCommandRepeatsInAnyOrder retries a commit with its streams in every order, while the original is in flight, in
+// memory and sealed. The order must not affect how different content or different streams are treated.
 func TestCommandRepeatsInAnyOrder(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer func() { r.close() }()
@@ -266,7 +268,8 @@ func TestCommandRepeatsInAnyOrder(t *testing.T) {
 	}
 }
 
-// TestCommandRepeatsInAnotherForm sends a commit again whose data is kept in another form than the release kept it that stored it.
+// TestCommandRepeatsInAnotherForm retries a commit whose payload is now normalized differently than by the release that
+// stored it.
 func TestCommandRepeatsInAnotherForm(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -287,7 +290,7 @@ func TestCommandRepeatsInAnotherForm(t *testing.T) {
 	wantCode(t, err, errs.Invalid)
 }
 
-// TestSourceAndIDNameAnEvent appends events of two producers that count alike.
+// TestSourceAndIDNameAnEvent appends events from two producers that use the same IDs.
 func TestSourceAndIDNameAnEvent(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
@@ -311,9 +314,9 @@ func TestSourceAndIDNameAnEvent(t *testing.T) {
 	}
 }
 
-// TestSealingBesideJudging appends to few streams with exact expectations while segments are sealed under the judge: every revision
-// comes once, and every repeat is recognised.
-func TestSealingBesideJudging(t *testing.T) {
+// TestSealingDuringValidation appends to a few streams with exact expectations while segments are sealed concurrently.
+// Every revision must be assigned once, and every retry recognized.
+func TestSealingDuringValidation(t *testing.T) {
 	r := newRig(t)
 	r.o.Limits.SegmentBytes = 4 << 10
 	r.open().mustServe()

@@ -18,11 +18,11 @@ func (g *group) others(than *member) (ms []*member) {
 	return ms
 }
 
-// A follower far from its leader asks again before the first answer can be there, and takes that answer all the same.
+// A distant follower retries its barrier before the first response can arrive, and must still accept that response.
 func TestAFarFollowerReads(t *testing.T) {
 	g := newGroup(t, 3)
 	leader := g.mustLead()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	follower := g.others(leader)[0]
 	answered := false
 	follower.s.Barrier(time.Time{}, func(err error) { answered = err == nil })
@@ -47,11 +47,12 @@ func TestAFarFollowerReads(t *testing.T) {
 	}
 }
 
-// A transfer of the leadership that fails while members change leaves no group between two configurations, also when nothing is appended.
+// A leadership transfer that fails during a membership change must not leave the group in joint consensus, even without
+// appends.
 func TestAJointConfigurationIsLeftAtRest(t *testing.T) {
 	g := newGroup(t, 3)
 	leader := g.mustLead()
-	g.until("all are even", g.even)
+	g.until("all replicas are in sync", g.inSync)
 	others := g.others(leader)
 	goes, stays := others[0], others[1]
 	if err := leader.s.ChangeConf(replica.ConfChange{Change: replica.Remove, ID: goes.id}); err != nil {

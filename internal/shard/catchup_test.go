@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// cluster is three running shards in folders of the machine's disk, that send to each other but for one that may be deaf.
+// cluster is three running, connected replicas on the real disk, one of which may be cut off.
 type cluster struct {
 	t      *testing.T
 	dir    string
@@ -41,7 +41,7 @@ func (c *cluster) options(id uint64) Options {
 	o := newRig(c.t).o
 	o.Replica, o.Voters, o.Send, o.tune, o.Behind = id, []uint64{1, 2, 3}, c.send, nil, 1
 	o.FS, o.Clock = vfs.OS(), clock.System()
-	o.Dir, o.IndexDir = c.folder(id), filepath.Join(c.dir, fmt.Sprint(id), "index")
+	o.Dir, o.IndexDir = c.shardDir(id), filepath.Join(c.dir, fmt.Sprint(id), "index")
 	o.Offered = func(m Manifest) {
 		select {
 		case c.offers <- m:
@@ -51,7 +51,7 @@ func (c *cluster) options(id uint64) Options {
 	return o
 }
 
-func (c *cluster) folder(id uint64) string { return filepath.Join(c.dir, fmt.Sprint(id), "shard") }
+func (c *cluster) shardDir(id uint64) string { return filepath.Join(c.dir, fmt.Sprint(id), "shard") }
 
 func (c *cluster) open(id uint64) {
 	c.t.Helper()
@@ -74,7 +74,7 @@ func (c *cluster) close(id uint64) {
 	}
 }
 
-// leader waits until one of those that hear leads.
+// leader waits until a connected replica leads.
 func (c *cluster) leader() *Shard {
 	c.t.Helper()
 	end, tick := time.After(20*time.Second), time.NewTicker(5*time.Millisecond)
@@ -87,16 +87,16 @@ func (c *cluster) leader() *Shard {
 		}
 		select {
 		case <-end:
-			c.t.Fatal("nobody leads")
+			c.t.Fatal("no leader was elected")
 		case <-tick.C:
 		}
 	}
 }
 
-// Fetch reads a folder of the machine's disk.
-type folderSource string
+// dirSource serves segments from a directory on the real disk.
+type dirSource string
 
-func (d folderSource) Fetch(_ context.Context, name string, from int64, take func([]byte) error) error {
+func (d dirSource) Fetch(_ context.Context, name string, from int64, take func([]byte) error) error {
 	f, err := OpenSegment(vfs.OS(), string(d), 1, name)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (d folderSource) Fetch(_ context.Context, name string, from int64, take fun
 	return take(b[from:])
 }
 
-// TestRunningShardsShip leaves one of three running shards behind, and has it do what its host does on an offer.
+// TestRunningShardsShip leaves one of three running replicas behind, and handles its snapshot offer as a host would.
 func TestRunningShardsShip(t *testing.T) {
 	c := &cluster{t: t, dir: t.TempDir(), shards: map[uint64]*Shard{}, offers: make(chan Manifest, 1)}
 	for id := uint64(1); id <= 3; id++ {
@@ -141,21 +141,21 @@ func TestRunningShardsShip(t *testing.T) {
 	}
 	c.deaf.Store(0)
 	m := <-c.offers
-	f := Fetching{FS: vfs.OS(), Dir: c.folder(slow), Manifest: m, Sources: []Source{folderSource(c.folder(m.Sender))}, Pace: Budget(100 << 20)}
+	f := Fetching{FS: vfs.OS(), Dir: c.shardDir(slow), Manifest: m, Sources: []Source{dirSource(c.shardDir(m.Sender))}, Pace: Budget(100 << 20)}
 	if err := Fetch(t.Context(), f); err != nil {
 		t.Fatal(err)
 	}
 	c.close(slow)
-	done, err := Install(c.options(slow).Config, vfs.OS(), c.folder(slow), m)
+	done, err := Install(c.options(slow).Config, vfs.OS(), c.shardDir(slow), m)
 	if err != nil || !done {
 		t.Fatal(done, err)
 	}
 	for _, p := range m.Segments {
-		mine, err := os.ReadFile(IndexFile(c.folder(slow), p.First))
+		mine, err := os.ReadFile(IndexFile(c.shardDir(slow), p.First))
 		if err != nil {
 			t.Fatal(err)
 		}
-		theirs, err := os.ReadFile(IndexFile(c.folder(m.Sender), p.First))
+		theirs, err := os.ReadFile(IndexFile(c.shardDir(m.Sender), p.First))
 		if err != nil || string(mine) != string(theirs) {
 			t.Fatalf("the index table of %d did not come along: %v", p.First, err)
 		}
