@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -127,8 +128,30 @@ func (n *Node) checkUpstream(ctx context.Context, open source.Factory, r *resour
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	notes, err := remote.Check(ctx)
+	var unknown source.UnknownColumns
+	if errors.As(err, &unknown) {
+		var warnings []string
+		warnings, err = unknown.Except(n.storedExclusions(r.ID))
+		notes = append(notes, warnings...)
+	}
 	if err != nil && errs.CodeOf(err) != errs.Invalid {
 		err = errs.New(errs.Unavailable, "upstream check failed: %w", err)
 	}
 	return notes, err
+}
+
+// storedExclusions returns the exclude_columns of the stored source with the given ID, or nil if there is none.
+func (n *Node) storedExclusions(id string) []string {
+	all, _, _ := n.engine.host.Meta().Declared(resource.KindSource)
+	i := slices.IndexFunc(all, func(r resource.Resource) bool { return r.ID == id })
+	if i < 0 {
+		return nil
+	}
+	switch s, err := all[i].Source(); {
+	case err == nil && s.Postgres != nil:
+		return s.Postgres.ExcludeColumns
+	case err == nil && s.MySQL != nil:
+		return s.MySQL.ExcludeColumns
+	}
+	return nil
 }

@@ -161,26 +161,35 @@ func (d *Database) refersTo(name string, rel *Relation, column string) bool {
 
 func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings.EqualFold(a, b) }
 
-// CheckExcluded returns a note for each entry of exclude_columns that names a key column or no column at all. A
-// misspelled name would silently exclude nothing.
-func (d *Database) CheckExcluded(all []*Relation) (notes []string) {
+// CheckExcluded returns a note for each entry of exclude_columns that names a key column, and source.UnknownColumns if
+// any entry names no column at all.
+func (d *Database) CheckExcluded(all []*Relation) (notes []string, err error) {
+	var unknown source.UnknownColumns
 	for _, name := range d.Excluded {
-		note := "column " + name + " in exclude_columns does not exist; check whether a different column should be excluded"
+		prefix, column := name[:strings.LastIndexByte(name, '.')+1], name[strings.LastIndexByte(name, '.')+1:]
+		var candidates []string // the columns of the entry's table
+		found := false
 		for _, rel := range all {
 			for _, c := range rel.Columns {
+				if d.refersTo(prefix+c.Name, rel, c.Name) {
+					candidates = append(candidates, c.Name)
+				}
 				if !d.refersTo(name, rel, c.Name) {
 					continue
 				}
-				if note = ""; c.Key {
-					note = "column " + name + " is part of the row key, so no rows of its table can be captured; remove it from exclude_columns"
+				if found = true; c.Key {
+					notes = append(notes, "column "+name+" is part of the row key, so no rows of its table can be captured; remove it from exclude_columns")
 				}
 			}
 		}
-		if note != "" {
-			notes = append(notes, note)
+		if !found {
+			unknown = append(unknown, source.UnknownColumn{Entry: name, Hint: resource.Nearest(column, candidates)})
 		}
 	}
-	return notes
+	if len(unknown) > 0 {
+		return notes, unknown
+	}
+	return notes, nil
 }
 
 // TopicOf returns the topic that receives a table's events.

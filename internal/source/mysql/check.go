@@ -20,6 +20,9 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err == nil {
 		notes, err = f.check(ctx)
 	}
+	if errors.As(err, new(source.UnknownColumns)) {
+		return notes, err
+	}
 	var held *source.Stop
 	if err = classify(err, o.secrets); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
@@ -48,9 +51,6 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 			notes = append(notes, name+" has no primary key: only inserts are captured, not existing rows, updates or deletes")
 		}
 	}
-	if f.connector.rows != nil {
-		notes = append(notes, f.connector.rows.CheckExcluded(all)...)
-	}
 	if err = f.findCascades(ctx); err != nil {
 		return nil, err
 	}
@@ -69,7 +69,11 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	}
 	notes = append(append(notes, replicas...), f.retention(ctx)...)
 	filters, err := f.checkFilters(ctx)
-	return append(notes, filters...), err
+	if notes = append(notes, filters...); err != nil || f.connector.rows == nil {
+		return notes, err
+	}
+	excluded, err := f.connector.rows.CheckExcluded(all)
+	return append(notes, excluded...), err
 }
 
 // checkReplica rejects a replica that does not write replicated changes to its binlog. If the user lacks the privilege

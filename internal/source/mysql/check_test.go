@@ -72,11 +72,17 @@ func TestManyCheckAtOnce(t *testing.T) {
 func TestCheckingExcludedColumns(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, password text)")
-		for name, words := range map[string]string{"items.PassWord": "", "items.pasword": "column items.pasword in exclude_columns does not exist", "items.id": "part of the row key"} {
+		for name, words := range map[string]string{"items.PassWord": "", "items.pasword": "did you mean password?", "items.id": "part of the row key"} {
 			o := d.journal("items").origin
 			o.rows = databaseOf(&resource.MySQLSource{Tables: []string{"items"}, ExcludeColumns: []string{name}}, d.name)
 			notes, err := o.Check(t.Context())
-			if got := strings.Join(notes, ""); err != nil || (got == "") != (words == "") || !strings.Contains(got, words) {
+			if (err != nil) != (name == "items.pasword") {
+				t.Errorf("%s: got error %v; only the misspelled entry must fail", name, err)
+			}
+			if err != nil {
+				notes = append(notes, err.Error())
+			}
+			if got := strings.Join(notes, ""); (got == "") != (words == "") || !strings.Contains(got, words) {
 				t.Errorf("%s: %q, %v", name, got, err)
 			}
 			if out := o.rows.Excludes(&cdc.Relation{Schema: d.name, Table: "items"}, "password"); out != (words == "") {

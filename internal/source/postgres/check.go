@@ -30,6 +30,9 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	if err == nil {
 		notes, err = f.notes(ctx)
 	}
+	if errors.As(err, new(source.UnknownColumns)) {
+		return notes, err
+	}
 	var held *source.Stop
 	if err = classify(err, o.secrets); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Words)
@@ -93,11 +96,11 @@ func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	excluded, err := f.checkExcluded(ctx)
+	settings, err := f.settingNotes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	settings, err := f.settingNotes(ctx)
+	excluded, err := f.checkExcluded(ctx)
 	return slices.Concat(notes, broken, parts, excluded, settings), err
 }
 
@@ -107,6 +110,9 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 		return nil, nil
 	}
 	states, err := f.connector.readTableStates(ctx, f.sql)
+	if err != nil {
+		return nil, err
+	}
 	var all []*Relation
 	for _, t := range f.connector.tables {
 		rel := &Relation{Schema: t[0], Table: t[1]}
@@ -117,7 +123,7 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 		}
 		all = append(all, rel)
 	}
-	return f.connector.rows.CheckExcluded(all), err
+	return f.connector.rows.CheckExcluded(all)
 }
 
 const partitionIdentitiesSQL = `select t.relname, string_agg(c.relname, ', ' order by c.relname) from json_array_elements_text($1::json) w
