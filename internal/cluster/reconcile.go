@@ -260,7 +260,7 @@ func (h *Host) raiseFeatureLevel(ctx context.Context) error {
 	if err := h.meta.Raise(ctx, level); err != nil {
 		return err
 	}
-	h.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "level", level)
+	h.o.Logger.Info("raised the cluster feature level; older versions can no longer join", "feature_level", level)
 	return nil
 }
 
