@@ -28,7 +28,7 @@ func welcome(called string, config *node.Config, grpc, http string) string {
 	if config.TLSCert != "" {
 		scheme, flags = "https", flags+" --tls-ca "+shellWord(config.TLSCert)
 	}
-	if config.InitialAccess == "closed" {
+	if config.StartsEnforced() {
 		flags += " --token-file " + shellWord(filepath.Join(config.Data, node.TokenName))
 	}
 	web := scheme + "://" + reachable(http)

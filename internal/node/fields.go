@@ -71,7 +71,7 @@ func serverFields() []Field {
 			func(c *Config) *string { return &c.TLSMode }),
 		text(Field{Name: "tls.client_ca", Kind: Path, Help: "PEM CA certificates for verifying client certificates (mutual TLS). Requires tls.cert. gRPC clients are asked for a certificate, and access rules refer to them as cert:NAME, where NAME is the first URI or DNS name, or else the common name. Clients without a certificate can send a token"},
 			func(c *Config) *string { return &c.TLSClientCA }),
-		text(Field{Name: "initial_access", Kind: Text, Default: "open", Range: "open or closed", Help: "access control mode of a new cluster: open (permissive mode) allows every request, and closed (enforced mode) denies requests that no rule allows. Use the same value on all initial nodes. To change an existing cluster, use gesta access enable or gesta access disable",
+		text(Field{Name: "initial_access", Kind: Text, Default: "open", Range: "permissive, enforced, open or closed", Help: "access control mode of a new cluster: permissive (or open) allows requests without credentials, and enforced (or closed) denies requests that no rule allows. Use the same value on all initial nodes. To change an existing cluster, use gesta access enable or gesta access disable",
 			Reason: "trying Gesta should not require credentials"},
 			func(c *Config) *string { return &c.InitialAccess }),
 		text(Field{Name: "admin_token_file", Kind: Path, Help: "file that contains a permanent admin token for this node, for automation. The file is reread on each use. The generated token in admin.token changes at every start"},
