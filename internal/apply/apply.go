@@ -111,6 +111,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	s.noteTopics(all, effects, answer)
+	noteEmptyScopes(all, answer)
 	s.noteKafkaLoops(effects, answer)
 	if err := s.checkAccessRules(ctx, effects, answer, opts); err != nil {
 		return nil, 0, err

@@ -26,7 +26,12 @@ func (r *Rule) Overgrant() *Overgrant {
 	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions) == 0) {
 		return nil
 	}
-	o := &Overgrant{Rule: r.Name, Subjects: r.Subjects, Rejected: admin && restricted}
+	return r.ClusterWide(admin && restricted)
+}
+
+// ClusterWide describes the rule's cluster-wide actions, whatever its scope. It returns nil if there are none.
+func (r *Rule) ClusterWide(rejected bool) *Overgrant {
+	o := &Overgrant{Rule: r.Name, Subjects: r.Subjects, Rejected: rejected}
 	for _, a := range []Action{Operate, Observe, Admin} {
 		if slices.Contains(r.Actions, a) {
 			o.Actions = append(o.Actions, a.String())
@@ -38,7 +43,7 @@ func (r *Rule) Overgrant() *Overgrant {
 	actions := strings.Join(o.Actions, " and ")
 	o.Message = fmt.Sprintf("access rule %s grants %s on the whole cluster to %s: topics and subscriptions do not limit %[2]s",
 		r.Name, actions, strings.Join(r.Subjects, ", "))
-	if admin {
+	if slices.Contains(r.Actions, Admin) {
 		o.Message += ", and admin includes every action on every topic"
 	}
 	o.Remedy = fmt.Sprintf("remove %s from the rule; if cluster-wide access is intended, "+

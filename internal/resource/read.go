@@ -48,6 +48,12 @@ func (d *Declaration) Problem(field, format string, args ...any) Problem {
 	return Problem{File: d.file, Line: d.lines.of(field), Field: field, What: fmt.Sprintf(format, args...)}
 }
 
+// Sets reports whether the YAML contains a field, even with an empty value, which Spec and Body omit.
+func (d *Declaration) Sets(field string) bool {
+	_, ok := d.lines[field]
+	return ok
+}
+
 // Read parses the resources in all files. The error is either Invalid, listing all problems, or TooLarge.
 func Read(files ...File) ([]*Declaration, error) {
 	if err := checkText(files); err != nil {

@@ -1,0 +1,22 @@
+package apply
+
+import (
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// noteEmptyScopes warns about access rules that combine a cluster-wide action with an empty list of topics or
+// subscriptions, which reads as "none". It needs the declarations, because a stored rule omits empty lists.
+func noteEmptyScopes(all []*resource.Declaration, answer []*gestav1.ResourceEffect) {
+	for i, d := range all {
+		access, ok := d.Body.(*resource.Access)
+		if !ok {
+			continue
+		}
+		rule := access.Rule(d.Name)
+		empty := d.Sets("topics") && len(rule.Topics) == 0 || d.Sets("subscriptions") && len(rule.Subscriptions) == 0
+		if o := rule.ClusterWide(false); empty && o != nil && rule.Overgrant() == nil {
+			answer[i].Notes = append(answer[i].Notes, "warning: "+o.Message+"; "+o.Remedy)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package apply
+
+import (
+	"testing"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+func TestEmptyScopeWarns(t *testing.T) {
+	for rule, want := range map[string]int{
+		"actions: [admin]\ntopics: []":                         1,
+		"actions: [observe]\nsubscriptions: []":                1,
+		"actions: [admin]":                                     0,
+		"actions: [read]\ntopics: [orders]\nsubscriptions: []": 0,
+	} {
+		all, err := resource.Read(resource.File{Name: "a.yaml", Text: []byte("kind: access\nname: a\nsubjects: [anyone]\n" + rule)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer := []*gestav1.ResourceEffect{{}}
+		if noteEmptyScopes(all, answer); len(answer[0].Notes) != want {
+			t.Errorf("%q: got notes %q, want %d", rule, answer[0].Notes, want)
+		}
+	}
+}
