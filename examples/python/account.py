@@ -33,40 +33,40 @@ def decide(state, command, data):
     """Return the events as (type, data) pairs and whether to delete the account, or raise Rejected."""
     if command == "Open":
         if state["owner"]:
-            raise Rejected("already_open", f"the account is {state['owner']}'s already")
+            raise Rejected("already_open", f"account is already open for {state['owner']}")
         owner, limit = data.get("owner"), data.get("limit", 0)
         if not isinstance(owner, str) or not owner or not is_amount(limit) or limit < 0:
-            raise Rejected("invalid_owner", "an account needs an owner, and a limit that is not below zero")
+            raise Rejected("invalid_owner", "an owner and a non-negative limit are required")
         return [("Opened", {"owner": owner, "limit": limit})], False
     if not state["owner"]:
-        raise Rejected("not_open", "the account is not open")
+        raise Rejected("not_open", "account is not open")
     if command == "Close":
         if state["balance"] or state["holds"]:
-            raise Rejected("not_empty", f"the balance is {state['balance']}, with {len(state['holds'])} holds")
+            raise Rejected("not_empty", f"account still has a balance of {state['balance']} and {len(state['holds'])} holds")
         return [("Closed", {})], True
     if command in ("Capture", "Release"):
         if data.get("id") not in state["holds"]:
-            raise Rejected("unknown_hold", f"there is no hold {data.get('id')!r}")
+            raise Rejected("unknown_hold", f"hold {data.get('id')!r} not found")
         return [(command + "d", {"id": data["id"]})], False
 
     amount = data.get("amount")
     if not is_amount(amount) or amount <= 0:
-        raise Rejected("invalid_amount", f"the amount is {amount!r}; it must be above zero")
+        raise Rejected("invalid_amount", f"amount must be positive, got {amount!r}")
     if command == "Deposit":
         return [("Deposited", {"amount": amount})], False
     if amount > available(state):
         raise Rejected(
             "insufficient_funds",
-            f"{amount} is asked for, {available(state)} is available",
+            f"requested {amount}, but only {available(state)} is available",
             available=str(available(state)),
         )
     if command == "Withdraw":
         return [("Withdrawn", {"amount": amount})], False
     if command == "Hold":
         if not data.get("id") or data["id"] in state["holds"]:
-            raise Rejected("hold_exists", "a hold needs an id of its own")
+            raise Rejected("hold_exists", f"hold ID {data.get('id')!r} is empty or already in use")
         return [("Held", {"id": data["id"], "amount": amount})], False
-    raise Rejected("unknown_command", f"an account has no command {command!r}")
+    raise Rejected("unknown_command", f"unknown command {command!r}")
 
 
 def is_amount(n):
@@ -76,7 +76,7 @@ def is_amount(n):
 def fold(state, event, version, data):
     """Return the state after an event, without modifying the previous state."""
     if version not in EVENTS.get(event, []):
-        raise ValueError(f"the event {event} of version {version} is not known")
+        raise ValueError(f"unknown event {event} version {version}")
     holds = state["holds"]
     match event:
         case "Opened":  # version 1 had no limit

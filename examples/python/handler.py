@@ -80,7 +80,7 @@ class Handler:
     def begin(self, task):
         """Return the state that the task starts from."""
         if task.kind != KIND:
-            return task, None, ValueError(f"the kind {task.kind!r} is not served here")
+            return task, None, ValueError(f"unknown entity kind {task.kind!r}")
         if task.base == pb.TASK_BASE_COLD:
             copy = Copy(task.session)
             if task.HasField("carried"):
@@ -191,7 +191,7 @@ def attach(channel, stopping):
         if answer.results:
             frames.put(answer)
         for fault in frame.faults:
-            log.error("the server refused a result: %s", fault)
+            log.error("server rejected a result: %s", fault)
         if frame.HasField("drain"):  # all earlier tasks are done, and no more will arrive
             frames.put(pb.HandlerFrame(goodbye=pb.Goodbye(reason="finished")))
             frames.put(None)
@@ -205,7 +205,7 @@ def main():
     def interrupted(*_):
         stop.append(True)
         for frames in stopping:
-            frames.put(pb.HandlerFrame(drain=pb.Drain(reason="the process ends")))
+            frames.put(pb.HandlerFrame(drain=pb.Drain(reason="shutting down")))
         if not stopping:
             raise SystemExit
 
@@ -220,7 +220,7 @@ def main():
             except grpc.RpcError as e:
                 stopping.clear()
                 if e.code() in (grpc.StatusCode.ALREADY_EXISTS, grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.UNIMPLEMENTED):
-                    raise SystemExit(f"the server refuses this handler: {e.details()}")
+                    raise SystemExit(f"server rejected this handler: {e.details()}")
                 log.warning("not attached: %s", e.details())
             if not stop:
                 time.sleep(0.2)

@@ -43,7 +43,7 @@ def row(delivery):
 
 
 def serve(db):
-    print("accounts.db follows the accounts", flush=True)
+    print("accounts.db is subscribed to account events", flush=True)
     while True:
         try:
             deliveries = call("pull", {"max": 100, "wait_seconds": 30})["deliveries"]
@@ -53,7 +53,7 @@ def serve(db):
                 call("settle", {"verdicts": [{"attempt": d["attempt"]} for d in deliveries]})
         except OSError as e:  # unacknowledged events are redelivered
             why = e.read().decode() if isinstance(e, urllib.error.HTTPError) else ""
-            print("trying again:", e, why, file=sys.stderr)
+            print("retrying:", e, why, file=sys.stderr)
             time.sleep(1)
 
 

@@ -21,6 +21,6 @@ test("insufficient funds", () => {
   );
 });
 
-test("accounts of before limits", () => {
+test("accounts opened before limits existed", () => {
   assert.equal(fold(empty, "Opened", 1, { owner: "Ann" }).limit, 0);
 });

@@ -46,12 +46,12 @@ export function available(a: Account): number {
 export function decide(a: Account, command: string, data: any): { events: Event[]; ends?: boolean } {
   if (command === "Open") {
     const { owner, limit = 0 } = data;
-    if (a.owner) throw new Rejected("already_open", `the account is ${a.owner}'s already`);
+    if (a.owner) throw new Rejected("already_open", `account is already open for ${a.owner}`);
     if (typeof owner !== "string" || !owner || !Number.isSafeInteger(limit) || limit < 0)
-      throw new Rejected("invalid_owner", "an account needs an owner, and a limit that is not below zero");
+      throw new Rejected("invalid_owner", "an owner and a non-negative limit are required");
     return one("Opened", { owner, limit });
   }
-  if (!a.owner) throw new Rejected("not_open", "the account is not open");
+  if (!a.owner) throw new Rejected("not_open", "account is not open");
   switch (command) {
     case "Deposit":
       return one("Deposited", { amount: positive(data) });
@@ -59,7 +59,7 @@ export function decide(a: Account, command: string, data: any): { events: Event[
       return one("Withdrawn", { amount: covered(a, data) });
     case "Hold": {
       const amount = covered(a, data);
-      if (!data.id || data.id in a.holds) throw new Rejected("hold_exists", "a hold needs an id of its own");
+      if (!data.id || data.id in a.holds) throw new Rejected("hold_exists", `hold ID "${data.id ?? ""}" is empty or already in use`);
       return one("Held", { id: data.id, amount });
     }
     case "Capture":
@@ -67,10 +67,10 @@ export function decide(a: Account, command: string, data: any): { events: Event[
     case "Release":
       return one("Released", { id: held(a, data) });
     case "Close":
-      if (a.balance !== 0 || Object.keys(a.holds).length > 0) throw new Rejected("not_empty", `the balance is ${a.balance}`);
+      if (a.balance !== 0 || Object.keys(a.holds).length > 0) throw new Rejected("not_empty", `account still has a balance of ${a.balance} and ${Object.keys(a.holds).length} holds`);
       return { ...one("Closed", {}), ends: true };
   }
-  throw new Rejected("unknown_command", `an account has no command ${command}`);
+  throw new Rejected("unknown_command", `unknown command ${command}`);
 }
 
 function one(type: string, data: Event["data"]): { events: Event[] } {
@@ -79,7 +79,7 @@ function one(type: string, data: Event["data"]): { events: Event[] } {
 
 function positive({ amount }: any): number {
   if (!Number.isSafeInteger(amount) || amount <= 0)
-    throw new Rejected("invalid_amount", `the amount is ${JSON.stringify(amount)}; it must be above zero`);
+    throw new Rejected("invalid_amount", `amount must be positive, got ${JSON.stringify(amount)}`);
   return amount;
 }
 
@@ -87,18 +87,18 @@ function covered(a: Account, data: any): number {
   const amount = positive(data);
   const most = available(a);
   if (amount > most)
-    throw new Rejected("insufficient_funds", `${amount} is asked for, ${most} is available`, { available: String(most) });
+    throw new Rejected("insufficient_funds", `requested ${amount}, but only ${most} is available`, { available: String(most) });
   return amount;
 }
 
 function held(a: Account, { id }: any): string {
-  if (!(id in a.holds)) throw new Rejected("unknown_hold", `there is no hold ${id}`);
+  if (!(id in a.holds)) throw new Rejected("unknown_hold", `hold "${id}" not found`);
   return id;
 }
 
 /** Returns the state after an event. */
 export function fold(a: Account, type: string, version: number, data: any): Account {
-  if (!events[type]?.includes(version)) throw new Error(`the event ${type} of version ${version} is not known`);
+  if (!events[type]?.includes(version)) throw new Error(`unknown event ${type} version ${version}`);
   switch (type) {
     case "Opened": // version 1 had no limit
       return { ...a, owner: data.owner, limit: data.limit ?? 0 };

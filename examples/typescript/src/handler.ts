@@ -155,7 +155,7 @@ function decide(copy: Copy, command: Command, every: boolean): Decision {
     };
   } catch (e) {
     if (e instanceof account.Rejected) return { rejection: { code: e.code, message: e.message, details: e.details } };
-    console.error(`deciding about ${command.name} failed:`, e);
+    console.error(`failed to execute ${command.name}:`, e);
     return { failure: { message: String(e) } };
   }
 }
@@ -202,7 +202,7 @@ function attach(client: InstanceType<ProtoGrpcType["gesta"]["v1"]["Runtime"]>, s
   return new Promise((over) => {
     const handler = new Handler();
     const stream = client.Attach(credentials());
-    const drain = () => stream.write({ drain: { reason: "the process ends" } });
+    const drain = () => stream.write({ drain: { reason: "shutting down" } });
     stop.addEventListener("abort", drain);
     stream.on("data", (frame: ServerFrame__Output) => {
       if (frame.welcome) console.error(`attached to ${frame.welcome.node_id} as ${frame.welcome.process}`);
@@ -210,7 +210,7 @@ function attach(client: InstanceType<ProtoGrpcType["gesta"]["v1"]["Runtime"]>, s
       const done = frame.tasks.flatMap((task) => handler.do(task) ?? []);
       const answer: HandlerFrame = { results: done.map((d) => d.result), credit: done.reduce((n, d) => n + d.credit, 0) };
       if (done.length > 0) stream.write(answer);
-      frame.faults.forEach((f) => console.error(`the server refused a result: ${f.code}: ${f.message}`));
+      frame.faults.forEach((f) => console.error(`server rejected a result: ${f.code}: ${f.message}`));
       if (frame.drain) {
         // All earlier tasks are done, and no more will arrive.
         stream.write({ goodbye: { reason: "finished" } });

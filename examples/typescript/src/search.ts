@@ -32,7 +32,7 @@ function row({ event, state, restart }: any): Row {
 }
 
 async function serve() {
-  console.log(`${file} follows the accounts`);
+  console.log(`${file} is subscribed to account events`);
   for (;;) {
     try {
       const { deliveries } = await call("pull", { max: 100, wait_seconds: 30 });
@@ -42,7 +42,7 @@ async function serve() {
       appendFileSync(file, lines.join(""), { flush: true });
       await call("settle", { verdicts: deliveries.map((d: any) => ({ attempt: d.attempt })) });
     } catch (e) {
-      console.error("trying again:", e); // unacknowledged events are redelivered
+      console.error("retrying:", e); // unacknowledged events are redelivered
       await new Promise((later) => setTimeout(later, 1000));
     }
   }
