@@ -13,7 +13,7 @@ import (
 type accessCmd struct {
 	Status  accessStatusCmd  `cmd:"" name:"status" help:"Show the access control mode, and the requests that are or would be denied."`
 	Enable  accessEnableCmd  `cmd:"" name:"enable" help:"Enforce access control: deny every request that no rule allows."`
-	Disable accessDisableCmd `cmd:"" name:"disable" help:"Switch to permissive mode: allow every request."`
+	Disable accessDisableCmd `cmd:"" name:"disable" help:"Switch to permissive mode: stop enforcing access rules."`
 	Check   accessCheckCmd   `cmd:"" name:"check" help:"Check whether a subject has a permission, and show the rule that grants it."`
 	Block   accessBlockCmd   `cmd:"" name:"block" help:"Block a subject immediately, overriding all rules."`
 	Unblock accessUnblockCmd `cmd:"" name:"unblock" help:"Unblock a subject."`
@@ -58,7 +58,7 @@ type accessEnableCmd struct {
 // Help returns the detailed help for gesta access enable.
 func (accessEnableCmd) Help() string {
 	return `Switches the cluster to enforced mode. As a safety check, the command fails and lists the reasons if recent clients would be denied, if
-the only admins are users who can read a node's data directory, or if a node is unreachable or cannot authenticate to its peers.
+no token, certificate or user has the admin permission, or if a node is unreachable or cannot authenticate to its peers.
 Run "gesta access disable" to return to permissive mode.`
 }
 

@@ -81,6 +81,16 @@ var groups = kong.Groups{
 	"entities": "Entities:", "other": "Other:", "limits": "Limits:",
 }
 
+// groupSubcommands lists subcommands under "Commands:". They would otherwise inherit their parent's heading.
+func groupSubcommands(k *kong.Kong) error {
+	for _, parent := range k.Model.Children {
+		for _, child := range parent.Children {
+			child.Group = &kong.Group{Key: "commands", Title: "Commands:"}
+		}
+	}
+	return nil
+}
+
 // app holds the state of one invocation of the CLI.
 type app struct {
 	World
@@ -123,7 +133,7 @@ func (a *app) newParser() (*kong.Kong, error) {
 	grammar.Serve.Plugins, grammar.As.ChiefOfState.Plugins, grammar.As.Goethe.Plugins, grammar.As.BKES.Plugins = serveFlags(), serveFlags(), serveFlags(), serveFlags()
 	return kong.New(&grammar,
 		kong.Name("gesta"), kong.Description(description), groups, kong.Bind(a), kong.Writers(a.Out, a.Err),
-		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases),
+		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 

@@ -37,7 +37,7 @@ type benchAppendCmd struct {
 	Size        int           `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
 	Payload     []byte        `name:"payload" type:"filecontent" placeholder:"FILE" help:"File to use as the payload of every event (default: random bytes)."`
 	Batch       int           `name:"batch" placeholder:"N" help:"Number of events per commit (default 1)."`
-	InFlight    int           `name:"in-flight" placeholder:"N" help:"Number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
+	InFlight    int           `name:"in-flight" placeholder:"N" help:"Maximum number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
 	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to write to (default 100,000)."`
 	Partitions  int           `name:"partitions" placeholder:"N" help:"Number of topic partitions; each value uses a separate topic (default 1)."`
 	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
@@ -56,7 +56,7 @@ type benchExecuteCmd struct {
 	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
 	Once        bool          `name:"once" help:"Send exactly one command to each entity, ignoring --duration."`
-	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Create 20 entities with this many events each, then load their states at random past revisions."`
+	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Measure cold state loads: create 20 entities with this many events each, then load their states at random past revisions."`
 	NoHandler   bool          `name:"no-handler" help:"Do not attach the built-in handler; use one that runs in another process."`
 	InProcess   string        `name:"in-process" placeholder:"DIR" type:"path" help:"Benchmark an embedded node that uses this data directory."`
 	NoAppends   bool          `name:"no-appends" help:"Skip the comparison with plain appends."`

@@ -11,7 +11,7 @@ type benchConsumeCmd struct {
 	output `embed:""`
 
 	Consumers int `name:"consumers" placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
-	InHand    int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Number of events that each consumer processes concurrently (default 32)."`
+	InHand    int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
 	Streams   int `name:"streams" placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
 	Size      int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
 	Singles   int `name:"singles" placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`

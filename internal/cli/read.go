@@ -13,7 +13,7 @@ type readCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	From        string `name:"from" xor:"start" placeholder:"POINT" help:"Start position: start, end, N (a revision, or an offset with --shard), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h."`
+	From        string `name:"from" xor:"start" placeholder:"POINT" help:"Start position: start, end, N (a revision, or an offset with --shard), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h."`
 	filterFlags `embed:""`
 	ByTime      bool          `name:"by-time" xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
 	Limit       positiveCount `name:"limit" xor:"amount" placeholder:"N" help:"Maximum number of events to print."`

@@ -19,7 +19,7 @@ type applyCmd struct {
 	remote `embed:""`
 	output `embed:""`
 	DryRun bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
-	Expect *uint64  `name:"expect" placeholder:"N" help:"Apply only if the latest resource version, across all resources, is N (optimistic concurrency control)."`
+	Expect *uint64  `name:"expect" placeholder:"N" help:"Apply only if the cluster-wide resource version is N (see gesta history), for optimistic concurrency control."`
 	Force  bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
 	Now    bool     `name:"now" help:"Enforce the retention policies in these files immediately, skipping the one-hour grace period and any delay caused by a clock jump."`
 	Files  []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
@@ -57,7 +57,7 @@ type rollbackCmd struct {
 	remote `embed:""`
 	output `embed:""`
 	DryRun bool    `name:"dry-run" help:"Preview the changes without applying them."`
-	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if the latest resource version, across all resources, is N."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if the cluster-wide resource version is N (see gesta history)."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`
 	Change uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
@@ -65,7 +65,7 @@ type rollbackCmd struct {
 
 type deleteCmd struct {
 	remote `embed:""`
-	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if the latest resource version, across all resources, is N."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if the cluster-wide resource version is N (see gesta history)."`
 	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot behind; or delete a schema whose migrations are in use, after which events are read as stored."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`

@@ -200,7 +200,7 @@ type stateCmd struct {
 	output `embed:""`
 
 	Entity string `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
-	At     string `name:"at" placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD, or a relative time such as -2h (default: now)."`
+	At     string `name:"at" placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h (default: now)."`
 }
 
 // Help returns the detailed help for gesta state.

@@ -50,7 +50,7 @@ func flagField(i int, s node.Field) reflect.StructField {
 	if s.Kind == node.Bool {
 		kind = reflect.TypeFor[*bool]()
 	}
-	tag := `name:"` + s.Flag() + `" help:"` + tagText(sentence(s.Help+defaultText(s))) + `" placeholder:"` + tagText(strings.ToUpper(string(s.Kind))) + `"`
+	tag := `name:"` + s.Flag() + `" help:"` + tagText(sentence(s.Help+valuesText(s)+defaultText(s))) + `" placeholder:"` + tagText(strings.ToUpper(string(s.Kind))) + `"`
 	if strings.HasPrefix(s.Name, "limits.") {
 		tag += ` group:"limits"`
 	}
@@ -65,6 +65,14 @@ func sentence(s string) string {
 	s = strings.TrimPrefix(s, "limit: ")
 	first, size := utf8.DecodeRuneInString(s)
 	return string(unicode.ToUpper(first)) + s[size:] + "."
+}
+
+// valuesText lists the allowed values of a text setting, which its placeholder does not show.
+func valuesText(s node.Field) string {
+	if s.Kind != node.Text || s.Range == "" {
+		return ""
+	}
+	return ". Allowed values: " + s.Range
 }
 
 func defaultText(s node.Field) string {

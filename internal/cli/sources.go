@@ -12,7 +12,7 @@ type sourcesCmd struct {
 	Describe sourcesDescribeCmd `cmd:"" name:"describe" help:"Show a source's upstream position, its errors, and why it is stalled."`
 	Pause    sourcesPauseCmd    `cmd:"" name:"pause" help:"Pause ingestion from a source."`
 	Resume   sourcesResumeCmd   `cmd:"" name:"resume" help:"Resume a paused source, or retry a failing one immediately."`
-	Resync   sourcesResyncCmd   `cmd:"" name:"resync" help:"Resync a source by taking a new initial snapshot of the upstream data."`
+	Resync   sourcesResyncCmd   `cmd:"" name:"resync" help:"Resync a source by taking a new (ad hoc) snapshot of all its upstream tables."`
 }
 
 type sourcesListCmd struct {
@@ -41,7 +41,7 @@ func (sourcesPauseCmd) Help() string {
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade."`
+	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade. For a Kafka source, accept the gap and continue with the records that remain."`
 	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Does not accept a gap or skip a snapshot."`
 	namedSource       `embed:""`
 }
@@ -100,14 +100,18 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 		return a.printJSON(all)
 	}
 	for _, s := range all {
+		total := "unknown"
+		if s.RowsTotal > 0 {
+			total = thousands(s.RowsTotal)
+		}
 		kept := thousands(s.HeldBytes)
 		if s.State == "paused" {
 			kept = "unknown" // a paused source does not query its upstream
 		}
 		err := a.printDetails(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
-			"rows read", thousands(s.RowsRead), "rows total", thousands(s.RowsTotal), "position", s.Position, "lag", sourceLag(&s),
-			"lag bytes", thousands(s.LagBytes), "upstream log retained", kept, "commits", thousands(s.Commits),
-			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "failed", timeText(s.Failed),
+			"rows read", thousands(s.RowsRead), "rows total", total, "position", s.Position, "lag", sourceLag(&s),
+			"lag bytes", thousands(s.LagBytes), "upstream bytes retained", kept, "commits", thousands(s.Commits),
+			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "last error at", timeText(s.Failed),
 			"warnings", strings.Join(s.Warnings, "; "))
 		if err != nil {
 			return err

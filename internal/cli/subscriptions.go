@@ -15,7 +15,7 @@ type subscriptionsCmd struct {
 	Describe subscriptionsDescribeCmd `cmd:"" name:"describe" help:"Show a subscription's checkpoint, errors and parked events (dead letters)."`
 	Pause    subscriptionsPauseCmd    `cmd:"" name:"pause" help:"Pause delivery."`
 	Resume   subscriptionsResumeCmd   `cmd:"" name:"resume" help:"Resume a paused subscription, or one that stopped on an error."`
-	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Reset the checkpoint and redeliver events from another position."`
+	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Reset offsets: move the checkpoint and redeliver events from there."`
 	Rebuild  subscriptionsRebuildCmd  `cmd:"" name:"rebuild" help:"Rebuild a projection (read model) while its table stays in use."`
 	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip an event that cannot be delivered."`
 	Replay   subscriptionsReplayCmd   `cmd:"" name:"replay" help:"Redeliver parked events from the dead-letter queue."`
@@ -54,7 +54,7 @@ type subscriptionsPauseCmd struct {
 
 type subscriptionsResumeCmd struct {
 	laneFlag          `embed:""`
-	WithPolicy        bool `name:"with-policy" help:"Activate the subscription's on_error policy if it is suspended."`
+	WithPolicy        bool `name:"with-policy" help:"Start applying the on_error policy. Until then, a subscription created by gesta import-journal retries failed events indefinitely."`
 	namedSubscription `embed:""`
 }
 

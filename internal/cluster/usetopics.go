@@ -21,7 +21,7 @@ const (
 // error means that nothing was written. Its code is no_leader if the meta group does not respond.
 func (h *Host) useTopics(names []string) error {
 	if failed := h.useFailedAt.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useRetryInterval) {
-		return errNotMarked(errs.New(errs.Unavailable, "a recent attempt failed"))
+		return errNotMarked(errs.New(errs.Unavailable, "the previous request to the meta group failed; the next one is sent within %s", useRetryInterval))
 	}
 	slices.Sort(names)
 	ctx, cancel := context.WithTimeout(h.context, useTimeout)

@@ -108,7 +108,7 @@ func errNoCommand(k *kind, command string) error {
 // errNoHandler returns the error that explains why no handler can serve an entity with the given event versions.
 func errNoHandler(k *kind, key string, requires []version) error {
 	if len(k.bindings) == 0 {
-		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; the command was not executed; start a handler for it (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
+		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; nothing was executed; start a handler to run commands or compute states (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
 	}
 	if len(requires) == 0 {
 		return errLastProcessProtected(k.name, key)

@@ -162,7 +162,9 @@ func (l *Language) explain(issues *cel.Issues) error {
 func (l *Language) advice(message string) string {
 	switch {
 	case strings.Contains(message, "undeclared reference"):
-		return "available variables are " + l.names + "; " + l.member + ", and put strings in quotes"
+		return "if this is a function, it is not supported; available variables are " + l.names + "; " + l.member + ", and put strings in quotes"
+	case strings.Contains(message, "token recognition error at: '="):
+		return "use == to compare values"
 	case strings.Contains(message, "no matching overload"):
 		return "compare values of the same type; put strings in quotes, and write times as timestamp(\"2026-01-01T00:00:00Z\")"
 	case strings.Contains(message, "limit"), strings.Contains(message, "exceed"):

@@ -247,5 +247,5 @@ func (g *Gateway) checkEmpty(t *Topic) error {
 	if err != nil || events == 0 {
 		return err
 	}
-	return errs.New(errs.Conflict, "topic %s is not empty; confirm that its events should be deleted too", t.Name).With("topic", t.Name).With("events", fmt.Sprint(events))
+	return errs.New(errs.Conflict, "topic %s is not empty; to delete its events too, use --with-events (Go: DeleteTopicWithEvents)", t.Name).With("topic", t.Name).With("events", fmt.Sprint(events))
 }

@@ -159,7 +159,7 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 	case c.Access != nil:
 		refusal = next.changeAccess(c.Access)
 	default:
-		return nil, nil, errs.New(errs.Unsupported, "meta entry %d has an unknown kind; run the version that wrote it or a newer one", index)
+		return nil, nil, errs.New(errs.Unsupported, "meta log entry %d has an unknown type; upgrade this node", index)
 	}
 	return next, refusal, nil
 }

@@ -51,7 +51,7 @@ func (n *Node) initAuthn(o *options) {
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {
 			n.metrics.refused.WithLabelValues(r.Action).Add(float64(r.Count))
-			n.log.Warn("refused", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
+			n.log.Warn("request denied", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
 		},
 	})
 	n.authn.Update()

@@ -69,7 +69,7 @@ func TestSecretsStayInside(t *testing.T) {
 	for header := range secrets {
 		callAll(t, n, header, out)
 	}
-	testkit.Eventually(t, "refusals are logged", func() bool { return out.has("msg=refused") })
+	testkit.Eventually(t, "refusals are logged", func() bool { return out.has(`msg="request denied"`) })
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
 		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.adminAuth.token, out)
 	}

@@ -10,8 +10,8 @@ import (
 // Access is an access control (RBAC) rule that grants actions to subjects. There are no deny rules: in enforced
 // mode, every request that no rule allows is denied.
 type Access struct {
-	// Subjects lists who is granted access: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME, or anyone,
-	// which includes anonymous callers.
+	// Subjects lists the subjects that are granted access: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME,
+	// or anyone, which includes anonymous callers.
 	Subjects []string `json:"subjects"`
 	// Actions lists the granted actions. The actions operate, observe and admin always apply to the whole cluster, and
 	// admin includes all others.

@@ -41,8 +41,8 @@ type SchemaVersion struct {
 // Migration converts data from the previous version of a schema. Its expressions see the event with the previous
 // version's data.
 type Migration struct {
-	// Set maps field paths to expressions, such as {buyer: data.customer}. A field is unchanged if its expression has
-	// no value.
+	// Set maps field paths to expressions, such as {buyer: data.customer}. A field is unchanged if its expression
+	// refers to a missing field.
 	Set map[string]Expression `json:"set,omitempty"`
 	// Drop lists the paths of the fields to remove.
 	Drop []string `json:"drop,omitempty"`

@@ -119,8 +119,8 @@ type KafkaTopic struct {
 	// Partitioner is the algorithm that the topic's other producers use to map keys to partitions. Default: detected
 	// from existing records.
 	Partitioner string `json:"partitioner,omitempty" enum:"java,librdkafka,sarama"`
-	// TransactionalID is the Kafka transactional ID. Gesta clusters that share one take turns: the cluster that
-	// receives an append fences the other and catches up before it writes. Default: unique per cluster.
+	// TransactionalID is the Kafka transactional ID. Gesta clusters that share one cannot write at the same time: the
+	// cluster that receives an append fences the other and catches up before it writes. Default: unique per cluster.
 	TransactionalID string `json:"transactional_id,omitempty"`
 }
 

@@ -23,14 +23,15 @@ type MySQLSource struct {
 	// Tables lists the tables to capture, as database.table, or as table for the URL's database. Either tables or
 	// outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns lists columns to omit, as database.table.column. Write the table as it appears in tables.
+	// ExcludeColumns lists columns to omit, as database.table.column. Write the table as it appears in tables. A new
+	// entry must name an existing column.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
 	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`
 	// OrderBy is the column that orders the outbox's rows. If it is set, existing rows are read first.
 	OrderBy string `json:"order_by,omitempty"`
 	// CascadesEvery is the resync interval for tables changed by cascading foreign keys, which the binlog omits before
-	// MySQL 9.6. Default: such tables are rejected.
+	// MySQL 9.6. Default: none; tables with cascading foreign keys are rejected.
 	CascadesEvery Duration `json:"cascades_every,omitempty"`
 	// OnGap is the action if upstream changes were lost: stop the source, or resync the tables. An outbox cannot be
 	// resynced.

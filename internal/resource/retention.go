@@ -12,10 +12,11 @@ type Keep struct {
 	// Age is how long events are retained, measured from their recorded time, such as 30d. The minimum is 1m. Default:
 	// no limit.
 	Age Duration `json:"age,omitempty"`
-	// Bytes is the minimum size of the newest events to retain, such as 10GiB, divided among the partitions. It must be
-	// at least 1MiB. Default: no limit.
+	// Bytes is the size limit, such as 10GiB, divided among the partitions. Older events are deleted once the topic
+	// exceeds it, and at least this much is retained. The minimum is 1MiB. Default: no limit.
 	Bytes Size `json:"bytes,omitempty"`
-	// Events is the minimum number of newest events to retain, divided among the partitions. Default: no limit.
+	// Events is the limit on the number of events, divided among the partitions. Older events are deleted once the
+	// topic exceeds it, and at least this many are retained. Default: no limit.
 	Events int `json:"events,omitempty" min:"1"`
 	// Newest enables compaction by key: only the newest event of each key is retained.
 	Newest bool `json:"newest,omitempty"`

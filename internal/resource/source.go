@@ -28,7 +28,7 @@ type PostgresSource struct {
 	URL Text `json:"url"`
 	// Tables lists the tables to capture, as schema.table. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns lists columns to omit, as schema.table.column.
+	// ExcludeColumns lists columns to omit, as schema.table.column. A new entry must name an existing column.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
 	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`

@@ -9,7 +9,7 @@ type Subscription struct {
 	// Topics lists several topic names or patterns to read.
 	Topics []string `json:"topics,omitempty"`
 	// From is the starting point: start, end, pos:TOKEN, a time, or a relative time such as -2h. Default: start for SQL
-	// and Kafka sinks and with with_state, otherwise end.
+	// and Kafka sinks, or if with_state is set; otherwise end.
 	From string `json:"from,omitempty"`
 
 	// Types lists the event types to deliver. Default: all types.
@@ -23,22 +23,23 @@ type Subscription struct {
 	// Schema selects whether events are migrated to the latest schema version or delivered as stored.
 	Schema string `json:"schema,omitempty" enum:"latest,stored" default:"latest"`
 
-	// Lanes is the number of lanes per shard. Streams are assigned to lanes by key, and each lane has its own
-	// checkpoint, order and failures.
+	// Lanes is the number of lanes (units of parallel delivery) per shard. Streams are assigned to lanes by key, and
+	// each lane has its own checkpoint, order and failures.
 	Lanes int `json:"lanes,omitempty" min:"1" max:"10000" default:"1"`
 	// Order is the ordering guarantee. With stream, each stream is delivered in order and streams are delivered in
 	// parallel. With strict, each lane delivers one event at a time in log order.
 	Order string `json:"order,omitempty" enum:"stream,strict" default:"stream"`
-	// Concurrency is the maximum number of in-flight deliveries per lane, up to 256. For a consumer group, it limits
-	// the unacknowledged events of all consumers together. Default: 8 for a sink, 1000 for a consumer group, 1 with
-	// strict order.
+	// Concurrency is the maximum number of in-flight deliveries. For a sink, it applies per lane and can be at most
+	// 256. For a consumer group, it applies to the unacknowledged events of all consumers together and can be at most
+	// 4096. Default: 8 for a sink, 1000 for a consumer group, 1 with strict order.
 	Concurrency int `json:"concurrency,omitempty" min:"1" max:"4096"`
 	// Retry controls how long a failing event is retried before on_error applies. It does not apply to an outage of the
 	// sink.
 	Retry *Retry `json:"retry,omitempty" default:"{}"`
-	// OnError is the action for an event whose retries are exhausted: park its stream (park), park only the event
-	// (park_event), skip it (skip), stop the subscription (stop), or keep retrying (wait). Strict order excludes park,
-	// and wait requires strict order. Default: park, or wait with strict order.
+	// OnError is the action for an event whose retries are exhausted: move it and the later events of its stream to the
+	// dead-letter queue (park), move only the event there (park_event), skip it (skip), stop the subscription (stop),
+	// or keep retrying (wait). The value park cannot be used with order: strict, and wait requires it. Default: park,
+	// or wait with strict order.
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
 	// WithState includes the entity's state after each event.
 	WithState bool `json:"with_state,omitempty"`
@@ -46,8 +47,8 @@ type Subscription struct {
 	StartPaused bool `json:"start_paused,omitempty"`
 	// Disabled stops all delivery, even if the subscription is resumed. The checkpoint is kept.
 	Disabled bool `json:"disabled,omitempty"`
-	// Hold is the retention hold: how long retention delays the deletion of events that this subscription has not
-	// received.
+	// Hold is the retention hold: the maximum time for which retention delays the deletion of events that this
+	// subscription has not received.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
 
 	// To is the destination. Set exactly one of its fields. Default: a consumer group.

@@ -31,8 +31,8 @@ type Size int64
 
 // secret refers to a secret by name.
 type secret struct {
-	// Secret is the name of a secret on each node: a file in the secrets directory, or the environment variable
-	// GESTA_SECRET_NAME.
+	// Secret is the name of a secret that each node reads from the file NAME in its secrets directory, or from the
+	// environment variable GESTA_SECRET_NAME (with NAME in uppercase).
 	Secret string `json:"secret"`
 }
 

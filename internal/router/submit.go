@@ -98,7 +98,7 @@ func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 }
 
 func (s *Shard) refuse(calls []*event.Call) {
-	const why = "%d MiB of appends are queued on this node for the leader of shard %d; nothing was written, retry later"
+	const why = "%d MiB of appends are queued on this node for the leader of shard %d; nothing was written; retry later"
 	for _, c := range calls {
 		c.Err = errs.New(errs.Busy, why, s.r.o.Limits.UncommittedBytes>>20, s.number).With("limit", "uncommitted_bytes")
 		c.Done(c)

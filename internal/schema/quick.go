@@ -160,7 +160,7 @@ func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
 	}
 	seen[q] = true
 	if q.slow != "" {
-		return []string{q.slow + " of " + path}
+		return []string{q.slow + " at " + path}
 	}
 	for _, name := range slices.Sorted(maps.Keys(q.fields)) {
 		all = append(all, q.fields[name].is.slowAt(memberPath(path, name), seen)...)

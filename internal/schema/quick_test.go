@@ -167,7 +167,7 @@ func TestWhatIsSlowIsNamed(t *testing.T) {
 	}
 	s := parsed(t, `{"properties": {"sku": {"pattern": "^a"}, "pay": {"oneOf": [{}]}, "items": {"items": {"$ref": "#/$defs/a"}},
 		"tree": {"$ref": "#"}}, "$defs": {"a": {"properties": {"n": {"multipleOf": 2}}}}}`)
-	if got := strings.Join(s.Slow(), ", "); got != "multipleOf of data.items[].n, oneOf of data.pay, pattern of data.sku" {
+	if got := strings.Join(s.Slow(), ", "); got != "multipleOf at data.items[].n, oneOf at data.pay, pattern at data.sku" {
 		t.Error(got)
 	}
 }

@@ -54,7 +54,7 @@ func (s *Shard) admit(call *event.Call) error {
 	}
 	if n := s.queued.Add(int64(call.Commit.Bytes)); n > s.o.Limits.UncommittedBytes {
 		s.queued.Add(-int64(call.Commit.Bytes))
-		return errs.New(errs.Busy, "%d MiB of appends are queued in shard %d; nothing was written, retry later", s.o.Limits.UncommittedBytes>>20, s.o.Number).With("limit", "uncommitted_bytes")
+		return errs.New(errs.Busy, "append queue for shard %d is full (%d MiB); nothing was written; retry later", s.o.Number, s.o.Limits.UncommittedBytes>>20).With("limit", "uncommitted_bytes")
 	}
 	return nil
 }

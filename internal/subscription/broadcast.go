@@ -135,8 +135,8 @@ func (s *Server) checkCoverage(q namedRequest, led []uint32) error {
 	}
 	for _, shard := range s.shardsRead(q.GetName()) {
 		if !slices.Contains(led, shard) && (only == nil || *only == shard) {
-			return errs.New(errs.NoLeader, "shard %d, which subscription %s reads, is unavailable: it has no leader, or the node "+
-				"with the SQLite file is unreachable; retry", shard, q.GetName())
+			return errs.New(errs.NoLeader, "subscription %s is unavailable: shard %d has no leader or, for a SQLite sink, the node "+
+				"that stores the file is unreachable; retry", q.GetName(), shard)
 		}
 	}
 	return nil

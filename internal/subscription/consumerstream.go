@@ -56,7 +56,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 		return err
 	}
 	if first.Max == nil {
-		return errs.New(errs.Invalid, "max is required: set the maximum number of events in flight for the consumer").With("field", "max")
+		return errs.New(errs.Invalid, "field max (the maximum number of unacknowledged events) is required").With("field", "max")
 	}
 	ctx, cancel := context.WithCancel(frames.Context())
 	defer cancel()
@@ -164,7 +164,7 @@ func (c *streamConsumer) accept(q *gestav1.ConsumeRequest) error {
 	var all []verdict
 	for ; q != nil; q = c.next() {
 		if q.GetName() != "" {
-			return errs.New(errs.Invalid, "name is allowed only in the first request: a stream consumes one subscription").With("field", "name")
+			return errs.New(errs.Invalid, "name can be set only in the first request of a gRPC stream; open another stream for another subscription").With("field", "name")
 		}
 		if q.Max != nil {
 			if err := checkMaxInFlight(q.GetMax()); err != nil {

@@ -177,7 +177,7 @@ func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, errs.New(errs.Internal, "record %d of key '%s' was written but cannot be found", revision, key)
+		return nil, errs.New(errs.Internal, "record %d of key '%s' was written but could not be read back; retrieve the key before you retry", revision, key)
 	}
 	return all[0], nil
 }

@@ -201,7 +201,7 @@ func (c *Contract) Costs() (notes []string) {
 			if len(slow) > maxNoted {
 				more = fmt.Sprintf(" and %d more", len(slow)-maxNoted)
 			}
-			notes = append(notes, fmt.Sprintf("version %d: validation is about 20 times slower because of %s%s", version,
+			notes = append(notes, fmt.Sprintf("version %d: the schema needs the general validator, which is about 20 times slower, because it uses %s%s", version,
 				strings.Join(slow[:min(len(slow), maxNoted)], ", "), more))
 		}
 	}

@@ -127,7 +127,7 @@ func NewCore(limit int64) *Core {
 func (c *Core) Add(call *event.Call) {
 	err := Check(call.Commit)
 	if c.bytes+int64(call.Commit.Bytes) > c.limit && err == nil {
-		err = errs.New(errs.Busy, "%d MiB of appends are queued for topic %s; nothing was written: retry later", c.limit>>20, call.Commit.Streams[0].Topic)
+		err = errs.New(errs.Busy, "append queue for topic %s is full (%d MiB); nothing was written; retry later", call.Commit.Streams[0].Topic, c.limit>>20)
 	}
 	if err == nil && c.stopped != nil {
 		err = c.refusal()

@@ -147,7 +147,7 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 }
 
 // omittedOperationsSQL lists the operations that a publication does not publish. An outbox needs only inserts.
-const omittedOperationsSQL = `select string_agg(kind, ' and ') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
+const omittedOperationsSQL = `select regexp_replace(string_agg(kind, ', '), ', (\w+)$', ' or \1') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
 	('delete', pubdelete or $2::bool), ('truncate', pubtruncate or $2::bool)) k(kind, has) where pubname = $1 and not has having count(*) > 0`
 
 func (p publications) omittedOperations(ctx context.Context, sql session, outbox bool) (warnings []string, err error) {

@@ -111,7 +111,7 @@ func (m *tableState) missed(now *tableState) string {
 	case now.Published == "":
 		return "was removed from the publication"
 	}
-	return "was added to the publication again"
+	return "has a new or changed entry in the publication"
 }
 
 // changed returns why a table needs a new snapshot, or "".

@@ -126,7 +126,7 @@ func (p *process) receiveLoop(a *entity.Attached) error {
 			return err
 		}
 		if f.Hello != nil {
-			return errs.New(errs.Invalid, "duplicate hello; open a new stream to attach again").With("field", "hello")
+			return errs.New(errs.Invalid, "hello was already sent on this gRPC stream; open a new stream to attach again").With("field", "hello")
 		}
 		a.Results(f.Results, int(f.Credit))
 		if f.Drain != nil {
