@@ -84,7 +84,7 @@ func TestJSON(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 		if err := take(); err != nil || !proto.Equal(back, c.m) {
-			t.Errorf("%s comes back as %v: %v", text, back, err)
+			t.Errorf("%s round-trips as %v: %v", text, back, err)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestInvalidBodies(t *testing.T) {
 			continue
 		}
 		if err := take(); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != field {
-			t.Errorf("%s: %v, want %s to be refused", body, err, field)
+			t.Errorf("%s: %v, want %s to be rejected", body, err, field)
 		}
 	}
 }
@@ -146,6 +146,6 @@ func TestDescribe(t *testing.T) {
 		t.Error(schema)
 	}
 	if Describe(d) {
-		t.Error("something was added to what is whole")
+		t.Error("a complete document was modified")
 	}
 }

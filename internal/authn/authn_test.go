@@ -155,13 +155,13 @@ func TestIdentify(t *testing.T) {
 		}
 	}
 	if all, _ := s.Judge.Refused(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Refusal) bool { return r.Action != "log in" }) {
-		t.Error("credentials that prove nobody are listed as", all)
+		t.Error("invalid credentials are listed as", all)
 	}
 	at.Advance(time.Hour)
 	s.tick()
 	caller, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
 	if err != nil || errs.As(s.Judge.Allow(caller, authz.Find, nil)).Details["reason"] != "expired" {
-		t.Error("a token holds beyond its time", caller, err)
+		t.Error("an expired token was accepted", caller, err)
 	}
 }
 
@@ -181,12 +181,12 @@ func TestUnknownTokenTriggersRefresh(t *testing.T) {
 	if caller, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || caller.Subject != "token:a" {
 		t.Error(caller, err)
 	}
-	m.refreshErr = errs.New(errs.NoLeader, "nobody answers")
+	m.refreshErr = errs.New(errs.NoLeader, "no leader")
 	if _, err := second.Identify(t.Context(), authz.Credential{Bearer: "gesta_new"}); errs.CodeOf(err) != errs.Unavailable {
-		t.Errorf("nobody can say whether the token is new: %v", err)
+		t.Errorf("unknown token without a leader: %v", err)
 	}
 	if caller, err := second.Identify(t.Context(), authz.Credential{Bearer: authz.Token(r.GetSecret())}); err != nil || caller.Subject != "token:a" {
-		t.Error("a node that is cut off forgets a token", caller, err)
+		t.Error("a partitioned node rejected a known token", caller, err)
 	}
 }
 
@@ -194,11 +194,11 @@ func TestLookupsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var l coalescer
 		runs, end := 0, make(chan struct{})
-		look := func(context.Context) error { runs++; <-end; return nil }
-		go func() { _ = l.do(t.Context(), look) }()
+		refresh := func(context.Context) error { runs++; <-end; return nil }
+		go func() { _ = l.do(t.Context(), refresh) }()
 		synctest.Wait()
 		for range 20 {
-			go func() { _ = l.do(t.Context(), look) }()
+			go func() { _ = l.do(t.Context(), refresh) }()
 		}
 		synctest.Wait()
 		close(end)
@@ -242,17 +242,17 @@ func TestEnableEnforcement(t *testing.T) {
 	s.Unproved = func() string { return lacks }
 	refused(lacks)
 	if err := asks(true); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), lacks) {
-		t.Errorf("nodes are cut off: %v", err)
+		t.Errorf("nodes would be disconnected: %v", err)
 	}
 	lacks = ""
 	if err := asks(false); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Judge.Allow(orders, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
-		t.Errorf("the cluster is closed: %v", err)
+		t.Errorf("enabling enforcement with force: %v", err)
 	}
 	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Judge.Allow(orders, authz.Read, []byte("orders")) != nil {
-		t.Error("the cluster is open", err)
+		t.Error("access control is still permissive", err)
 	}
 	for i := range 1001 { // more than are tracked
 		_ = s.Judge.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
@@ -273,10 +273,10 @@ func TestEnableEnforcementAfterRestart(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := s.CloseAccess(t.Context(), &gestav1.CloseAccessRequest{Since: durationpb.New(time.Minute)}); err != nil {
-		t.Error("who looks no further back:", err)
+		t.Error("with a shorter --since:", err)
 	}
 	if status, err := s.GetAccess(t.Context(), &gestav1.GetAccessRequest{}); err != nil || len(status.GetObstacles()) != 0 {
-		t.Error("in a closed cluster nothing is wrong with that:", status, err)
+		t.Error("want no obstacles in enforced mode:", status, err)
 	}
 }
 
@@ -291,7 +291,7 @@ func TestAdminsCannotLockThemselvesOut(t *testing.T) {
 	}
 	caller := admin.Caller{Identity: ops}
 	if _, err := s.Declare(caller, nil, nil, false); err != nil {
-		t.Errorf("nobody is shut out of an open cluster: %v", err)
+		t.Errorf("permissive mode cannot lock out a caller: %v", err)
 	}
 	enforce(t, s)
 	if _, err := s.Declare(caller, nil, nil, false); errs.CodeOf(err) != errs.Conflict {
@@ -305,15 +305,15 @@ func TestAdminsCannotLockThemselvesOut(t *testing.T) {
 		return err
 	}
 	if err := revoke(); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("the last admin ends the own token: %v", err)
+		t.Errorf("the last admin revoked their own token: %v", err)
 	}
 	if _, err := s.BlockSubject(admin.WithCaller(t.Context(), caller), &gestav1.BlockSubjectRequest{Subject: "token:ops"}); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("an admin blocks himself: %v", err)
+		t.Errorf("an admin blocked their own subject: %v", err)
 	}
 	m.allow(t, "others", "subjects: [token:other]\nactions: [admin]")
 	create(t, s, "other", 0)
 	if err := revoke(); err != nil {
-		t.Errorf("another admin is left: %v", err)
+		t.Errorf("another admin remains: %v", err)
 	}
 }
 

@@ -142,11 +142,11 @@ func TestPermissiveModeRecordsDenials(t *testing.T) {
 		t.Fatal(all)
 	}
 	if all, _ := j.Refused(now.Add(time.Second)); len(all) != 0 {
-		t.Error("older ones are listed", all)
+		t.Error("older denials are listed", all)
 	}
 	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "all", Subjects: []string{Anyone}, Actions: []Action{Append}, Topics: []string{"*"}}}}))
 	if all, _ := j.Refused(now); len(all) != 0 {
-		t.Error("one is listed that the rules allow by now", all)
+		t.Error("a denial that the rules now allow is listed", all)
 	}
 	j.Tick(now.Add(25 * time.Hour))
 	j.Set(NewPolicy(Facts{}))
@@ -177,7 +177,7 @@ func TestDenialsAreReportedOncePerMinute(t *testing.T) {
 			}
 		}
 		if got != c.want {
-			t.Errorf("after %s: %d refusals are reported, want %d", c.after, got, c.want)
+			t.Errorf("after %s: %d denials are reported, want %d", c.after, got, c.want)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func TestDenialsAreBounded(t *testing.T) {
 		reported += r.Count
 	}
 	if reported != maxDenials+10 {
-		t.Errorf("%d refusals are reported", reported)
+		t.Errorf("%d denials are reported", reported)
 	}
 }
 
@@ -217,11 +217,11 @@ func TestResolvedDenialsAreEvicted(t *testing.T) {
 	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
 	j.Tick(now.Add(2 * time.Minute))
 	if all, others := j.Refused(now); len(all) != 0 || others != 1 {
-		t.Error("it is forgotten that there was no room", all, others)
+		t.Error("the count of untracked denials was lost", all, others)
 	}
 	refuse("b", 1)
 	if all, others := j.Refused(now.Add(time.Minute)); len(all) != 1 || all[0].Subject != "token:b" || others != 0 {
-		t.Error("there is no room yet", all, others)
+		t.Error("no entries were evicted", all, others)
 	}
 }
 
@@ -283,13 +283,13 @@ func TestGrantsEnd(t *testing.T) {
 		}
 		j.Tick(now.Add(time.Second))
 		if g.Err() != nil {
-			t.Fatalf("%s: it ended before: %v", name, g.Err())
+			t.Fatalf("%s: the grant was revoked too early: %v", name, g.Err())
 		}
 		c.end(&j)
 		select {
 		case <-g.Ended():
 		default:
-			t.Fatalf("%s: the grant goes on", name)
+			t.Fatalf("%s: the grant was not revoked", name)
 		}
 		if err := errs.As(g.Err()); err.Details["reason"] != c.reason {
 			t.Errorf("%s: %v", name, err)
@@ -367,7 +367,7 @@ func TestDecisionsAreCached(t *testing.T) {
 			t.Fatal(err)
 		}
 	}); n != 0 {
-		t.Errorf("%v allocations for a decision that was made before", n)
+		t.Errorf("%v allocations for a cached decision", n)
 	}
 }
 

@@ -52,7 +52,7 @@ func TestCredentialFromCertificate(t *testing.T) {
 		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{c}}
 		none := func(string) string { return "" }
 		if got := Shown(none, state, ""); got.Certificate != "" {
-			t.Error("a certificate that nobody verified proves", got.Certificate)
+			t.Error("an unverified certificate yields the name", got.Certificate)
 		}
 		state.VerifiedChains = [][]*x509.Certificate{{c}}
 		if got := Shown(none, state, ""); got.Certificate != want {
@@ -88,7 +88,7 @@ func TestGrantContext(t *testing.T) {
 	}
 	other, end := new(Grant).While(t.Context())
 	if end(); other.Err() == nil {
-		t.Error("it does not end when the call is over")
+		t.Error("the context did not end with the call")
 	}
 }
 
@@ -112,7 +112,7 @@ func TestGrantContextUsesNoGoroutine(t *testing.T) {
 	j.Set(NewPolicy(Facts{Closed: true}))
 	for _, ctx := range all {
 		if ctx.Err() == nil || errs.CodeOf(context.Cause(ctx)) != errs.Unauthenticated {
-			t.Fatal("it goes on", context.Cause(ctx))
+			t.Fatal("the context was not canceled", context.Cause(ctx))
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestParseErrors(t *testing.T) {
 	} {
 		f, err := Parse(c.setting)
 		if f != nil || errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%q: %v, %v; want a refusal that says %q", c.setting, f, err, c.want)
+			t.Errorf("%q: %v, %v; want an error that contains %q", c.setting, f, err, c.want)
 		}
 	}
 }

@@ -14,24 +14,24 @@ import (
 func TestBudgetEnforcesLimit(t *testing.T) {
 	b := newSharedBudget(10)
 	if b.Take(4) != nil || b.Take(6) != nil {
-		t.Fatal("refused within the limit")
+		t.Fatal("rejected within the limit")
 	}
 	if err := b.Take(1); errs.CodeOf(err) != errs.Busy {
 		t.Fatal(err)
 	}
 	b.Give(1)
 	if b.Take(1) != nil {
-		t.Fatal("refused what was given back")
+		t.Fatal("released bytes were not reusable")
 	}
 }
 
 func TestBudgetAdmitsOversizedRequestWhenIdle(t *testing.T) {
 	b := newSharedBudget(10)
 	if b.Take(50) != nil {
-		t.Fatal("refused while empty")
+		t.Fatal("an empty budget rejected a request")
 	}
 	if b.Take(1) == nil {
-		t.Fatal("more passed beside it")
+		t.Fatal("more bytes were admitted alongside the oversized request")
 	}
 }
 
@@ -67,13 +67,13 @@ func TestBudgetsShareParent(t *testing.T) {
 	m := &Memory{Requests: shared}
 	one, other := NewBudget(&l, m), NewBudget(&l, m)
 	if one.Take(7) != nil {
-		t.Fatal("refused within both limits")
+		t.Fatal("rejected within both limits")
 	}
 	if err := other.Take(7); errs.CodeOf(err) != errs.Busy || errs.As(err).Details["limit"] != "memory_limit" {
 		t.Fatal(err)
 	}
 	if other.Used() != 0 {
-		t.Fatal("what the node refused counts for the connection")
+		t.Fatal("bytes rejected by the shared budget were charged to the connection")
 	}
 	took := make(chan error, 1)
 	go func() { took <- other.Wait(t.Context(), 7) }()
@@ -97,6 +97,6 @@ func TestCompletedEpochsAreUnlinked(t *testing.T) {
 		g.dropEpoch(before)
 	}
 	if g.epoch.prev != nil {
-		t.Fatal("stretches that have landed are still held")
+		t.Fatal("completed epochs are still linked")
 	}
 }

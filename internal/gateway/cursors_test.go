@@ -81,7 +81,7 @@ func TestCursorNames(t *testing.T) {
 				t.Errorf("%s %q: %v", call, name, err)
 			}
 			if want != "" && (errs.CodeOf(err) != want || errs.As(err).Details["field"] != "name") {
-				t.Errorf("%s %q: %v, want %s of the name", call, name, err, want)
+				t.Errorf("%s %q: %v, want %s for the name field", call, name, err, want)
 			}
 		}
 	}
@@ -185,7 +185,7 @@ func TestCursorsAreAuthorized(t *testing.T) {
 				t.Errorf("action %d, call %d: %v", action, i, err)
 			}
 			if c, ok := f.cursors.Cursor("c"); !ok || c.Position != token(0) {
-				t.Errorf("action %d, call %d: it was forbidden, and changed %+v", action, i, c)
+				t.Errorf("action %d, call %d: a forbidden call changed %+v", action, i, c)
 			}
 			if err := call(t.Context(), withOne(t)); err != nil {
 				t.Errorf("action %d, call %d, allowed: %v", action, i, err)
@@ -235,7 +235,7 @@ func TestCursorReadsAreNotStale(t *testing.T) {
 			t.Errorf("%+v %v, want it at %s", c, err, now)
 		}
 	}
-	topics.refresh = func() error { return errs.New(errs.NoLeader, "nobody knows") }
+	topics.refresh = func() error { return errs.New(errs.NoLeader, "no leader") }
 	if _, err := g.GetCursor(t.Context(), anonymous, "c"); errs.CodeOf(err) != errs.NoLeader {
 		t.Error(err)
 	}

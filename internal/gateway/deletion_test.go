@@ -69,9 +69,9 @@ func TestDeletionRequiresExecute(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := f.DeleteEntity(t.Context(), as("appends"), &gateway.Deletion{Kind: "a", Key: "k"}); errs.CodeOf(err) != errs.Forbidden {
-		t.Errorf("who may only append: %v", err)
+		t.Errorf("caller with only Append: %v", err)
 	}
 	if _, err := f.DeleteEntity(t.Context(), as("commands"), &gateway.Deletion{Kind: "a", Key: "k"}); err != nil {
-		t.Errorf("who may execute: %v", err)
+		t.Errorf("caller with Execute: %v", err)
 	}
 }

@@ -84,7 +84,7 @@ func TestNoCreate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f.topics.Count() != 0 || f.shard.Status().LastOffset != 0 {
-		t.Fatal("something was written")
+		t.Fatal("events were written unexpectedly")
 	}
 }
 
@@ -194,7 +194,7 @@ func TestAdmissionErrors(t *testing.T) {
 	}
 	f.Refuse(errs.New(errs.NoSpace, "full"))
 	if errs.CodeOf(put()) != errs.NoSpace || read() != nil {
-		t.Fatal("full: appends are refused, reads are not")
+		t.Fatal("with a full disk, want appends rejected and reads allowed")
 	}
 	if ready, checks := f.Ready(); ready || checks[1].OK {
 		t.Fatalf("ready while full: %+v", checks)
@@ -205,7 +205,7 @@ func TestAdmissionErrors(t *testing.T) {
 	}
 	f.Drain()
 	if errs.CodeOf(put()) != errs.Unavailable || errs.CodeOf(read()) != errs.Unavailable {
-		t.Fatal("draining: both are refused")
+		t.Fatal("while draining, want appends and reads rejected")
 	}
 	if ready, _ := f.Ready(); ready {
 		t.Fatal("ready while draining")
@@ -281,7 +281,7 @@ type (
 )
 
 func (staleTopics) Refresh(context.Context) error {
-	return errs.New(errs.NoLeader, "nobody answers")
+	return errs.New(errs.NoLeader, "no leader")
 }
 
 // Another node may have created a topic, so it is not reported as missing while the catalog cannot be refreshed.
@@ -360,16 +360,16 @@ func TestDeletionWaitsForInFlightAppends(t *testing.T) {
 	// first.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	testkit.Eventually(t, "the deletion has begun", func() bool {
+	testkit.Eventually(t, "the deletion has started", func() bool {
 		_, err := f.CreateTopic(expired(t), anonymous, "a", gateway.Layout{})
 		return errs.CodeOf(err) == errs.Unavailable
 	})
 	go f.Submit(ctx, anonymous, []*gateway.Call{call(late, gatewaytest.Commit(event.Expect{}, [2]string{"a", "2"}))})
 	select {
 	case err := <-deleted:
-		t.Fatalf("deleted under an append: %v", err)
+		t.Fatalf("topic was deleted during an append: %v", err)
 	case <-late:
-		t.Fatal("an append passed a deletion")
+		t.Fatal("an append overtook a deletion")
 	default:
 	}
 	f.shard.Release()
@@ -430,20 +430,20 @@ func TestReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	if h, _, err := f.Head(t.Context(), anonymous, []byte("b"), nil); err != nil || h.Revision != 0 {
-		t.Fatal("a head of a topic that is not there yet is zero", err)
+		t.Fatal("want a zero head for a topic that does not exist", err)
 	}
 }
 
 func TestListener(t *testing.T) {
-	var notify []string
-	tell := func(format string, args ...any) { notify = append(notify, fmt.Sprintf(format, args...)) }
+	var events []string
+	record := func(format string, args ...any) { events = append(events, fmt.Sprintf(format, args...)) }
 	f := open(t, gateway.Options{Listener: &gateway.Listener{
-		AppendDone:   func(_ time.Duration, events, _ int, err error) { tell("append %d %v", events, err) },
-		ReadStarted:  func() { tell("read") },
-		ReadEnded:    func() { tell("end") },
-		ReadBatch:    func(_ time.Duration, events, _ int, live bool) { tell("batch %d %v", events, live) },
-		TopicCreated: func(name string) { tell("created %s", name) },
-		TopicDeleted: func(name string) { tell("deleted %s", name) },
+		AppendDone:   func(_ time.Duration, events, _ int, err error) { record("append %d %v", events, err) },
+		ReadStarted:  func() { record("read") },
+		ReadEnded:    func() { record("end") },
+		ReadBatch:    func(_ time.Duration, events, _ int, live bool) { record("batch %d %v", events, live) },
+		TopicCreated: func(name string) { record("created %s", name) },
+		TopicDeleted: func(name string) { record("deleted %s", name) },
 	}})
 	must := func(err error) {
 		t.Helper()
@@ -469,8 +469,8 @@ func TestListener(t *testing.T) {
 	must(err)
 	must(f.DeleteTopic(t.Context(), anonymous, "b"))
 	want := []string{"created a", "append 1 <nil>", "append 1 broken", "read", "batch 1 false", "end", "created b", "deleted b"}
-	if fmt.Sprint(notify) != fmt.Sprint(want) {
-		t.Fatalf("told %q, want %q", notify, want)
+	if fmt.Sprint(events) != fmt.Sprint(want) {
+		t.Fatalf("told %q, want %q", events, want)
 	}
 }
 

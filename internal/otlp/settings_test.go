@@ -97,12 +97,12 @@ func TestFailuresAreLoggedOnceAMinute(t *testing.T) {
 	c.until.Store(0)
 	c.Handle(errors.New("still no collector"))
 	if !strings.Contains(out.String(), "still no collector") {
-		t.Error("a minute later it is not logged")
+		t.Error("the error was not logged again after a minute")
 	}
 }
 
 func TestDisabledByDefault(t *testing.T) {
 	if p := Start(t.Context(), Options{}); p.Tracer() != nil || p.Close(t.Context()) != nil {
-		t.Error("something is pushed")
+		t.Error("an exporter was started")
 	}
 }

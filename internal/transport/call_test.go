@@ -102,7 +102,7 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 	a, b, c := start(t, known, 1, "", cluster("")), start(t, known, 2, "", cluster("c")), start(t, known, 3, "", cluster("d"))
 	b.h.call = func(_ context.Context, from Peer, _ string, _ []byte) ([]byte, error) {
 		if from.Addressed {
-			t.Error("addressed to nobody in particular")
+			t.Error("wrong peer for a call by address:")
 		}
 		return []byte(from.Cluster + "!"), nil
 	}
@@ -128,13 +128,13 @@ func TestClientPortsAreRecognized(t *testing.T) {
 	a := start(t, newAddressBook(), 1, "127.0.0.1:0")
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
-	door := grpc.NewServer()
-	defer door.Stop()
+	clientPort := grpc.NewServer()
+	defer clientPort.Stop()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = door.Serve(l) }()
+	go func() { _ = clientPort.Serve(l) }()
 	for _, addr := range []string{web.Listener.Addr().String(), l.Addr().String()} {
 		_, err := a.CallAddr(within(t), addr, "m", nil)
 		if e := wantCode(t, err, errs.Unavailable); !strings.Contains(e.Message, "--peer-listen") {

@@ -62,7 +62,7 @@ func TestCommandsAreAnsweredOneByOne(t *testing.T) {
 	}
 	receive(t, ends)
 	if fmt.Sprint(got) != "[1 2 3 4]" {
-		t.Error("they came as", got)
+		t.Error("commands arrived as", got)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestLargeAnswersToCommands(t *testing.T) {
 func TestCommandErrorsDistinguishUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	wantCode(t, receive(t, a.execute(9, time.Time{}, "nobody knows 9")).err, errs.Unavailable)
+	wantCode(t, receive(t, a.execute(9, time.Time{}, "unknown peer")).err, errs.Unavailable)
 	held := b.holdCommands()
 	late := a.execute(2, time.Now().Add(20*time.Millisecond), "late")
 	receive(t, held)
@@ -102,9 +102,9 @@ func TestCommandErrorsDistinguishUnknownOutcome(t *testing.T) {
 	receive(t, held)
 	b.kill(t)
 	wantCode(t, receive(t, lost).err, errs.UnknownOutcome)
-	wantCode(t, receive(t, a.execute(2, time.Time{}, "nobody listens")).err, errs.Unavailable)
+	wantCode(t, receive(t, a.execute(2, time.Time{}, "peer is down")).err, errs.Unavailable)
 	if a.link(2).commands.bytes != 0 {
-		t.Error("bytes in flight are left over")
+		t.Error("in-flight bytes were not released")
 	}
 }
 

@@ -69,7 +69,7 @@ func TestCommitsAreForwarded(t *testing.T) {
 	}
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(batch.Events[0], &v); err != nil || !slices.Equal(v.Event, list[0].Commit.Streams[0].Events[0].Bytes) {
-		t.Error("other bytes arrived", err)
+		t.Error("the received bytes differ from the sent ones", err)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 			t.Errorf("got %+v", got)
 		}
 		if len(got.NewLife) != 1 || !got.MayFollowDeletion(0) {
-			t.Errorf("new lives in %q", got.NewLife)
+			t.Errorf("NewLife is %q", got.NewLife)
 		}
 		if got.Reply.ContentType != "text/plain" || got.Reply.Type != "R" || string(got.Reply.Data) != "yes" || got.State.Version != 7 || got.State.Type != "S" || len(got.State.Data) != 1000 {
 			t.Errorf("got %+v and %+v", got.Reply, got.State)
@@ -120,7 +120,7 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 func TestForwardedCommitsAreChecked(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	b.h.submit = func(Peer, uint32, []*event.Call) { t.Error("it was let in") }
+	b.h.submit = func(Peer, uint32, []*event.Call) { t.Error("the commit was accepted unexpectedly") }
 	large := commitOf("1", event.Expect{}, 2<<20)
 	name := commitOf("1", event.Expect{}, 1)
 	name.Streams[0].Topic = []byte("NO")
@@ -157,13 +157,13 @@ func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	testkit.Eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
+	testkit.Eventually(t, "the peer has received the commits", func() bool { return b.h.shard.Held() == 2 })
 	b.kill(t)
 	for range list {
 		wantCode(t, receive(t, done).Err, errs.UnknownOutcome)
 	}
 	again := start(t, a.book, 2, b.addr)
-	testkit.Eventually(t, "commits go again", func() bool {
+	testkit.Eventually(t, "commits are forwarded again", func() bool {
 		list, done := calls(commitOf("1", event.Expect{}, 1))
 		a.Submit(2, 1, list)
 		return receive(t, done).Err == nil
@@ -172,7 +172,7 @@ func TestALostStreamLeavesTheOutcomeUnknown(t *testing.T) {
 		t.Error("nothing was written")
 	}
 	if a.link(2).commits.bytes != 0 {
-		t.Error("bytes in flight are left over")
+		t.Error("in-flight bytes were not released")
 	}
 }
 
@@ -193,7 +193,7 @@ func TestInFlightCommitsAreBounded(t *testing.T) {
 		wantCode(t, receive(t, done).Err, errs.Busy)
 		busy++
 	}
-	testkit.Eventually(t, "the rest is there", func() bool { return b.h.shard.Held() == 100-busy })
+	testkit.Eventually(t, "the remaining commits have arrived", func() bool { return b.h.shard.Held() == 100-busy })
 	b.h.shard.Release()
 	for range 100 - busy {
 		if err := receive(t, done).Err; err != nil {
@@ -203,7 +203,7 @@ func TestInFlightCommitsAreBounded(t *testing.T) {
 	list, done = calls(commits[0])
 	a.Submit(2, 1, list)
 	if err := receive(t, done).Err; err != nil {
-		t.Error("there is room again:", err)
+		t.Error("after capacity was freed:", err)
 	}
 }
 
@@ -256,7 +256,7 @@ func TestStoppingLeaderAnswersAcceptedCalls(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	testkit.Eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
+	testkit.Eventually(t, "the peer has received the commit", func() bool { return b.h.shard.Held() == 1 })
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
@@ -268,7 +268,7 @@ func TestStoppingLeaderAnswersAcceptedCalls(t *testing.T) {
 	wantCode(t, receive(t, end).Err, errs.NoLeader)
 	b.h.shard.Release()
 	if err := receive(t, done).Err; err != nil {
-		t.Error("what was taken on:", err)
+		t.Error("accepted commit:", err)
 	}
 	receive(t, closed)
 }
@@ -280,12 +280,12 @@ func TestCommitsAreRecalled(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1), commitOf("2", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	testkit.Eventually(t, "it has them", func() bool { return b.h.shard.Held() == 2 })
+	testkit.Eventually(t, "the peer has received the commits", func() bool { return b.h.shard.Held() == 2 })
 	a.Recall(2, 7)
 	a.Recall(3, 1)
 	select {
 	case c := <-done:
-		t.Fatalf("another shard's call was taken back: %v", c.Err)
+		t.Fatalf("another shard's call was recalled: %v", c.Err)
 	default:
 	}
 	a.Recall(2, 1)
@@ -307,7 +307,7 @@ func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1))
 	a.Submit(2, 1, list)
-	testkit.Eventually(t, "it has it", func() bool { return b.h.shard.Held() == 1 })
+	testkit.Eventually(t, "the peer has received the commit", func() bool { return b.h.shard.Held() == 1 })
 	closed := make(chan struct{})
 	go func() {
 		defer close(closed)
@@ -364,6 +364,6 @@ func TestEveryCallIsDoneOnce(t *testing.T) {
 		t.Errorf("%d ends of %d: %v", sum, 2*callers*each, codes)
 	}
 	if written := int(h.Revision); written < codes[""] || written > codes[""]+codes[errs.UnknownOutcome] {
-		t.Errorf("%d were written; %d were told so, of %d it was not known", written, codes[""], codes[errs.UnknownOutcome])
+		t.Errorf("%d commits were written; %d were acknowledged and %d had an unknown outcome", written, codes[""], codes[errs.UnknownOutcome])
 	}
 }

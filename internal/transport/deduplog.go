@@ -18,7 +18,9 @@ type dedupLogger struct {
 	logged map[string]bool
 }
 
-func (o *dedupLogger) warn(key, text string, args ...any) { o.logAt(slog.LevelWarn, key, text, args...) }
+func (o *dedupLogger) warn(key, text string, args ...any) {
+	o.logAt(slog.LevelWarn, key, text, args...)
+}
 
 func (o *dedupLogger) logAt(level slog.Level, key, text string, args ...any) {
 	o.mu.Lock()

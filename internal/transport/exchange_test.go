@@ -101,7 +101,7 @@ func TestPeersReportHealthAndTime(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	if off := s.ClockOffset - time.Hour; off.Abs() > s.RoundTrip {
-		t.Errorf("the clock is said to be %v ahead, in a round trip of %v", s.ClockOffset, s.RoundTrip)
+		t.Errorf("clock offset is %v, with a round trip of %v", s.ClockOffset, s.RoundTrip)
 	}
 }
 
@@ -112,11 +112,11 @@ func TestClockEstimateResetsAfterJump(t *testing.T) {
 	}
 	e.add(time.Millisecond, time.Second+4*time.Millisecond)
 	if took, ahead := e.best(); took != time.Millisecond || ahead != time.Second+4*time.Millisecond {
-		t.Errorf("the best is %v with %v", took, ahead)
+		t.Errorf("best sample is %v with %v", took, ahead)
 	}
 	e.add(50*time.Millisecond, -time.Second)
 	if took, ahead := e.best(); took != 50*time.Millisecond || ahead != -time.Second {
-		t.Errorf("after the clock was moved: %v with %v", took, ahead)
+		t.Errorf("after the clock jumped: %v with %v", took, ahead)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
 		return a.lossReports(4, 2, false) > 0 && a.lossReports(5, 2, true) > 0 && !a.peer(2).Connected
 	})
 	if a.lossReports(6, 2, false) != 0 || a.lossReports(5, 2, false) != 0 {
-		t.Error("told of groups that were sent no entries")
+		t.Error("losses were reported for groups that were sent no entries")
 	}
 	again := start(t, a.book, 2, b.addr)
 	testkit.Eventually(t, "connected", func() bool { return a.peer(2).Connected })
@@ -179,9 +179,9 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 	lane := a.link(2).control
 	lane.put(1, beat(1, 7, 1))
 	a.Send(1, []*raftpb.Message{foreign, hup, beat(1, 2, 3)})
-	testkit.Eventually(t, "the good one", func() bool { return b.count(1) == 1 })
+	testkit.Eventually(t, "the valid message", func() bool { return b.count(1) == 1 })
 	if b.h.got[1][0].GetCommit() != 3 {
-		t.Error("the wrong one was delivered")
+		t.Error("a misdirected message was delivered")
 	}
 	if n := b.logs.count("messages addressed to another replica"); n != 1 {
 		t.Errorf("logged %d times", n)
@@ -206,7 +206,7 @@ func TestSilentPeersAreNoticed(t *testing.T) {
 				t.Errorf("it took %v", took)
 			}
 			if r := a.peer(2).Reason; r == "" {
-				t.Error("no reason is given")
+				t.Error("the status has no reason")
 			}
 			wire.resume()
 			testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
@@ -264,7 +264,7 @@ func TestMessagesForUnknownPeersAreDropped(t *testing.T) {
 	a.Send(3, []*raftpb.Message{app(1, 77, 1, 1), beat(1, 77, 1), snap(1, 77)})
 	testkit.Eventually(t, "unreachable", func() bool { return a.lossReports(3, 77, false) == 1 && a.lossReports(3, 77, true) == 1 })
 	if len(a.Peers()) != 0 {
-		t.Error("a stranger is listed")
+		t.Error("an unknown peer is listed")
 	}
 }
 
@@ -338,6 +338,6 @@ func TestLargeMetaSnapshotArrives(t *testing.T) {
 	state.Snapshot.Data = make([]byte, limits.GroupBytes-limits.KiB)
 	a.Send(metaGroup, []*raftpb.Message{state})
 	a.Send(1, []*raftpb.Message{state})
-	testkit.Eventually(t, "the state is there", func() bool { return b.count(metaGroup) == 1 })
+	testkit.Eventually(t, "the snapshot has arrived", func() bool { return b.count(metaGroup) == 1 })
 	testkit.Eventually(t, "a shard's is refused", func() bool { return a.lossReports(1, 2, true) == 1 })
 }

@@ -123,7 +123,7 @@ func TestForwardFrames(t *testing.T) {
 		}
 	}
 	if e := marshal(t, a.GetStreams()[0].GetEvents()[0]); !bytes.Equal(e, c.Streams[0].Events[0].Bytes) {
-		t.Error("the event is not as it was")
+		t.Error("the event changed in transit")
 	}
 	list, err := splitCalls(f.Bytes(), nil)
 	if err != nil || len(list) != 2 || list[0].err != nil || list[0].id != 5 || list[0].shard != 6 || !bytes.Equal(list[0].request, got.GetAppend()) || !reflect.DeepEqual(list[0].state, c.State) {
@@ -199,10 +199,10 @@ func TestReadFrames(t *testing.T) {
 func TestErrorsOnTheWire(t *testing.T) {
 	long := errs.New(errs.Internal, "%s", bytes.Repeat([]byte("ä"), maxErrorText)).With("offset", "9")
 	if e, ok := rpc.FromStatus(toStatus(long)); !ok || e.Message != long.Message || e.Details["offset"] != "9" {
-		t.Error("a long error does not come whole")
+		t.Error("a long error was truncated")
 	}
 	if e, ok := rpc.FromStatus(toStatus(context.DeadlineExceeded)); !ok || e.Code != errs.Unavailable {
-		t.Error("a wait that ended is", e)
+		t.Error("a context error was converted to", e)
 	}
 	if s := sanitizeText(long.Message); len(s) > maxErrorText+3 || len(s) < maxErrorText-3 {
 		t.Error(len(s))
@@ -253,7 +253,7 @@ func FuzzForward(f *testing.F) {
 			c, err := list[i].decodeCommit(&lim, func() string { return "id" })
 			checkDecodeError(t, err)
 			if err == nil && len(c.Streams) == 0 {
-				t.Error("a commit of nothing")
+				t.Error("decoded an empty commit")
 			}
 		}
 		_, err = decodeReplies(b, func(*reply) {})

@@ -44,7 +44,7 @@ func (n *node) handshake(t *testing.T, to *node, change func(*peerv1.Hello)) err
 	err = s.RecvMsg(&peerv1.Pong{})
 	e, ok := rpc.FromStatus(err)
 	if !ok {
-		t.Fatalf("refused without a code: %v", err)
+		t.Fatalf("error has no code: %v", err)
 	}
 	return e
 }
@@ -80,7 +80,7 @@ func TestHandshakeRejections(t *testing.T) {
 		{"what was recovered out of this cluster", func(h *peerv1.Hello) { h.Cluster = "c-1" }, errs.Forbidden, "cluster"},
 		{"no cluster", func(h *peerv1.Hello) { h.Cluster = "" }, errs.Unavailable, "forming"},
 		{"another incarnation is meant", func(h *peerv1.Hello) { h.Addressee = 99 }, errs.Gone, "addressee"},
-		{"nobody is meant", func(h *peerv1.Hello) { h.Addressee = 0 }, errs.Gone, "addressee"},
+		{"no addressee", func(h *peerv1.Hello) { h.Addressee = 0 }, errs.Gone, "addressee"},
 		{"an old protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 0, 0 }, errs.Unsupported, "protocol"},
 		{"a new protocol", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 8 }, errs.Unsupported, "protocol"},
 		{"a newer one that still speaks ours", func(h *peerv1.Hello) { h.Protocol, h.OldestProtocol = 9, 1 }, "", ""},
@@ -111,15 +111,15 @@ func TestAMemberSecedes(t *testing.T) {
 	made := start(t, known, 2, "", func(o *Options) { o.Self.Cluster = event.RecoveredCluster("c", "1") })
 	old.SetPeers([]uint64{2})
 	made.SetPeers([]uint64{1})
-	testkit.Eventually(t, "the old one knows", func() bool { return old.Seceded(2) })
-	testkit.Eventually(t, "the new one has been refused as well", func() bool { return made.logs.count("retrying") > 0 })
+	testkit.Eventually(t, "the old node detects the secession", func() bool { return old.Seceded(2) })
+	testkit.Eventually(t, "the recovered node has been rejected too", func() bool { return made.logs.count("retrying") > 0 })
 	if made.Seceded(1) || old.Seceded(3) {
-		t.Error("the wrong one seceded")
+		t.Error("the wrong node seceded")
 	}
 	made.SetCluster("c")
-	testkit.Eventually(t, "they are of one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
+	testkit.Eventually(t, "both nodes are in one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
 	if n := old.logs.count("level=ERROR"); n != 1 {
-		t.Errorf("it was told %d times", n)
+		t.Errorf("logged %d times", n)
 	}
 }
 
@@ -130,9 +130,9 @@ func TestUnknownPeerIsLoggedByAddress(t *testing.T) {
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	b.kill(t)
 	a.SetPeers([]uint64{2})
-	testkit.Eventually(t, "it cannot be reached", func() bool { return a.logs.count("peer is unreachable") > 0 })
+	testkit.Eventually(t, "the peer is logged as unreachable", func() bool { return a.logs.count("peer is unreachable") > 0 })
 	if a.logs.count(`node=""`) > 0 || a.logs.count("addr="+b.addr) == 0 {
-		t.Error("it is not named by its address")
+		t.Error("the log does not identify the peer by its address")
 	}
 }
 
@@ -151,11 +151,11 @@ func TestDuplicateNodeIDIsRejected(t *testing.T) {
 	a, b := start(t, known, 1, ""), start(t, known, 2, "")
 	a.connectTo(t, 2)
 	a.Send(1, []*raftpb.Message{beat(1, 2, 1)})
-	testkit.Eventually(t, "the first is in", func() bool { return b.count(1) == 1 })
+	testkit.Eventually(t, "the first node is connected", func() bool { return b.count(1) == 1 })
 	twin := start(t, known, 11, "", func(o *Options) { o.Self.Node = "n1" })
 	wantCode(t, twin.handshake(t, b, func(*peerv1.Hello) {}), errs.Conflict)
 	a.kill(t)
-	testkit.Eventually(t, "the name is free again", func() bool { return twin.handshake(t, b, func(*peerv1.Hello) {}) == nil })
+	testkit.Eventually(t, "the node ID is free again", func() bool { return twin.handshake(t, b, func(*peerv1.Hello) {}) == nil })
 }
 
 func TestCallsWithoutHandshakeAreRejected(t *testing.T) {
@@ -190,7 +190,7 @@ func FuzzHello(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b string) {
 		h, err := helloOf(metadata.Pairs(helloHeader, b))
 		if err == nil && h.GetIncarnation() == 0 {
-			t.Error("nobody was let in")
+			t.Error("a caller without a handshake was accepted")
 		}
 		var e *errs.Error
 		if err != nil && !errors.As(err, &e) {

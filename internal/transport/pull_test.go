@@ -262,11 +262,11 @@ func TestFetchesResume(t *testing.T) {
 	f.Close()
 	from := Resume{Offset: f.Offset(), Identity: f.Identity()}
 	if from.Offset == f.Size() || from.Offset != int64(len(got)) {
-		t.Fatalf("it came to %d of %d, with %d bytes", from.Offset, f.Size(), len(got))
+		t.Fatalf("reached offset %d of %d, with %d bytes", from.Offset, f.Size(), len(got))
 	}
 	size := f.Size()
 	// may take several attempts if the node notices the disconnect only after resuming
-	testkit.Eventually(t, "the rest comes", func() bool {
+	testkit.Eventually(t, "the rest of the file arrives", func() bool {
 		if f, err = a.Fetch(within(t), 2, 4, "x", from); err != nil {
 			return false
 		}
@@ -305,7 +305,7 @@ func TestFetchesArePacedByTheReceiver(t *testing.T) {
 		t.Error(err)
 	}
 	if n := src.reads.Load(); n > 30 {
-		t.Errorf("%d chunks were read for nobody", n)
+		t.Errorf("%d chunks were read without being requested", n)
 	}
 	f.Close()
 	testkit.Eventually(t, "closed there", func() bool { return src.open.Load() == 0 })

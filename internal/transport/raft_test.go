@@ -164,7 +164,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	delete(members, old.id)
 	next := leader()
 	next.ask <- []byte("more")
-	testkit.Eventually(t, "it goes on", func() bool { return next.stored.Load() == many+1 })
+	testkit.Eventually(t, "the group makes progress", func() bool { return next.stored.Load() == many+1 })
 }
 
 func (m *member) fetchWhile(ctx context.Context, t *testing.T, from uint64) {

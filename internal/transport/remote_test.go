@@ -55,7 +55,7 @@ func TestRemoteShard(t *testing.T) {
 	at = 0
 	_, _, err = s.Head(within(t), []byte("a"), nil)
 	if e := wantCode(t, err, errs.NoLeader); strings.Contains(e.Message, "written") {
-		t.Errorf("a question is told: %s", e.Message)
+		t.Errorf("unexpected error for a read-only request: %s", e.Message)
 	}
 	at = 2
 	b.kill(t)
@@ -102,7 +102,7 @@ func TestShardRequests(t *testing.T) {
 	h := newHost()
 	_, handled, _ := AnswerShard(t.Context(), h.shardOf, "other", nil)
 	if handled {
-		t.Error("another's method was answered")
+		t.Error("an unrelated method was handled")
 	}
 	_, handled, err := AnswerShard(t.Context(), h.shardOf, methodHead, []byte{0xff})
 	if !handled {

@@ -84,7 +84,7 @@ func TestMutualTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	if name := receive(t, names); name != "node-1" {
-		t.Errorf("the certificate says %q", name)
+		t.Errorf("the certificate name is %q", name)
 	}
 	for id, change := range map[uint64]func(*Options){
 		3: func(*Options) {},                        // no TLS
@@ -99,7 +99,7 @@ func TestMutualTLS(t *testing.T) {
 		}
 	}
 	if b.count(1) != 1 || len(names) != 0 {
-		t.Error("a node without a certificate was heard")
+		t.Error("a node without a certificate was accepted")
 	}
 }
 
@@ -115,19 +115,19 @@ func TestOpenConnectionsAreReauthenticated(t *testing.T) {
 		return nil
 	}
 	b := start(t, known, 2, "", with(ca.config(t, "node-2")), func(o *Options) { o.Prove = prove })
-	a, stranger := start(t, known, 1, "", with(ca.config(t, "node-1"))), start(t, known, 3, "", with(ca.config(t, "stranger")))
+	a, untrusted := start(t, known, 1, "", with(ca.config(t, "node-1"))), start(t, known, 3, "", with(ca.config(t, "stranger")))
 	a.connectTo(t, 2)
-	stranger.connectTo(t, 2)
+	untrusted.connectTo(t, 2)
 	name := "node-1"
 	only.Store(&name)
 	b.Review(t.Context())
-	testkit.Eventually(t, "the stranger is cut off", func() bool { return !stranger.peer(2).Connected })
-	if _, err := stranger.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
-		t.Errorf("the stranger is heard: %v", err)
+	testkit.Eventually(t, "the untrusted peer is disconnected", func() bool { return !untrusted.peer(2).Connected })
+	if _, err := untrusted.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
+		t.Errorf("the untrusted peer is still served: %v", err)
 	}
 	// the peer responds that the method is unknown
 	if _, err := a.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unsupported {
-		t.Errorf("the node is cut off: %v", err)
+		t.Errorf("the trusted node was disconnected: %v", err)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		}
 	}
 	if reaches(fresh, 1)() {
-		t.Fatal("a certificate of another authority was taken")
+		t.Fatal("a certificate from another CA was accepted")
 	}
 	now.Store(next.config(t, "renewed"))
 	testkit.Eventually(t, "the new node reaches the old one", reaches(fresh, 1))

@@ -27,24 +27,24 @@ func TestClaims(t *testing.T) {
 		claims with
 		want   string // subject and groups, or part of the error
 	}{
-		"one audience":            {"", with{}, "user:corp/u1"},
-		"several audiences":       {"", with{"aud": []string{"other", "gesta"}}, "user:corp/u1"},
-		"another audience":        {"", with{"aud": "other"}, `(aud) is ["other"], but issuer corp accepts only ["gesta"]`},
-		"a part of the audience":  {"", with{"aud": "gest"}, "(aud)"},
-		"no audience":             {"", with{"aud": nil}, "(aud)"},
-		"no sub":                  {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
-		"an empty sub":            {"", with{"sub": ""}, "claims.sub"},
-		"a sub of two lines":      {"", with{"sub": "a\nb"}, "is not a valid user name"},
-		"a number for a name":     {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
-		"groups":                  {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
-		"one group as a text":     {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
-		"no groups":               {"groups: claims.groups", with{}, "user:corp/u1"},
-		"groups that are none":    {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
-		"groups nobody asked for": {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
+		"one audience":           {"", with{}, "user:corp/u1"},
+		"several audiences":      {"", with{"aud": []string{"other", "gesta"}}, "user:corp/u1"},
+		"another audience":       {"", with{"aud": "other"}, `(aud) is ["other"], but issuer corp accepts only ["gesta"]`},
+		"a part of the audience": {"", with{"aud": "gest"}, "(aud)"},
+		"no audience":            {"", with{"aud": nil}, "(aud)"},
+		"no sub":                 {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
+		"an empty sub":           {"", with{"sub": ""}, "claims.sub"},
+		"a sub of two lines":     {"", with{"sub": "a\nb"}, "is not a valid user name"},
+		"a number for a name":    {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
+		"groups":                 {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
+		"one group as a text":    {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
+		"no groups":              {"groups: claims.groups", with{}, "user:corp/u1"},
+		"groups that are none":   {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
+		"groups not configured":  {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
 		"roles of a client": {`groups: claims.resource_access["my.app"].roles`, with{"resource_access": with{"my.app": with{"roles": []string{"r"}}}},
 			"user:corp/u1 group:corp/r"},
 		"an address":               {"user: claims.email", with{"email": "a@b", "email_verified": true}, "user:corp/a@b"},
-		"an address nobody proved": {"user: claims.email", with{"email": "a@b"}, "email_verified: true"},
+		"no email_verified claim":  {"user: claims.email", with{"email": "a@b"}, "email_verified: true"},
 		"one that is not verified": {"user: claims.email", with{"email": "a@b", "email_verified": false}, "email_verified: true"},
 		"too many groups":          {"groups: claims.groups", with{"hasgroups": true}, "app roles"},
 		"too many groups, elsewhere": {"groups: claims.groups", with{"_claim_names": with{"groups": "src1"}},
@@ -183,13 +183,13 @@ func TestKeysRotate(t *testing.T) {
 
 func eventually(t *testing.T, holds func() bool) {
 	t.Helper()
-	look, end := time.NewTicker(time.Millisecond), time.After(time.Minute)
-	defer look.Stop()
+	poll, end := time.NewTicker(time.Millisecond), time.After(time.Minute)
+	defer poll.Stop()
 	for !holds() {
 		select {
 		case <-end:
-			t.Fatal("it does not come to that")
-		case <-look.C:
+			t.Fatal("timed out waiting for the condition")
+		case <-poll.C:
 		}
 	}
 }
@@ -236,10 +236,10 @@ func TestProviderOutage(t *testing.T) {
 	}
 	again.Set(nil)
 	if _, there := b.files.Load("corp"); there {
-		t.Error("the keys of an issuer that is gone are kept")
+		t.Error("the keys of a deleted issuer are still stored")
 	}
 	if got := code(again, true); got != errs.Unauthenticated {
-		t.Error("an issuer that is not declared:", got)
+		t.Error("unconfigured issuer:", got)
 	}
 }
 
@@ -257,11 +257,11 @@ func TestIssuersAreIsolated(t *testing.T) {
 		t.Fatal(identity, err)
 	}
 	if _, err := b.Find(t.Context(), other.sign(t, claims(corp, admins)), true); errs.CodeOf(err) != errs.Unauthenticated {
-		t.Error("an issuer speaks for another:", err)
+		t.Error("one issuer impersonated another:", err)
 	}
 	b.Set([]resource.Resource{declared(t, "partner", issuerSpec(partner, ""))})
 	if again, _, err := b.Identify(t.Context(), token, true); err != nil || again.Groups != nil || again.TokenID == identity.TokenID {
-		t.Error("what was declared before counts:", again, err)
+		t.Error("the previous configuration is still in effect:", again, err)
 	}
 }
 

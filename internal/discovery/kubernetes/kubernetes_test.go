@@ -145,7 +145,7 @@ func TestTokenIsReadAgain(t *testing.T) {
 
 // API errors include the remedy.
 func TestAPIErrors(t *testing.T) {
-	crowd := slices.Repeat([]string{podJSON("p", "10.1.0.1", "Running", "True")}, maxPods+1)
+	tooMany := slices.Repeat([]string{podJSON("p", "10.1.0.1", "Running", "True")}, maxPods+1)
 	for _, c := range []struct {
 		name    string
 		setting string
@@ -159,10 +159,10 @@ func TestAPIErrors(t *testing.T) {
 		{"another server", "", http.NotFound, errs.Unavailable, []string{"not the Kubernetes API", "KUBERNETES_SERVICE_HOST"}},
 		{"a page", "", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }, errs.Unavailable, []string{"not a PodList"}},
 		{"a redirect", "", http.RedirectHandler("https://127.0.0.1:1/", http.StatusFound).ServeHTTP, errs.Unavailable, []string{"not the Kubernetes API"}},
-		{"nobody", "", list(), errs.NotFound, []string{"namespace prod", "app=gesta"}},
-		{"nobody yet", "", list(podJSON("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 matching pods have no address"}},
+		{"no pods", "", list(), errs.NotFound, []string{"namespace prod", "app=gesta"}},
+		{"no addresses yet", "", list(podJSON("gesta-0", "", "Pending", "False")), errs.NotFound, []string{"1 matching pods have no address"}},
 		{"no such port", ",port=raft", list(podJSON("gesta-0", "10.1.0.1", "Running", "True")), errs.Invalid, []string{`"raft"`, "gesta-0"}},
-		{"a crowd", "", list(crowd...), errs.Invalid, []string{"more than 100"}},
+		{"too many pods", "", list(tooMany...), errs.Invalid, []string{"more than 100"}},
 		{"cut short", "", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"kind":"PodList","metadata":{"continue":"abc"},"items":[]}`)
 		}, errs.Invalid, []string{"more than 100"}},
@@ -183,7 +183,7 @@ func wantError(t *testing.T, p *Pods, code errs.Code, want ...string) {
 	}
 	for _, s := range want {
 		if !strings.Contains(err.Error(), s) {
-			t.Errorf("%q does not say %q", err, s)
+			t.Errorf("%q does not contain %q", err, s)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestMissingPodEnvironment(t *testing.T) {
 		{"no namespace", func(t *testing.T, a *api) { a.remove("namespace") }, errs.Invalid, "namespace"},
 		{"empty token", func(t *testing.T, a *api) { a.write("token", "") }, errs.Unavailable, "is empty"},
 		{"no authority", func(t *testing.T, a *api) { a.write("ca.crt", "none") }, errs.Invalid, "contains no certificate"},
-		{"nobody listens", func(t *testing.T, a *api) { a.server.Close() }, errs.Unavailable, "is unreachable"},
+		{"server down", func(t *testing.T, a *api) { a.server.Close() }, errs.Unavailable, "is unreachable"},
 		{"another authority", func(t *testing.T, a *api) { a.write("ca.crt", unrelatedCertificate(t)) }, errs.Unavailable, "cannot verify the Kubernetes API"},
 		{"no host", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_HOST", "a b") }, errs.Invalid, "KUBERNETES_SERVICE_HOST"},
 		{"no TLS", func(t *testing.T, _ *api) { t.Setenv("KUBERNETES_SERVICE_PORT", plainServer(t)) }, errs.Unavailable, "check KUBERNETES_SERVICE_HOST"},

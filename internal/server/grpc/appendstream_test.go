@@ -214,7 +214,7 @@ func TestDrainAbortsOnTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Recv(); err == nil {
-		t.Fatal("the stream goes on")
+		t.Fatal("the stream did not end")
 	}
 }
 

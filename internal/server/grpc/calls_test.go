@@ -91,7 +91,7 @@ func TestUnaryAppendsBeyondTheBudgetAreBusy(t *testing.T) {
 	}()
 	for f.shard.Held() == 0 {
 		if t.Context().Err() != nil {
-			t.Fatal("the first append never came")
+			t.Fatal("the first append never arrived")
 		}
 	}
 	q := request("orders", "2")
@@ -103,7 +103,7 @@ func TestUnaryAppendsBeyondTheBudgetAreBusy(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := f.log.Append(within(t), q); err != nil {
-		t.Fatalf("after it was given back: %v", err)
+		t.Fatalf("after the budget was released: %v", err)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestTimedOutAppendHasUnknownOutcome(t *testing.T) {
 	}()
 	for f.shard.Held() == 0 {
 		if t.Context().Err() != nil {
-			t.Fatal("the append never came")
+			t.Fatal("the append never arrived")
 		}
 	}
 	cancel()

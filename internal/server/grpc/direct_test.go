@@ -52,7 +52,7 @@ func TestDirectCallsEnd(t *testing.T) {
 	left, closed := follow(ctx), follow(t.Context())
 	cancel()
 	if err := left.RecvMsg(new(gestav1.ReadResponse)); status.Code(err) != codes.Canceled {
-		t.Errorf("after the caller left: %v", err)
+		t.Errorf("after the caller canceled: %v", err)
 	}
 	if err := c.Close(); err != nil {
 		t.Fatal(err)

@@ -96,7 +96,7 @@ func TestInFlightStatesAreBounded(t *testing.T) {
 	}
 	open(commands("Do", 1, false))
 	if next := receive(t, e.got); next != "Do" {
-		t.Errorf("%d states are on their way, and %s is let in", atOnce, next)
+		t.Errorf("%d states are in flight, but %s was admitted", atOnce, next)
 	}
 	close(e.let)
 	for n := 0; n < many; {

@@ -160,13 +160,13 @@ func FuzzSplitFrame(f *testing.F) {
 				err = errors.Join(err, c.err)
 			}
 			if err == nil {
-				t.Fatalf("accepted what the generated code refuses: %v", bad)
+				t.Fatalf("accepted a frame that the generated code rejects: %v", bad)
 			}
 			return
 		}
 		for i, c := range calls {
 			if err == nil && c.err == nil && c.id != generated.GetCalls()[i].GetCallId() {
-				t.Fatalf("call %d has id %d, generated code says %d", i, c.id, generated.GetCalls()[i].GetCallId())
+				t.Fatalf("call %d has ID %d, but the generated code decodes %d", i, c.id, generated.GetCalls()[i].GetCallId())
 			}
 		}
 	})
@@ -234,7 +234,7 @@ func TestReplyFramesFitClientLimit(t *testing.T) {
 		all = append(all, *frame...)
 	}
 	if all = slices.Compact(all); len(all) != 40 || !slices.IsSorted(all) || releasable != 40 {
-		t.Errorf("%d of 40 replies in this order: %v; %d settled", len(all), all, releasable)
+		t.Errorf("%d of 40 replies in this order: %v; %d bytes to release", len(all), all, releasable)
 	}
 }
 

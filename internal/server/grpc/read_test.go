@@ -218,7 +218,7 @@ func TestCancelEndsRead(t *testing.T) {
 	cancel()
 	for f.server.Streams() > 0 {
 		if t.Context().Err() != nil {
-			t.Fatal("the read goes on")
+			t.Fatal("the read did not end")
 		}
 	}
 }

@@ -102,7 +102,7 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 		if needed == 0 {
 			// otherwise the server does not implement it
 			if err := f.call(within(t), name); status.Code(err) != codes.Unimplemented {
-				t.Errorf("nothing says what %s needs: add it to internal/admin/calls.go, or here", name)
+				t.Errorf("no permission is defined for %s; add it to internal/admin/calls.go or to this test", name)
 			}
 			continue
 		}

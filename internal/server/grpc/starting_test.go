@@ -64,7 +64,7 @@ func TestWhileStarting(t *testing.T) {
 	}
 	// This is how a node detects that it has dialed a client port instead of a peer port.
 	if err := f.conn.Invoke(within(t), "/gesta.peer.v1.Peer/Call", new(emptypb.Empty), new(emptypb.Empty)); status.Code(err) != codes.Unimplemented {
-		t.Errorf("a service that is not there: %v", err)
+		t.Errorf("unknown service: %v", err)
 	}
 	f.server.Open(f.gw)
 	f.append(t, "orders", "1")

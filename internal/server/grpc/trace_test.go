@@ -89,13 +89,13 @@ func TestUnaryCallsAreTraced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := f.log.Append(ctx, &gestav1.AppendRequest{}); err == nil {
-		t.Fatal("an empty request is taken")
+		t.Fatal("an empty request was accepted")
 	}
 	if _, err := f.log.Head(within(t), &gestav1.HeadRequest{Stream: &gestav1.StreamRef{Topic: "orders", Key: "1"}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := gestav1.NewTopicsClient(f.conn).GetTopic(ctx, &gestav1.GetTopicRequest{Name: "none"}); err == nil {
-		t.Fatal("an unknown topic is found")
+		t.Fatal("an unknown topic was found")
 	}
 	want := []string{
 		"commit", "gesta.v1.Log/Append " + someTrace, "gesta.v1.Log/Append " + someTrace + " invalid",
@@ -126,7 +126,7 @@ func TestReadsAreTraced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Recv(); err == nil {
-		t.Fatal("an unknown topic is read")
+		t.Fatal("reading an unknown topic succeeded")
 	}
 	want := []string{"gesta.v1.Log/Read " + someTrace, "gesta.v1.Log/Read " + someTrace + " not_found"}
 	if got := r.all(); !slices.Equal(got, want) {

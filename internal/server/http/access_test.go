@@ -82,7 +82,7 @@ func TestPreflightNeedsNoToken(t *testing.T) {
 		t.Error(a.StatusCode, a.Header)
 	}
 	if a := f.do("GET", "/v1/topics/orders/events", "", "Origin", page); a.StatusCode != 401 || a.Header.Get("Access-Control-Allow-Origin") != page {
-		t.Error("the page cannot see why it is refused:", a.StatusCode, a.Header)
+		t.Error("CORS headers are missing from the error response:", a.StatusCode, a.Header)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestFollowEndsOnRevocation(t *testing.T) {
 		ended = ended || strings.HasPrefix(lines.Text(), "data: ") && strings.Contains(lines.Text(), `"code":"forbidden"`)
 	}
 	if !ended || lines.Err() != nil {
-		t.Error("the stream did not say why it ended:", lines.Err())
+		t.Error("the stream did not report why it ended:", lines.Err())
 	}
 	if again := get(); again.StatusCode != 403 {
 		t.Error(again.StatusCode)

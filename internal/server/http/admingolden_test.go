@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var record = flag.Bool("record", false, "write testdata/admin.txt anew: only for what is added to it")
+var record = flag.Bool("record", false, "regenerate testdata/admin.txt; use only to add cases")
 
 // adminRequests lists valid and invalid admin API requests, each as a method, a path and a body.
 const adminRequests = `
@@ -149,7 +149,7 @@ func replay(t *testing.T) string {
 		pattern := f.pattern(httptest.NewRequest(method, path, nil))
 		if c.at(c.doc, "paths", pattern, strings.ToLower(method)) != nil {
 			if why := c.check(pattern, method, "application/json", body, false, a); why != "" {
-				t.Errorf("by the protocol's own description: %s", why)
+				t.Errorf("violates the generated contract: %s", why)
 			}
 		}
 		fmt.Fprintf(&out, "> %s\n%d\n", strings.TrimSpace(line), a.StatusCode)

@@ -114,7 +114,7 @@ func TestCommit(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	if p, _ := f.page(t, "/v1/shards/1/events"); len(p.Events) != 3 {
-		t.Errorf("a refused commit left something: %+v", p)
+		t.Errorf("a rejected commit left data behind: %+v", p)
 	}
 }
 
@@ -324,7 +324,7 @@ func TestFieldsAreNamed(t *testing.T) {
 		}
 	}
 	if p, _ := f.page(t, "/v1/shards/1/events"); len(p.Events) > 0 {
-		t.Errorf("something was written: %+v", p)
+		t.Errorf("events were written unexpectedly: %+v", p)
 	}
 }
 
@@ -355,7 +355,7 @@ func TestIdempotencyKey(t *testing.T) {
 		ids[e.ID] = true
 	}
 	if len(ids) != 1 {
-		t.Errorf("one command's event has the ids %v: a shard that knows ids would not know it again", ids)
+		t.Errorf("retries of one command produced the event IDs %v, so a shard could not deduplicate them", ids)
 	}
 	wantProblem(t, f.post(t, "/v1/streams/a/k/events", strings.Replace(events, "{", `{"command_id":"c-2",`, 1), "Idempotency-Key", "c-1"), 400, "invalid", "command_id")
 	wantProblem(t, f.post(t, "/v1/streams/a/k/events", events, "Idempotency-Key", ""), 400, "invalid", "Idempotency-Key")
@@ -367,7 +367,7 @@ func TestNoCreate(t *testing.T) {
 	wantProblem(t, f.post(t, "/v1/streams/a/k/events?no_create=true", events), 404, "not_found", "")
 	wantProblem(t, f.post(t, "/v1/commits", `{"no_create":true,"streams":[{"topic":"a","events":[{"type":"T"}]}]}`), 404, "not_found", "")
 	if f.topics.Made() != 0 {
-		t.Error("a topic was made")
+		t.Error("a topic was created unexpectedly")
 	}
 }
 

@@ -202,7 +202,7 @@ func (c *contract) rule(word string, rules map[string]any, v any) string {
 	case "format":
 		text, isText := v.(string)
 		_, err := time.Parse(time.RFC3339Nano, text)
-		return wantTrue(!isText || err == nil, "%v is no %v", v, rule)
+		return wantTrue(!isText || err == nil, "%v is not a %v", v, rule)
 	case "minimum":
 		n, isNumber := v.(float64)
 		return wantTrue(!isNumber || n >= rule.(float64), "%v is below %v", v, rule)
@@ -411,7 +411,7 @@ func TestOpenAPIJSONMatchesYAML(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(jsonLike(inYAML), inJSON) {
-		t.Error("/openapi.json is not /openapi.yaml")
+		t.Error("/openapi.json differs from /openapi.yaml")
 	}
 }
 

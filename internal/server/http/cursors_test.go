@@ -159,7 +159,7 @@ func TestCursorErrors(t *testing.T) {
 		wantProblem(t, f.do("PUT", "/v1/cursors/c", good, "Content-Type", contentType), 415, "invalid", "Content-Type")
 	}
 	if a := f.do("GET", "/v1/cursors", ""); len(into[cursorList](t, a).Cursors) != 0 {
-		t.Errorf("something was kept: %s", a.body)
+		t.Errorf("a cursor was stored unexpectedly: %s", a.body)
 	}
 	for _, method := range []string{"GET", "DELETE"} {
 		wantProblem(t, f.do(method, "/v1/cursors/C", ""), 400, "invalid", "name")

@@ -42,8 +42,8 @@ function schema(s, top) {
   if (name && !top) return make('a', { href: '#schema-' + name, class: 'kind' }, name);
   s = resolve(s);
   const kind = kindOf(s);
-  const told = kind === 'any' && s.description ? '' : make('span', { class: 'kind' }, kind); // the description is more informative
-  const box = make('div', { class: 'schema' }, told, ' ', rich(s.description));
+  const label = kind === 'any' && s.description ? '' : make('span', { class: 'kind' }, kind); // the description is more informative
+  const box = make('div', { class: 'schema' }, label, ' ', rich(s.description));
   const fields = s.properties || (s.items && !s.items.$ref && s.items.properties);
   const required = s.required || (s.items && s.items.required) || [];
   if (!fields) return box;

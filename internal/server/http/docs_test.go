@@ -149,7 +149,7 @@ func TestDocumentedExamples(t *testing.T) {
 	for _, e := range examples(t, "../../../docs/reference/http.md") {
 		r, got := curl(t, address, strings.ReplaceAll(e.command, "POSITION", position))
 		if !e.matches(got) {
-			t.Errorf("%s\ngives\n%s\nand the page says\n%s", e.command, got, e.output)
+			t.Errorf("%s\nreturned\n%s\nbut the page shows\n%s", e.command, got, e.output)
 		}
 		delete(without, r.Method+" "+f.pattern(r))
 		if match := regexp.MustCompile(`"position": ?"([^"]+)"`).FindStringSubmatch(got); match != nil {

@@ -32,7 +32,7 @@ func TestFilters(t *testing.T) {
 				t.Errorf("%s%s: %s, want %s", path, filter, got, want)
 			}
 			if a.Header.Get("ETag") != "" {
-				t.Errorf("%s%s has the revision %s, though events may be left out", path, filter, a.Header.Get("ETag"))
+				t.Errorf("%s%s has the revision %s, although it may omit events", path, filter, a.Header.Get("ETag"))
 			}
 		}
 		lines := f.do("GET", "/v1/topics/a/events?"+filter, "", "Accept", "application/x-ndjson")
@@ -54,7 +54,7 @@ func TestNextKeepsFilters(t *testing.T) {
 		p, _ := f.page(t, path)
 		got = append(got, offsets(p)...)
 		if path = p.Next; pages > 10 {
-			t.Fatal("it does not end")
+			t.Fatal("a follow never ends")
 		}
 	}
 	if fmt.Sprint(got) != "[2 5 8 11]" {

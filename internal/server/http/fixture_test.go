@@ -206,7 +206,7 @@ func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEven
 func wantProblem(t testing.TB, a response, status int, code, field string) problem {
 	t.Helper()
 	if a.Header.Get("Content-Type") != problemType {
-		t.Fatalf("no problem document: %d %s", a.StatusCode, a.body)
+		t.Fatalf("not a problem document: %d %s", a.StatusCode, a.body)
 	}
 	p := into[problem](t, a)
 	if a.StatusCode != status || p.Status != status || string(p.Code) != code || p.Field != field || p.Detail == "" || p.Title == "" {

@@ -66,12 +66,12 @@ func FuzzRoutes(f *testing.F) {
 		if w.Code == http.StatusOK && method == http.MethodPut {
 			all, err := gestav1.NewCursorsClient(server.gw.As(gateway.Caller{})).ListCursors(t.Context(), &gestav1.ListCursorsRequest{})
 			if list := all.GetCursors(); err != nil || len(list) != 1 || w.Header().Get("ETag") != `"`+list[0].Position+`"` {
-				t.Fatalf("%s: the cursors are %v, and the answer was %v", target, list, w.Header())
+				t.Fatalf("%s: the cursors are %v, but the response was %v", target, list, w.Header())
 			}
 		}
 		if w.Code == http.StatusCreated {
 			if p, _ := server.page(t, "/v1/shards/1/events"); len(p.Events) == 0 {
-				t.Fatalf("%s %s: 201, and nothing is there", method, target)
+				t.Fatalf("%s %s: status 201, but nothing was stored", method, target)
 			}
 		}
 	})

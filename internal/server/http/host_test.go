@@ -32,7 +32,7 @@ func TestDNSRebindingIsDenied(t *testing.T) {
 		}
 	}
 	if got := status("gesta:7080", "User-Agent", "curl/8"); got != 200 {
-		t.Error("a program under a container's name:", got)
+		t.Error("non-browser request with a container host name:", got)
 	}
 	private = false // the node is reachable from other machines, or in enforced mode
 	if got := status("evil.test", browsers[0]...); got != 200 {

@@ -35,7 +35,7 @@ func TestIdleFollowOverHTTPS(t *testing.T) {
 			t.Fatal(err)
 		}
 		if resp.ProtoMajor != 2 {
-			t.Fatal("this is no HTTP/2")
+			t.Fatal("the connection does not use HTTP/2")
 		}
 		silence := time.NewTimer(4 * answerTime)
 		<-silence.C
@@ -44,7 +44,7 @@ func TestIdleFollowOverHTTPS(t *testing.T) {
 		for lines.Scan() && !strings.Contains(lines.Text(), `"OrderPlaced"`) {
 		}
 		if !strings.Contains(lines.Text(), `"OrderPlaced"`) {
-			t.Errorf("%s: cut off after a silence: %v", accept, lines.Err())
+			t.Errorf("%s: stream ended after being idle: %v", accept, lines.Err())
 		}
 		cancel()
 		_ = resp.Body.Close()

@@ -329,7 +329,7 @@ func TestNDJSONFollow(t *testing.T) {
 		t.Errorf("%+v, %v", last, err)
 	}
 	if _, err := io.ReadAll(resp.Body); err == nil {
-		t.Error("the answer ended as if it were whole")
+		t.Error("the response ended normally, want it aborted")
 	}
 }
 
@@ -384,12 +384,12 @@ type leaderless struct{ *gatewaytest.Shard }
 
 func (leaderless) Head(ctx context.Context, _, _ []byte) (h event.Head, at position.Position, err error) {
 	<-ctx.Done()
-	return h, at, errs.New(errs.NoLeader, "nobody leads")
+	return h, at, errs.New(errs.NoLeader, "no leader")
 }
 
 func (leaderless) Counts(ctx context.Context, _ []byte, _, _ time.Time, _ int) ([]uint64, error) {
 	<-ctx.Done()
-	return nil, errs.New(errs.NoLeader, "nobody leads")
+	return nil, errs.New(errs.NoLeader, "no leader")
 }
 
 func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
@@ -397,7 +397,7 @@ func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 		return nil, errs.New(errs.Internal, "a page does not follow")
 	}
 	<-ctx.Done()
-	return nil, errs.New(errs.NoLeader, "nobody leads")
+	return nil, errs.New(errs.NoLeader, "no leader")
 }
 
 // A blocked call responds before the connection's write deadline.

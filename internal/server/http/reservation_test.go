@@ -37,7 +37,7 @@ func TestAnnouncedBodiesReserveNothing(t *testing.T) {
 	}
 	f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 100_000)+`"}]}`)
 	if used := m.Requests.Used(); used != 0 {
-		t.Fatalf("%d bytes are taken while nothing came", used)
+		t.Fatalf("%d bytes are reserved although no body arrived", used)
 	}
 }
 
@@ -57,11 +57,11 @@ func TestSharedRequestBudget(t *testing.T) {
 		return resp.StatusCode
 	}
 	if status := post(); status != 429 {
-		t.Fatalf("a request beyond what all may have was answered with %d", status)
+		t.Fatalf("a request beyond the shared budget got status %d", status)
 	}
 	m.Requests.Give(8 * limits.MiB)
 	if status := post(); status != 201 || m.Requests.Used() != 0 {
-		t.Fatalf("%d, and %d bytes are taken", status, m.Requests.Used())
+		t.Fatalf("status %d, with %d bytes reserved", status, m.Requests.Used())
 	}
 }
 
@@ -87,6 +87,6 @@ func TestSharedResponseBudget(t *testing.T) {
 	}
 	wantProblem(t, f.do("GET", "/v1/streams/orders/a/events", ""), 429, "busy", "")
 	if m.Answers.Give(others + limits.MiB); m.Answers.Used() != 0 {
-		t.Fatalf("%d bytes are left over", m.Answers.Used())
+		t.Fatalf("%d bytes were not released", m.Answers.Used())
 	}
 }

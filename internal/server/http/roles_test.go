@@ -83,7 +83,7 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 				needed = authz.Greet
 			}
 			if needed == 0 {
-				t.Errorf("nothing says what %s %s needs: add it to internal/admin/calls.go, or here", method, route.pattern)
+				t.Errorf("no permission is defined for %s %s; add it to internal/admin/calls.go or to this test", method, route.pattern)
 				continue
 			}
 			for _, role := range append(authz.Actions(), "known", "stranger") {

@@ -107,7 +107,7 @@ func TestWhileStarting(t *testing.T) {
 }
 
 func TestCORS(t *testing.T) {
-	const page, stranger = "https://app.example", "https://evil.example"
+	const page, untrusted = "https://app.example", "https://evil.example"
 	f := openWith(t, Settings{CORSOrigins: []string{page}}, "a")
 	req := []string{"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "content-type", "Origin"}
 	a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(req, page)...)
@@ -119,21 +119,21 @@ func TestCORS(t *testing.T) {
 		t.Errorf("called by %s: %v", page, a.Header)
 	}
 	for _, f := range []*fixture{f, open(t, "a")} {
-		if a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(req, stranger)...); a.Header.Get("Access-Control-Allow-Origin") != "" {
-			t.Errorf("asked by %s: %v", stranger, a.Header)
+		if a := f.do("OPTIONS", "/v1/streams/a/k/events", "", append(req, untrusted)...); a.Header.Get("Access-Control-Allow-Origin") != "" {
+			t.Errorf("asked by %s: %v", untrusted, a.Header)
 		}
 	}
 	any := openWith(t, Settings{CORSOrigins: []string{"*"}}, "a")
-	if a := any.do("GET", "/v1/topics", "", "Origin", stranger); a.Header.Get("Access-Control-Allow-Origin") != stranger {
+	if a := any.do("GET", "/v1/topics", "", "Origin", untrusted); a.Header.Get("Access-Control-Allow-Origin") != untrusted {
 		t.Errorf("everybody may: %v", a.Header)
 	}
 }
 
 // Browsers send simple cross-origin requests without a preflight, so omitting CORS headers does not prevent writes.
 func TestCrossOriginWritesAreDenied(t *testing.T) {
-	const page, stranger, drain = "https://app.example", "https://evil.example", "/v1/cluster/nodes/n1/drain"
+	const page, untrusted, drain = "https://app.example", "https://evil.example", "/v1/cluster/nodes/n1/drain"
 	f := openWith(t, Settings{CORSOrigins: []string{page}}, "a")
-	foreign := [][]string{{"Origin", stranger, "Sec-Fetch-Site", "cross-site"}, {"Origin", stranger}, {"Sec-Fetch-Site", "cross-site"}, {"Origin", "null"}}
+	foreign := [][]string{{"Origin", untrusted, "Sec-Fetch-Site", "cross-site"}, {"Origin", untrusted}, {"Sec-Fetch-Site", "cross-site"}, {"Origin", "null"}}
 	for _, headers := range foreign {
 		wantProblem(t, f.do("POST", drain, "", headers...), 403, "forbidden", "")
 		wantProblem(t, f.do("POST", "/v1/entities/a/k/commands/Do", "{}", headers...), 403, "forbidden", "")

@@ -34,7 +34,7 @@ func TestInvalidUTF8IsRejected(t *testing.T) {
 		wantProblem(t, f.do(c.method, c.path, c.body, c.headers...), 400, "invalid", c.field)
 	}
 	if p, _ := f.page(t, "/v1/topics/a/events"); len(p.Events) != 0 {
-		t.Errorf("something was written: %+v", p.Events)
+		t.Errorf("events were written unexpectedly: %+v", p.Events)
 	}
 }
 

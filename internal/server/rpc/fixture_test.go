@@ -37,11 +37,11 @@ func newGreeter(o Options) greeter {
 func (g greeter) Greet(ctx context.Context, caller *wrapperspb.StringValue) (*wrapperspb.StringValue, error) {
 	switch caller.GetValue() {
 	case "":
-		return nil, errs.New(errs.Invalid, "nobody has no greeting").With("field", "name")
+		return nil, errs.New(errs.Invalid, "name is required").With("field", "name")
 	case "sleeper":
 		g.asleep <- struct{}{}
 		<-ctx.Done()
-		return nil, errs.New(errs.NoLeader, "nobody woke up")
+		return nil, errs.New(errs.NoLeader, "no leader")
 	}
 	return wrapperspb.String(g.Gate().Identity().NodeID + " greets " + caller.GetValue()), nil
 }
@@ -122,7 +122,7 @@ func codeOf(t *testing.T, err error) (errs.Code, map[string]string) {
 	t.Helper()
 	e, ok := FromStatus(err)
 	if !ok {
-		t.Fatalf("no error of ours: %v", err)
+		t.Fatalf("not a coded error: %v", err)
 	}
 	if want := codes.Code(errs.RowOf(e.Code).GRPC); status.Code(err) != want {
 		t.Errorf("%s travels as %s, want %s", e.Code, status.Code(err), want)

@@ -14,23 +14,23 @@ func TestReceiveLimiter(t *testing.T) {
 		c := newReceiveLimiter()
 		for range receiveSlots {
 			if !c.acquire(t.Context()) {
-				t.Fatal("there was no place")
+				t.Fatal("no slot was available")
 			}
 		}
 		began := time.Now()
 		if c.acquire(t.Context()) || time.Since(began) < slotWait {
-			t.Fatal("one more did not wait for a place")
+			t.Fatal("a request beyond the limit did not wait for a slot")
 		}
 		time.AfterFunc(slotWait/2, func() { c.release(true) })
 		if !c.acquire(t.Context()) {
-			t.Fatal("it did not take the place that became free")
+			t.Fatal("the request did not take the freed slot")
 		}
 
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(1)) // the heap always exceeds this limit
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if c.acquire(ctx) || ctx.Err() == nil {
-			t.Fatal("it came in although memory is short")
+			t.Fatal("a request was admitted under memory pressure")
 		}
 	})
 }

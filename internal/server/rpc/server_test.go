@@ -75,12 +75,12 @@ func TestCustomErrorMapping(t *testing.T) {
 	g, conn := serve(t, Options{Limits: &l, Status: func(err error) error { return status.Error(codes.InvalidArgument, "E1 "+err.Error()) }})
 	g.Open(newGateway(&l))
 	_, err := callGreet(t, conn, "")
-	if status.Code(err) != codes.InvalidArgument || status.Convert(err).Message() != "E1 nobody has no greeting" || len(status.Convert(err).Details()) != 0 {
+	if status.Code(err) != codes.InvalidArgument || status.Convert(err).Message() != "E1 name is required" || len(status.Convert(err).Details()) != 0 {
 		t.Error(err)
 	}
 	torn, codec := []byte{0xff}, grpc.ForceCodecV2(NewCodec(defaultPool))
 	if err := conn.Invoke(within(t, t.Context()), greet, Encode(&torn, defaultPool), new(emptypb.Empty), codec); status.Code(err) != codes.Internal {
-		t.Errorf("a request that is none: %v", err)
+		t.Errorf("malformed request: %v", err)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestRequestsAreCounted(t *testing.T) {
 	cancel()
 	<-first
 	if err := g.Conn(t.Context()).Requests.Take(1); err != nil {
-		t.Error("another connection has no room:", err)
+		t.Error("another connection was rejected:", err)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestCloseAbortsOnTimeout(t *testing.T) {
 	}
 	for range 2 {
 		if err := <-ended; err == nil {
-			t.Error("a call outlived its door")
+			t.Error("a call outlived its server")
 		}
 	}
 }
@@ -194,7 +194,7 @@ func TestBuiltinStreamsDoNotDelayClose(t *testing.T) {
 		t.Error(err)
 	}
 	if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
-		t.Errorf("the watch hears %v %v", r, err)
+		t.Errorf("health watch received %v %v", r, err)
 	}
 	_, err = watch.Recv()
 	wantCode(t, err, errs.Unavailable, "reason", "draining")

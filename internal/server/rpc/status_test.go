@@ -59,10 +59,10 @@ func TestLongErrorsReachClientsWithSmallHeaders(t *testing.T) {
 					t.Fatalf("%s, %d details of %d: %v", name, details, length, err)
 				}
 				if sendClosed := status.Convert(err).Message(); len(sendClosed) < min(length, 300) {
-					t.Errorf("%s, %d details of %d: of the message there are %d bytes", name, details, length, len(sendClosed))
+					t.Errorf("%s, %d details of %d: the message has %d bytes", name, details, length, len(sendClosed))
 				}
 				if len(got) < details+1 && got[omittedDetails] == "" {
-					t.Errorf("%s: %d of %d details are left out in silence", name, details+1-len(got), details)
+					t.Errorf("%s: %d of %d details were dropped silently", name, details+1-len(got), details)
 				}
 			}
 		}
@@ -76,13 +76,13 @@ func TestShortErrorsAreNotTruncated(t *testing.T) {
 		t.Error(err, got)
 	}
 	if ToStatus(nil) != nil {
-		t.Error("no error became one")
+		t.Error("nil was converted to an error")
 	}
 	if code, _ := codeOf(t, ToStatus(errors.New("surprise"))); code != errs.Internal {
 		t.Error(code)
 	}
 	if status.Code(ToStatus(context.Canceled)) != codes.Canceled {
-		t.Error("a cancelled call is none")
+		t.Error("a cancellation was not converted to Canceled")
 	}
 }
 
