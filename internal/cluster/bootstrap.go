@@ -82,7 +82,7 @@ type waitState struct {
 	at     time.Time
 }
 
-// Waits returns the reason why this node has not joined a cluster yet, or "" if it is not waiting.
+// WaitReason returns the reason why this node has not joined a cluster yet, or "" if it is not waiting.
 func (h *Host) Waits() string {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

@@ -2,7 +2,8 @@ package cluster
 
 import "time"
 
-// Apart returns how long this node has been out of contact with the meta group's leader, or 0 if it is in contact.
+// IsolatedFor returns how long this node has been out of contact with the meta group's leader, or 0 if it is in
+// contact.
 func (h *Host) Apart() time.Duration {
 	at := h.leaderSeenAt.Load()
 	if at == nil || h.inContact(h.meta.Status().Leader) {

@@ -11,8 +11,8 @@ func (h *Host) Closed() bool {
 	return err == nil && m.Access().Closed
 }
 
-// Homes returns the hosts on which the cluster has or expects nodes: those of members, founders, initial members and
-// added nodes.
+// PeerHosts returns the hosts on which the cluster has or expects nodes: those of members, founders, initial members
+// and added nodes.
 func (h *Host) Homes() []string {
 	var addrs []string
 	if m, err := h.openedMeta(); err == nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// createFirstShard is the number of a cluster's initial shard.
+// firstShard is the number of a cluster's initial shard.
 const firstShard = 1
 
 // leaderlessTimeout is how long a starting node waits for a leaderless group after another group has shown that

@@ -19,7 +19,7 @@ type removeRequest struct {
 }
 
 // Remove permanently removes a node, running or not, or cancels the addition of a node that has not joined yet. It
-// fails if a group would lose its quorum. With checkLossyRemoval, that check applies only to the meta group, and shards
+// fails if a group would lose its quorum. With acceptLoss, that check applies only to the meta group, and shards
 // continue from their surviving replicas.
 func (h *Host) Remove(ctx context.Context, node string, acceptLoss bool) error {
 	return h.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})

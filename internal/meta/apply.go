@@ -120,7 +120,7 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, Patient: &on}})
 }
 
-// Laid returns the shards of every topic. The channel is closed when a topic is created or deleted.
+// TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
 func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
 	m.mu.Lock()
 	changed = m.topicsChanged

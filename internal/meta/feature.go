@@ -21,13 +21,13 @@ const (
 	// FeatureResources adds resources, access control, topics reserved for their entity handler, commits with a
 	// snapshot after each event, and streams that start above revision 1.
 	FeatureResources = 3
-	// FeatureTruths adds Kafka-backed topics.
+	// FeatureKafkaBacked adds Kafka-backed topics.
 	FeatureTruths = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
 	// Feature is the highest level that this release supports.
 	Feature = FeatureRemovals
-	// FeatureUnasked is the highest level that a cluster adopts automatically. A higher level is adopted on the first
+	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureUnasked = FeatureLayouts
 )

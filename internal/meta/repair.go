@@ -66,10 +66,10 @@ func errUnrepairable(remedy string, cause error) error {
 // quarantine moves the log and the snapshot to quarantineDir, overwriting files from an earlier corruption. It is
 // idempotent.
 func quarantine(o seglog.Options) error {
-	aside := filepath.Join(o.Dir, quarantineDir)
+	quarantined := filepath.Join(o.Dir, quarantineDir)
 	names, err := o.FS.List(o.Dir)
 	if err == nil {
-		err = o.FS.MkdirAll(aside)
+		err = o.FS.MkdirAll(quarantined)
 	}
 	if err != nil {
 		return err
@@ -78,15 +78,15 @@ func quarantine(o seglog.Options) error {
 		if filepath.Ext(name) != ".seg" && name != snapshotName {
 			continue
 		}
-		if err := o.FS.Rename(filepath.Join(o.Dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := o.FS.Rename(filepath.Join(o.Dir, name), filepath.Join(quarantined, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return errors.Join(o.FS.SyncDir(aside), o.FS.SyncDir(o.Dir))
+	return errors.Join(o.FS.SyncDir(quarantined), o.FS.SyncDir(o.Dir))
 }
 
-// Remains returns the members that can be read from the quarantined files, until the state has arrived from the other
-// members. Their old addresses are this node's best guess at whom to contact.
+// SalvagedMembers returns the members that can be read from the quarantined files, until the state has arrived from the
+// other members. Their old addresses are this node's best guess at whom to contact.
 func (m *Meta) Remains() []Member {
 	if !m.repairing.Load() {
 		return nil

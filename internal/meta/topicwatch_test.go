@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
-// TestLaid checks that topic watchers are woken when a topic is created or deleted, and by nothing else.
-func TestLaid(t *testing.T) {
+// TestTopicShards checks that topic watchers are woken when a topic is created or deleted, and by nothing else.
+func TestTopicShards(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	_, changed := m.Laid()

@@ -16,7 +16,7 @@ import (
 // maxEraseDelay is the longest time that erased events stay in files so that late retries can be deduplicated.
 const maxEraseDelay = 24 * time.Hour
 
-// mustErase asks to delete or erase the events of one stream.
+// eraseRequest asks to delete or erase the events of one stream.
 type eraseRequest struct {
 	Topic, Key string
 	// Event is the ID of the single event to erase. If it is empty, the request covers all events.

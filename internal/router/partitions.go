@@ -312,14 +312,14 @@ func (r *multiReader) emit(p *shardReader) (b event.Batch, ok bool, err error) {
 
 // leadingEvents returns the events of a shard that precede those of all other shards.
 func (r *multiReader) leadingEvents(p *shardReader) ([][]byte, error) {
-	var rival *shardReader
+	var runnerUp *shardReader
 	for _, o := range r.parts {
-		if o != p && o.pending && (rival == nil || r.before(o, rival)) {
-			rival = o
+		if o != p && o.pending && (runnerUp == nil || r.before(o, runnerUp)) {
+			runnerUp = o
 		}
 	}
 	events := p.batch.Events
-	if rival == nil || len(events) == 0 {
+	if runnerUp == nil || len(events) == 0 {
 		return events, nil
 	}
 	next := shardReader{shard: p.shard}
@@ -328,7 +328,7 @@ func (r *multiReader) leadingEvents(p *shardReader) ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if next.recorded = v.Recorded; !r.before(&next, rival) {
+		if next.recorded = v.Recorded; !r.before(&next, runnerUp) {
 			p.pending = true
 			return events[:i], nil
 		}

@@ -16,15 +16,15 @@ import (
 // If an earlier attempt may still be written, a rejection is reported as an unknown outcome unless it is permanent.
 func TestRejectionAfterUnknownOutcome(t *testing.T) {
 	for _, code := range []errs.Code{
-		errs.Busy, errs.NoSpace, errs.NoLeader, errs.Unavailable, errs.Conflict, errs.Conflict + " for ever", errs.Invalid,
+		errs.Busy, errs.NoSpace, errs.NoLeader, errs.Unavailable, errs.Conflict, errs.Conflict + " permanently", errs.Invalid,
 	} {
 		for _, again := range []bool{false, true} {
 			refusal := errs.New(code, "refused")
-			if code == errs.Conflict+" for ever" {
+			if code == errs.Conflict+" permanently" {
 				refusal = errs.New(errs.Conflict, "refused").With("lasting", "true")
 			}
 			want := refusal.Code
-			if again && code != errs.Conflict+" for ever" && code != errs.Invalid {
+			if again && code != errs.Conflict+" permanently" && code != errs.Invalid {
 				want = errs.UnknownOutcome
 			}
 			var got error
@@ -126,7 +126,7 @@ type localCluster struct {
 func (h localCluster) Replica(uint32) Replica { return h.log }
 
 // New appends do not overtake those that are being resent.
-func TestAppendsStayInOrderWhenTheyAreSentAgain(t *testing.T) {
+func TestResentAppendsStayInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &slowLog{taking: make(chan struct{})}
 		s, err := New(Options{Cluster: localCluster{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)

@@ -98,12 +98,12 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 	p := &c.proposed
 	revision := t.baseRevision(i)
 	o := event.StreamOutcome{FirstRevision: revision + 1, FirstOffset: p.lastOffset + 1}
-	beside := s.Beside
+	attached := s.Beside
 	for j := range s.Events {
 		revision++
-		if len(beside) > 0 && beside[0].At == j {
-			c.writeAttachments(b, s, &beside[0], revision)
-			beside = beside[1:]
+		if len(attached) > 0 && attached[0].At == j {
+			c.writeAttachments(b, s, &attached[0], revision)
+			attached = attached[1:]
 		}
 		p.lastOffset++
 		c.recordSchemaVersion(event.SchemasIn(s.Topic, s.Key, s.Events[j].ID))

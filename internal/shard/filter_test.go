@@ -77,10 +77,10 @@ func TestSparseReadsUseTheIndex(t *testing.T) {
 				t.Fatal(err)
 			}
 			reads = r.disk.Counts().Reads - reads
-			looked := got.(*reader).examined
+			examined := got.(*reader).examined
 			got.Close()
-			if c.spec.Where == nil && uint64(len(events)) != c.want || looked > rounds+2 || uint64(reads) > 4*looked+4 {
-				t.Errorf("%s, backwards %v: found %d, want %d; examined %d events, with %d disk reads", c.name, backwards, len(events), c.want, looked, reads)
+			if c.spec.Where == nil && uint64(len(events)) != c.want || examined > rounds+2 || uint64(reads) > 4*examined+4 {
+				t.Errorf("%s, backwards %v: found %d, want %d; examined %d events, with %d disk reads", c.name, backwards, len(events), c.want, examined, reads)
 			}
 		}
 	}

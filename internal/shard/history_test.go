@@ -215,9 +215,9 @@ func TestDeletedAbove1(t *testing.T) {
 		if l := r.mustLoad(event.LoadSpec{Key: []byte(key)}); !l.Deleted || l.Revision != max(57, after+1) {
 			t.Fatalf("%s: %+v", key, l)
 		}
-		anew := one("bank", key, event.Expect{}, "anew")
-		anew.NewLife = [][]byte{[]byte("bank")}
-		if o := r.mustAppend(anew); o.Streams[0].FirstRevision != max(57, after+1)+1 {
+		recreated := one("bank", key, event.Expect{}, "anew")
+		recreated.NewLife = [][]byte{[]byte("bank")}
+		if o := r.mustAppend(recreated); o.Streams[0].FirstRevision != max(57, after+1)+1 {
 			t.Fatalf("%s: revisions do not continue after recreation: %+v", key, o)
 		}
 		if l := r.mustLoad(event.LoadSpec{Key: []byte(key), Bytes: 1 << 20}); l.Deleted || l.Carried != nil || len(l.Events) != 1 {

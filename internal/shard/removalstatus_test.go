@@ -40,8 +40,8 @@ func TestRemovals(t *testing.T) {
 // compacted.
 func TestOneSegmentFails(t *testing.T) {
 	r := newRig(t)
-	reportCorruption := make(chan error, 100)
-	r.o.Listener.Damaged = func(err error) { reportCorruption <- err }
+	corruptions := make(chan error, 100)
+	r.o.Listener.Damaged = func(err error) { corruptions <- err }
 	r.open().mustServe()
 	defer r.close()
 	r.fill("x", recentSegments+4)
@@ -64,8 +64,8 @@ func TestOneSegmentFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { return len(reportCorruption) > 0 && r.s.Segments()[2].Generation > 0 })
-	if _, ok := corruptSegment(<-reportCorruption); !ok || r.s.Segments()[0].Generation > 0 || r.s.Segments()[1].Generation == 0 {
+	eventually(t, func() bool { return len(corruptions) > 0 && r.s.Segments()[2].Generation > 0 })
+	if _, ok := corruptSegment(<-corruptions); !ok || r.s.Segments()[0].Generation > 0 || r.s.Segments()[1].Generation == 0 {
 		t.Errorf("%+v", r.s.Segments()[:3])
 	}
 	list := twoOfThree(marks[0])

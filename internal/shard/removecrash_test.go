@@ -139,9 +139,9 @@ func (r *rig) removed(name string) {
 	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Pieces()) })
 	marks := r.s.ix.Ingested()
 	for i, p := range r.s.Pieces() {
-		beside, err := index.ReadMark(r.mem, p.First, IndexFile(r.o.Dir, p.First))
-		if err != nil || marks[i] != beside || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
-			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, beside, marks[i], err)
+		attached, err := index.ReadMark(r.mem, p.First, IndexFile(r.o.Dir, p.First))
+		if err != nil || marks[i] != attached || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
+			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, attached, marks[i], err)
 		}
 	}
 	until(r.t, name+": the tables of trimmed segments are deleted", func() bool {

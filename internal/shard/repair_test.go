@@ -90,8 +90,8 @@ func lastStored(t *testing.T, g *group, m *member) uint64 {
 // TestRepairThroughEveryCrash simulates a power failure at every operation of such a repair. Another repair must always
 // complete it.
 func TestRepairThroughEveryCrash(t *testing.T) {
-	for reportCorruption, behind := range map[int]bool{0: true, 3: false} {
-		g, m, cause := removedElsewhere(t, reportCorruption, behind)
+	for corrupt, behind := range map[int]bool{0: true, 3: false} {
+		g, m, cause := removedElsewhere(t, corrupt, behind)
 		last, before := lastStored(t, g, m), m.disk
 		want, _ := g.given(g.mustLead())
 		for n := 1; ; n++ {
