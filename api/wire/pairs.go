@@ -8,8 +8,9 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// ErrPairs is returned for a message with more than Options.MostPairs metadata entries.
-const ErrPairs = TooMany("too many metadata entries")
+// ErrPairs is returned for a message with more than Options.MostPairs metadata entries. Its value is part of the
+// released API, so its wording cannot change.
+const ErrPairs = TooMany("there are too many entries of metadata")
 
 // Pairs encodes or decodes a string map as a list sorted by name. The last value of a duplicate name wins.
 func (c *Codec) Pairs(number uint32, list *[]handling.Pair) {

@@ -69,7 +69,7 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	if len(want) == 0 || len(got) != len(want) {
 		t.Errorf("%d records in Kafka, %d in the log", len(want), len(got))
 	}
-	if out, err := exec.Command(bin, "sources", "resync", "clicks", "--addr", s.addr).CombinedOutput(); err == nil || !strings.Contains(string(out), "come in once") {
+	if out, err := exec.Command(bin, "sources", "resync", "clicks", "--addr", s.addr).CombinedOutput(); err == nil || !strings.Contains(string(out), "cannot resync a Kafka source") {
 		t.Errorf("to read everything anew gives %v: %s", err, out)
 	}
 	for place, value := range want {

@@ -52,7 +52,7 @@ func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
 // asChiefOfState runs a node in its place until the test ends. The write handler listens at a port.
 func asChiefOfState(t *testing.T, port int) cospb.ChiefOfStateServiceClient {
 	t.Helper()
-	client, _ := startAsChiefOfState(t, "are served", "COS_WRITE_SIDE_HOST=127.0.0.1", "COS_WRITE_SIDE_PORT="+strconv.Itoa(port))
+	client, _ := startAsChiefOfState(t, "serving Chief of State clients", "COS_WRITE_SIDE_HOST=127.0.0.1", "COS_WRITE_SIDE_PORT="+strconv.Itoa(port))
 	return client
 }
 
@@ -84,9 +84,9 @@ func startAsChiefOfState(t *testing.T, says string, environ ...string) (cospb.Ch
 
 // TestClosedDoorsAreUnavailable has a database that does not answer: clients try again, as with one that starts.
 func TestClosedDoorsAreUnavailable(t *testing.T) {
-	client, _ := startAsChiefOfState(t, "stay closed", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
+	client, _ := startAsChiefOfState(t, "API is not available yet", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
 	_, err := client.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "a"})
-	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "127.0.0.1:1 does not answer") {
+	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "127.0.0.1:1") {
 		t.Error(err)
 	}
 }

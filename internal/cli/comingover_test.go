@@ -22,8 +22,8 @@ func TestComingOver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	chief, addr := startAsChiefOfState(t, "stay closed", o.environ...)
-	if status := command(t, false, nil, "status", "--addr", addr); status.code != 0 || !strings.Contains(status.out, "no: the database in COS_DB_HOST has a journal") {
+	chief, addr := startAsChiefOfState(t, "API is not available yet", o.environ...)
+	if status := command(t, false, nil, "status", "--addr", addr); status.code != 0 || !strings.Contains(status.out, "no: the database in COS_DB_HOST has a Chief of State journal") {
 		t.Errorf("%+v", status)
 	}
 	if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {

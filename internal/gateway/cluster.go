@@ -82,6 +82,6 @@ func checkFactor(factor uint32) error {
 	case 1, 3, 5:
 		return nil
 	}
-	return errs.New(errs.Invalid, "invalid replication factor %d: must be 1, 3 or 5, because an even factor adds no fault tolerance", factor).
+	return errs.New(errs.Invalid, "factor is %d, but must be 1, 3 or 5: an even number of replicas adds no fault tolerance", factor).
 		With("field", "factor")
 }

@@ -222,9 +222,9 @@ func TestWhereTheTruthIsStays(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()), newElsewhere().option(), facts.sources())
 	put(t, dial(t, n), "orders", "7")
 	for name, declared := range map[string]string{
-		"events of its own":       backedTopic,
-		"lies on one shard":       strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
-		"has its truth in Kafka,": strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
+		"already has events":       backedTopic,
+		"requires a single shard":       strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
+		"is Kafka-backed,": strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
 	} {
 		if err := declareSource(t, n, declared); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)

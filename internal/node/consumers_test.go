@@ -125,7 +125,7 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	lanes, err := c.SubscriptionLanes(within(t), "mails")
-	if err != nil || len(lanes[0].Held) != 1 || !strings.HasPrefix(lanes[0].Held[0].Reason, "the event is gone from the log, and a replay begins at revision 3") {
+	if err != nil || len(lanes[0].Held) != 1 || !strings.HasPrefix(lanes[0].Held[0].Reason, "the event has been deleted, so a replay starts at revision 3") {
 		t.Errorf("of a stream that was deleted while it is parked: %+v %v", lanes, err)
 	}
 }

@@ -48,7 +48,7 @@ func TestEveryNodeIsAsked(t *testing.T) {
 	}
 	hook := "{http: {url: {secret: mail}}}"
 	const lacks = "on node n2: the secret mail is not on this node"
-	if _, err := declare(hook); err == nil || !strings.Contains(err.Error(), "does not work now: "+lacks) {
+	if _, err := declare(hook); err == nil || !strings.Contains(err.Error(), "failed its check: "+lacks) {
 		t.Error(err)
 	}
 	if notes, err := declare(hook, client.Force()); err != nil || len(notes) != 1 || notes[0] != lacks {

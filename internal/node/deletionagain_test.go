@@ -48,7 +48,7 @@ func TestALateRepeatOfADeletion(t *testing.T) {
 	deleted("one", 2)
 	deleted("two", 4)
 	write()
-	if a, err := erasures.DeleteStream(within(t), &gestav1.DeleteStreamRequest{Topic: "carts", Key: "a", Id: "one"}); err == nil || !strings.Contains(err.Error(), "this call has deleted carts/a before") {
+	if a, err := erasures.DeleteStream(within(t), &gestav1.DeleteStreamRequest{Topic: "carts", Key: "a", Id: "one"}); err == nil || !strings.Contains(err.Error(), "this request already deleted carts/a") {
 		t.Errorf("a repeat whose own tombstone is gone: %v, %v", a, err)
 	}
 	erased("three", 6)

@@ -180,11 +180,11 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 		}
 	}
 	order(`{"items":[{"sku":"a","price":51,"n":1}]}`)
-	if notes := strings.Join(apply(largeItems, client.DryRun()), "\n"); !strings.Contains(notes, `it makes 1, such as large-items/a ItemOrdered {"order":"1","n":1}`) {
+	if notes := strings.Join(apply(largeItems, client.DryRun()), "\n"); !strings.Contains(notes, `produces 1, such as large-items/a ItemOrdered {"order":"1","n":1}`) {
 		t.Errorf("the trial says %q", notes)
 	}
 	slip := strings.ReplaceAll(largeItems, "topic: orders", "topic: order")
-	if notes := strings.Join(apply(slip, client.DryRun()), "\n"); !strings.Contains(notes, "no topic order yet; did you mean orders?") {
+	if notes := strings.Join(apply(slip, client.DryRun()), "\n"); !strings.Contains(notes, "topic order does not exist yet; did you mean orders?") {
 		t.Errorf("of a topic that there is not: %q", notes)
 	}
 	apply(largeItems)

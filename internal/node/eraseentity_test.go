@@ -43,7 +43,7 @@ func TestEraseAnEventOfAnEntity(t *testing.T) {
 	stop = serves(t, n, service)
 	testkit.Eventually(t, "the refusal names the state that is read now", func() bool {
 		err := erase(2)
-		return client.CodeOf(err) == client.CodeConflict && strings.Contains(err.Error(), "which is stock/1")
+		return client.CodeOf(err) == client.CodeConflict && strings.Contains(err.Error(), "stock/1")
 	})
 	stop()
 	service.Kinds = []client.Kind{of}

@@ -66,7 +66,7 @@ func TestEntitiesGoOnFromAHistory(t *testing.T) {
 			}
 		}
 		_, _, err := handler.State(within(t), c, key, client.AtRevision(56))
-		if client.CodeOf(err) != client.CodeNotFound || !strings.Contains(err.Error(), "begins at revision 57") {
+		if client.CodeOf(err) != client.CodeNotFound || !strings.Contains(err.Error(), "starts at revision 57") {
 			t.Errorf("%s: below its first revision: %v", key, err)
 		}
 		o, err := handler.Send(within(t), c, key, moves{By: []int{5, 5}}, "")
@@ -118,7 +118,7 @@ func TestHistoryThatNobodyCanRead(t *testing.T) {
 	handler.StateVersion = 2
 	stop := serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{handler}})
 	_, _, err := handler.State(within(t), c, "a")
-	if client.CodeOf(err) != client.CodeInternal || !strings.Contains(err.Error(), "a state of version 0 cannot be read") {
+	if client.CodeOf(err) != client.CodeInternal || !strings.Contains(err.Error(), "cannot decode state version 0") {
 		t.Errorf("a state of another version: %v", err)
 	}
 	stop()

@@ -82,7 +82,7 @@ func TestAnIssuersTokens(t *testing.T) {
 	issuer := fmt.Sprintf("kind: issuer\nname: corp\nissuer: %s\naudiences: [gesta]\n", name)
 	declareAll(t, n, issuer+"groups: claims.groups\n---\nkind: access\nname: sales\nsubjects: [group:corp/sales]\nactions: [read, append]\ntopics: [orders]\n")
 	wrong := strings.Replace(issuer, name, name+"/", 1)
-	if err := tryDeclare(t, n, wrong); !strings.Contains(fmt.Sprint(err), "write issuer: "+name) || strings.Contains(fmt.Sprint(err), "declare it all the same") {
+	if err := tryDeclare(t, n, wrong); !strings.Contains(fmt.Sprint(err), "set issuer: "+name) || strings.Contains(fmt.Sprint(err), "apply it anyway") {
 		t.Error("an issuer by another name:", err)
 	}
 	closeAccess(t, n)
@@ -103,7 +103,7 @@ func TestAnIssuersTokens(t *testing.T) {
 	if err := write(ann); err != nil {
 		t.Error(err)
 	}
-	if err := write(bob); !strings.Contains(fmt.Sprint(err), "user:corp/bob may not append orders") {
+	if err := write(bob); !strings.Contains(fmt.Sprint(err), "user:corp/bob is not permitted to append orders") {
 		t.Error("who is in no group with a right:", err)
 	}
 
@@ -126,7 +126,7 @@ func TestAnIssuersTokens(t *testing.T) {
 	if errs.CodeOf(grant.Err()) != errs.Unavailable { // so that clients begin again
 		t.Error(grant.Err())
 	}
-	if err := write(ann); !strings.Contains(fmt.Sprint(err), "user:corp/ann may not append orders") {
+	if err := write(ann); !strings.Contains(fmt.Sprint(err), "user:corp/ann is not permitted to append orders") {
 		t.Error("a group that nobody asks for counts:", err)
 	}
 }

@@ -79,7 +79,7 @@ func TestKeepNewestOfKeys(t *testing.T) {
 		return found.Events < 300
 	})
 	err := clientOf(t, n).Serve(within(t), client.Service{Name: "prices", Kinds: []client.Kind{stocks("prices", 1)}})
-	if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "the topic prices keeps just the newest event") {
+	if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "topic prices is compacted to the newest event") {
 		t.Errorf("a handler of such a topic: %v", err)
 	}
 }

@@ -102,7 +102,7 @@ func TestEntityWithoutBeginning(t *testing.T) {
 	newer := stocks("stock", 100)
 	newer.StateVersion = 1
 	err := clientOf(t, n).Serve(within(t), client.Service{Name: "stocks", Build: "next", Kinds: []client.Kind{newer}})
-	if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "the topic stock keeps the state stock/0") {
+	if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "topic stock is compacted to snapshots of type stock/0") {
 		t.Errorf("a handler that does not read the state: %v", err)
 	}
 }

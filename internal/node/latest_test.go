@@ -126,8 +126,8 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 	next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
 	dry, err := gestav1.NewResourcesClient(n.gate.As(serverCaller)).ApplyResources(within(t),
 		&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
-	if got := notes(dry); err != nil || !strings.Contains(got, "of the newest 1 events that it reads, 1 match") ||
-		!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "none of them has") {
+	if got := notes(dry); err != nil || !strings.Contains(got, "of the latest 1 events in its topics, 1 match") ||
+		!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "missing from all of them") {
 		t.Errorf("tried before it holds: %v, %s", err, got)
 	}
 	declareAt(t, n, next+"---\n"+sumTable("large", "data.N", "where: data.N > 4")+
@@ -234,13 +234,13 @@ func TestAMigrationIsMended(t *testing.T) {
 	a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
 	serves(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
 	status, body := get(t, n, "/v1/entities/account/ann/state")
-	if status != 503 || !strings.Contains(body, "mend the migration") || strings.Contains(body, "five") {
+	if status != 503 || !strings.Contains(body, "fix the migration") || strings.Contains(body, "five") {
 		t.Errorf("an entity that cannot be migrated: %d %s", status, body)
 	}
 
 	done := declareAt(t, n, fmt.Sprintf(renamed, `'data.sum == "five" ? 5 : int(data.sum)'`))
 	if got := notes(done); !strings.Contains(got, "`gesta subscriptions rebuild sums`") ||
-		!strings.Contains(got, "its states anew") {
+		!strings.Contains(got, "rebuilds its snapshots") {
 		t.Errorf("who changes a migration is told: %s", got)
 	}
 	for ctx, again := within(t), true; again; {
@@ -255,7 +255,7 @@ func TestAMigrationIsMended(t *testing.T) {
 	}
 
 	done = declareAt(t, n, strings.TrimSuffix(fmt.Sprintf(renamed, "data.sum"), "---\n")+"  2: {json: {}}\n")
-	if got := notes(done); !strings.Contains(got, "these meet events of version 1 and of 2: subscription sums") {
+	if got := notes(done); !strings.Contains(got, "these readers receive both version 1 and version 2: subscription sums") {
 		t.Errorf("who declares a version without a migration is told: %s", got)
 	}
 }

@@ -70,7 +70,7 @@ func TestALostFolderAlone(t *testing.T) {
 			if err := os.RemoveAll(filepath.Join(conf.Data, lost)); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Start(within(t), conf); errs.CodeOf(err) != errs.Corrupt || !strings.Contains(err.Error(), "newest sound copy") {
+			if _, err := Start(within(t), conf); errs.CodeOf(err) != errs.Corrupt || !strings.Contains(err.Error(), "latest intact backup") {
 				t.Fatalf("without %s: %v", lost, err)
 			}
 		})
@@ -99,7 +99,7 @@ func TestOneShardOfTwoIsDamaged(t *testing.T) {
 	}
 	defer n.Close(within(t))
 	put(t, dial(t, n), "orders", "a")
-	if why := n.engine.host.Stopped(2); why == nil || !strings.Contains(why.Error(), "both copies are damaged") {
+	if why := n.engine.host.Stopped(2); why == nil || !strings.Contains(why.Error(), "both copies are corrupt") {
 		t.Fatalf("the damaged shard: %v", why)
 	}
 }

@@ -216,7 +216,7 @@ func TestDrainEndsFollowersAndKeepsReadyHonest(t *testing.T) {
 		live = r.GetLive()
 	}
 	closeNode(t, n)
-	if _, err := s.Recv(); err == nil || !strings.Contains(err.Error(), "draining") {
+	if _, err := s.Recv(); err == nil || !strings.Contains(err.Error(), "shutting down") {
 		t.Fatal(err)
 	}
 	if ready, checks := n.gate.Ready(); ready || checks[2].OK {

@@ -162,7 +162,7 @@ func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 	for _, plain := range []bool{false, true} {
 		stranger, says := conf, "does not match the host of any cluster member"
 		if plain {
-			stranger.TLSCert, stranger.TLSKey, stranger.Cluster.PeerCA, says = "", "", "", "waits for a cluster to take it in"
+			stranger.TLSCert, stranger.TLSKey, stranger.Cluster.PeerCA, says = "", "", "", "waiting to join a cluster"
 		}
 		stranger.Data = t.TempDir()
 		c.staysOut(stranger, says)

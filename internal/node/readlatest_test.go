@@ -75,7 +75,7 @@ func TestTheLatestFormByHTTP(t *testing.T) {
 	declareAt(t, n, buyerRenamed)
 	const path = "/v1/topics/orders/events?follow=false&schema="
 	for accept, says := range map[string]string{
-		"application/json":                   `"unmigrated":{"events":1,"first":"schema placed cannot give`,
+		"application/json":                   `"unmigrated":{"events":1,"first":"schema placed cannot migrate`,
 		"application/cloudevents-batch+json": "",
 		"application/x-ndjson":               "\n" + `{"unmigrated":{"events":1,"first":"schema placed`,
 		"text/event-stream":                  "event: unmigrated\ndata: " + `{"events":1,"first":"schema placed`,

@@ -121,7 +121,7 @@ func TestRecoveryBesideTheLiving(t *testing.T) {
 	for _, name := range []string{"n1", "n2"} {
 		c.until(name+" says that n3 continues its data", func() bool {
 			s, err := gestav1.NewNodeClient(c.nodes[name].gate.As(gateway.Caller{})).Status(within(t), &gestav1.StatusRequest{})
-			return err == nil && !s.Ready && strings.Contains(fmt.Sprint(s.Reasons), "made it of node n3")
+			return err == nil && !s.Ready && strings.Contains(fmt.Sprint(s.Reasons), "node n3 was split into a new cluster")
 		})
 	}
 	c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].gate.Ready(); return ready })

@@ -106,7 +106,7 @@ func TestKeep(t *testing.T) {
 	k.pause()
 	k.write(50, 12_000)
 	k.now.Advance(2 * time.Minute)
-	if notes := fmt.Sprint(k.declare(fourThousand, client.DryRun())[0].Notes); !strings.Contains(notes, "would go for ever from ") {
+	if notes := fmt.Sprint(k.declare(fourThousand, client.DryRun())[0].Notes); !strings.Contains(notes, "permanently delete") {
 		t.Errorf("a dry run says %s", notes)
 	}
 	k.declare(fourThousand, client.Immediately())

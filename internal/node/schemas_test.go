@@ -48,7 +48,7 @@ func TestSchemasHoldAtAllNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	done := declareAt(t, c.nodes["n2"], enforced)
-	if notes := strings.Join(done.GetEffects()[0].GetNotes(), "\n"); !strings.Contains(notes, "refused from position") || !strings.Contains(notes, "data.buyer is missing") {
+	if notes := strings.Join(done.GetEffects()[0].GetNotes(), "\n"); !strings.Contains(notes, "rejected starting at position") || !strings.Contains(notes, "data.buyer is missing") {
 		t.Errorf("the apply says: %s", notes)
 	}
 	refuses := func() {

@@ -76,7 +76,7 @@ func TestACloneIsNamed(t *testing.T) {
 	}
 	defer func() { _ = n.Close(gone()) }()
 	c.until("n1 names the clone", func() bool {
-		return strings.Contains(c.troublesOf("n1", "n1"), "another process runs as node n2")
+		return strings.Contains(c.troublesOf("n1", "n1"), "another process is running as node n2")
 	})
 	c.until("the original is ready", func() bool { return strings.HasPrefix(c.troublesOf("n1", "n2"), gateway.NodeReady) })
 }

@@ -264,18 +264,18 @@ func TestProjectRefuses(t *testing.T) {
 		spoil func(*set)
 		want  string
 	}{
-		"no database":            {func(s *set) { s.Projection.DB = nil }, "give the database"},
-		"no query":               {func(s *set) { s.Position = "" }, "give a query"},
-		"no statement":           {func(s *set) { s.Advance = "" }, "give a statement"},
-		"no function":            {func(s *set) { s.Apply = nil }, "give a function"},
-		"backwards":              {func(s *set) { s.Backwards = true }, "leave Backwards out"},
-		"a limit":                {func(s *set) { s.Limit = 5 }, "leave Limit out"},
-		"no position":            {func(s *set) { s.exec(`delete from progress`) }, "store an empty text"},
-		"null":                   {store("null"), "store an empty text"},
+		"no database":            {func(s *set) { s.Projection.DB = nil }, "Projection.DB is required"},
+		"no query":               {func(s *set) { s.Position = "" }, "Projection.Position is required"},
+		"no statement":           {func(s *set) { s.Advance = "" }, "Projection.Advance is required"},
+		"no function":            {func(s *set) { s.Apply = nil }, "Projection.Apply is required"},
+		"backwards":              {func(s *set) { s.Backwards = true }, "Backwards is not supported"},
+		"a limit":                {func(s *set) { s.Limit = 5 }, "Limit is not supported"},
+		"no position":            {func(s *set) { s.exec(`delete from progress`) }, "returned no row or NULL"},
+		"null":                   {store("null"), "returned no row or NULL"},
 		"no such table":          {func(s *set) { s.exec(`drop table progress`) }, "no such table"},
-		"a position cut short":   {store("'AQE'"), "To rebuild the model"},
-		"parameters exchanged":   {func(s *set) { s.Advance = exchanged }, "changes no row"},
-		"the position of others": {func(s *set) { s.Advance = unnamed }, "changes 2 rows"},
+		"a position cut short":   {store("'AQE'"), "To rebuild the read model"},
+		"parameters exchanged":   {func(s *set) { s.Advance = exchanged }, "changed no rows"},
+		"the position of others": {func(s *set) { s.Advance = unnamed }, "changed 2 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(t)

@@ -58,6 +58,7 @@ func TestScripts(t *testing.T) {
 			"post":     scriptPost,
 		},
 		RequireExplicitExec: true,
+		ContinueOnError:     true,
 	})
 }
 
