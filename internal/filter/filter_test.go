@@ -16,7 +16,7 @@ import (
 
 var language = New()
 
-// recorded encodes an event as the log keeps it.
+// recorded encodes an event in the log's format.
 func recorded(e eventwire.Recorded) []byte {
 	return eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &e.Event), e.Offset, e.Revision, []byte(e.Topic), []byte(e.Key), e.RecordedTime.UnixNano())
 }
@@ -49,7 +49,7 @@ func match(t testing.TB, text string, e eventwire.Recorded) (bool, error) {
 	return x.Match(b, &v)
 }
 
-// TestAnswer holds that callers can see where an expression has no answer, which does not match.
+// TestAnswer verifies that Answer reports the evaluation failures that Match treats as no match.
 func TestAnswer(t *testing.T) {
 	b := recorded(order())
 	var v eventwire.View
@@ -87,7 +87,7 @@ func TestMatch(t *testing.T) {
 		`data.customer.name == "Ada"`: true, `data.items.exists(i, i.sku == "b" && i.n == 1)`: true, `data.items[0].n == 2`: true, `data.items.size() == 2`: true,
 		`data.items.map(i, i.n) == [2, 1]`: true, `data.items.filter(i, i.n > 1).size() == 1`: true, `data.items.all(i, i.n > 0)`: true,
 		`data.note == null`: true, `has(data.note)`: true, `has(data.total) && has(data.customer.name)`: true, `has(data.nothing)`: false,
-		// A failure does not match, whichever way it is asked, unless the other side decides.
+		// A failure never matches, even when negated, unless the other operand determines the result.
 		`data.nothing == 1`: false, `data.nothing != 1`: false, `!(data.nothing == 1)`: false, `data.total == "120.5"`: false, `data.total > "1"`: false,
 		`data.nothing == 1 || data.paid`: true, `data.nothing == 1 && data.paid`: false, `data.total`: false, `data.items[9].n == 1`: false, `1 / (revision - 7) == 1`: false,
 		// Long numbers stay exact.
@@ -132,7 +132,8 @@ func TestPayloads(t *testing.T) {
 		{"application/json", `{"a":18446744073709551614}`, `data.a != 18446744073709551615u`, true},
 		{"application/json", `{"a":1e18, "b":1e300}`, `data.a == 1000000000000000000 && data.b > 18446744073709551615u`, true},
 		{"application/json", "\ufeff{\"a\":1}\n", `data.a == 1`, true},
-		{"application/octet-stream", "\x00\x00\x00\x01\x07{\"a\":1}", `data.a == 1`, true}, // behind the number of its schema
+		// after a schema registry prefix
+		{"application/octet-stream", "\x00\x00\x00\x01\x07{\"a\":1}", `data.a == 1`, true},
 		{"application/json", "\x00\x00\x00\x01\x07[1]", `data[0] == 1`, true},
 		{"application/octet-stream", "\x00\x00\x00\x01\x07\x02ab", `data == null`, true},
 		{"application/octet-stream", "\x00\x00\x00\x01\x07", `data == null`, true},
@@ -188,7 +189,7 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// hostile are expressions and payloads that try to cost more than they should.
+// expensiveCases returns expressions and payloads that are designed to be expensive.
 func hostile() map[string]struct{ text, data string } {
 	list := "[" + strings.Repeat("0,", 250_000) + "0]"
 	long := strings.Repeat("a", 500_000)
@@ -219,7 +220,7 @@ func hostile() map[string]struct{ text, data string } {
 	}
 }
 
-// TestLongNumber: an event with a number of a million digits holds up nobody.
+// TestLongNumber verifies that a number with a million digits is handled quickly.
 func TestLongNumber(t *testing.T) {
 	e := order()
 	e.Data = []byte(`{"a":9007199254740993.` + strings.Repeat("7", 1e6) + `}`)
@@ -230,10 +231,11 @@ func TestLongNumber(t *testing.T) {
 	}
 }
 
-// soonEnough is far above what anything takes, also under the race detector on a busy machine, and far below what it would without bounds.
+// generousTimeout is far longer than any bounded evaluation, even under the race detector on a busy machine, and far
+// shorter than an unbounded one.
 const soonEnough = 15 * time.Second
 
-// TestHostile: whatever is written, and whatever the events hold, an evaluation ends soon, and says so when it was cut off.
+// TestExpensiveEvaluations verifies that every evaluation ends quickly and reports when it exceeded a limit.
 func TestHostile(t *testing.T) {
 	for name, c := range hostile() {
 		e := order()
@@ -251,7 +253,7 @@ func TestHostile(t *testing.T) {
 	}
 }
 
-// TestHostileText: what is only written to be parsed slowly is refused soon too.
+// TestExpensiveParsing verifies that expressions which are slow to parse are rejected quickly.
 func TestHostileText(t *testing.T) {
 	for name, text := range map[string]string{
 		"parentheses":  strings.Repeat("(", 2000) + "true" + strings.Repeat(")", 2000),
@@ -278,7 +280,7 @@ func TestHostileText(t *testing.T) {
 	}
 }
 
-// TestStopped: what was cut off names the limit and the event.
+// TestStopped verifies that a limit error names the limit and the event.
 func TestStopped(t *testing.T) {
 	e := order()
 	e.Data = []byte(`{"l": [` + strings.Repeat("1,", 2000) + `1]}`)
@@ -289,7 +291,7 @@ func TestStopped(t *testing.T) {
 	}
 }
 
-// suspended is a program on a machine that stands still while it runs, some times.
+// suspended is a program that simulates the machine pausing during some evaluations.
 type suspended struct {
 	cel.Program
 	times int
@@ -304,7 +306,7 @@ func (s *suspended) ContextEval(ctx context.Context, vars any) (ref.Val, *cel.Ev
 	return s.Program.ContextEval(ctx, vars)
 }
 
-// TestSuspended holds that no answer depends on how long the machine took for it.
+// TestSuspended verifies that no result depends on how long the evaluation took.
 func TestSuspended(t *testing.T) {
 	x, err := language.Compile("data.items.exists(i, i == 99)")
 	if err != nil {
@@ -336,7 +338,7 @@ func TestSuspended(t *testing.T) {
 	}
 }
 
-// TestDecodesWhatIsUsed: broken parts that nobody looks at do no harm, and those that are looked at are told.
+// TestLazyDecoding verifies that corrupt parts of an event are reported only if the expression reads them.
 func TestDecodesWhatIsUsed(t *testing.T) {
 	v := eventwire.View{Event: []byte{0xff}, ID: []byte("1"), Type: []byte("T"), Offset: 3}
 	for text, broken := range map[string]bool{`type == "T"`: false, `type == "X" && data.a == 1`: false, `size(tags) == 0`: true} {
@@ -350,7 +352,7 @@ func TestDecodesWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestKeepsNothing: the memory of an event may change when Match has returned.
+// TestMatchRetainsNothing verifies that an event's memory may be reused after Match returns.
 func TestKeepsNothing(t *testing.T) {
 	x, err := language.Compile(`data.a == "x" && key == "k" && "t" in tags && metadata.m == "1"`)
 	if err != nil {
@@ -372,7 +374,7 @@ func TestKeepsNothing(t *testing.T) {
 	}
 }
 
-// FuzzCompile: whatever is written either does not compile, with a code, or ends when it is evaluated, without a failure of ours.
+// FuzzCompile verifies that any text either fails to compile with an error code or evaluates without an internal error.
 func FuzzCompile(f *testing.F) {
 	for _, text := range []string{`type == "a" && data.total > 100`, `data.items.exists(i, i.n > 1)`, `tags.map(t, t + t).size() > 1`, `key.matches("a+")`, `{"a": [1u, b"x"]}`, `time.getHours("UTC") == 1`} {
 		f.Add(text, `{"total": 120, "items": [{"n": 2}]}`)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestItems reads one item of a list after the other, beside the event that they are in.
+// TestItems evaluates expressions for successive items of one event.
 func TestItems(t *testing.T) {
 	l, s := NewItemValues(), scope(t, order(), "")
 	for _, c := range []struct{ item, expression, want string }{
@@ -13,7 +13,7 @@ func TestItems(t *testing.T) {
 		{`{"sku": "a", "price": 12.50}`, `item`, `{"sku": "a", "price": 12.50}`},
 		{`{"sku": "a", "price": 12.50}`, `{"order": key, "price": item.price}`, `{"order":"` + string(s.view.Key) + `","price":12.50}`},
 		{`{"price": 2}`, `item.price * 2.0`, `4`},
-		{`{"price": 3}`, `item.price * 2.0`, `6`}, // nothing is left of the item before
+		{`{"price": 3}`, `item.price * 2.0`, `6`}, // the previous item is not visible
 		{`"b"`, `item + "!"`, `"b!"`},
 		{`7`, `item`, `7`},
 		{`null`, `item == null`, `true`},

@@ -24,7 +24,7 @@ func scope(t testing.TB, e eventwire.Recorded, state string) *Scope {
 	return s
 }
 
-// TestOpaqueState holds that a state which expressions cannot read is not taken for a deletion.
+// TestOpaqueState verifies that an unreadable state is not mistaken for a deletion.
 func TestOpaqueState(t *testing.T) {
 	for _, state := range []string{"\x08\x07", ""} {
 		s := scope(t, order(), "")
@@ -48,7 +48,7 @@ func TestValue(t *testing.T) {
 		"half": "\ud83d", "zero": "a\u0000b"}`)
 	s := scope(t, e, `{"balance": 10.00, "owner": {"id": 7}}`)
 	for text, want := range map[string]Result{
-		// A path copies what stands there.
+		// A path copies its value verbatim.
 		`data.total`: {Number, "0.12345678901234567890"}, `data.n`: {Number, "9007199254740993"}, `data.f`: {Number, "1.50"},
 		`data.big`: {Number, "123456789012345678901234567890"}, `data.exp`: {Number, "1E+2"}, `data.paid`: {Bool, "true"}, `data.note`: {Kind: Null},
 		`data.customer`: {JSON, `{"name": "A\u0064a", "tags": [1, 2.0]}`}, `data.customer.name`: {Text, "Ada"}, `data.customer.tags[1]`: {Number, "2.0"},
@@ -57,17 +57,17 @@ func TestValue(t *testing.T) {
 		`state.balance`: {Number, "10.00"}, `state.owner.id`: {Number, "7"}, `state == null`: {Bool, "false"},
 		`key`: {Text, "o-7"}, `revision`: {Number, "7"}, `offset`: {Number, "42"}, `schema_version`: {Number, "2"}, `recorded`: {Time, "2026-01-02T03:04:06Z"},
 		`tags`: {JSON, `["eu","vip"]`}, `tags[1]`: {Text, "vip"}, `metadata.actor`: {Text, "ada"}, `metadata`: {JSON, `{"actor":"ada","traceparent":"00-x"}`},
-		// What is missing has no value, and neither has what is computed of it.
+		// A missing field has no value, and neither does anything computed from it.
 		`data.nothing`: {}, `data.customer.nothing`: {}, `data.paid.nothing`: {}, `data.items[1]`: {}, `data.items[1].sku`: {}, `tags[2]`: {}, `metadata.nobody`: {},
 		`state.nothing`: {}, `data.nothing * 2.0`: {}, `data.nothing + "x"`: {}, `data.items[7].sku + "x"`: {}, `data.nothing ? 1 : 2`: {},
 		`data.nothing.more.size()`: {}, `data.note.more`: {},
-		// What is computed.
+		// Computed values.
 		`data.customer.name == "Ada"`: {Bool, "true"}, `type != "X"`: {Bool, "true"}, `data.n == "x"`: {Bool, "false"}, `data.note != "x"`: {Bool, "true"}, `data.nothing == "x"`: {},
 		`data.f * 2.0`: {Number, "3"}, `"o/" + key`: {Text, "o/o-7"}, `has(data.total) ? data.total : 0`: {Number, "0.12345678901234567890"},
 		`data.items.map(i, i.sku)`: {JSON, `["a"]`}, `recorded - time`: {Text, "1s"}, `b"ab"`: {Bytes, "ab"}, `1.0 / 3.0`: {Number, "0.3333333333333333"},
 		`data.n + 1`: {Number, "9007199254740994"}, `null`: {Kind: Null}, `"x"`: {Text, "x"},
 		`time + duration("1us")`: {Time, "2026-01-02T03:04:05.000001Z"},
-		// Objects and lists that are written out keep digits too.
+		// Object and list literals also preserve digits.
 		`{"order": key, "total": data.total, "none": data.nothing, "sum": 1 + 1, "in": {"n": data.n}}`: {JSON, `{"order":"o-7","total":0.12345678901234567890,"sum":2,"in":{"n":9007199254740993}}`},
 		`{"half": data.half, "zero": data.zero, "q": "\"\\"}`:                                          {JSON, `{"half":"\ud83d","zero":"a\u0000b","q":"\"\\"}`},
 		`[data.n, "<é>", null]`: {JSON, `[9007199254740993,"<é>",null]`}, `[data.nothing]`: {}, `{}`: {JSON, "{}"},
@@ -100,7 +100,7 @@ func TestValueWithoutJSON(t *testing.T) {
 	}
 }
 
-// TestValueBehindSchema holds that values too skip what a schema registry's clients write before them.
+// TestValueSkipsRegistryPrefix verifies that value expressions also skip a schema registry prefix.
 func TestValueBehindSchema(t *testing.T) {
 	e := order()
 	e.ContentType, e.Data = "application/octet-stream", []byte("\x00\x00\x00\x00\x09{\"total\": 1.50}")

@@ -41,7 +41,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestTLS goes through the modes with a server that has made its own certificate.
+// TestTLS tests each ssl-mode against a server with a self-signed certificate.
 func TestTLS(t *testing.T) {
 	server, err := servers.StartMySQL("mysql")
 	servers.Need(t, err)

@@ -92,7 +92,8 @@ func anySchema(deep int, names []string) *rapid.Generator[any] {
 	})
 }
 
-// What an accepted edit took before, it takes after. Fields that only the new text names are asked of the events.
+// A compatible edit accepts all data that was valid before. Fields that only the new schema declares are checked
+// against stored events instead.
 func TestAnAcceptedEditTakesWhatWasTaken(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -119,7 +120,7 @@ func TestAnAcceptedEditTakesWhatWasTaken(t *testing.T) {
 	})
 }
 
-// newField reports whether a place lies in a field that only the new text describes.
+// newField reports whether a path is inside a field that only the new schema declares.
 func newField(was, now any, path string) bool {
 	for _, part := range strings.FieldsFunc(strings.TrimPrefix(path, root),
 		func(r rune) bool { return r == '.' || r == ']' }) {
@@ -137,7 +138,7 @@ func newField(was, now any, path string) bool {
 	return false
 }
 
-// mutate changes one thing of a schema.
+// mutate makes one random change to a schema.
 func mutate(t *rapid.T, v any, names []string) {
 	s, is := v.(map[string]any)
 	if !is {

@@ -74,7 +74,7 @@ func TestLongNumbersFitNothing(t *testing.T) {
 		`{"n":1e10000000}`, `{"n":1E-401}`, `{"n":` + strings.Repeat("7", 1_000_000) +
 			`}`, `{"m":"1e9999999","n":-1e+0000401}`,
 	} {
-		// A busy machine may hold up one answer, but not all.
+		// A busy machine may delay one attempt, but not all of them.
 		for end := time.Now().Add(30 * time.Second); ; {
 			began := time.Now()
 			m := s.Check([]byte(data))
@@ -83,7 +83,7 @@ func TestLongNumbersFitNothing(t *testing.T) {
 				t.Errorf("%.30s: %v after %s", data, m, took)
 				break
 			}
-			if took < 200*time.Millisecond { // some ms, but for the race detector
+			if took < 200*time.Millisecond { // a few milliseconds without the race detector
 				break
 			}
 		}

@@ -78,7 +78,8 @@ func TestMessageMisfits(t *testing.T) {
 	}
 }
 
-// The library takes a text for a number among the unknown fields; what it refuses is refused here too.
+// The library treats a string in a numeric field as an unknown field. Everything that it rejects must be rejected here
+// too.
 func TestTheWalkRefusesWhatTheLibraryDoes(t *testing.T) {
 	_, m := placed(t)
 	rapid.Check(t, func(t *rapid.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// The quick check never says yes where the library says no.
+// The fast path never accepts a document that the library rejects.
 func TestTheQuickCheckIsNeverWrong(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -58,7 +58,7 @@ func FuzzQuickCheck(f *testing.F) {
 	})
 }
 
-// damaged puts pieces of JSON, and of what is none, into a document, or in the place of parts of it.
+// corrupted inserts valid and invalid JSON fragments into a document, or replaces parts of it with them.
 func damaged(t *rapid.T, doc []byte) []byte {
 	for range rapid.IntRange(1, 3).Draw(t, "pieces") {
 		piece := rapid.SampledFrom([]string{

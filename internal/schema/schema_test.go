@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// field makes a field of a message.
+// field returns a field descriptor.
 func field(name string, number int32, typ descriptorpb.FieldDescriptorProto_Type, of string) *descriptorpb.FieldDescriptorProto {
 	f := &descriptorpb.FieldDescriptorProto{Name: &name, JsonName: &name, Number: &number, Type: &typ, Label: descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL.Enum()}
 	if of != "" {
@@ -22,7 +22,7 @@ func file(name string, imports []string, messages ...*descriptorpb.DescriptorPro
 	return &descriptorpb.FileDescriptorProto{Name: &name, Package: proto.String("bank"), Syntax: proto.String("proto3"), Dependency: imports, MessageType: messages}
 }
 
-// bank is a description whose files come in the wrong order, and which leaves out what everybody has.
+// bank returns a descriptor set whose files are not in dependency order and that omits the well-known files.
 func bank() *descriptorpb.FileDescriptorSet {
 	money := &descriptorpb.DescriptorProto{Name: proto.String("Money"), Field: []*descriptorpb.FieldDescriptorProto{
 		field("cents", 1, descriptorpb.FieldDescriptorProto_TYPE_INT64, ""),
@@ -130,7 +130,7 @@ func TestBadDescriptionsAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzSet reads whatever a handler may send: it is refused or used, and what is encoded once is encoded so again.
+// FuzzSet parses arbitrary descriptor sets. Each must be rejected or usable, and encoding must be deterministic.
 func FuzzSet(f *testing.F) {
 	b, err := proto.Marshal(bank())
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// BenchmarkBuild makes commits as large as they may be, of events that each go to another stream.
+// BenchmarkBuild builds commits of the maximum size, with each event in a different stream.
 func BenchmarkBuild(b *testing.B) {
 	lim := limits.Default()
 	build := newBuilder("clicks", "clicks", "clicks", &lim, "me")

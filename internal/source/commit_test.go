@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Whatever is wrong with an event, one can be written that says so, or the source would stand still for ever.
+// Every invalid event must have a valid placeholder, or the source would stall forever.
 func TestRefused(t *testing.T) {
 	for name, e := range map[string]Event{
 		"time":   {Type: "T", ID: "1", Time: time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)},
@@ -19,7 +19,7 @@ func TestRefused(t *testing.T) {
 	} {
 		lim := limits.Default()
 		b := newBuilder("k", "shop", "shop", &lim, "me")
-		b.verbatim = true // ids and sources are taken over
+		b.verbatim = true // IDs and sources are copied to the placeholder
 		e.Topic = "orders"
 		if _, err := b.build(&Write{Moved: []byte("{}"), Events: []Event{e}}); err != nil {
 			t.Errorf("%s: %v", name, err)

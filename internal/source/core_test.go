@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Small events take more memory than their payloads. The core wants no more of them than it has room for.
+// Small events use more memory than their payloads. The core must stop accepting them when its memory limit is reached.
 func TestManySmallEventsWaitOutside(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
@@ -25,7 +25,7 @@ func TestManySmallEventsWaitOutside(t *testing.T) {
 	}
 }
 
-// A topic that takes nothing from the source is tried again now and then, and the source says why nothing comes in.
+// If a topic rejects the source's writes, the source retries with backoff and reports the reason.
 func TestATopicThatTakesNothing(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
@@ -43,7 +43,7 @@ func TestATopicThatTakesNothing(t *testing.T) {
 	}
 }
 
-// holder is another system that cannot be read, and keeps its log all the same.
+// holder is a connector that cannot be opened but whose upstream system still retains data.
 type holder struct{ Origin }
 
 func (holder) Held() uint64 { return 7 }
@@ -55,7 +55,7 @@ func TestWhatIsKeptForASourceThatStandsStill(t *testing.T) {
 	}
 }
 
-// A witness hears of each write once, in the log's order, also of one whose outcome was lost.
+// The observer is notified of each write once and in log order, even if the write's outcome was lost.
 func TestLandedOnce(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{Witnessed: true}, "me")
 	c.Next(now)
@@ -85,7 +85,7 @@ func TestLandedOnce(t *testing.T) {
 	}
 }
 
-// Who appends to a topic that has its truth elsewhere waits for its source, also after a long outage.
+// Appends to a Kafka-backed topic wait for its source, so the backoff must stay short even after a long outage.
 func TestWhatAppendsWaitForIsTriedSoon(t *testing.T) {
 	for _, witnessed := range []bool{false, true} {
 		now, c := time.Now(), NewCore(Settings{Witnessed: witnessed}, "me")

@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The examples of RFC 7396 whose target and patch are objects.
+// The examples from RFC 7396 whose target and patch are both objects.
 func TestApply(t *testing.T) {
 	for _, c := range [][3]string{
 		{`{"a":"b"}`, `{"a":"c"}`, `{"a":"c"}`},
@@ -34,7 +34,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// What changes gives makes the one document of the other, whatever happened in between.
+// Applying the result of diff transforms one document into the other, for any sequence of changes.
 func TestChanges(t *testing.T) {
 	var object *rapid.Generator[string]
 	member := func(t *rapid.T, depth int) string {

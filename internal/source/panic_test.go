@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// buggy is an Origin, its Feed and their Log. It panics at one entry point until it is fixed.
+// buggy is a Connector, its Feed and their Log. It panics at one entry point until it is fixed.
 type buggy struct {
 	Log
 	Topics

@@ -18,47 +18,48 @@ var (
 	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
 )
 
-// world is another system with its transactions, a shard's log, and the workers of successive leaders, of which the newest but one may not
-// know yet that it was replaced. The seed decides the order of all that can happen: connections break, answers are lost, commits fail or
-// have an unknown outcome, the other system gives up what was not confirmed, and people resume and resync.
+// world simulates an upstream system, a shard's log and the workers of successive leaders. A replaced leader may not
+// know yet that it was replaced. The seed determines the order of all events: connections break, responses are lost,
+// commits fail or have an unknown outcome, the upstream system discards unconfirmed changes, and operators resume and
+// resync.
 type world struct {
 	t   *testing.T
 	r   *rand.Rand
 	now time.Time
 	set Settings
 
-	happened  int // transactions over there, numbered from 1
-	forgotten int // up to which they can no longer be had
+	happened  int // number of upstream transactions, which are numbered from 1
+	forgotten int // transactions up to this one are no longer available
 	lossy     bool
 	calm      bool
 
-	at       document // the cursor in the log
+	at       document // the checkpoint in the log
 	revision uint64
 	changes  int
 	events   []fact
-	limbo    []*Write // of replaced leaders: the next leader decides whether they are in the log
+	limbo    []*Write // writes of replaced leaders; the next leader decides whether they are committed
 	workers  []*seat
 }
 
-// fact is an event in the log: transaction n, or all up to n, as a reading found them.
+// loggedEvent is an event in the log. It represents transaction n, or a snapshot of all transactions up to n.
 type fact struct {
 	n    int
 	read bool
 }
 
-// seat is a worker with what it has under way.
+// simWorker is a simulated worker with its operations in flight.
 type seat struct {
 	w       *world
 	core    *Core
-	ops     []func() // answers on their way
-	writes  []*Write // not judged yet, in their order
+	ops     []func() // pending responses
+	writes  []*Write // submitted writes without a result, in order
 	wake    time.Time
 	take    bool
-	over    bool // there is a newer leader
+	over    bool // a newer leader exists
 	feed    bool
-	next    int // the transaction that the feed gives next
+	next    int // the next transaction that the feed returns
 	number  uint64
-	places  map[uint64]int // up to which a batch goes
+	places  map[uint64]int // the last transaction of each batch
 	reading bool
 }
 
@@ -76,7 +77,7 @@ func (w *world) logf(format string, args ...any) {
 	}
 }
 
-// lead has a new leader. What the one before has sent is in limbo.
+// lead elects a new leader. The previous leader's pending writes move to limbo.
 func (w *world) lead() {
 	if n := len(w.workers); n > 0 {
 		old := w.workers[n-1]
@@ -98,7 +99,7 @@ func (s *seat) answer(one *Write, err error) {
 	s.ops = append(s.ops, func() { s.core.Wrote(s.w.now, one, err) })
 }
 
-// settle decides about what is in limbo: a leader has all that was committed before it reads.
+// settle resolves the writes in limbo. A leader has all committed entries before it serves reads.
 func (w *world) settle() {
 	for _, one := range w.limbo {
 		if w.r.IntN(2) == 0 || w.judge(one) != nil {
@@ -108,7 +109,7 @@ func (w *world) settle() {
 	w.limbo = nil
 }
 
-// judge appends a commit, or says why not.
+// tryCommit appends a write to the log or returns the reason why it is rejected.
 func (w *world) judge(one *Write) error {
 	if one.Expect != w.revision {
 		return errs.New(errs.Conflict, "the cursor has moved").With("topic", event.Cursors)
@@ -141,7 +142,8 @@ func (w *world) judge(one *Write) error {
 	return nil
 }
 
-// append holds that each transaction comes once and in order. A reading repeats what was there, and leaves nothing out.
+// append checks that each transaction arrives once and in order. A snapshot may repeat earlier transactions but must
+// not skip any.
 func (w *world) append(f fact) {
 	last := 0
 	if n := len(w.events); n > 0 {
@@ -164,7 +166,7 @@ func (w *world) place() (at int, resume string) {
 	return c.At, c.Resume
 }
 
-// step does what a core wants.
+// step performs the core's next actions.
 func (s *seat) step() {
 	do, w := s.core.Next(s.w.now), s.w
 	s.take, s.wake = do.Take, do.Wake
@@ -230,7 +232,7 @@ func (s *seat) open(at Cursor) {
 	w.logf("a feed begins at %s", at)
 }
 
-// give has the feed bring something.
+// deliver makes the feed return a batch.
 func (s *seat) give() {
 	w, b := s.w, Batch{}
 	switch {
@@ -249,7 +251,7 @@ func (s *seat) give() {
 		}
 		b.Moved = fmt.Appendf(nil, `{"at":%d,"part":{"of":%d}}`, s.next, s.next%3)
 		s.next++
-	default: // time passes over there
+	default: // the upstream position advances without events
 		b.Moved, b.Due = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
 	}
 	s.number++
@@ -258,7 +260,8 @@ func (s *seat) give() {
 	s.core.Got(w.now, b)
 }
 
-// write judges some of what a leader has sent. A commit that fails is not in the log, or its outcome is unknown.
+// write resolves some of a leader's pending writes. A failed commit is either absent from the log or has an unknown
+// outcome.
 func (s *seat) write() {
 	w, one := s.w, s.writes[0]
 	s.writes = s.writes[1:]
@@ -273,7 +276,7 @@ func (s *seat) write() {
 	}
 }
 
-// act lets one of the things happen that can.
+// act performs one randomly chosen action.
 func (w *world) act() {
 	s := w.workers[w.r.IntN(len(w.workers))]
 	switch chance := w.r.IntN(100); {
@@ -303,7 +306,7 @@ func (w *world) act() {
 	s.step()
 }
 
-// play goes on until everything is in the log and confirmed.
+// run continues until everything is committed and confirmed.
 func (w *world) play() {
 	for range 300 + w.r.IntN(700) {
 		w.act()
@@ -315,7 +318,7 @@ func (w *world) play() {
 		if at == w.happened && resume == "" && w.forgotten == w.happened {
 			return
 		}
-		if w.lossy && !w.set.Resync && w.r.IntN(2000) == 0 { // a person looks after it
+		if w.lossy && !w.set.Resync && w.r.IntN(2000) == 0 { // an operator intervenes
 			last().core.Resume(Resync)
 		}
 		if w.set.Resync && last().core.status().resyncs >= maxResyncs {
@@ -327,8 +330,8 @@ func (w *world) play() {
 	w.t.Fatalf("the log is at %s, %d transactions have happened, and nothing goes on: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
 }
 
-// TestWorlds plays the core against whatever can happen: every transaction comes into the log once and in order, and nothing is confirmed
-// that the log lacks.
+// TestWorlds runs the core against random faults. Every transaction must reach the log once and in order, and nothing
+// may be confirmed before it is committed.
 func TestWorlds(t *testing.T) {
 	first, count := uint64(1), *seeds
 	if *seed != 0 {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// still is a feed that only says how it is.
+// statusFeed is a feed that only reports a status.
 type still struct {
 	Feed
 	FeedStatus
@@ -15,7 +15,7 @@ type still struct {
 
 func (s still) Status() FeedStatus { return s.FeedStatus }
 
-// What is made of events that are years old is not late once all of them are read.
+// Events derived from old events do not count as lag once the feed has caught up.
 func TestHistoryIsNotLate(t *testing.T) {
 	now := time.Now()
 	for since, want := range map[time.Time]float64{{}: 3600, now.Add(-time.Minute): 0, now.Add(-2 * time.Hour): 3600} {
@@ -26,7 +26,7 @@ func TestHistoryIsNotLate(t *testing.T) {
 	}
 }
 
-// Whoever asks why nothing comes in hears what to do, once.
+// The status of a stopped source includes the remedy exactly once.
 func TestStates(t *testing.T) {
 	for _, c := range []struct {
 		is          coreStatus

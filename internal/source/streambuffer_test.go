@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// TestLargeCommits builds commits of many events one after the other: each has its own events alone, by stream and in their order, also when the
-// next one was made in the same memory.
+// TestLargeCommits builds several large commits in a row. Each must contain only its own events, grouped by stream and
+// in order, even after the buffer has been reused.
 func TestLargeCommits(t *testing.T) {
 	lim := limits.Default()
 	b := newBuilder("clicks", "source/clicks", "clicks", &lim, "me")
@@ -29,7 +29,7 @@ func TestLargeCommits(t *testing.T) {
 	}
 	for n, c := range made {
 		streams := min(100+n, sizes[n])
-		if len(c.Streams) != 1+streams { // with the cursor's
+		if len(c.Streams) != 1+streams { // plus the checkpoint stream
 			t.Fatalf("commit %d has %d streams, want %d", n, len(c.Streams), 1+streams)
 		}
 		events := 0

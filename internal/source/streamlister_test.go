@@ -13,10 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// ends is a shard that has some streams of one topic, by key; the n-th has n+1 events, the newest at offset n.
+// fakeShard is a shard with some streams of one topic, sorted by key. Stream n has n+1 events, and its latest is at
+// offset n.
 type ends struct {
 	keys   []string
-	broken string // the stream that cannot be loaded
+	broken string // key of the stream that fails to load
 }
 
 func (e *ends) Head(context.Context, []byte, []byte) (event.Head, position.Position, error) {
@@ -46,7 +47,7 @@ func (e *ends) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error
 	return event.Loaded{Events: [][]byte{b}}, nil
 }
 
-// A source finds the streams that it has written last, however many there are, and hears of an error.
+// A source finds every stream whose latest event it wrote, across pages, and errors are reported.
 func TestWritten(t *testing.T) {
 	log := &ends{keys: []string{""}}
 	for i := range 2500 {

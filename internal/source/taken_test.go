@@ -13,14 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// state is what is declared at one time.
+// state is the set of resources at one version.
 type state struct {
 	change  uint64
 	changed chan struct{}
 }
 
-// A source that works as it was declared before can still bring in an event: whoever waits for the new declaration waits for
-// its end.
+// A source that runs with its previous definition can still ingest events, so waiting for a new definition must wait
+// for the old worker to stop.
 func TestTakenWaitsForWhatWasDeclaredBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var now atomic.Pointer[state]
@@ -45,7 +45,7 @@ func TestTakenWaitsForWhatWasDeclaredBefore(t *testing.T) {
 		was := now.Swap(&state{2, make(chan struct{})})
 		close(was.changed)
 		taken := func() bool {
-			patient, cancel := context.WithTimeout(ctx, time.Second) // by the clock of this bubble
+			patient, cancel := context.WithTimeout(ctx, time.Second) // virtual time in the synctest bubble
 			defer cancel()
 			s.Taken(patient)
 			return patient.Err() == nil

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// What expressions can no longer read is known, so that an apply can name them.
+// The fields that expressions can no longer read are known, so that an apply can report them.
 func TestFieldsThatTheNewestFormLacks(t *testing.T) {
 	const first = `
 kind: schema

@@ -17,7 +17,7 @@ import (
 
 var fieldNames = []string{"a", "b", "c.d", "ü\n"}
 
-// anyObject is a document with some fields, each perhaps an object again.
+// anyObject generates a document with a few fields, each of which may be a nested object.
 func anyObject(deep int) *rapid.Generator[map[string]any] {
 	values := []*rapid.Generator[any]{
 		rapid.SampledFrom([]any{nil, true, json.Number("1.50"), json.Number("12345678901234567890"), "x", "\"\\", []any{"y"}}),
@@ -28,7 +28,7 @@ func anyObject(deep int) *rapid.Generator[map[string]any] {
 	return rapid.MapOfN(rapid.SampledFrom(fieldNames), rapid.OneOf(values...), 0, 3)
 }
 
-// placeNamed writes a place as a declaration does.
+// formatPath formats a field path in the syntax of a migration.
 func placeNamed(names []string) string {
 	place := ""
 	for _, name := range names {
@@ -53,7 +53,7 @@ func pathAt(doc any, names []string) (any, bool) {
 	return doc, true
 }
 
-// put sets a field of a copy of a document, or drops it; ok is false where that cannot be.
+// put sets or drops a field in a copy of a document. ok is false if that is impossible.
 func put(doc map[string]any, names []string, value any, drop bool) (ok bool) {
 	for _, name := range names[:len(names)-1] {
 		next, is := doc[name].(map[string]any)
@@ -84,7 +84,7 @@ func decoded(t rapid.TB, text []byte) (v map[string]any) {
 	return v
 }
 
-// Fields are set and dropped as in a document that is decoded; the others stay, digit by digit.
+// Setting and dropping fields has the same effect as on a decoded document, and other fields are copied verbatim.
 func TestEditsAreThoseOfADocument(t *testing.T) {
 	places := rapid.SliceOfN(rapid.SampledFrom(fieldNames), 1, 2)
 	rapid.Check(t, func(t *rapid.T) {
@@ -107,7 +107,7 @@ func TestEditsAreThoseOfADocument(t *testing.T) {
 		}
 		by, wrong := migrationOf(spec)
 		if len(wrong) > 0 {
-			return // one lies within another
+			return // one path is inside another
 		}
 		doc := anyObject(2).Draw(t, "data")
 		text, _ := json.Marshal(doc)
@@ -133,7 +133,7 @@ func TestEditsAreThoseOfADocument(t *testing.T) {
 	})
 }
 
-// What a version takes fits the next one once it is migrated, or the check reports it.
+// Data that is valid for one version is either valid for the next after migration or reported by the check.
 func TestWhatFitsIsMigratedOrReported(t *testing.T) {
 	types := rapid.SampledFrom([]any{"string", "number", []string{"string", "object", "null"}})
 	required := rapid.SampledFrom([][]string{{}, {}, {"a"}, {"b"}})

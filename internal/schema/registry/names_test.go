@@ -22,7 +22,7 @@ type: OrderPlaced
 versions: {0: {json: {}}}
 `
 
-// A type and its aliases are one, in the topic of the schema alone.
+// A type and its aliases are equivalent, but only in the schema's topic.
 func TestTypesHaveAllTheirNames(t *testing.T) {
 	b, k := newBook(t, names)
 	now := b.Reading()

@@ -55,7 +55,8 @@ func TestJSONThatIsNoMessageIsRefused(t *testing.T) {
 	}
 }
 
-// TestJSONOfHandlers refuses JSON in the place of a message where nobody makes one of it: a handler reads its events back as it wrote them.
+// TestJSONOfHandlers verifies that JSON is rejected for a Protobuf schema where it is not converted. A handler must
+// read its events back exactly as it wrote them.
 func TestJSONOfHandlers(t *testing.T) {
 	b, _ := newBook(t, paid)
 	checked, err := b.Check(commit(t, "orders", "Paid", `{"buyer": "Ann"}`), 0)

@@ -21,14 +21,14 @@ versions:
   3: {json: {type: object}, migrate: {data: '{"buyer": data.buyer, "amount": {"value": data.total, "currency": "EUR"}}'}}
 `
 
-// stored encodes an event as the log has it.
+// stored encodes an event in the log's format.
 func stored(typ string, version uint32, contentType, data string) []byte {
 	e := eventwire.Event{ID: "id", Type: typ, SchemaVersion: version, ContentType: contentType, Data: []byte(data)}
 	return eventwire.AppendBegins(eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &e), 9, 3, []byte("orders"),
 		[]byte("o-1"), 5))
 }
 
-// read gives an event as a reader does who reads only some versions.
+// read returns an event as seen by a reader that accepts only some versions.
 func read(t testing.TB, r Reading, recorded []byte, reads func([]byte, uint32) bool) (eventwire.Recorded, error) {
 	t.Helper()
 	var v eventwire.View
@@ -133,7 +133,7 @@ versions:
 	}
 }
 
-// Versions that each double the data cannot fill the memory.
+// Migrations that each double the payload cannot exhaust memory.
 func TestMigrationsThatGrowAreStopped(t *testing.T) {
 	text := "kind: schema\nname: grown\ntopic: orders\ntype: Grown\nversions:\n  0: {json: {}}\n"
 	for i := range 40 {

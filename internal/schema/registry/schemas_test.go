@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// kept is what is declared, in a test.
+// fakeStore is an in-memory Store.
 type kept struct {
 	all     []resource.Resource
 	change  uint64
@@ -27,7 +27,7 @@ func (k *kept) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return k.all, k.change, k.changed
 }
 
-// declare has declarations hold, each in the place of the one of its name.
+// declare applies resources, replacing those with the same name.
 func (k *kept) declare(t testing.TB, text string) {
 	t.Helper()
 	all, err := resource.Read(resource.File{Text: []byte(text)})
@@ -145,7 +145,7 @@ func TestTheNewestDeclarationHolds(t *testing.T) {
 	if _, err := b.Check(one, 3); errs.CodeOf(err) != errs.NoLeader {
 		t.Errorf("with a copy that is too old: %v", err)
 	}
-	k.away = nil // the change was lost with the cluster's majority
+	k.away = nil // the change was lost together with the cluster's quorum
 	if checked, err := b.Check(one, 3); err != nil || checked.By != 3 {
 		t.Errorf("with the newest that there is: %+v, %v", checked, err)
 	}

@@ -15,7 +15,7 @@ import (
 
 var start = time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 
-// rig drives a core by hand.
+// rig drives a Core step by step.
 type rig struct {
 	t     *testing.T
 	c     *Core
@@ -52,7 +52,7 @@ func (r *rig) next() Do {
 	return do
 }
 
-// take gives the core the right to write, and has the log come past its mark.
+// take lets the core acquire the writer and reports that the log has passed its mark.
 func (r *rig) take() Do {
 	r.t.Helper()
 	r.now = r.now.Add(maxWait)
@@ -70,7 +70,7 @@ func (r *rig) take() Do {
 	return r.next()
 }
 
-// accept has the log accept what it is to judge, and gives what is then written.
+// accept accepts the appends that the core wants validated and returns the next actions.
 func (r *rig) accept(do Do) Do {
 	for _, a := range do.Judge {
 		r.c.Judged(do.Ticket, a, event.Outcome{}, nil)
@@ -97,8 +97,8 @@ func names(all []*Append) (names string) {
 
 var none = event.Expect{Kind: event.None}
 
-// TestOneAtATime: appends to one stream that expect something wait for each other, others go on together, and the answer comes when the log
-// has the event.
+// TestOneAtATime verifies that conditional appends to one stream are serialized, that others proceed together, and that
+// a call completes when its event is in the log.
 func TestOneAtATime(t *testing.T) {
 	r := newRig(t)
 	a, b, c := r.add("1", "a", none), r.add("1", "b", none), r.add("2", "c", none)
@@ -122,12 +122,12 @@ func TestOneAtATime(t *testing.T) {
 		t.Errorf("%+v", r.done)
 	}
 	do = r.next()
-	if got := names(do.Judge); got != "" { // it was given out when a had come
+	if got := names(do.Judge); got != "" { // already returned when a was read back
 		t.Errorf("it judges %s again", got)
 	}
 }
 
-// TestOvertaken: somebody else wrote the stream in that moment.
+// TestOvertaken covers another producer writing to the stream at the same moment.
 func TestOvertaken(t *testing.T) {
 	r := newRig(t)
 	a := r.add("1", "a", none)
@@ -138,7 +138,8 @@ func TestOvertaken(t *testing.T) {
 	}
 }
 
-// TestWithoutAnAnswer: the next writer finds out what was written, and the rest is judged anew. What nobody waits for is not written then.
+// TestUnknownOutcome verifies that the next writer finds out what was written and validates the rest again. An append
+// whose caller is gone is not written.
 func TestWithoutAnAnswer(t *testing.T) {
 	r := newRig(t)
 	var all []*event.Call
@@ -171,7 +172,7 @@ func TestWithoutAnAnswer(t *testing.T) {
 	}
 }
 
-// TestWhoIsToBlame: what the other system refuses is answered so, and takes nobody with it.
+// TestRejectedAppendIsIsolated verifies that an append which Kafka rejects fails alone.
 func TestWhoIsToBlame(t *testing.T) {
 	r := newRig(t)
 	large, small := r.add("1", "a", none), r.add("2", "b", none)
@@ -194,7 +195,8 @@ func TestWhoIsToBlame(t *testing.T) {
 	}
 }
 
-// TestDeadlines: who has waited long enough hears whether something may have been written, and why nothing was.
+// TestDeadlines verifies that a caller whose deadline passes learns whether its append may have been written, and if
+// not, why.
 func TestDeadlines(t *testing.T) {
 	r := newRig(t)
 	a := r.add("1", "a", none)
@@ -233,7 +235,8 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
-// TestRefusals: what has no place in Kafka is refused before anything is written, and so is what there is no room for.
+// TestRefusals verifies that unsupported appends and appends beyond the queue limit are rejected before anything is
+// written.
 func TestRefusals(t *testing.T) {
 	r := newRig(t)
 	two := appendOf("1", "a", none)
@@ -255,7 +258,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestGathers: callers that have their answer mostly ask again, so a transaction waits for as many as the last one had, but not for long.
+// TestLinger verifies that a transaction waits briefly for as many appends as the previous one had.
 func TestGathers(t *testing.T) {
 	r := newRig(t)
 	r.add("1", "a", none)
@@ -284,7 +287,8 @@ func TestGathers(t *testing.T) {
 	}
 }
 
-// TestStopped: while something is missing of what appends are judged on, they are refused at once; what was written stays under way.
+// TestStopped verifies that appends are rejected immediately while the topic has a gap, and that written appends stay
+// in flight.
 func TestStopped(t *testing.T) {
 	r := newRig(t)
 	a := r.add("1", "a", none)

@@ -28,12 +28,12 @@ var (
 	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
 )
 
-// parts is how many partitions the topic has; those of a key lie in one.
+// parts is the topic's number of partitions. Each key belongs to one of them.
 const parts = 2
 
 func partOf(key string) int32 { return int32(key[0]) % parts }
 
-// backend is the topic in Kafka, as a leader of the shard reaches it.
+// backend is a shard leader's connection to the Kafka topic.
 type backend struct{ cluster *kafka.Cluster }
 
 type writer struct{ *kafka.Producer }
@@ -67,20 +67,21 @@ func (w writer) Write(all []*event.Commit) error {
 	return err
 }
 
-// shard is its log: the events of the topic, and up to where they were read. Who leads in the newest term writes to it.
+// shard models the log: the topic's events and the position up to which Kafka has been read. Only the leader of the
+// latest term can write to it.
 type shard struct {
 	w      *kafkatest.World
 	term   int
 	places map[int32]kafka.Place
 	log    []fact
 	heads  map[string]uint64
-	notes  map[string]note // what the newest decision of a key has left
+	notes  map[string]note // the note of each key's latest decision
 }
 
 type fact struct {
 	key, id  string
 	revision uint64
-	reply    bool // that of its decision is there
+	reply    bool // whether the event has its decision's reply
 }
 
 type note struct {
@@ -97,7 +98,7 @@ func (s *shard) find(key, id string) (revision uint64) {
 	return 0
 }
 
-// leader is what works beside the leader of a term. It notices later that there is a newer one.
+// leader models the workers of one term's leader. It learns of a newer leader only after a delay.
 type leader struct {
 	*kafkatest.Process
 	shard  *shard
@@ -124,7 +125,7 @@ func (s *shard) lead() *leader {
 	return l
 }
 
-// Submit implements Log. The answer rests on what the log had at one moment in which this leader led, and comes later.
+// Submit implements Log. The result reflects the log at one moment of this leader's term and is delivered later.
 func (l *leader) Submit(calls []*event.Call) {
 	for _, c := range calls {
 		if !c.Try {
@@ -139,7 +140,7 @@ func (l *leader) Submit(calls []*event.Call) {
 	}
 }
 
-// note writes what a decision leaves beside its event.
+// note stores the reply and snapshots of a decision.
 func (l *leader) note(c *event.Call) {
 	var e eventwire.Event
 	var n note
@@ -171,7 +172,7 @@ func (l *leader) judge(c *event.Call) {
 	}
 }
 
-// read is the source that brings the topic's records into the log.
+// read models the source that ingests the topic's records.
 func (l *leader) read(ctx context.Context) {
 	for ctx.Err() == nil {
 		r, err := l.Cluster().Read("t", maps.Clone(l.shard.places))
@@ -189,7 +190,8 @@ func (l *leader) read(ctx context.Context) {
 
 var errOver = errors.New("another leads")
 
-// write writes records to the log with the cursor, and has the worker hear of it. Its outcome may be unknown: then the log is read.
+// write commits records together with the checkpoint and notifies the worker. If the outcome is unknown, the log is
+// read.
 func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
 	landed, done := ingested{commit: &event.Commit{Streams: make([]event.Append, 1)}}, make(chan error, 1)
 	l.shard.w.Then(l.name(), fmt.Sprintf("writes %d records to the log", len(records)), func() {
@@ -235,16 +237,16 @@ func (s *shard) append(r *kgo.Record, to *ingested) {
 	to.outcome.Streams = append(to.outcome.Streams, event.StreamOutcome{FirstRevision: s.heads[key], LastRevision: s.heads[key]})
 }
 
-// caller appends one event, and repeats that until it knows what became of it.
+// caller appends one event and retries until it knows the outcome.
 type caller struct {
 	key, id string
 	expect  event.Expect
 	decides bool
-	at      *leader // it waits for this one
+	at      *leader // the leader that it is waiting for
 	tries   int
-	unsure  bool // an earlier answer left it open
+	unsure  bool // an earlier attempt had an unknown outcome
 	over    bool
-	err     error // with which it was content
+	err     error // the error that it accepted as final
 	outcome event.Outcome
 }
 
@@ -272,12 +274,12 @@ func (c *caller) hear(call *event.Call, try int, w *kafkatest.World) {
 		c.over, c.outcome, c.err = true, call.Outcome, call.Err
 	case code == errs.UnknownOutcome:
 		c.unsure = true
-	case !c.unsure && !w.Calm && w.Random.IntN(4) == 0: // nothing was written, and that is that
+	case !c.unsure && !w.Calm && w.Random.IntN(4) == 0: // nothing was written, and the caller gives up
 		c.over, c.err = true, call.Err
 	}
 }
 
-// play lets leaders of the shard follow each other while callers append and somebody else writes.
+// simulate changes the shard's leader repeatedly while callers append and another producer writes.
 func play(t *testing.T, w *kafkatest.World, decisions bool) {
 	s := &shard{w: w, places: map[int32]kafka.Place{}, heads: map[string]uint64{}, notes: map[string]note{}}
 	for i := range int32(parts) {
@@ -341,7 +343,7 @@ func play(t *testing.T, w *kafkatest.World, decisions bool) {
 	check(t, w, s, callers)
 }
 
-// kill ends a leader's process. Who waits there does not know what became of his append.
+// kill crashes a leader. Its waiting callers do not learn the outcome of their appends.
 func kill(l *leader, callers []*caller) {
 	l.Kill()
 	for _, c := range callers {
@@ -351,7 +353,7 @@ func kill(l *leader, callers []*caller) {
 	}
 }
 
-// check holds what callers have heard against what readers of the topic in Kafka see.
+// check compares the callers' results with the records that Kafka consumers see.
 func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 	w.Finish()
 	found, foreign := map[string][]uint64{}, map[string]bool{}
@@ -403,7 +405,8 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 	}
 }
 
-// TestWorlds plays the promises of this package: leaders follow each other, brokers and answers fail, and somebody else writes the streams.
+// TestWorlds checks the package's guarantees in simulations with leader changes, broker failures, lost responses and
+// another producer.
 func TestWorlds(t *testing.T) {
 	first, count := uint64(1), *seeds
 	if *seed != 0 {

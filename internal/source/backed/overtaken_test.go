@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// notes is a log that keeps what it is given.
+// notes is a log that stores everything submitted to it.
 type notes struct {
 	streams map[string][][]byte
 	fail    error
@@ -40,8 +40,8 @@ func (n *notes) Streams(_, _, _ []byte, _ bool, _ int) (all []event.StreamHead, 
 	return make([]event.StreamHead, len(n.streams)), false, nil
 }
 
-// TestOvertakenForEver: where an append is that was overtaken is in the log before its caller hears of it, and a repeat gets that also from another
-// leader, and when the index has forgotten the id.
+// TestOvertakenOutcomeIsDurable verifies that an overtaken append's outcome is stored before its caller is notified. A
+// retry gets the same outcome from another leader and after the deduplication window.
 func TestOvertakenForEver(t *testing.T) {
 	log := &notes{streams: map[string][][]byte{}}
 	o := newOvertaken(log)

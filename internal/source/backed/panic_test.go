@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// buggy is a Truth, its Writer and their Log. It panics at one entry point until it is fixed.
+// buggy is a Backend, its Writer and their Log. It panics at one entry point until it is fixed.
 type buggy struct {
 	at     string
 	fixed  atomic.Bool

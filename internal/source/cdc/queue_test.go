@@ -6,7 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Batches of a reading have no place in the stream. Confirmed together with one that has, they do not hide it.
+// Snapshot batches have no stream position. Confirming them together with a batch that has one must not hide that
+// position.
 func TestAPlaceIsConfirmedWithWhatFollowsIt(t *testing.T) {
 	q := NewQueue()
 	for _, upTo := range []uint64{7, 0} {
@@ -19,7 +20,7 @@ func TestAPlaceIsConfirmedWithWhatFollowsIt(t *testing.T) {
 	}
 }
 
-// Several wait for the log at a time, each for its own batch.
+// Several callers wait concurrently, each for its own batch to be committed.
 func TestAllWhoWaitHearOfTheLog(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
 	for range 5 {
@@ -37,7 +38,7 @@ func TestAllWhoWaitHearOfTheLog(t *testing.T) {
 	}
 }
 
-// Several wait for room at a time.
+// Several producers wait concurrently for space in the queue.
 func TestAllWhoWaitGetRoom(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
 	large := source.Batch{Events: []source.Event{{Data: make([]byte, maxQueuedBytes)}}}

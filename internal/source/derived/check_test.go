@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// TestCheckTriesTheNewestEvents shows what a mapping would make, before anything is written.
+// TestCheckSamplesRecentEvents verifies that Check previews a mapping's results without writing anything.
 func TestCheckTriesTheNewestEvents(t *testing.T) {
 	log := newMemLog(1, 2)
 	notes := func(yaml string) []string {
@@ -42,7 +42,7 @@ func TestCheckTriesTheNewestEvents(t *testing.T) {
 	}
 }
 
-// TestItemsNeedAList names what is missing where an expression reads an item and nothing is split.
+// TestItemRequiresSplit verifies the error for an expression that reads item without events.split.
 func TestItemsNeedAList(t *testing.T) {
 	w := derive(t, newMemLog(1), "topic: made\nevents: {topic: orders, data: item.price}\n", 0, 1)
 	if err := w.open(); err == nil || !strings.Contains(err.Error(), "only when events.split is set") {

@@ -24,8 +24,8 @@ const largeItems = `topic: made
 events: {topic: orders, types: [OrderPlaced], split: data.items, where: item.price > 50, key: item.sku, type: ItemOrdered, data: '{"order": key, "n": item.n}'}
 `
 
-// TestExactlyOnce appends orders to three shards while two workers make items of them, each of which begins anew at
-// random. In the end every stream has what a plain loop over the orders gives, once and in the order of each order.
+// TestExactlyOnce appends orders to three shards while two workers, which restart at random, split them into items. In
+// the end, every stream must have the same events as a simple loop over the orders produces, once each and in order.
 func TestExactlyOnce(t *testing.T) {
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -34,10 +34,10 @@ func TestExactlyOnce(t *testing.T) {
 			log.topic("orders", 1, 2, 3)
 			workers := []*worker{derive(t, log, largeItems, 0, 2), derive(t, log, largeItems, 1, 2)}
 			for _, w := range workers {
-				w.lim.CommitEvents = 5 // so that orders are parted
+				w.lim.CommitEvents = 5 // forces orders to be split across commits
 				w.mustOpen()
 			}
-			want, total := map[string][]string{}, 0 // of an order, by stream
+			want, total := map[string][]string{}, 0 // expected items of each order, by stream
 			for n := range 60 {
 				var commit []eventwire.Recorded
 				shard := uint32(1 + r.IntN(3))
@@ -92,7 +92,7 @@ func TestExactlyOnce(t *testing.T) {
 	}
 }
 
-// behind reports whether there is something that the worker has not read.
+// behind reports whether there are events that the worker has not read.
 func (w *worker) behind() bool {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
@@ -111,7 +111,7 @@ func (w *worker) behind() bool {
 	return false
 }
 
-// TestCommitsStayWhole holds that what one commit leads to is in one commit.
+// TestCommitsStayWhole verifies that the results of one commit are written in one commit.
 func TestCommitsStayWhole(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
@@ -136,7 +136,7 @@ func TestCommitsStayWhole(t *testing.T) {
 	}
 }
 
-// TestAStreamGoesOnAfterItsDeletion holds that a deletion is the last event of its stream in a commit.
+// TestStreamContinuesAfterDeletion verifies that a tombstone is the last event of its stream in a commit.
 func TestAStreamGoesOnAfterItsDeletion(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
@@ -151,7 +151,7 @@ func TestAStreamGoesOnAfterItsDeletion(t *testing.T) {
 	}
 }
 
-// TestShardsThatComeLater are read from their start, as are topics that were made after the source.
+// TestNewShardsAreReadFromStart verifies that shards and topics created after the source are read from their start.
 func TestShardsThatComeLater(t *testing.T) { synctest.Test(t, shardsThatComeLater) }
 
 func shardsThatComeLater(t *testing.T) {
@@ -177,8 +177,8 @@ func shardsThatComeLater(t *testing.T) {
 	}
 }
 
-// TestGap loses a part of a shard that was read already. The source stops, and goes on when a person says so: with
-// all that was written since, and nothing twice.
+// TestGap discards part of a shard that was already read. The source must stop, and after an operator resumes it,
+// derive everything written since without duplicates.
 func TestGap(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
@@ -220,7 +220,7 @@ func TestGap(t *testing.T) {
 	}
 }
 
-// TestStatusSaysWhatFailed counts what could not be made, also after the worker began anew.
+// TestStatusReportsFailures verifies that mapping failures are counted, also across worker restarts.
 func TestStatusSaysWhatFailed(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
@@ -236,7 +236,8 @@ func TestStatusSaysWhatFailed(t *testing.T) {
 	}
 }
 
-// TestHowFarItIs holds that the cursor is written once in an hour, though no event leads to anything: old events may then go.
+// TestIdleCheckpoint verifies that the checkpoint is written hourly even if no event has a result, so that retention
+// can delete old events.
 func TestHowFarItIs(t *testing.T) { synctest.Test(t, howFarItIs) }
 
 func howFarItIs(t *testing.T) {
@@ -261,7 +262,8 @@ func howFarItIs(t *testing.T) {
 	}
 }
 
-// TestWiderScope has a source read another topic too: that begins where its scope does, and the other goes on.
+// TestWiderScope adds an input topic to a source. The new topic starts at its scope's position, and the old one
+// continues.
 func TestWiderScope(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)

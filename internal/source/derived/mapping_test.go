@@ -16,12 +16,12 @@ func placed(key, data string) eventwire.Recorded {
 	return eventwire.Recorded{Topic: "orders", Key: key, Revision: 1, Event: eventwire.Event{Type: "OrderPlaced", SchemaVersion: 2, Data: []byte(data)}}
 }
 
-// short says what an event is in one line.
+// short formats an event on one line.
 func short(e *source.Event) string {
 	return strings.TrimSpace(fmt.Sprintf("%s/%s %s %s", e.Topic, e.Key, e.Type, e.Data))
 }
 
-// TestWhatBecomesOfEvents declares topics and shows what comes of two orders and a deletion.
+// TestMappings checks the results of various mappings for two orders and a deletion.
 func TestWhatBecomesOfEvents(t *testing.T) {
 	reason := func(key string, revision int, id, why string) string {
 		return fmt.Sprintf(`made/%s gesta.refused {"topic":"orders","key":"%[1]s","revision":%d,"id":"%s","reason":"%s"}`, key, revision, id, why)
@@ -85,7 +85,8 @@ func TestWhatBecomesOfEvents(t *testing.T) {
 	}
 }
 
-// TestWhatEventsKeep holds that a result has the tags, time and metadata of its event, and names it as its cause.
+// TestResultsInheritAttributes verifies that a result has its input's tags, time and metadata, and the input's ID as
+// its cause.
 func TestWhatEventsKeep(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)

@@ -21,7 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// memLog is a cluster's shards in memory.
+// memLog is an in-memory set of shards.
 type memLog struct {
 	mu     sync.Mutex
 	grown  chan struct{}
@@ -31,7 +31,7 @@ type memLog struct {
 
 type memShard struct {
 	history uint64
-	forks   map[uint64]uint64 // where earlier histories were left
+	forks   map[uint64]uint64 // offsets at which earlier histories ended
 	commits [][]eventwire.Recorded
 	next    uint64
 }
@@ -44,7 +44,7 @@ func newMemLog(shards ...uint32) *memLog {
 	return l
 }
 
-// topic makes one that lies on some shards.
+// topic creates a topic on the given shards.
 func (l *memLog) topic(name string, shards ...uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,7 +69,7 @@ func (l *memLog) append(shard uint32, events ...eventwire.Recorded) {
 	l.grown = make(chan struct{})
 }
 
-// fork loses what a shard has from a commit on, as a forced recovery may.
+// fork discards a shard's commits from the given one on, as a forced recovery may.
 func (l *memLog) fork(shard uint32, commit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,7 +119,7 @@ type memReader struct {
 	live   bool
 }
 
-// mostCommits makes batches short, so that there are some.
+// maxCommits keeps batches small, so that a read has several.
 const mostCommits = 5
 
 func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
@@ -141,7 +141,7 @@ func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
 	}
 }
 
-// backwards gives everything at once, the newest first.
+// backwards returns all events in one batch, newest first.
 func (r *memReader) backwards() (all event.Batch, err error) {
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
@@ -184,7 +184,7 @@ func (r *memReader) batch() event.Batch {
 
 func (r *memReader) Close() {}
 
-// worker writes what an origin gives, as the one of a source does: events and cursor in one step.
+// worker is a minimal source worker that stores a batch's events and checkpoint in one step.
 type worker struct {
 	t      testing.TB
 	log    *memLog
@@ -192,13 +192,13 @@ type worker struct {
 	lim    limits.Limits
 	place  source.Place
 	cursor map[string]any
-	// commits are those that were written.
+	// commits holds the events of each written batch.
 	commits [][]source.Event
 	origin  source.Origin
 	feed    source.Feed
 }
 
-// derive declares a source, whose topic lies on so many shards; the worker is that of one of them.
+// derive creates a source whose topic has the given number of shards, and returns the worker for one of them.
 func derive(t testing.TB, log *memLog, yaml string, shard, shards int) *worker {
 	t.Helper()
 	all, err := resource.Read(resource.File{Text: []byte("kind: source\nname: made\n" + yaml)})
@@ -220,7 +220,7 @@ func (w *worker) close() {
 	}
 }
 
-// open begins anew from the cursor, as after a crash.
+// open reopens the feed from the checkpoint, as after a crash.
 func (w *worker) open() (err error) {
 	w.close()
 	if w.origin == nil {
@@ -282,7 +282,7 @@ func merge(to, patch map[string]any) map[string]any {
 	return to
 }
 
-// until writes batches until there are so many events.
+// until writes batches until the given number of events exists.
 func (w *worker) until(events int) []source.Event {
 	w.t.Helper()
 	for len(w.events()) < events {

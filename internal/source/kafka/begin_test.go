@@ -14,7 +14,7 @@ import (
 
 func from(text string) func(*journal) { return func(j *journal) { j.spec.From = text } }
 
-// TestWhereASourceBegins: at the start, the end, a time, or an offset for each partition.
+// TestStartingPoints starts a source at the start, at the end, at a time and at explicit offsets.
 func TestWhereASourceBegins(t *testing.T) {
 	k := newRig(t, 2)
 	old := time.Now().Add(-3 * time.Hour)
@@ -28,7 +28,7 @@ func TestWhereASourceBegins(t *testing.T) {
 	for text := range wants {
 		all[text] = k.source(from(text))
 		must(t, all[text].open())
-		b, err := all[text].next() // which keeps the places, whatever comes of the source
+		b, err := all[text].next() // the first batch stores the starting positions
 		must(t, err)
 		all[text].write(b)
 		if len(b.Events) > 0 || !b.Due {
@@ -51,7 +51,8 @@ func TestWhereASourceBegins(t *testing.T) {
 	}
 }
 
-// TestMorePartitions: those that come later are read from their start, also by a source that began at the end.
+// TestMorePartitions verifies that added partitions are read from their start, even by a source that started at the
+// end.
 func TestMorePartitions(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a")
@@ -60,7 +61,7 @@ func TestMorePartitions(t *testing.T) {
 	must(t, j.open())
 	_, err := k.admin.CreatePartitions(k.context(), 1, k.topic)
 	must(t, err)
-	k.Client = k.client(kgo.RecordPartitioner(kgo.ManualPartitioner())) // which knows of them
+	k.Client = k.client(kgo.RecordPartitioner(kgo.ManualPartitioner())) // a new client sees the added partitions
 	k.write(0, "b")
 	k.write(1, "c", "d")
 	j.expect("b", "c", "d")
@@ -70,7 +71,7 @@ func TestMorePartitions(t *testing.T) {
 	j.expect("e")
 }
 
-// TestLargeTopic: what is more than a commit takes comes in several, and the status says how much is left.
+// TestLargeTopic verifies that a backlog is split into several commits and that the status shows the remainder.
 func TestLargeTopic(t *testing.T) {
 	const n = 10_000
 	k := newRig(t, 3)
@@ -89,7 +90,7 @@ func TestLargeTopic(t *testing.T) {
 		t.Errorf("on the way: %+v", s)
 	}
 	had := len(j.events())
-	j.begin() // and another leader goes on
+	j.begin() // another leader takes over
 	must(t, j.open())
 	j.take(n - had)
 	for _, b := range j.commits {
@@ -107,7 +108,7 @@ func TestLargeTopic(t *testing.T) {
 	}
 }
 
-// TestDrain: who drains a source has everything that was committed before, also behind a record that was rolled back.
+// TestDrain verifies that Drain covers every record committed before it, including those after an aborted record.
 func TestDrain(t *testing.T) {
 	k := newRig(t, 2)
 	w := k.client(kgo.TransactionalID(k.topic), kgo.DefaultProduceTopic(k.topic))

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// BenchmarkBatch makes a batch of plain records, as large as a commit may be.
+// BenchmarkBatch builds a batch of plain records of the maximum commit size.
 func BenchmarkBatch(b *testing.B) {
 	const records = 4095
 	f := &feed{connector: &Origin{events: records, bytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*partitionPos{}}}

@@ -22,7 +22,7 @@ func as(user string) func(*journal) {
 	return func(j *journal) { j.spec.Kafka.SASL = login(user) }
 }
 
-// refused waits until the check refuses with these words, or is satisfied where there are none: rights hold a moment after they were given.
+// refused waits until Check fails with the given text, or succeeds if it is empty. ACL changes take a moment to apply.
 func (j *journal) refused(words string) {
 	j.t.Helper()
 	for ctx := (&rig{t: j.t}).context(); ; {
@@ -36,7 +36,7 @@ func (j *journal) refused(words string) {
 	}
 }
 
-// TestCheck: what would not work is said when it is declared, with what to do.
+// TestCheck verifies that configuration problems are reported with a remedy when the source is applied.
 func TestCheck(t *testing.T) {
 	k := newRig(t, 1, "cleanup.policy=compact,delete", "retention.ms=3600000")
 	k.write(0, "a")
@@ -64,7 +64,7 @@ func TestCheck(t *testing.T) {
 	user.expect("a")
 }
 
-// TestNoBrokerAnswers: what listens at the address is no broker.
+// TestNoBrokerAnswers connects to an address at which the listener is not a broker.
 func TestNoBrokerAnswers(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -75,7 +75,7 @@ func TestNoBrokerAnswers(t *testing.T) {
 			if err != nil {
 				return
 			}
-			_ = c.Close() // it says nothing
+			_ = c.Close() // close without responding
 		}
 	}()
 	addr := l.Addr().String()

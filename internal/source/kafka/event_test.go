@@ -20,7 +20,7 @@ func headers(all ...string) (list []kgo.RecordHeader) {
 	return list
 }
 
-// TestWhatARecordBecomes sends records through a broker that users of other products had trouble with.
+// TestRecordConversion sends records through a broker that are known to cause problems in other products.
 func TestWhatARecordBecomes(t *testing.T) {
 	const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC)
@@ -99,7 +99,7 @@ func TestWhatARecordBecomes(t *testing.T) {
 	}
 }
 
-// metadataOf has all that an event has.
+// metadataOf returns an event's Metadata and Further entries together.
 func metadataOf(e *source.Event) map[string]string {
 	all := maps.Clone(e.Metadata)
 	if all == nil {
@@ -119,10 +119,11 @@ func same(a, b *source.Event) bool {
 	return a.Topic == b.Topic && a.Key == b.Key && a.ID == b.ID && a.Source == b.Source && a.Type == b.Type && a.ContentType == b.ContentType && a.Time.Equal(b.Time)
 }
 
-// at2 gives a member of the cursor.
+// member returns a member of the checkpoint.
 func (j *journal) at2(name string) any { return j.cursor[name] }
 
-// TestNothingGoesRound: what has been in the source's own topic is left out, and counted. A topic that has its truth in Kafka takes it.
+// TestLoopsAreSkipped verifies that records which originated in the target topic are skipped and counted, except for a
+// Kafka-backed topic.
 func TestNothingGoesRound(t *testing.T) {
 	k := newRig(t, 1)
 	event := func(id, origin string) *kgo.Record {
@@ -141,7 +142,7 @@ func TestNothingGoesRound(t *testing.T) {
 	backed.expect("1", "2", "3", "4", "5")
 }
 
-// TestIDTwice: producers that try again write two records with one id, which no commit may have.
+// TestDuplicateID covers retrying producers that write two records with the same ID, which must not share a commit.
 func TestIDTwice(t *testing.T) {
 	k := newRig(t, 1)
 	for _, id := range strings.Split("12231", "") {
@@ -162,13 +163,13 @@ func TestIDTwice(t *testing.T) {
 	}
 }
 
-// backed has the topic in Kafka be that of the topic here.
+// backed makes the source that of a Kafka-backed topic.
 func backed(j *journal) {
 	j.place.Truth = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
 	j.spec.Kafka = nil
 }
 
-// TestOrderOfTheTruth: a commit has the events of each stream together, and the log still has all in Kafka's order.
+// TestBackedTopicKeepsOrder verifies that the log preserves Kafka's order although a commit groups events by stream.
 func TestOrderOfTheTruth(t *testing.T) {
 	k := newRig(t, 1)
 	for _, key := range strings.Split("abbacbbcda", "") {
@@ -180,7 +181,7 @@ func TestOrderOfTheTruth(t *testing.T) {
 	var order string
 	for _, b := range j.commits {
 		for i := range b.Events {
-			for later := i; later < len(b.Events); later++ { // as the commit has them
+			for later := i; later < len(b.Events); later++ { // in commit order
 				if b.Events[later].Key == b.Events[i].Key && !strings.Contains(order, metadataOf(&b.Events[later])[metaOffset]) {
 					order += metadataOf(&b.Events[later])[metaOffset]
 				}

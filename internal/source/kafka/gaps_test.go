@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// gap opens a feed, which must not go on, and gives why.
+// gap opens a feed, expects a gap and returns its message.
 func (j *journal) gap() string {
 	j.t.Helper()
 	var gap *source.Gap
@@ -23,7 +23,7 @@ func (j *journal) gap() string {
 	return gap.Words
 }
 
-// accept says as a person that nothing is missing.
+// accept accepts a gap, as an operator would.
 func (j *journal) accept() {
 	j.t.Helper()
 	merge(j.cursor, map[string]any{"resume": "accept"})
@@ -32,7 +32,7 @@ func (j *journal) accept() {
 
 func goesOn(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
 
-// forget has Kafka drop what lies before an offset, as retention does.
+// deleteRecords deletes the records before an offset, as retention does.
 func (k *rig) forget(partition int32, before int64) {
 	k.t.Helper()
 	offsets := kadm.Offsets{}
@@ -44,7 +44,7 @@ func (k *rig) forget(partition int32, before int64) {
 	must(k.t, err)
 }
 
-// makeAnew deletes the topic and makes it again.
+// recreate deletes the topic and creates it again.
 func (k *rig) makeAnew(partitions int32) {
 	k.t.Helper()
 	if _, err := k.admin.DeleteTopic(k.context(), k.topic); err != nil {
@@ -62,7 +62,7 @@ func (k *rig) makeAnew(partitions int32) {
 	}
 }
 
-// TestRetentionPassesASource: what Kafka has dropped unread is named, and nothing is passed over in silence.
+// TestRetentionPassesASource verifies that records deleted before they were read are reported, never silently skipped.
 func TestRetentionPassesASource(t *testing.T) {
 	k := newRig(t, 2)
 	k.write(0, "a", "b", "c", "d")
@@ -74,14 +74,14 @@ func TestRetentionPassesASource(t *testing.T) {
 		j.close()
 	}
 	k.write(0, "f", "g", "h")
-	k.forget(0, 3) // it was read
+	k.forget(0, 3) // these were already read
 	must(t, stops.open())
 	stops.close()
 	k.forget(0, 6)
 	if got := stops.gap(); !strings.Contains(got, "partition 0, offsets 4 to 5: Kafka deleted them") {
 		t.Error(got)
 	}
-	stops.begin() // another leader finds the same
+	stops.begin() // another leader finds the same gap
 	stops.gap()
 	stops.accept()
 	stops.expect("h")
@@ -94,7 +94,8 @@ func TestRetentionPassesASource(t *testing.T) {
 	}
 }
 
-// TestTopicMadeAnew: the old offsets would be valid in the new topic, and its first records passed over.
+// TestTopicRecreated verifies that a recreated topic is detected. The old offsets would be valid in it and skip its
+// first records.
 func TestTopicMadeAnew(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a", "b")
@@ -124,7 +125,8 @@ func TestTopicMadeAnew(t *testing.T) {
 	}
 }
 
-// TestLostRecords plays what a leader leaves behind who lacked records: the topic ends before the cursor, or has another record at its place.
+// TestLostRecords simulates an unclean leader election: the topic either ends before the checkpoint or has a different
+// record at that offset.
 func TestLostRecords(t *testing.T) {
 	for name, c := range map[string]struct {
 		change map[string]any
@@ -140,7 +142,7 @@ func TestLostRecords(t *testing.T) {
 			must(t, j.open())
 			j.expect("a", "b", "c")
 			merge(j.cursor, map[string]any{"parts": map[string]any{"0": c.change}})
-			if name == "replaced" { // only who reads it again can see that
+			if name == "replaced" { // detected only by rereading the record
 				must(t, j.open())
 				if b, err := j.next(); err == nil {
 					t.Errorf("%+v came", b)
@@ -157,7 +159,7 @@ func TestLostRecords(t *testing.T) {
 	}
 }
 
-// TestBatchThatCannotBeRead: one that unpacks to more than a node has is named like what is missing.
+// TestOversizedBatch verifies that a batch which is too large when decompressed is reported as a gap.
 func TestBatchThatCannotBeRead(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a")
@@ -182,7 +184,8 @@ func TestBatchThatCannotBeRead(t *testing.T) {
 	}
 }
 
-// TestHolesAreNoGaps: offsets are missing where transactions end, and where they were rolled back. Nothing of those comes in.
+// TestHolesAreNoGaps verifies that offsets used by transaction markers and aborted records are not gaps and produce no
+// events.
 func TestHolesAreNoGaps(t *testing.T) {
 	k := newRig(t, 1)
 	w := k.client(kgo.TransactionalID(k.topic), kgo.DefaultProduceTopic(k.topic))
@@ -202,7 +205,7 @@ func TestHolesAreNoGaps(t *testing.T) {
 	transaction(kgo.TryCommit, "b")
 	j.expect("b")
 
-	// At rest the place behind the last transaction's end is written, before Kafka drops all in front of it.
+	// When idle, the position after the last transaction marker is written before Kafka deletes the earlier records.
 	transaction(kgo.TryAbort, "no")
 	j.origin.refreshInterval = 10 * time.Millisecond
 	for next := 0.0; next < 10; next = j.cursor["parts"].(map[string]any)["0"].(map[string]any)["next"].(float64) {

@@ -16,7 +16,7 @@ var documents = []string{
 	strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth), strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1), "", " ",
 }
 
-// TestIsJSON compares with the standard library, also where a byte of a document is another one, or missing.
+// TestIsJSON compares isJSON with the standard library, including on documents with one byte changed or removed.
 func TestIsJSON(t *testing.T) {
 	const special = `"\{}[],:-+.eE0123456789tfnu `
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -22,10 +22,10 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// patience is how long a test waits for what must come, on a machine that does much else.
+// testTimeout is how long a test waits for an expected result, allowing for a busy machine.
 const patience = time.Minute
 
-// shared is the broker of all tests that do not stop theirs.
+// shared is the broker for all tests that do not stop their broker.
 var shared struct {
 	once sync.Once
 	*servers.Kafka
@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// secured are settings of a broker whose users log in, anew every four seconds, and may do only what they are allowed to; admin may do all.
+// secured configures a broker with SASL, reauthentication every four seconds and ACLs. The user admin is a superuser.
 var secured = []string{
 	"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",
 	"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "connections.max.reauth.ms=4000",
@@ -55,7 +55,7 @@ func login(user string) *resource.KafkaSASL {
 
 func plainText(t resource.Text) (string, error) { return t.Value, nil }
 
-// rig is a topic in Kafka, and a client that writes to it.
+// rig is a Kafka topic with a client that writes to it.
 type rig struct {
 	t     testing.TB
 	addr  string
@@ -88,7 +88,7 @@ func (k *rig) client(options ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// make makes the topic; settings are like cleanup.policy=compact.
+// make creates the topic. Settings have the form cleanup.policy=compact.
 func (k *rig) make(partitions int32, settings ...string) {
 	k.t.Helper()
 	given := map[string]*string{}
@@ -106,7 +106,7 @@ func (k *rig) context() context.Context {
 	return ctx
 }
 
-// write writes records; of those with a text alone, it is value and key.
+// write writes one record per string, which is used as both key and value.
 func (k *rig) write(partition int32, values ...string) {
 	k.t.Helper()
 	for _, v := range values {
@@ -122,7 +122,7 @@ func (k *rig) produce(records ...*kgo.Record) {
 	must(k.t, k.ProduceSync(k.context(), records...).FirstErr())
 }
 
-// writeWith writes by way of another client.
+// writeWith writes records through another client.
 func (k *rig) writeWith(c *kgo.Client, records ...*kgo.Record) {
 	k.t.Helper()
 	for _, r := range records {
@@ -138,19 +138,19 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// journal stands for the log: it keeps the events, and the cursor that their commits have moved.
+// journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
 	place   source.Place
 	spec    *resource.Source
 	origin  *Origin
 	cursor  map[string]any
-	moved   map[string]any // and is not in the cursor yet
+	moved   map[string]any // checkpoint changes that are not written yet
 	feed    source.Feed
 	commits []source.Batch
 }
 
-// source is one of the rig's topic into the topic here; change may change its declaration.
+// source creates a source for the rig's topic. change may modify its definition.
 func (k *rig) source(change ...func(*journal)) *journal {
 	k.t.Helper()
 	lim := limits.Default()
@@ -166,7 +166,7 @@ func (k *rig) source(change ...func(*journal)) *journal {
 	return j
 }
 
-// begin is what a new leader does.
+// begin reopens the source, as a new leader does.
 func (j *journal) begin() {
 	j.t.Helper()
 	j.close()
@@ -184,7 +184,7 @@ func (j *journal) at() source.Cursor {
 	return b
 }
 
-// open opens a feed as the worker does: what passes is tried again, such as the answers about a topic that was just made.
+// open opens a feed as the worker does, retrying transient errors such as those for a newly created topic.
 func (j *journal) open() error {
 	j.close()
 	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
@@ -209,14 +209,14 @@ func (j *journal) close() {
 	}
 }
 
-// next takes a batch without writing it.
+// next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
-// write puts a batch into the journal, as a commit would.
+// write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
@@ -224,7 +224,7 @@ func (j *journal) write(b source.Batch) {
 		must(j.t, json.Unmarshal(b.Moved, &moved))
 		merge(j.moved, moved)
 	}
-	if len(b.Events) > 0 || b.Due { // otherwise it moves in memory alone
+	if len(b.Events) > 0 || b.Due { // otherwise the checkpoint advances only in memory
 		merge(j.cursor, j.moved)
 		j.moved = map[string]any{}
 	}
@@ -253,7 +253,7 @@ func (j *journal) events() (all []source.Event) {
 	return all
 }
 
-// take goes on until as many events have come, and gives those.
+// take commits batches until n events have arrived, and returns them.
 func (j *journal) take(n int) []source.Event {
 	j.t.Helper()
 	j.commits = nil
@@ -267,7 +267,7 @@ func (j *journal) take(n int) []source.Event {
 	return j.events()
 }
 
-// expect takes as many events as there are values; those of several partitions in any order.
+// expect takes one event per wanted value. Events of different partitions may arrive in any order.
 func (j *journal) expect(want ...string) {
 	j.t.Helper()
 	got := valuesOf(j.take(len(want)))
@@ -296,12 +296,12 @@ func TestRecordsComeOnce(t *testing.T) {
 	k.write(0, "d")
 	j.expect("d")
 
-	for _, again := range []func(){func() {}, j.begin} { // the same worker, and a new leader
+	for _, again := range []func(){func() {}, j.begin} { // first the same worker, then a new leader
 		k.write(1, "e")
 		again()
 		must(t, j.open())
 		j.expect("e")
 	}
 	k.write(0, "f")
-	j.expect("f") // and nothing twice
+	j.expect("f") // no duplicates
 }

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// TestMend holds a cursor that has read up to offset 9, the newest record in epoch 2, against what brokers can say.
+// TestReconcile compares various broker states with a checkpoint whose last record is at offset 9 in epoch 2.
 func TestMend(t *testing.T) {
 	for name, c := range map[string]struct {
 		id    string
 		has   span
 		ends  map[int32]int64
 		found map[int32]hole
-		want  string // what is missing, and where reading goes on
+		want  string // the missing ranges and the resulting position
 	}{
 		"all is there":                 {"t", span{0, 10}, map[int32]int64{0: 10}, nil, "[] 10"},
 		"more has come":                {"t", span{0, 20}, map[int32]int64{0: 20}, nil, "[] 10"},

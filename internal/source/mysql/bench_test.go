@@ -12,7 +12,7 @@ import (
 
 const benchColumns = "id bigint auto_increment primary key, customer varchar(100), total decimal(20, 2), at timestamp default now(), note text"
 
-// orders makes the source of a table of orders.
+// orders creates a source for a table of orders.
 func (d *database) orders(from string) *journal {
 	lim := limits.Default()
 	sourceID := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
@@ -21,7 +21,7 @@ func (d *database) orders(from string) *journal {
 	return &journal{t: d.t, origin: o, cursor: map[string]any{}}
 }
 
-// fill inserts rows, so many in each transaction.
+// fill inserts rows in transactions of the given size.
 func (d *database) fill(rows, each int) {
 	limit := map[string]string{kindMySQL: "cte_max_recursion_depth", kindMariaDB: "max_recursive_iterations"}[d.kind]
 	d.run("set " + limit + " = 1000000")
@@ -32,8 +32,8 @@ func (d *database) fill(rows, each int) {
 	}
 }
 
-// BenchmarkStream drains what was written before, from the server's binlog into batches of events: transactions of one row and of a
-// hundred. The log is not in it.
+// BenchmarkStream converts a binlog backlog into batches of events, for transactions of one row and of a hundred. It
+// does not include writing to the log.
 func BenchmarkStream(b *testing.B) {
 	for _, kind := range kinds {
 		for _, rows := range []int{1, 100} {
@@ -61,7 +61,7 @@ func BenchmarkStream(b *testing.B) {
 	}
 }
 
-// BenchmarkReading reads a table that was there before, beside a binlog without anything in it.
+// BenchmarkSnapshot measures the snapshot of an existing table while the binlog is idle.
 func BenchmarkReading(b *testing.B) {
 	for _, kind := range kinds {
 		b.Run(kind, func(b *testing.B) {
@@ -84,7 +84,7 @@ func BenchmarkReading(b *testing.B) {
 	}
 }
 
-// BenchmarkLarge has one transaction pass, whose rows are many, and looks at the memory that it takes beyond what there was before.
+// BenchmarkLarge measures the additional memory used to capture one very large transaction.
 func BenchmarkLarge(b *testing.B) {
 	for _, kind := range kinds {
 		for _, compressed := range []bool{false, true} {

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// What cannot work is refused when a source is declared, with what to do.
+// Unsupported configurations are rejected with a remedy when the source is applied.
 func TestCheck(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "create table logged(id int primary key) engine = MyISAM", "create view seen as select * from items",
@@ -34,7 +34,7 @@ func TestCheck(t *testing.T) {
 				t.Errorf("%s: %s", name, got)
 			}
 		}
-		if d.kind == kindMySQL { // RDS is one that has this table
+		if d.kind == kindMySQL { // this table identifies RDS
 			d.run("create table mysql.rds_configuration(name varchar(99), value varchar(99))", "insert into mysql.rds_configuration values ('binlog retention hours', null)")
 			notes, err := d.journal("items").origin.Check(t.Context())
 			if err != nil || !strings.Contains(strings.Join(notes, ""), "rds_set_configuration") {
@@ -50,7 +50,7 @@ func TestCheck(t *testing.T) {
 	})
 }
 
-// All nodes of a cluster look at the same time, while the source is at work.
+// All nodes of a cluster run the check at the same time, while the source is running.
 func TestManyCheckAtOnce(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)")
@@ -68,7 +68,7 @@ func TestManyCheckAtOnce(t *testing.T) {
 	})
 }
 
-// A column that stays out can be written in capitals, as in MySQL itself. One that nobody has is named, and so is one that must come in.
+// Excluded column names are case-insensitive, as in MySQL. Unknown columns and key columns are reported.
 func TestCheckingExcludedColumns(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, password text)")
@@ -92,7 +92,7 @@ func TestCheckingExcludedColumns(t *testing.T) {
 	})
 }
 
-// Some servers keep names of databases and tables in small letters, whatever a declaration has.
+// Some servers store database and table names in lower case, regardless of the source's definition.
 func TestNamesInCapitals(t *testing.T) {
 	s := &resource.Source{Topic: "all", MySQL: &resource.MySQLSource{Tables: []string{"Orders", "Customers"}, ExcludeColumns: []string{"Orders.Secret"}}}
 	rows, of := databaseOf(s.MySQL, "CRM"), &cdc.Relation{Schema: "crm", Table: "orders"}
@@ -101,7 +101,7 @@ func TestNamesInCapitals(t *testing.T) {
 	}
 }
 
-// Each setting that a source needs is named with its remedy, and so is each right.
+// Each required setting and privilege is reported with its remedy.
 func TestSettingsAndRights(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "create user if not exists guest@'127.0.0.1' identified by 'secret'", "grant select on *.* to guest@'127.0.0.1'")
@@ -130,7 +130,8 @@ func TestSettingsAndRights(t *testing.T) {
 	})
 }
 
-// A replica gives only what it writes into a binlog of its own. MariaDB leaves out what came from others, unless it is told to keep it.
+// A replica provides only the changes in its own binlog. MariaDB omits replicated changes unless it is configured to
+// log them.
 func TestReplicasThatLogNothing(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		declare, forget := "change replication source to source_host = '127.0.0.1'", "reset replica all"
@@ -146,7 +147,7 @@ func TestReplicasThatLogNothing(t *testing.T) {
 	})
 }
 
-// Rows that a foreign key has deleted are in no binlog: the table is read again now and then.
+// Rows deleted by a cascading foreign key are not in the binlog, so the table gets periodic snapshots.
 func TestCascades(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.run("create table items(id int primary key)", "create table parts(id int primary key, item int, foreign key (item) references items(id) on delete set null)",

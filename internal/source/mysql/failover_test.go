@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// A replica takes over: the source goes on there, unless the replica lacks something that the log has.
+// After a replica is promoted, the source continues there unless the replica lacks captured transactions.
 func TestFailover(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		replica, err := servers.StartMySQL(d.kind, "--server-id=2", "--log-slave-updates=ON")
@@ -19,7 +19,7 @@ func TestFailover(t *testing.T) {
 		must(t, err)
 		start, end := "start replica", "stop replica"
 		d.run("create table items(id int primary key)", "insert into items values (0)")
-		r.run("drop database shop", "drop user gesta@'127.0.0.1'") // which come from the primary
+		r.run("drop database shop", "drop user gesta@'127.0.0.1'") // these are replicated from the primary
 		if d.kind == kindMySQL {
 			r.run(resets[d.kind], "change replication source to source_host = '127.0.0.1', source_port = "+primary.Port+", source_user = 'gesta', source_password = 'gesta', "+
 				"source_auto_position = 1, get_source_public_key = 1")

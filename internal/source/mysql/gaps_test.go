@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// expectGap opens the feed, and wants to hear at once or from it that something is missing.
+// expectGap opens the feed and expects a gap, either from Open or from Next.
 func (j *journal) expectGap(words string) {
 	j.t.Helper()
 	err := j.open()
@@ -25,7 +25,7 @@ func (j *journal) expectGap(words string) {
 	j.close()
 }
 
-// resume does what a person says, and goes on.
+// resume applies an operator's resume request and reopens the feed.
 func (j *journal) resume(how string) {
 	j.t.Helper()
 	j.cursor["resume"] = how
@@ -34,7 +34,7 @@ func (j *journal) resume(how string) {
 
 var resets = map[string]string{kindMySQL: "reset binary logs and gtids", kindMariaDB: "reset master"}
 
-// purge removes all of the binlog but the file that is written to. A session that the server still has for a client that is gone holds others.
+// purge removes all binlog files except the current one. It kills leftover dump sessions, which would keep files open.
 func (d *database) purge() {
 	d.t.Helper()
 	d.run("flush binary logs")
@@ -42,7 +42,7 @@ func (d *database) purge() {
 		all, err := queryRows(d.t.Context(), d.DB, "select id from information_schema.processlist where command like 'Binlog Dump%'")
 		must(d.t, err)
 		for _, row := range all {
-			_, _ = d.ExecContext(d.t.Context(), "kill "+row[0]) // it can have gone
+			_, _ = d.ExecContext(d.t.Context(), "kill "+row[0]) // the session may have ended already
 		}
 		all, err = queryRows(d.t.Context(), d.DB, "show binary logs")
 		must(d.t, err)
@@ -60,7 +60,7 @@ func TestRemovedBinlog(t *testing.T) {
 		d.run("insert into items values (1)")
 		j.until("I items >1")
 		j.close()
-		d.purge() // of which the source lacks nothing
+		d.purge() // everything in these files was captured
 		must(t, j.open())
 		d.run("insert into items values (2)")
 		j.until("I items >2")
@@ -87,7 +87,7 @@ func TestRemovedBinlog(t *testing.T) {
 	})
 }
 
-// A server that was reset gives the same numbers to other transactions.
+// A server that was reset reuses GTIDs for different transactions.
 func TestUsedNumbers(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run(resets[d.kind])

@@ -32,7 +32,7 @@ func TestGTIDs(t *testing.T) {
 	}
 }
 
-// Numbers come in any order, and leave holes.
+// Sequence numbers can be added in any order and may leave holes.
 func TestGTIDsAreAdded(t *testing.T) {
 	s := set(t, uuid+":1-5", false)
 	for _, n := range []uint64{6, 9, 8, 3, 11} {

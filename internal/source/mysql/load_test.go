@@ -13,8 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// Writers change a table while it is read and followed, with rollbacks, changed keys and large transactions, an online change of its
-// schema renames a copy into place, and the source is closed again and again. In the end the events amount to the table.
+// Writers modify a table during its snapshot and streaming, with rollbacks, key changes and large transactions. An
+// online schema change swaps in a copy, and the source restarts repeatedly. In the end, the folded events must equal
+// the table.
 func TestTheEventsAmountToTheTable(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(a int, b varchar(10), n int, primary key (a, b))")
@@ -67,8 +68,8 @@ func TestTheEventsAmountToTheTable(t *testing.T) {
 	})
 }
 
-// changeOnline does what pt-online-schema-change does: triggers keep a copy that is filled meanwhile. Nothing ignores errors here: after a
-// deadlock that is ignored, MariaDB goes on with half of a transaction, and the copy is another table.
+// changeOnline imitates pt-online-schema-change: triggers maintain a copy while it is filled. It never ignores errors,
+// because after an ignored deadlock MariaDB continues with half a transaction and the copy diverges.
 func (d *database) changeOnline() {
 	for _, one := range []string{
 		"create table _items_new like items", "alter table _items_new add index (n)",
@@ -83,7 +84,7 @@ func (d *database) changeOnline() {
 			if err == nil {
 				break
 			}
-			if errorNumber(err) != 1213 && errorNumber(err) != 1205 { // a deadlock, or a lock that was held for long
+			if errorNumber(err) != 1213 && errorNumber(err) != 1205 { // deadlock or lock wait timeout
 				d.t.Errorf("%s: %v", one, err)
 				return
 			}
@@ -91,7 +92,7 @@ func (d *database) changeOnline() {
 	}
 }
 
-// write makes transactions as an application does.
+// write runs transactions like an application.
 func write(t *testing.T, db *sql.DB, table string, count int) {
 	for range count {
 		var statements []string
@@ -113,7 +114,7 @@ func write(t *testing.T, db *sql.DB, table string, count int) {
 			return
 		}
 		for _, one := range statements {
-			if _, err = tx.ExecContext(t.Context(), one); err != nil { // a deadlock, or a key that is taken
+			if _, err = tx.ExecContext(t.Context(), one); err != nil { // deadlock or duplicate key
 				break
 			}
 		}
@@ -125,7 +126,7 @@ func write(t *testing.T, db *sql.DB, table string, count int) {
 	}
 }
 
-// fold is what events say that a table has, by key.
+// fold is a replica of the table built from events, by key.
 type fold map[string]string
 
 func (f fold) take(j *journal) {

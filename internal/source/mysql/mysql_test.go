@@ -17,12 +17,12 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// patience is how long a test waits for what must come, on a machine that does much else.
+// testTimeout is how long a test waits for an expected result, allowing for a busy machine.
 const patience = time.Minute
 
 var kinds = []string{kindMySQL, kindMariaDB}
 
-// shared are the servers of all tests that do not stop theirs.
+// shared holds the servers for all tests that do not stop their server.
 var shared = map[string]*struct {
 	once sync.Once
 	*servers.MySQL
@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// database is one of a test's own.
+// database is a database dedicated to one test.
 type database struct {
 	*sql.DB
 	t    testing.TB
@@ -69,7 +69,7 @@ func databaseOn(t testing.TB, kind string) *database {
 	return d
 }
 
-// connect gives a single session.
+// connect returns a pool with a single connection.
 func connect(t testing.TB, url string) *sql.DB {
 	t.Helper()
 	a, err := address.Parse(url)
@@ -93,7 +93,7 @@ func (d *database) run(statements ...string) {
 	}
 }
 
-// plain makes an event of a change whose data says all of it in one line.
+// plain is a translator whose event data describes the change on one line.
 type plain struct{}
 
 func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Event {
@@ -118,7 +118,7 @@ func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Even
 	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
-// journal stands for the log: it keeps the events, and the cursor that their commits have moved.
+// journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
 	origin  *Origin
@@ -167,14 +167,14 @@ func (j *journal) close() {
 	}
 }
 
-// next takes a batch without writing it.
+// next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
-// write puts a batch into the journal, as a commit would.
+// write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
@@ -200,7 +200,7 @@ func merge(into, change map[string]any) {
 	}
 }
 
-// until goes on until an event's line has come.
+// until commits batches until an event with the given line has arrived.
 func (j *journal) until(line string) {
 	j.t.Helper()
 	for {
@@ -217,10 +217,10 @@ func (j *journal) until(line string) {
 	}
 }
 
-// lineOf writes an event as: type table old>new.
+// lineOf formats an event as "type table old>new".
 func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
-// lines are all events; a commit's end is a line of its own.
+// lines returns one line per event, and one for the end of each commit.
 func (j *journal) lines() (all []string) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {

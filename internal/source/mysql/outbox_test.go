@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// A table as Debezium's documentation has it for MySQL works as it is: a row is an event even if it is deleted at once.
+// The MySQL outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
+// immediately.
 func TestAnOutboxMadeForDebezium(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table outboxevent(id binary(16) primary key, aggregatetype varchar(255) not null, aggregateid varchar(255) not null, "+
@@ -31,7 +32,8 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 				got = append(got, fmt.Sprintf("%s/%s %s %s %s %v", e.Topic, e.Key, e.Type, e.ID, e.Data, e.Metadata))
 			}
 		}
-		payload := map[string]string{kindMySQL: `{"total":12.5}`, kindMariaDB: `{"total": 12.50}`}[d.kind] // MySQL keeps a number, and MariaDB its text
+		// MySQL stores the number, and MariaDB stores its text
+		payload := map[string]string{kindMySQL: `{"total":12.5}`, kindMariaDB: `{"total": 12.50}`}[d.kind]
 		if want := `order/7 OrderPaid \x5b30857f0bfa48b5ac0b5c64e2807800 ` + payload + ` map[tenant:acme]`; got[0] != want {
 			t.Errorf("got  %s\nwant %s", got[0], want)
 		}
@@ -39,13 +41,13 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got[2], want)
 		}
 
-		// What a session writes as a statement is no event, and nothing brings it back.
+		// A row that is logged as a statement produces no event and cannot be recovered.
 		d.run("set binlog_format = STATEMENT", "insert into outboxevent values (x'04', 'order', '9', 'OrderGone', null, null)", "set binlog_format = ROW")
 		j.expectGap("an operator must resume")
 	})
 }
 
-// The rows that an outbox has come first and in their order, each once, while others are written.
+// An outbox's existing rows are emitted first, in order and once each, while new rows are inserted.
 func TestAnOutboxThatHasRows(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table outbox(id varchar(9) primary key, seq int not null auto_increment unique, aggregatetype varchar(9), aggregateid varchar(9), " +
@@ -87,7 +89,7 @@ func TestAnOutboxThatHasRows(t *testing.T) {
 	})
 }
 
-// The outbox of the reference page does what the page says.
+// The outbox from the reference page behaves as documented.
 func TestTheOutboxOfThePage(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
 	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")

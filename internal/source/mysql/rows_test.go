@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// MySQL makes a key by itself where it is told to. The binlog has it, and so has the reading.
+// MySQL can generate an invisible primary key. Both the binlog and the snapshot include it.
 func TestInvisibleKeys(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
 	d.run("set sql_generate_invisible_primary_key = ON", "create table items(n int)", "insert into items values (7)")
@@ -17,7 +17,7 @@ func TestInvisibleKeys(t *testing.T) {
 	j.until("U items 1,7>1,8")
 }
 
-// A SET in a key is compared by its bits, of which a value can have several.
+// A SET in a key is ordered by its bit mask, and a value can have several bits.
 func TestKeysOfSets(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(tags set('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h') primary key)",
@@ -41,7 +41,7 @@ func TestKeysOfSets(t *testing.T) {
 	})
 }
 
-// Of a table without a key only new rows are captured: nobody could say which of them a change is about.
+// Only inserts are captured for a table without a key, because other changes cannot be matched to a row.
 func TestTablesWithoutAKey(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(n int)", "insert into items values (1)")
@@ -53,7 +53,7 @@ func TestTablesWithoutAKey(t *testing.T) {
 	})
 }
 
-// A new leader ends the session of the old one.
+// A new leader displaces the old leader's session.
 func TestTwoClients(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		old := d.following("id int primary key")
@@ -72,7 +72,7 @@ func TestTwoClients(t *testing.T) {
 	})
 }
 
-// A table is changed at once while it is read: no query holds it for long.
+// A table can be altered promptly during its snapshot, because no query locks it for long.
 func TestNothingWaitsForAReading(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, note text)", "set lock_wait_timeout = 20")

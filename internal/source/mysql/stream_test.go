@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// following gives a journal of a table of its own, whose stream has begun.
+// following creates a table and returns a journal whose stream has started.
 func (d *database) following(columns string) *journal {
 	d.t.Helper()
 	d.run("create table items("+columns+")", "insert into items(id) values (0)")
@@ -19,7 +19,7 @@ func (d *database) following(columns string) *journal {
 	return j
 }
 
-// read goes on until a table was read.
+// read commits batches until a table's snapshot is complete.
 func (j *journal) read(name string) {
 	j.t.Helper()
 	for !j.finishSnapshot(name) {
@@ -35,7 +35,7 @@ func (j *journal) finishSnapshot(name string) bool {
 	return of["unread"] == false
 }
 
-// The rows of an XA transaction come when it is committed, also after a restart between the two, and whatever its size is.
+// The rows of an XA transaction of any size are emitted when it commits, even if the source restarts after the prepare.
 func TestXA(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
@@ -74,7 +74,8 @@ func TestXA(t *testing.T) {
 	})
 }
 
-// The rows of a transaction that was prepared before the source began are behind that: the table is read again.
+// The stream lacks the rows of a transaction that was prepared before the source started, so the table gets a new
+// snapshot.
 func TestXAFromBefore(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "xa start 'old'", "insert into items values (1)", "xa end 'old'", "xa prepare 'old'")
@@ -86,7 +87,7 @@ func TestXAFromBefore(t *testing.T) {
 	})
 }
 
-// A transaction that is larger than a commit comes in ordered parts, and goes on in its middle.
+// A transaction that is larger than a commit is split into ordered parts, and the source can resume between them.
 func TestLargeTransactions(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
@@ -112,7 +113,7 @@ func TestLargeTransactions(t *testing.T) {
 	})
 }
 
-// Compressed transactions are opened.
+// Compressed transactions are decompressed.
 func TestCompression(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key, note text")
@@ -129,7 +130,7 @@ func TestCompression(t *testing.T) {
 	})
 }
 
-// A session that logs less than whole rows is made up for by a look at the table.
+// If a session logs partial rows, the missing values are read from the table.
 func TestPartialRows(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		json := map[string]string{kindMySQL: "json", kindMariaDB: "text"}[d.kind]
@@ -150,7 +151,7 @@ func TestPartialRows(t *testing.T) {
 	})
 }
 
-// What a transaction has rolled back to a savepoint is in the binlog when it has written to a table that cannot roll back.
+// Rows rolled back to a savepoint are in the binlog if the transaction also wrote to a non-transactional table.
 func TestSavepoints(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		if d.kind == kindMySQL {
@@ -170,7 +171,7 @@ func TestSavepoints(t *testing.T) {
 	})
 }
 
-// A statement that comes as a text has changed rows that nobody sees: the table is read again.
+// A change that is logged as a statement has no row events, so the table gets a new snapshot.
 func TestStatementsInPlaceOfRows(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key, n int")
@@ -202,7 +203,7 @@ func TestDefinitions(t *testing.T) {
 	})
 }
 
-// MariaDB can have settings in front of a statement. They are in its binlog too.
+// MariaDB allows a SET STATEMENT prefix, which also appears in the binlog.
 func TestDefinitionsWithSettings(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	j := d.following("id int primary key")
@@ -215,7 +216,7 @@ func TestDefinitionsWithSettings(t *testing.T) {
 	j.expect("T items >", "-", "I items >1,1", "-")
 }
 
-// A restored backup drops tables and makes them again: nobody has to help the source over that.
+// Restoring a backup drops and recreates tables. The source continues without intervention.
 func TestTablesThatComeBack(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
@@ -226,7 +227,7 @@ func TestTablesThatComeBack(t *testing.T) {
 	})
 }
 
-// A reading goes on with a table that was dropped and made again since its snapshot began.
+// A snapshot continues if the table is dropped and recreated after its transaction began.
 func TestTablesThatAreNewerThanTheSnapshot(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)")

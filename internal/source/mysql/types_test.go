@@ -11,12 +11,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// typed is a line of the page's table of types: what is written, and what the event has.
+// typeCase is a row of the type mapping table: the inserted value and the expected JSON.
 type typed struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
-// pageOfTypes gives the table of the reference page, without what only another product has.
+// pageOfTypes returns the reference page's type mapping table, without the types of the other product.
 func pageOfTypes(t *testing.T, kind string) (all []typed) {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
@@ -46,7 +46,8 @@ func pageOfTypes(t *testing.T, kind string) (all []typed) {
 	return all
 }
 
-// A row that has a column for each line of the page is read, and then written anew: both events have what the page says.
+// A row with one column per documented type is snapshotted and then inserted again. Both events must match the
+// documentation.
 func TestTypesAreAsThePageSays(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		all := pageOfTypes(t, d.kind)

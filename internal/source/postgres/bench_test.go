@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// BenchmarkStream drains what was written before, from the server's log into batches of events: transactions of one row and of a
-// hundred. The log is not in it.
+// BenchmarkStream converts a WAL backlog into batches of events, for transactions of one row and of a hundred. It does
+// not include writing to the log.
 func BenchmarkStream(b *testing.B) {
 	for _, rows := range []int{1, 100} {
 		b.Run(fmt.Sprint("rows=", rows), func(b *testing.B) { drain(b, rows) })
@@ -44,7 +44,7 @@ func drain(b *testing.B, rows int) {
 	j.close()
 }
 
-// BenchmarkReading reads a table that was there before, beside a stream without anything in it.
+// BenchmarkSnapshot measures the snapshot of an existing table while the stream is idle.
 func BenchmarkReading(b *testing.B) {
 	url, sql := database(b)
 	run(b, sql, fmt.Sprintf(`create table orders(id bigserial primary key, customer text, total numeric, at timestamptz default now(), note text);

@@ -13,7 +13,7 @@ func without(url, column string) settings {
 	return settings{url: url, tables: []tableName{{"public", "items"}}, rows: databaseOf(p)}
 }
 
-// What would stop a source is said when it is declared, and nothing is made over there for that.
+// Problems that would stop a source are reported when it is applied, without creating anything upstream.
 func TestCheckingADeclaration(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int primary key); create table notes(text text);
@@ -56,7 +56,7 @@ func TestCheckingADeclaration(t *testing.T) {
 			}
 		})
 	}
-	absent := publications{name: "absent", foreign: true} // it was dropped since it was looked up
+	absent := publications{name: "absent", foreign: true} // dropped after it was looked up
 	if err := absent.covers(t.Context(), sql, []*table{{schema: "public", name: "days", kind: "p"}}); err == nil || !strings.Contains(err.Error(), "does not include table") {
 		t.Errorf("a publication that is gone covers a partitioned table: %v", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// folded is what a table elsewhere has: rows by key.
+// folded is a replica of the table built from events, by key.
 type folded map[string]map[string]any
 
 func (f folded) take(t *testing.T, events []source.Event) {
@@ -35,14 +35,15 @@ func (f folded) take(t *testing.T, events []source.Event) {
 	}
 }
 
-// changes are what happens to rows.
+// changes are the statements that modify rows.
 var changes = []string{
 	"update items set n = n + 1 where id = %d", "update items set notes = repeat(n::text, 3000) where id = %d",
 	"delete from items where id = %d", "insert into items values (7, %d, 'small', repeat('new', 1000)) on conflict do nothing",
 	"update items set id = id + 10000 where id = %d", "begin; update items set n = n + 1 where id = %d; rollback",
 }
 
-// A table is read while it changes, by a source that ends again and again, also between what it has read and what the log has.
+// A table changes during its snapshot while the source crashes repeatedly, including between reading a batch and
+// committing it.
 func TestTablesAreReadWhileTheyChange(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create type kind as enum ('small', 'large');
@@ -70,7 +71,7 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 	for !ended || strings.Contains(string(j.at()), `"unread":true`) {
 		b, err := j.next()
 		must(t, err)
-		if rnd.IntN(100) == 0 { // and what was read is lost
+		if rnd.IntN(100) == 0 { // the uncommitted batch is lost
 			j.close()
 			must(t, j.open())
 			continue
@@ -96,7 +97,8 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 	}
 }
 
-// Rows can be large of a sudden. A query for many of them is cut where the memory for a chunk is used up, and the next one goes on there.
+// Rows can suddenly become large. The query is cut short when the chunk's memory is used up, and the next one continues
+// from there.
 func TestAChunkOfLargeRowsIsCut(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, `alter table items alter name set storage external; insert into items select n, repeat('x', 500000) from generate_series(1, 60) n`)
@@ -122,7 +124,7 @@ func TestAChunkOfLargeRowsIsCut(t *testing.T) {
 	}
 }
 
-// A row that the server cannot send keeps the others from nothing: an event says which it is, and why.
+// A row that the server cannot send does not block the others. An event identifies it and gives the reason.
 func TestARowThatCannotBeSent(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "drop database if exists latin")

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// Each of these has an answer that says what to do, before anything is made over there.
+// Each of these fails with a remedy before anything is created upstream.
 func TestWhatCannotBeCaptured(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int primary key); create view looks as select * from items; create unlogged table fast(id int primary key);
@@ -43,7 +43,7 @@ func TestAServerWithoutLogicalWAL(t *testing.T) {
 	servers.Need(t, err)
 	t.Cleanup(p.Stop)
 	want := "wal_level is replica: set it to logical"
-	if versionOf(sessionAt(t, p.URL)) >= 19 { // it raises the level by itself
+	if versionOf(sessionAt(t, p.URL)) >= 19 { // this version raises wal_level automatically
 		want = "not found"
 	}
 	newJournal(t, settings{url: p.URL, tables: []tableName{{"public", "items"}}}).expectStop(want)
@@ -57,7 +57,7 @@ func TestAPoolerIsNamed(t *testing.T) {
 	newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}}).expectStop("connection pooler")
 }
 
-// An owner has made the publication; the source's role may only read.
+// The table's owner created the publication, and the source's role has only read access.
 func TestAPublicationOfSomebodyElse(t *testing.T) {
 	url, sql := database(t)
 	if versionOf(sql) < 15 {
@@ -75,7 +75,7 @@ func TestAPublicationOfSomebodyElse(t *testing.T) {
 	j.expect("R items >2,two", "-", "U items >2,zwei", "I items >3,three", "-")
 }
 
-// Values look the same whatever the role or the database has set.
+// Values have the same format regardless of role and database settings.
 func TestTheRolesSettingsChangeNoValue(t *testing.T) {
 	url, sql := database(t)
 	name := quoted(strings.ToLower(t.Name()))

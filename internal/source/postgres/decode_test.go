@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// script does all that the stream has a message for.
+// script produces every type of pgoutput message.
 var script = []string{
 	`create type mood as enum ('glad', 'sad');
 	create table items(id int primary key, name text, large text, mood mood);
@@ -35,7 +35,7 @@ var script = []string{
 	"truncate items, whole",
 }
 
-// scripted is what becomes of it, whatever the version.
+// scripted is the expected result on every server version.
 var scripted = strings.ReplaceAll(`I items >1,a'b,LARGE,glad
 I items >2,n,,n
 -
@@ -62,7 +62,7 @@ T items >
 T whole >
 -`, "LARGE", strings.Repeat("x", 3000))
 
-// Each file has the messages of one version of the server, as RECORD=1 writes them.
+// Each file holds the messages of one server version. Set RECORD=1 to regenerate it.
 func TestRecordedStreams(t *testing.T) {
 	if os.Getenv("RECORD") != "" {
 		record(t)
@@ -118,7 +118,7 @@ func record(t *testing.T) {
 	must(t, os.WriteFile("testdata/pgoutput-"+strconv.Itoa(versionOf(sql)), []byte(lines.String()), 0o644))
 }
 
-// Whatever the bytes are, there is a message or an error.
+// Any input yields either a message or an error.
 func FuzzDecode(f *testing.F) {
 	files, _ := filepath.Glob("testdata/pgoutput-*")
 	for _, file := range files {

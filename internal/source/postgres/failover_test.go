@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// atServer is the same source at another server, with the cursor that the log has.
+// atServer returns the same source, with the same checkpoint, connected to another server.
 func (j *journal) atServer(p *servers.Postgres) *journal {
 	j.t.Helper()
 	set := j.origin.settings
@@ -26,7 +26,7 @@ func hostOf(p *servers.Postgres) string {
 	return host
 }
 
-// A database is copied, and later a standby takes over: one that has everything, one that lagged behind, and one without the slot.
+// A standby is promoted in three scenarios: it is up to date, it lagged behind, or it lacks the slot.
 func TestFailover(t *testing.T) {
 	primary, sql := databaseOfItsOwn(t, "max_wal_senders=8", "wal_keep_size=64MB")
 	run(t, sql, "create table items(id int primary key)")
@@ -58,7 +58,7 @@ func TestFailover(t *testing.T) {
 	j.atServer(late).expectGap("were already captured")
 	j.atServer(standby).expectStop("this server is a standby")
 
-	run(t, sql, "insert into items values (2)") // which the log does not have yet
+	run(t, sql, "insert into items values (2)") // not captured yet
 	end := run(t, sql, "select pg_current_wal_flush_lsn()")[0][0]
 	there := sessionAt(t, standby.URL)
 	eventually(t, "the standby has all", func() bool { return run(t, there, "select pg_last_wal_replay_lsn() >= '"+end+"'")[0][0] == "t" })

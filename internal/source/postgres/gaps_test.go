@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// The server gives the slot up while the source is at work.
+// The server invalidates the slot while the source is running.
 func TestASlotThatTheServerGaveUp(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "alter system set max_slot_wal_keep_size = '1MB'")
@@ -20,7 +20,7 @@ func TestASlotThatTheServerGaveUp(t *testing.T) {
 	})
 	run(t, sql, "select pg_reload_conf()")
 	run(t, sql, "insert into items values (1)")
-	_, err := j.next() // and it is not written
+	_, err := j.next() // the batch is not committed
 	must(t, err)
 	for range 4 {
 		run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 10000) n; select pg_switch_wal()")
@@ -33,7 +33,7 @@ func TestASlotThatTheServerGaveUp(t *testing.T) {
 	j.expectGap("it retained more WAL than max_slot_wal_keep_size allows")
 }
 
-// Somebody takes a table, or the whole publication, away and back again. What happened in between is in no stream.
+// A table or the whole publication is removed and added again. The changes in between are not in the stream.
 func TestWhatWasNotPublished(t *testing.T) {
 	j, sql := items(t)
 	publication := quoted(j.origin.name)
@@ -55,7 +55,7 @@ func TestWhatWasNotPublished(t *testing.T) {
 	run(t, sql, "drop publication "+publication)
 	run(t, sql, "update items set name = 'four'")
 	err := j.fails()
-	for range 10 { // it is made again, but the stream has a place where there was none
+	for range 10 { // the publication is recreated, but the stream has a position at which it was missing
 		var gap *source.Gap
 		if errors.As(err, &gap) {
 			break
@@ -74,7 +74,8 @@ func TestWhatWasNotPublished(t *testing.T) {
 	j.until("R items >1,four")
 }
 
-// An outbox is never read again: its events come once. Where some can be missing, a person decides.
+// An outbox is never resynced, because each row must become exactly one event. If events may be missing, an operator
+// decides.
 func TestAnOutboxIsNotReadAgain(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.outbox = true })
 	run(t, sql, "insert into items values (1, 'one'); alter table items add more int default 5")
@@ -96,11 +97,12 @@ func TestAnOutboxIsNotReadAgain(t *testing.T) {
 	j.expect("I items >4,four", "-")
 }
 
-// A slot also keeps the dead rows of the catalog. A server that writes little does not notice, until it has no transaction ids left.
+// A slot also retains dead catalog rows. On a server with little WAL, this goes unnoticed until transaction IDs run
+// out.
 func TestAnOldCatalogIsLetGo(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1)")
-	_, err := j.next() // and it is not written
+	_, err := j.next() // the batch is not committed
 	must(t, err)
 	for range 20 {
 		run(t, sql, "insert into others values (1)")
@@ -117,7 +119,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 	}
 }
 
-// A source is removed while its database cannot be reached. Who can do it by hand is given the SQL, and no password.
+// A source is removed while its database is unreachable. The error contains the cleanup SQL but no password.
 func TestWhatIsLeftBehind(t *testing.T) {
 	o, err := newOrigin(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
 	must(t, err)
@@ -126,10 +128,10 @@ func TestWhatIsLeftBehind(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 		t.Fatalf("got %v", err)
 	}
-	must(t, o.Remove(t.Context(), nil)) // it has made nothing
+	must(t, o.Remove(t.Context(), nil)) // nothing was created
 }
 
-// Somebody with more rights reads from the slot.
+// A role with more privileges is reading from the slot.
 func TestASessionThatCannotBeEnded(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "drop role if exists capturer; create role capturer login replication; grant select on items to capturer")
@@ -144,7 +146,7 @@ func TestASessionThatCannotBeEnded(t *testing.T) {
 	other.cursor = map[string]any{}
 }
 
-// A worker hangs, and its connection would hold the slot for ever.
+// A stalled worker's connection would otherwise hold the slot forever.
 func TestASlotIsLetGoWhenNobodyTakesWhatCame(t *testing.T) {
 	j, sql := items(t)
 	j.close()
@@ -161,7 +163,7 @@ func TestASlotIsLetGoWhenNobodyTakesWhatCame(t *testing.T) {
 	}
 }
 
-// A type's output fails, and the stream with it, at the same place for ever.
+// A type's output function fails, which breaks the stream at the same position every time.
 func TestAPlaceThatTheServerCannotPass(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create type odd; create function odd_in(cstring) returns odd as 'textin' language internal immutable strict;

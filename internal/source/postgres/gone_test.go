@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// shelf is what the log has, in memory: the newest event of each stream.
+// memStreams is an in-memory log that stores the latest event of each stream.
 type shelf struct {
 	mu      sync.Mutex
 	end     uint64
@@ -64,8 +64,8 @@ func (s *shelf) Streams(_ context.Context, topic, prefix string, before uint64) 
 	}
 }
 
-// A TRUNCATE ends the streams of the rows that were there, also of those that its own transaction has made, and of no others. A crash
-// between two parts of the transaction changes nothing.
+// A TRUNCATE deletes exactly the streams of the existing rows, including rows inserted in the same transaction. A crash
+// between two parts of the transaction makes no difference.
 func TestTruncate(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int, kind boolean, name text, primary key (id, kind)); create table others(id int primary key);
@@ -113,7 +113,7 @@ func TestTruncate(t *testing.T) {
 	}
 }
 
-// A row whose key is the empty text has its stream in common with what is said of the whole table.
+// A row whose key is the empty string shares its stream with table-level events.
 func TestTruncateWithAnEmptyKey(t *testing.T) {
 	rel := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: 25, Key: true}}}
 	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
@@ -143,8 +143,8 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 	}
 }
 
-// After a gap the tables are read anew, and the rows that went meanwhile get their deletion; a row that came back stays. Where most of a
-// large table is gone, a person decides.
+// After a gap, a resync deletes the rows that were deleted in the meantime and keeps those that reappeared. If most of
+// a large table is missing, an operator must confirm.
 func TestRowsThatWentMeanwhile(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); insert into items select n, 'old' from generate_series(1, 2500) n")
@@ -188,7 +188,7 @@ func TestRowsThatWentMeanwhile(t *testing.T) {
 	}
 }
 
-// A deletion that is made of a stream's key has the data.key that the row's other events have, whatever the types of its columns.
+// A deletion generated from a stream key has the same data.key as the row's other events, for all column types.
 func TestKeysOfStreams(t *testing.T) {
 	rel := &Relation{Schema: "public", Table: "t"}
 	values := map[uint32][]string{16: {"t", "f"}, 23: {"-7"}, 25: {"a/b%2F", `"q"`, "[1]"}, 701: {"NaN", "1e+20"}, 1184: {"2026-01-31 12:00:00+00", "infinity"},
@@ -216,7 +216,7 @@ func TestKeysOfStreams(t *testing.T) {
 	}
 }
 
-// Streams that rows had when another column was their key, or when their table was alone in the topic, are left alone.
+// Streams from when the table had another key, or was the only table in its topic, are left unchanged.
 func TestKeysOfAnotherTime(t *testing.T) {
 	for _, c := range []struct {
 		typ  uint32

@@ -35,7 +35,7 @@ func (j *journal) expectStop(words string) {
 	}
 }
 
-// leave closes the feed, and waits until the server has noticed.
+// disconnect closes the feed and waits until the server has noticed.
 func (j *journal) leave(sql session) {
 	j.t.Helper()
 	j.close()
@@ -44,7 +44,7 @@ func (j *journal) leave(sql session) {
 	})
 }
 
-// A slot that was moved, or is gone, is a gap; so is one that somebody has made anew under the same name.
+// A slot that was advanced, dropped, or recreated under the same name is a gap.
 func TestGapsOfTheSlot(t *testing.T) {
 	j, sql := items(t)
 	name := literal(j.origin.name)
@@ -90,7 +90,7 @@ func TestReadingAnew(t *testing.T) {
 	j.expect("R items >1,n", "-", "I items >2,n", "-")
 }
 
-// A restored copy has the same identity, and a log that ends before the cursor.
+// A restored backup has the same system identifier, but its WAL ends before the checkpoint.
 func TestAnOlderCopyIsAGap(t *testing.T) {
 	j, _ := items(t)
 	j.close()
@@ -123,7 +123,7 @@ func TestANameThatIsTaken(t *testing.T) {
 	j.expectStop("replication slot taken already exists")
 }
 
-// An older session of a source, on a node that is cut off, gives way to the new one.
+// A source's new session displaces its old one on a partitioned node.
 func TestTheOldSessionGivesWay(t *testing.T) {
 	j, sql := items(t)
 	second := newJournal(t, j.origin.settings)
@@ -136,12 +136,13 @@ func TestTheOldSessionGivesWay(t *testing.T) {
 	}
 }
 
-// A slot needs the end of all transactions that were open when it began. Who waits says for which.
+// Creating a slot waits for all open transactions. The error lists them.
 func TestANewSlotNamesWhatItWaitsFor(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key)")
 	run(t, sql, "begin; insert into items values (1); prepare transaction 'forgotten'")
-	t.Cleanup(func() { _, _ = sql.run(context.Background(), "rollback prepared 'forgotten'") }) // it would hold up other tests
+	// it would block other tests
+	t.Cleanup(func() { _, _ = sql.run(context.Background(), "rollback prepared 'forgotten'") })
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
 	j.origin.slotTimeout = 100_000_000
 	must(t, j.open())

@@ -44,7 +44,7 @@ func TestOutbox(t *testing.T) {
 	}
 }
 
-// A prefix alone names no topic. Where all events go to one, it needs no aggregatetype.
+// A topic prefix alone is not a valid topic. If all events go to one topic, aggregatetype may be empty.
 func TestOutboxRowsWithoutAnAggregateType(t *testing.T) {
 	for topic, want := range map[string]string{"shop.{aggregatetype}": "shop.outbox gesta.refused", "shop": "shop OrderPaid"} {
 		o := outboxSource()
@@ -56,7 +56,7 @@ func TestOutboxRowsWithoutAnAggregateType(t *testing.T) {
 	}
 }
 
-// What becomes of a row after it was inserted is no event.
+// Updates and deletions of outbox rows produce no events.
 func TestOutboxRowsAreEventsOnce(t *testing.T) {
 	o, row := outboxSource(), cells("e-1", "Order", "7", "OrderPaid", "1", "-")
 	for _, op := range []byte{opUpdate, opDelete, opTruncate} {
@@ -77,7 +77,8 @@ func TestOutboxLacksColumns(t *testing.T) {
 	}
 }
 
-// A table as Debezium's documentation has it works as it is: a row is an event even if it is deleted at once, whatever its payload is.
+// The outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
+// immediately, with any payload.
 func TestAnOutboxMadeForDebezium(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table outboxevent(id uuid not null, aggregatetype varchar(255) not null, aggregateid varchar(255) not null,
@@ -106,7 +107,7 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 	}
 }
 
-// The outbox of the reference page gives the event that the page writes, and stays empty.
+// The outbox from the reference page produces the documented event and stays empty.
 func TestTheOutboxOfThePage(t *testing.T) {
 	url, sql := database(t)
 	_, section, _ := strings.Cut(page(t), "## Outbox")

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// items makes a table that is captured from now on.
+// items creates a table and starts capturing its changes.
 func items(t *testing.T, more ...func(*settings)) (*journal, session) {
 	t.Helper()
 	url, sql := database(t)
@@ -28,7 +28,7 @@ func items(t *testing.T, more ...func(*settings)) (*journal, session) {
 	return j, sql
 }
 
-// beginning writes until the slot stands.
+// awaitSlot commits batches until the slot exists.
 func (j *journal) beginning() {
 	j.t.Helper()
 	for j.cursor["at"] == nil {
@@ -39,8 +39,8 @@ func (j *journal) beginning() {
 	j.commits = nil
 }
 
-// A transaction that is too large for a commit comes in parts. Wherever a crash falls between them, each of its changes is
-// there once.
+// A transaction that is too large for one commit is split. Each change is captured once, wherever a crash occurs
+// between the parts.
 func TestALargeTransactionComesInParts(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.bounds = cdc.Bounds{Events: 10, Bytes: 1 << 20} })
 	run(t, sql, "begin; insert into items select n, 'x' from generate_series(1, 35) n; update items set name = 'y' where id = 7; commit")
@@ -51,7 +51,7 @@ func TestALargeTransactionComesInParts(t *testing.T) {
 	}
 	want = append(want, "U items >7,y", "I items >100,after")
 
-	for range 3 { // a crash behind each part
+	for range 3 { // crash after each part
 		b, err := j.next()
 		must(t, err)
 		j.write(b)
@@ -75,7 +75,7 @@ func TestALargeTransactionComesInParts(t *testing.T) {
 	}
 }
 
-// After an unclean end the server may send what the log has, since it writes slots down only now and then.
+// After a crash, the server may resend committed changes, because it persists slots only periodically.
 func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
 	url, sql := databaseOfItsOwn(t)
 	run(t, sql, "create table items(id int primary key)")
@@ -96,7 +96,7 @@ func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
 		j.write(b)
 	}
 	j.close()
-	j.origin.stopped.Store(time.Now().UnixNano()) // which need not be waited for
+	j.origin.stopped.Store(time.Now().UnixNano()) // a restarted server ends the grace period early
 	if j.origin.restarted(t.Context()) {
 		t.Fatal("the server is said to be there again")
 	}
@@ -110,7 +110,8 @@ func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
 	j.expect("I items >5", "-")
 }
 
-// While something received is not in the log, nothing new is confirmed; the end of a transaction is what is.
+// No new position is confirmed while received changes are uncommitted. The confirmed position is the end of a
+// transaction.
 func TestOnlyWhatTheLogHasIsConfirmed(t *testing.T) {
 	j, sql := items(t)
 	confirmed := func() string {
@@ -145,7 +146,7 @@ func eventually(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// Other tables write, and nothing comes for us: the cursor moves all the same, so that the server need not keep its log.
+// The checkpoint advances when only other tables are written, so that the server can remove its WAL.
 func TestForeignWALMovesTheCursor(t *testing.T) {
 	j, sql := items(t)
 	before := j.cursor["at"]
@@ -161,7 +162,7 @@ func TestForeignWALMovesTheCursor(t *testing.T) {
 	}
 }
 
-// A server that stops waits until everything is confirmed: it gets its answer at once.
+// A server that is shutting down waits for confirmation, and gets it immediately.
 func TestAServerCanStop(t *testing.T) {
 	url, sql := databaseOfItsOwn(t)
 	run(t, sql, "create table items(id int primary key); create table others(id int)")
@@ -188,7 +189,7 @@ func TestAServerCanStop(t *testing.T) {
 	j.expect("I items >1", "-")
 }
 
-// A keepalive in the middle of a transaction has a place beyond changes that are still to come.
+// A keepalive within a transaction has a position beyond changes that have not arrived yet.
 func TestAKeepaliveWithinATransactionMeansNothing(t *testing.T) {
 	var given []source.Batch
 	ts := &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 100, Bytes: 1 << 20}, at: 100, written: 100,
@@ -205,7 +206,8 @@ func begin(commit LSN) []byte {
 	return append(b, make([]byte, 12)...)
 }
 
-// A table that had partitions is another one now. The cursor forgets them, or it would be read again with each connection.
+// A partitioned table is replaced. The checkpoint must drop the old partitions, or every connection would take a new
+// snapshot.
 func TestTheCursorForgetsPartitions(t *testing.T) {
 	cursor := map[string]any{}
 	for _, m := range []*tableState{{OID: "1", Parts: []string{"2 2 made"}}, {OID: "3"}} {

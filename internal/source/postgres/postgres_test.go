@@ -17,10 +17,11 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// patience is how long a test waits for what must come, on a machine that does much else.
+// testTimeout is how long a test waits for an expected result, allowing for a busy machine.
 const patience = time.Minute
 
-// pristine is a server that was never used and does not run: others are copies of it. shared is that of all tests that do not stop theirs.
+// pristine is an unused, stopped server from which others are copied. shared is the server for all tests that do not
+// stop their server.
 var pristine, shared struct {
 	once sync.Once
 	*servers.Postgres
@@ -49,7 +50,7 @@ func startServer(settings ...string) (*servers.Postgres, error) {
 	return pristine.Copy(settings...)
 }
 
-// database makes a database of its own for a test, and gives its address and a session there.
+// database creates a database for one test and returns its URL and a session.
 func database(t testing.TB) (url string, sql session) {
 	t.Helper()
 	shared.once.Do(func() {
@@ -59,13 +60,13 @@ func database(t testing.TB) (url string, sql session) {
 	servers.Need(t, shared.err)
 	name := strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
 	admin := sessionAt(t, shared.URL)
-	run(t, admin, "drop database if exists "+quoted(name)+" with (force)") // a benchmark comes several times
+	run(t, admin, "drop database if exists "+quoted(name)+" with (force)") // a benchmark runs several times
 	run(t, admin, "create database "+quoted(name))
 	url = strings.Replace(shared.URL, "/postgres?", "/"+name+"?", 1)
 	return url, sessionAt(t, url)
 }
 
-// databaseOfItsOwn is a server that a test may stop.
+// dedicatedServer starts a server that the test may stop.
 func databaseOfItsOwn(t *testing.T, settings ...string) (*servers.Postgres, session) {
 	t.Helper()
 	p, err := startServer(append([]string{"wal_level=logical"}, settings...)...)
@@ -88,9 +89,9 @@ func sessionAt(t testing.TB, url string) session {
 	return s
 }
 
-// versionOf gives the major version of a server.
+// versionOf returns a server's major version.
 func versionOf(sql session) (major int) {
-	_, _ = fmt.Sscan(sql.ParameterStatus("server_version"), &major) // 15.18 (Debian …)
+	_, _ = fmt.Sscan(sql.ParameterStatus("server_version"), &major) // for example "15.18 (Debian …)"
 	return major
 }
 
@@ -103,7 +104,7 @@ func run(t testing.TB, sql session, statements string) rows {
 	return all
 }
 
-// plain makes an event of a change whose data says all of it in one line.
+// plain is a translator whose event data describes the change on one line.
 type plain struct{}
 
 func (plain) Append(to []source.Event, c *Change, _ cdc.Place) []source.Event {
@@ -129,7 +130,7 @@ func (plain) Append(to []source.Event, c *Change, _ cdc.Place) []source.Event {
 	return append(to, source.Event{Topic: c.Relation.Table, Key: key, Type: string(c.Op), Data: []byte(text(c.Old) + ">" + text(c.New))})
 }
 
-// journal stands for the log: it keeps the events, and the cursor that their commits have moved.
+// journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
 	origin  *Origin
@@ -190,14 +191,14 @@ func (j *journal) close() {
 	}
 }
 
-// next takes a batch without writing it.
+// next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
 	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
 
-// write puts a batch into the journal, as a commit would.
+// write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
 	if len(b.Moved) > 0 {
@@ -225,7 +226,7 @@ func merge(into, change map[string]any) {
 	}
 }
 
-// until goes on until an event's line has come.
+// until commits batches until an event with the given line has arrived.
 func (j *journal) until(line string) {
 	j.t.Helper()
 	for {
@@ -242,10 +243,10 @@ func (j *journal) until(line string) {
 	}
 }
 
-// lineOf writes an event as: type table old>new.
+// lineOf formats an event as "type table old>new".
 func lineOf(e source.Event) string { return fmt.Sprintf("%s %s %s", e.Type, e.Topic, e.Data) }
 
-// lines are all events; a commit's end is a line of its own.
+// lines returns one line per event, and one for the end of each commit.
 func (j *journal) lines() (all []string) {
 	for _, b := range j.commits {
 		for _, e := range b.Events {

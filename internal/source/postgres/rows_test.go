@@ -16,14 +16,14 @@ func sourceOf(topic string, tables ...string) *resource.Source {
 	return &resource.Source{Topic: topic, Postgres: &resource.PostgresSource{Tables: tables}}
 }
 
-// orders is a table with a key, a large column and another one.
+// orders returns a table with a key, a large column and one more column.
 func orders() *Relation {
 	return &Relation{ID: 1, Schema: "public", Table: "Orders", Identity: 'd', Columns: []Column{
 		{Name: "id", Type: 23, Key: true}, {Name: "notes", Type: 25}, {Name: "total", Type: 1700},
 	}}
 }
 
-// cells makes a row: ~ is a large value that was not sent, and - is null.
+// cells builds a row, in which ~ is an unsent TOAST value and - is NULL.
 func cells(values ...string) (row []Cell) {
 	for _, v := range values {
 		switch v {
@@ -38,7 +38,7 @@ func cells(values ...string) (row []Cell) {
 	return row
 }
 
-// texts shows events as lines.
+// texts formats events as lines.
 func texts(t *testing.T, events []source.Event) string {
 	t.Helper()
 	var lines []string
@@ -137,7 +137,7 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// Events stay as they are when others are made after them.
+// Translating later changes does not modify earlier events.
 func TestDataStays(t *testing.T) {
 	r, rel := newRowEvents(sourceOf("shop", "public.Orders")), orders()
 	var events []source.Event

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// captured is a source of tables that exist, from now on, whose events are those of the product.
+// captured starts capturing changes to existing tables with the production translator.
 func captured(t *testing.T, url string, names ...string) *journal {
 	t.Helper()
 	set := settings{url: url, fromEnd: true}
@@ -24,7 +24,7 @@ func captured(t *testing.T, url string, names ...string) *journal {
 	return j
 }
 
-// Via the root, rows come in the order of its columns, although the partition's own order is described last.
+// When published via the root, rows use the root's column order, although the partition is described last.
 func TestAPartitionWithAnotherOrderOfColumns(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table days(id int primary key, name text, n int) partition by range (id);
@@ -38,7 +38,8 @@ func TestAPartitionWithAnotherOrderOfColumns(t *testing.T) {
 		`RowDeleted shop {"key":{"id":1},"before":{"id":1}}`, "-")
 }
 
-// The stream is behind a change of the table. Names and types are those of the time when the row changed; a type that came later is found.
+// The stream lags behind a schema change. Names and types are those at the time of the row change, and types created
+// later are resolved.
 func TestTheStreamIsBehindTheCatalog(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create type kind as enum ('small'); create table items(id int primary key, name text, kind kind)")
@@ -60,7 +61,8 @@ func TestTheStreamIsBehindTheCatalog(t *testing.T) {
 	}
 }
 
-// A published table without an identity takes no update. This is so for each of these, and the application's updates work all the same.
+// A published table without a replica identity rejects updates. None of these tables has one, and the application's
+// updates must still work.
 func TestTablesWithoutAnIdentity(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table late(id int primary key deferrable); create table none(id int primary key); alter table none replica identity nothing;
@@ -76,7 +78,7 @@ func TestTablesWithoutAnIdentity(t *testing.T) {
 		`RowUpdated shop {"key":{},"before":{"id":1},"after":{"id":2}}`, `RowDeleted shop {"key":{},"before":{"id":2}}`, "-")
 }
 
-// Somebody else's publication has a table without its key, or filters by another column: the application's updates fail.
+// A user-managed publication omits a key column or filters on another column, so the application's updates fail.
 func TestAPublicationThatBreaksUpdates(t *testing.T) {
 	url, sql := database(t)
 	if versionOf(sql) < 15 {
@@ -94,7 +96,7 @@ func TestAPublicationThatBreaksUpdates(t *testing.T) {
 	}
 }
 
-// migrations are what a deployment does to a table while the application writes to it. Each can be done again and again.
+// migrations are schema changes that run while the application writes. Each can be repeated.
 var migrations = []string{
 	"alter table items add if not exists more int default 5", "alter table items drop if exists more", "alter table items alter n type bigint",
 	"alter table items alter n type int", "alter table items rename name to title", "alter table items rename title to name",
@@ -102,7 +104,8 @@ var migrations = []string{
 	"alter table items drop constraint items_pkey; alter table items add constraint items_pkey primary key (id)",
 }
 
-// A table changes its look while its rows change. The source follows, and reads it again where the stream says nothing.
+// A table's schema changes while its rows are modified. The source follows, and takes a new snapshot where the stream
+// is silent.
 func TestMigrationsUnderLoad(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, n int, name text); insert into items select n, 0, 'name ' || n from generate_series(1, 300) n")
@@ -121,7 +124,8 @@ func TestMigrationsUnderLoad(t *testing.T) {
 			if n%20 == 0 {
 				_, err = load.run(t.Context(), migrations[rnd.IntN(len(migrations))])
 			}
-			if err != nil && sqlState(err) != "42701" && sqlState(err) != "42703" { // a column's name is taken, or it has another
+			// the column already exists or was renamed
+			if err != nil && sqlState(err) != "42701" && sqlState(err) != "42703" {
 				done <- err
 				return
 			}
@@ -133,7 +137,7 @@ func TestMigrationsUnderLoad(t *testing.T) {
 	follow := func(until func() bool) {
 		for !until() {
 			b, err := j.next()
-			if err != nil { // since the table has to be read again
+			if err != nil { // the table needs a new snapshot
 				j.close()
 				must(t, j.open())
 				continue

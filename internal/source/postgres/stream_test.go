@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// piped is a stream to a server that sends nothing, and the places that this one hears.
+// piped returns a stream to a silent server, and a channel with the positions that the server receives.
 func piped(t *testing.T) (st *stream, reported chan LSN) {
 	ours, theirs := net.Pipe()
 	st = &stream{conn: ours, frontend: pgproto3.NewFrontend(ours, ours), wake: make(chan struct{}, 1), confirmed: 100, reported: 100}
@@ -29,7 +29,7 @@ func piped(t *testing.T) (st *stream, reported chan LSN) {
 	return st, reported
 }
 
-// The log takes 90 s for a transaction. The server hears from us all the same, and nothing new.
+// The log takes 90 s to commit a transaction. The server still gets status updates, but no new position.
 func TestASlowLogEndsNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
@@ -48,7 +48,7 @@ func TestASlowLogEndsNoSession(t *testing.T) {
 	})
 }
 
-// A server that stops waits for our answer: it gets the right one at once, or the connection ends.
+// A server that is shutting down either gets the requested confirmation promptly or is disconnected.
 func TestAServerThatWaitsIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
@@ -67,7 +67,7 @@ func TestAServerThatWaitsIsAnswered(t *testing.T) {
 	})
 }
 
-// A server is silent while it decodes what is not for us, but not for ever.
+// A server may be silent while it decodes other tables' changes, but not indefinitely.
 func TestSilenceEndsASession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, _ := piped(t)

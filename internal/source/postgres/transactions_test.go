@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// pgText writes a row as the stream has it.
+// pgText appends a row in pgoutput's format.
 func pgText(b []byte, values ...string) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(len(values)))
 	for _, v := range values {
@@ -18,7 +18,7 @@ func pgText(b []byte, values ...string) []byte {
 	return b
 }
 
-// BenchmarkTransactions makes batches of what a server sends for transactions of one row.
+// BenchmarkTransactions assembles batches from the messages of single-row transactions.
 func BenchmarkTransactions(b *testing.B) {
 	q := cdc.NewQueue()
 	f := &feed{connector: &Origin{}, queue: q}

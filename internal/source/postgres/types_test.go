@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// typed is a line of the table of types: what PostgreSQL writes, and what the event has.
+// typeCase is a row of the type mapping table: PostgreSQL's text and the expected JSON.
 type typed struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
-// page is the reference page.
+// page returns the text of the reference page.
 func page(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/postgres-source.md")
@@ -22,7 +22,7 @@ func page(t *testing.T) string {
 	return string(text)
 }
 
-// sqlBlocks gives the SQL that stands in a part of the page.
+// sqlBlocks returns the SQL code blocks in a part of the page.
 func sqlBlocks(part string) (blocks []string) {
 	for _, behind := range strings.Split(part, "```sql\n")[1:] {
 		block, _, _ := strings.Cut(behind, "```")
@@ -31,7 +31,7 @@ func sqlBlocks(part string) (blocks []string) {
 	return blocks
 }
 
-// pageOfTypes gives the types that the page makes, and its table.
+// pageOfTypes returns the SQL that creates the page's custom types, and its type mapping table.
 func pageOfTypes(t *testing.T) (made string, all []typed) {
 	t.Helper()
 	_, section, _ := strings.Cut(page(t), "## Types")
@@ -59,7 +59,7 @@ func pageOfTypes(t *testing.T) (made string, all []typed) {
 	return sqlBlocks(section)[0], all
 }
 
-// A row that has a column for each line of the page is read, and then changed: both events have what the page says.
+// A row with one column per documented type is snapshotted and then updated. Both events must match the documentation.
 func TestTypesAreAsThePageSays(t *testing.T) {
 	url, sql := database(t)
 	made, all := pageOfTypes(t)
@@ -94,7 +94,7 @@ func TestTypesAreAsThePageSays(t *testing.T) {
 	}
 }
 
-// What the page does not name is text, and an array is a list of what its elements are, whatever types the server has.
+// For every type on the server, an undocumented type becomes a string and an array becomes a list of its element type.
 func TestTypesBesideThePage(t *testing.T) {
 	_, sql := database(t)
 	_, all := pageOfTypes(t)

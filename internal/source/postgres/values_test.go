@@ -21,7 +21,7 @@ func TestValues(t *testing.T) {
 		{Column{Type: 25}, "a\tb\nc\x01\x7fé", "\"a\\tb\\nc\\u0001\x7fé\""},
 		{Column{Type: enum}, "happy", `"happy"`},
 		{Column{Type: enum, Element: enum + 1}, "{happy,sad}", `["happy","sad"]`},
-		{Column{Type: enum, Element: 1700}, "{0.10,NaN}", `[0.10,"NaN"]`}, // of a domain
+		{Column{Type: enum, Element: 1700}, "{0.10,NaN}", `[0.10,"NaN"]`}, // an array of a domain
 		{Column{Type: 1007}, "{}", `[]`},
 		{Column{Type: 1007}, "[0:1][2:3]={{1,2},{3,4}}", `"[0:1][2:3]={{1,2},{3,4}}"`},
 		{Column{Type: 1000}, "{t,f}", `[true,false]`},
@@ -39,7 +39,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// Whatever the server writes, there is a JSON value; and an array that is read as one has all its elements.
+// Any server output yields valid JSON, and a parsed array keeps all its elements.
 func FuzzValues(f *testing.F) {
 	f.Add(uint32(16), "t")
 	f.Add(uint32(1020), "{(3,4),(1,2);(3,4),(1,2)}")
@@ -54,7 +54,7 @@ func FuzzValues(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, oid uint32, text string) {
 		if f := codecOf(&Column{Type: oid}); f.form == asJSON || f.element == asJSON || !utf8.ValidString(text) {
-			return // the server has checked these
+			return // the server guarantees that these are valid
 		}
 		if got := codecOf(&Column{Type: oid}).Append(nil, []byte(text)); !json.Valid(got) {
 			t.Errorf("%d %q becomes %s", oid, text, got)

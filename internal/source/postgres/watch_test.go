@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// watchful opens the feed again, with a watcher that looks at everything all the time.
+// watchful reopens the feed with very short watcher intervals.
 func watchful(j *journal) {
 	j.close()
 	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, 0
 	must(j.t, j.open())
 }
 
-// fails writes what comes until the feed ends, and gives its error.
+// fails commits batches until the feed ends, and returns its error.
 func (j *journal) fails() error {
 	j.t.Helper()
 	for {
@@ -29,7 +29,7 @@ func (j *journal) fails() error {
 	}
 }
 
-// A migration takes the key away. The application's updates fail then, since the table is published: it is not for long.
+// A migration drops the key of a published table. The application's updates fail only briefly.
 func TestALostKeyStopsNoUpdates(t *testing.T) {
 	j, sql := items(t)
 	watchful(j)
@@ -44,7 +44,7 @@ func TestALostKeyStopsNoUpdates(t *testing.T) {
 	eventually(t, "it is said", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.items has no primary key")
 	})
-	run(t, sql, "alter table items add primary key (id)") // what was missed in between is read first
+	run(t, sql, "alter table items add primary key (id)") // a new snapshot covers the missed changes
 	j.close()
 	must(t, j.open())
 	run(t, sql, "update items set name = 'three' where id = 2; insert into items values (3)")
@@ -58,7 +58,7 @@ func TestALostKeyStopsNoUpdates(t *testing.T) {
 	j.until("U items >2,four")
 }
 
-// A table without a key gives its new rows, and its updates and deletions go on.
+// Inserts into a table without a key are captured, and its updates and deletes keep working.
 func TestATableWithoutAKey(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table notes(text text); insert into notes values ('old')")
@@ -84,8 +84,8 @@ func TestASourceIsNoSynchronousStandby(t *testing.T) {
 	}
 }
 
-// The log takes nothing, and the database must not fill its disk for that. But where a transaction holds the slot back, a new one
-// would be held too.
+// The database's disk must not fill up while the log accepts no writes. The slot is kept if an open transaction holds
+// it back, because a new slot would be held back too.
 func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	j, sql := items(t)
 	holder := sessionAt(t, j.origin.url)
@@ -96,7 +96,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	b, err := j.next()
 	must(t, err)
 	j.write(b)
-	j.leave(sql) // which confirms it
+	j.leave(sql) // closing confirms the position
 	j.origin.walLimit = 18 << 20
 	watchful(j)
 	eventually(t, "the transaction is named", func() bool {
@@ -105,7 +105,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	run(t, holder, "commit")
 	run(t, sql, "insert into items values (1)")
 	run(t, sql, write)
-	_, err = j.next() // and it is not written
+	_, err = j.next() // the batch is not committed
 	must(t, err)
 	for err == nil {
 		_, err = j.next()
@@ -117,7 +117,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	j.expectGap("no longer exists")
 }
 
-// An index can name the rows in the place of a primary key: they are read as others are.
+// A table whose replica identity is an index gets a snapshot like one with a primary key.
 func TestATableWhoseIndexNamesItsRowsIsRead(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table seats(number int not null unique, name text); alter table seats replica identity using index seats_number_key;
@@ -130,7 +130,7 @@ func TestATableWhoseIndexNamesItsRowsIsRead(t *testing.T) {
 	j.expect("R seats >1,ann", "R seats >2,bob", "-", "U seats >1,cyd", "-")
 }
 
-// With the whole old row its changes are captured without a key, but the rows that are there cannot be distinguished from them.
+// With REPLICA IDENTITY FULL, changes are captured without a key, but existing rows need a key to be matched with them.
 func TestATableThatGetsItsFirstKeyIsRead(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table notes(id int, text text); alter table notes replica identity full; insert into notes values (1, 'old')")
@@ -150,7 +150,7 @@ func TestATableThatGetsItsFirstKeyIsRead(t *testing.T) {
 	j.until("R notes >1,old")
 }
 
-// A key that the server does not name rows by is no missing key.
+// A key that is not the replica identity is not reported as a missing key.
 func TestAKeyThatNamesNoRows(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table later(id int primary key deferrable); create table hidden(id int primary key); alter table hidden replica identity nothing`)
@@ -166,7 +166,7 @@ func TestAKeyThatNamesNoRows(t *testing.T) {
 	eventually(t, "it is said what to do", pgErr("because it had no key; resync the source"))
 }
 
-// PostgreSQL's stream is silent about all of these.
+// The replication stream reports none of these changes.
 func TestTablesThatChangeInSilenceAreReadAgain(t *testing.T) {
 	for name, c := range map[string]struct {
 		do   string
@@ -200,7 +200,7 @@ func TestTablesThatChangeInSilenceAreReadAgain(t *testing.T) {
 	}
 }
 
-// A migration drops a table: the others are captured all the same, and it is read when there is one of that name again.
+// If a table is dropped, the others are still captured, and it gets a snapshot when a table of that name exists again.
 func TestADroppedTableStopsNoOthers(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); create table old(id int primary key)")
@@ -229,7 +229,7 @@ func TestADroppedTableStopsNoOthers(t *testing.T) {
 	j.until("I old >8")
 }
 
-// The streams of rows are named by another column from then on.
+// After a key change, the rows' streams are named after the new key.
 func TestATableWithAnotherKeyIsReadAgain(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1, 'one')")
@@ -244,7 +244,7 @@ func TestATableWithAnotherKeyIsReadAgain(t *testing.T) {
 	j.until("R items >1,one")
 }
 
-// What the log has of the rows is not where, or not what, the declaration says now.
+// After the source's definition changes, the rows in the log have the wrong topic or columns.
 func TestTablesThatAreDeclaredOtherwiseAreReadAgain(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1, 'one')")
@@ -299,7 +299,7 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// A source that cannot begin, since its table is gone, looks after the database all the same.
+// A source that cannot start because its table is missing still protects the database.
 func TestASourceThatCannotBeginSparesTheDatabase(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.walLimit = 18 << 20 })
 	run(t, sql, "create table kept(id int primary key); alter publication "+quoted(j.origin.name)+" add table kept; insert into kept values (1)")

@@ -13,7 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// The rules by which a table is read beside the stream. Each is left out once, to see that the simulator finds the fault.
+// The rules for merging a snapshot with the stream. Each is disabled in turn to verify that the simulation detects the
+// resulting bug.
 const (
 	ruleMark     = "a chunk is written where its mark comes"
 	ruleCompare  = "a chunk's rows are compared with its snapshot"
@@ -35,12 +36,12 @@ const (
 	worldChunk = 2
 )
 
-// pair is a row: a small column and a large one.
+// pair is a row with a small column and a large one.
 type pair struct{ small, large string }
 
 type pairs map[int]pair
 
-// transaction is one of the application's. A partition that is dropped takes a row with it, of which the stream does not tell.
+// transaction is an application transaction. Dropping a partition removes a row without any change in the stream.
 type transaction struct {
 	state   int
 	changes []step
@@ -78,40 +79,41 @@ func (s step) apply(rows pairs) {
 	}
 }
 
-// possible reports whether rows let it happen.
+// possible reports whether the step can be applied to rows.
 func (s step) possible(rows pairs) bool {
 	_, there := rows[s.row]
 	_, taken := rows[s.to]
 	return s.op == "truncate" || there == (s.op != "insert") && (s.op != "move" || !taken)
 }
 
-// written is a stream of the log: what its events fold to, its revision, and in which reading the newest came.
+// written is a stream in the log: its folded row, its revision and the snapshot during which its latest event was
+// written.
 type written struct {
 	row      map[string]any
 	revision int
 	age      int
 }
 
-// world has a database with one table, the log, and the source between them.
+// world simulates a database with one table, the log and the source between them.
 type world struct {
 	*rand.Rand
 	without string
 
 	start pairs
-	all   []transaction // a number is a xid
-	wal   []int         // the commits
+	all   []transaction // indexed by transaction ID
+	wal   []int         // transaction IDs in commit order
 
 	log                  map[string]*written
-	at, age, began, last int // the place in the WAL; the number of readings; that of the newest; the last row that was read
+	at, age, began, last int // WAL position; number of snapshots; the latest snapshot; the last row read
 	reading, swept       bool
-	known                int  // how many drops the last reading knew of
-	disorder             bool // something newer came before something older, or the other way round
+	known                int  // number of drops that the last snapshot knew about
+	disorder             bool // an older version of a row was written after a newer one
 
-	// The rest is forgotten in a crash.
+	// The remaining fields are lost in a crash.
 	*merger
 	*cdc.Events
 	markAt, beginAt, beginKnown int
-	found                       map[string]int // what the sweep has found, with revisions
+	found                       map[string]int // the stale streams that the sweep found, with their revisions
 }
 
 func newWorld(seed uint64, without string) *world {
@@ -120,7 +122,7 @@ func newWorld(seed uint64, without string) *world {
 		if w.IntN(2) == 0 {
 			w.start[row] = pair{"s", "s"}
 		}
-		if w.IntN(2) == 0 { // from before a gap
+		if w.IntN(2) == 0 { // rows from before a gap
 			w.log[strconv.Itoa(row)] = &written{row: map[string]any{"id": float64(row), "small": "old", "large": "old"}, revision: 1}
 		}
 	}
@@ -136,7 +138,7 @@ func (w *world) restart() {
 	}
 }
 
-// table is what a snapshot sees of the first commits.
+// table returns the rows that a snapshot sees after the given number of commits.
 func (w *world) table(commits int, sees func(xid int) bool) pairs {
 	rows := maps.Clone(w.start)
 	for _, xid := range w.wal[:commits] {
@@ -166,7 +168,7 @@ func (w *world) snapshot() snapshot {
 	return s
 }
 
-// application takes a step of its own: begins, commits, rolls back, or becomes visible.
+// application performs one step: a transaction begins, commits, rolls back or becomes visible.
 func (w *world) application() {
 	if w.IntN(3) == 0 {
 		w.all = append(w.all, transaction{})
@@ -186,7 +188,7 @@ func (w *world) application() {
 	}
 }
 
-// commit lets a transaction change rows that nobody holds: what others have written is locked until it is visible.
+// commit lets a transaction change unlocked rows. Rows written by others stay locked until they are visible.
 func (w *world) commit(xid int) {
 	locked, all := map[int]bool{}, false
 	for _, t := range w.all {
@@ -215,7 +217,7 @@ func (w *world) commit(xid int) {
 var simulated = &Relation{ID: 1, Schema: "public", Table: "t", Identity: 'd',
 	Columns: []Column{{Name: "id", Type: 23, Key: true}, {Name: "small", Type: 25}, {Name: "large", Type: 25}}}
 
-// sourceConfig takes the next step of the source, and reports whether there was one.
+// stepSource performs the source's next step and reports whether there was one.
 func (w *world) sourceConfig() bool {
 	switch drops := w.drops(); {
 	case w.beginAt == w.at:
@@ -242,7 +244,7 @@ func (w *world) sourceConfig() bool {
 	return true
 }
 
-// drops counts the partitions that the catalog lacks.
+// drops returns the number of partitions that have been dropped from the catalog.
 func (w *world) drops() (n int) {
 	for _, t := range w.all {
 		for _, s := range t.changes {
@@ -341,7 +343,7 @@ func (w *world) deliver() {
 	w.at++
 }
 
-// change is what the stream tells.
+// change returns the change that the stream reports for the step.
 func (s step) change(before pairs) *Change {
 	key := strconv.Itoa(s.row)
 	c := &Change{Relation: simulated}
@@ -364,7 +366,7 @@ func (s step) change(before pairs) *Change {
 	return c
 }
 
-// alone completes a row that got another key, when others see it.
+// fetchToast completes a row whose key changed, once the change is visible.
 func (w *world) alone(xid, key int, c *Change) {
 	if w.without != ruleUntil {
 		w.all[xid].state = visible
@@ -374,7 +376,7 @@ func (w *world) alone(xid, key int, c *Change) {
 	}
 }
 
-// fold keeps what a table elsewhere would have.
+// fold applies events to a replica of the table.
 func (w *world) fold(events []source.Event) {
 	for _, e := range events {
 		if e.Type == cdc.TypeTruncated {
@@ -400,7 +402,8 @@ func (w *world) fold(events []source.Event) {
 	}
 }
 
-// sweep finds the streams that got no event since the reading began; then it deletes them, unless they have one now.
+// sweep first finds the streams without an event since the snapshot began. On its next call, it deletes those that
+// still have none.
 func (w *world) sweep() {
 	if w.found == nil {
 		w.found = map[string]int{}
@@ -420,7 +423,7 @@ func (w *world) sweep() {
 	w.found, w.swept = nil, true
 }
 
-// play lets everybody take steps in any order, then waits for rest.
+// run executes steps in random order and then lets the system settle.
 func (w *world) play(t *testing.T) bool {
 	for range 60 {
 		switch w.IntN(40) {
@@ -469,7 +472,7 @@ func (w *world) play(t *testing.T) bool {
 	return a == b && !w.disorder
 }
 
-// At rest the log has what the table has, whatever happened, and without any of the rules it has not.
+// Once settled, the log matches the table in every run, and disabling any rule makes some run fail.
 func TestTablesReadBesideTheStream(t *testing.T) {
 	for seed := range uint64(1000) {
 		if !newWorld(seed, "").play(t) {

@@ -27,10 +27,10 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// patience is how long a test waits for what must come, on a machine that does much else.
+// testTimeout is how long a test waits for an expected result, allowing for a busy machine.
 const patience = 2 * time.Minute
 
-// shared is the broker of all tests that do not stop theirs.
+// shared is the broker for all tests that do not stop their broker.
 var shared struct {
 	once sync.Once
 	*servers.Kafka
@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// rig is a topic in Kafka, and a client that writes to it without Gesta.
+// rig is a Kafka topic with a client that writes to it directly.
 type rig struct {
 	t     testing.TB
 	addr  string
@@ -86,7 +86,7 @@ func within(t testing.TB) context.Context {
 	return ctx
 }
 
-// make makes the topic; settings are like cleanup.policy=compact.
+// make creates the topic. Settings have the form cleanup.policy=compact.
 func (k *rig) make(partitions int32, settings ...string) {
 	k.t.Helper()
 	given := map[string]*string{}
@@ -103,7 +103,7 @@ func (k *rig) write(key, value string) {
 	must(k.t, k.ProduceSync(within(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
 }
 
-// options are those that the binary gives a node.
+// options returns the node options that the binary uses.
 func options() []node.Option {
 	text := func(t resource.Text) (string, error) { return t.Value, nil }
 	log := node.WithLogger(slog.New(slog.DiscardHandler))
@@ -136,7 +136,7 @@ func start(t testing.TB, folder string) (*node.Node, *client.Client) {
 	return n, to
 }
 
-// declare gives a topic here its truth there, and returns the notes.
+// declare applies a Kafka-backed topic and returns the notes.
 func (k *rig) declare(c *client.Client, more string) ([]string, error) {
 	text := fmt.Sprintf("kind: topic\nname: %s\nkafka: {brokers: [%q], topic: %s%s}\n", k.topic, k.addr, k.topic, more)
 	effects, _, err := c.Apply(within(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
@@ -152,7 +152,7 @@ func (k *rig) append(c *client.Client, key, id string, e client.Expect) (client.
 	return c.Append(within(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
 }
 
-// read gives the values of the topic here in their order, each behind its key.
+// read returns the events of the Gesta topic in order, each as its key followed by its value.
 func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
 	k.t.Helper()
 	r := c.Read(within(k.t), client.TopicScope(k.topic), o)
@@ -167,7 +167,7 @@ func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
 	}
 }
 
-// there gives what Kafka has committed, the partitions one after another.
+// kafkaRecords returns Kafka's committed records, partition by partition.
 func (k *rig) there() (all []string) {
 	k.t.Helper()
 	ends, err := k.admin.ListCommittedOffsets(within(k.t), k.topic)
@@ -207,7 +207,7 @@ func mapsKeys(m map[int32][]string) func(func(int32) bool) {
 	}
 }
 
-// same holds the log against Kafka: the same records, and those of each key in the same order.
+// expectSame checks that the log and Kafka have the same records, in the same order for each key.
 func (k *rig) same(c *client.Client) {
 	k.t.Helper()
 	byKey := func(all []string) map[string][]string {
@@ -221,7 +221,7 @@ func (k *rig) same(c *client.Client) {
 	there := k.there()
 	here := k.read(c, client.ReadOptions{})
 	for ctx := within(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
-		select { // the source brings them
+		select { // wait for the source to ingest them
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
 		}
@@ -237,7 +237,8 @@ func (k *rig) same(c *client.Client) {
 	}
 }
 
-// TestAppendsAreRecords: a topic that is made, appends with conditions, ids and conflicts, foreign producers, and a restart.
+// TestAppendsAreRecords covers topic creation, conditional appends, deduplication, conflicts, other producers and a
+// restart.
 func TestAppendsAreRecords(t *testing.T) {
 	k := newRig(t)
 	folder := t.TempDir()
@@ -259,7 +260,7 @@ func TestAppendsAreRecords(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	k.write("7", `{"foreign":1}`)
-	for revision := uint64(1); ; { // the record comes within moments
+	for revision := uint64(1); ; { // the record arrives shortly
 		r, err := k.append(c, "7", "c", client.Revision(revision))
 		if client.CodeOf(err) == client.CodeConflict {
 			revision = 2
@@ -291,7 +292,7 @@ func TestAppendsAreRecords(t *testing.T) {
 	}
 }
 
-// TestHeadersOfItsOwn: what an event's metadata say of headers makes no other event of it.
+// TestCustomHeaders verifies that headers listed in an event's metadata cannot change its identity.
 func TestHeadersOfItsOwn(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())

@@ -13,10 +13,10 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// callers wait for their events, each for one at a time.
+// callers is the number of concurrent appenders, each with one append in flight.
 const callers = 256
 
-// data is what an event or record has.
+// data is the payload of each event or record.
 var data = []byte(`{"order":"0123456789","total":12.5,"lines":[{"sku":"a-1","n":2},{"sku":"b-2","n":1}],"note":"` + string(make256()) + `"}`)
 
 func make256() []byte {
@@ -27,7 +27,7 @@ func make256() []byte {
 	return b
 }
 
-// BenchmarkAppend is appends of many callers to a topic that has its truth in Kafka.
+// BenchmarkAppend measures concurrent appends to a Kafka-backed topic.
 func BenchmarkAppend(b *testing.B) {
 	k := newRig(b)
 	k.topic += fmt.Sprint(b.N)
@@ -46,8 +46,8 @@ func BenchmarkAppend(b *testing.B) {
 	}, b)
 }
 
-// BenchmarkFranz is the library's own transactional producer, with transactions of all records that callers wait for, and of half of them, which is
-// what appends come to: one half is written while the other comes back.
+// BenchmarkFranz measures the library's own transactional producer as a baseline. It uses transactions with the records
+// of all callers and of half of them. Appends behave like the latter: one half is written while the other is read back.
 func BenchmarkFranz(b *testing.B) {
 	for _, size := range []int{callers, callers / 2} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) { franz(b, size) })
@@ -93,7 +93,7 @@ func together(n int, do func(i int) error, b *testing.B) {
 	all.Wait()
 }
 
-// TestLatency is what one caller waits.
+// TestLatency measures the latency of a single caller.
 func TestLatency(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())

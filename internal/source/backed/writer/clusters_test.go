@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// TestTwoClustersTakeTurns has two clusters count in one stream of one topic: no number is given twice, and nothing is overtaken.
+// TestTwoClustersTakeTurns lets two clusters increment a counter in the same stream. No number may be used twice, and
+// no append may be overtaken.
 func TestTwoClustersTakeTurns(t *testing.T) {
 	const each = 2
 	k := newRig(t)
@@ -60,7 +61,7 @@ func TestTwoClustersTakeTurns(t *testing.T) {
 	}
 }
 
-// TestAnEventSaysWhereKafkaHasIt appends one that asks for its place, and has a header of its own.
+// TestEventReportsKafkaPosition appends an event that requests its partition and offset and has a custom header.
 func TestAnEventSaysWhereKafkaHasIt(t *testing.T) {
 	k := newRig(t)
 	k.make(1, "retention.ms=-1")

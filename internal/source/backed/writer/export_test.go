@@ -2,5 +2,5 @@ package writer
 
 import "time"
 
-// LookEvery has topics looked at more often.
+// SetPollInterval changes how often Kafka topics are inspected.
 func LookEvery(d time.Duration) { pollInterval = d }

@@ -22,7 +22,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// until waits for something that comes within moments.
+// until waits for a condition that is expected shortly.
 func until(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for ctx := within(t); !is(); {
@@ -34,7 +34,7 @@ func until(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// setting is one of the topic as Kafka has it.
+// setting returns one of the Kafka topic's settings.
 func (k *rig) setting(name string) string {
 	k.t.Helper()
 	all, err := k.admin.DescribeTopicConfigs(within(k.t), k.topic)
@@ -49,8 +49,9 @@ func (k *rig) setting(name string) string {
 	return ""
 }
 
-// TestExistingTopics: one that was made with the broker's defaults comes in from its start and keeps everything from then on; a compacted one is
-// refused. Records without a value are events, and keys go where the others put them.
+// TestExistingTopics verifies that a topic with the broker's defaults is ingested from its start and gets unlimited
+// retention, and that a compacted topic is rejected. Records without a value become events, and keys use the other
+// producers' partitions.
 func TestExistingTopics(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
@@ -87,7 +88,8 @@ func TestExistingTopics(t *testing.T) {
 	}
 }
 
-// TestMorePartitions: what lies in the old ones counts before anything is written by the new number.
+// TestMorePartitions verifies that the old partitions are ingested before anything is written with the new partition
+// count.
 func TestMorePartitions(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
@@ -124,8 +126,8 @@ func TestMorePartitions(t *testing.T) {
 	}
 }
 
-// TestOpenTransaction: behind one of somebody else nothing comes in. The caller hears at his deadline that the outcome is not known, and a
-// repeat gets the truth. The status names who blocks.
+// TestOpenTransaction verifies that another producer's open transaction blocks ingestion. The caller gets an unknown
+// outcome at its deadline, a retry gets the actual outcome, and the status identifies the blocking producer.
 func TestOpenTransaction(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
@@ -155,7 +157,8 @@ func TestOpenTransaction(t *testing.T) {
 	k.same(c)
 }
 
-// TestTopicIsGone: without its truth a topic takes no appends, and says why; what it has can still be read.
+// TestTopicIsGone verifies that a topic whose Kafka topic was deleted rejects appends with the reason and remains
+// readable.
 func TestTopicIsGone(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
@@ -179,7 +182,7 @@ func TestTopicIsGone(t *testing.T) {
 	}
 }
 
-// TestTooLargeForKafka: one event that the topic does not take is refused alone, and takes nobody with it.
+// TestTooLargeForKafka verifies that an event that is too large for Kafka fails without affecting other appends.
 func TestTooLargeForKafka(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
@@ -206,7 +209,8 @@ func TestTooLargeForKafka(t *testing.T) {
 	all.Wait()
 }
 
-// TestLargeTransaction: events that are more together than the topic takes at once, and cannot be compressed, need no transaction each.
+// TestLargeTransaction verifies that incompressible events which together exceed the topic's batch limit can still
+// share a transaction.
 func TestLargeTransaction(t *testing.T) {
 	k := newRig(t)
 	k.make(1, "retention.ms=-1", "retention.bytes=-1")
@@ -220,7 +224,7 @@ func TestLargeTransaction(t *testing.T) {
 	most := limits.Default()
 	for i := range all {
 		data := make([]byte, 60_000)
-		_, _ = rand.Read(data) // it never fails
+		_, _ = rand.Read(data) // never fails
 		all[i], err = event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
 			Topic: k.topic, Key: "7", Events: []event.Event{{Type: "T", ContentType: "application/octet-stream", Data: data}},
 		}}}, &most, func() string { return fmt.Sprint(i) })
@@ -232,7 +236,8 @@ func TestLargeTransaction(t *testing.T) {
 	}
 }
 
-// TestBrokerIsKilled: what was answered before and after stands in both logs, once.
+// TestBrokerIsKilled verifies that every append acknowledged before or after a broker crash is in both logs exactly
+// once.
 func TestBrokerIsKilled(t *testing.T) {
 	broker, err := servers.StartKafka()
 	servers.Need(t, err)
@@ -251,7 +256,7 @@ func TestBrokerIsKilled(t *testing.T) {
 	for w := range 8 {
 		writers.Go(func() {
 			for i := 0; end.Err() == nil; i++ {
-				for { // until it is known
+				for { // retry until the outcome is known
 					r, err := k.append(c, fmt.Sprint(w), fmt.Sprint(i), client.Revision(uint64(i)))
 					if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(i+1)) {
 						t.Errorf("%d, %d: %+v", w, i, r)
