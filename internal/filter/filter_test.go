@@ -190,7 +190,7 @@ func TestRefuses(t *testing.T) {
 }
 
 // expensiveCases returns expressions and payloads that are designed to be expensive.
-func hostile() map[string]struct{ text, data string } {
+func expensiveCases() map[string]struct{ text, data string } {
 	list := "[" + strings.Repeat("0,", 250_000) + "0]"
 	long := strings.Repeat("a", 500_000)
 	both := fmt.Sprintf(`{"l": %s, "s": %q}`, list, long)
@@ -226,18 +226,18 @@ func TestLongNumber(t *testing.T) {
 	e.Data = []byte(`{"a":9007199254740993.` + strings.Repeat("7", 1e6) + `}`)
 	began := time.Now()
 	got, err := match(t, `data.a > 9e15`, e)
-	if took := time.Since(began); !got || err != nil || took > soonEnough {
+	if took := time.Since(began); !got || err != nil || took > generousTimeout {
 		t.Errorf("%v, %v after %v", got, err, took)
 	}
 }
 
 // generousTimeout is far longer than any bounded evaluation, even under the race detector on a busy machine, and far
 // shorter than an unbounded one.
-const soonEnough = 15 * time.Second
+const generousTimeout = 15 * time.Second
 
 // TestExpensiveEvaluations verifies that every evaluation ends quickly and reports when it exceeded a limit.
-func TestHostile(t *testing.T) {
-	for name, c := range hostile() {
+func TestExpensiveEvaluations(t *testing.T) {
+	for name, c := range expensiveCases() {
 		e := order()
 		e.Data = []byte(c.data)
 		began := time.Now()
@@ -246,7 +246,7 @@ func TestHostile(t *testing.T) {
 		if err != nil && errs.CodeOf(err) != errs.TooLarge {
 			t.Errorf("%s: %v", name, err)
 		}
-		if took > soonEnough {
+		if took > generousTimeout {
 			t.Errorf("%s took %v", name, took)
 		}
 		t.Logf("%-22s %-8v %v %v", name, took.Round(time.Millisecond/10), got, errs.CodeOf(err))
@@ -254,7 +254,7 @@ func TestHostile(t *testing.T) {
 }
 
 // TestExpensiveParsing verifies that expressions which are slow to parse are rejected quickly.
-func TestHostileText(t *testing.T) {
+func TestExpensiveParsing(t *testing.T) {
 	for name, text := range map[string]string{
 		"parentheses":  strings.Repeat("(", 2000) + "true" + strings.Repeat(")", 2000),
 		"brackets":     strings.Repeat("[", 2000) + strings.Repeat("]", 2000) + " == []",
@@ -271,7 +271,7 @@ func TestHostileText(t *testing.T) {
 		_, err := language.Compile(text)
 		took := time.Since(began)
 		t.Logf("%-14s %-8v %.80v", name, took.Round(time.Millisecond/10), err)
-		if took > soonEnough {
+		if took > generousTimeout {
 			t.Errorf("%s took %v", name, took)
 		}
 		if c := errs.CodeOf(err); err != nil && c != errs.Invalid && c != errs.TooLarge {
@@ -339,7 +339,7 @@ func TestSuspended(t *testing.T) {
 }
 
 // TestLazyDecoding verifies that corrupt parts of an event are reported only if the expression reads them.
-func TestDecodesWhatIsUsed(t *testing.T) {
+func TestLazyDecoding(t *testing.T) {
 	v := eventwire.View{Event: []byte{0xff}, ID: []byte("1"), Type: []byte("T"), Offset: 3}
 	for text, broken := range map[string]bool{`type == "T"`: false, `type == "X" && data.a == 1`: false, `size(tags) == 0`: true} {
 		x, err := language.Compile(text)
@@ -353,7 +353,7 @@ func TestDecodesWhatIsUsed(t *testing.T) {
 }
 
 // TestMatchRetainsNothing verifies that an event's memory may be reused after Match returns.
-func TestKeepsNothing(t *testing.T) {
+func TestMatchRetainsNothing(t *testing.T) {
 	x, err := language.Compile(`data.a == "x" && key == "k" && "t" in tags && metadata.m == "1"`)
 	if err != nil {
 		t.Fatal(err)

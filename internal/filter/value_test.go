@@ -101,7 +101,7 @@ func TestValueWithoutJSON(t *testing.T) {
 }
 
 // TestValueSkipsRegistryPrefix verifies that value expressions also skip a schema registry prefix.
-func TestValueBehindSchema(t *testing.T) {
+func TestValueSkipsRegistryPrefix(t *testing.T) {
 	e := order()
 	e.ContentType, e.Data = "application/octet-stream", []byte("\x00\x00\x00\x00\x09{\"total\": 1.50}")
 	x, err := values.Value(`data.total`, "c")

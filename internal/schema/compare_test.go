@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestWhatMayChange(t *testing.T) {
+func TestBreakingChanges(t *testing.T) {
 	const was = `{"type": "object", "required": ["customer"], "properties": {"customer": {"type": "string"}, "total": {"type": "integer", "minimum": 1},
 		"state": {"enum": ["open", "paid"]}, "items": {"items": {"$ref": "#/$defs/item"}}}, "$defs": {"item": {"type": "string", "maxLength": 3}}}`
 	edit := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(was) }
@@ -94,7 +94,7 @@ func anySchema(deep int, names []string) *rapid.Generator[any] {
 
 // A compatible edit accepts all data that was valid before. Fields that only the new schema declares are checked
 // against stored events instead.
-func TestAnAcceptedEditTakesWhatWasTaken(t *testing.T) {
+func TestCompatibleEditAcceptsOldData(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
 		text, _ := json.Marshal(anySchema(2, names).Draw(t, "was"))
@@ -165,7 +165,7 @@ func mutate(t *rapid.T, v any, names []string) {
 	}
 }
 
-func TestWhatMayChangeInAMessage(t *testing.T) {
+func TestBreakingChangesInMessages(t *testing.T) {
 	form := func(text string) *Message {
 		set, err := Compile(context.Background(), "a.proto", map[string]string{"a.proto": `syntax = "proto3"; ` + text})
 		if err != nil {

@@ -51,7 +51,7 @@ func anyValue(deep int) *rapid.Generator[any] {
 	})
 }
 
-func TestWhatADraftLearntFromFitsIt(t *testing.T) {
+func TestInferredSchemaAcceptsSamples(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []string
 		for _, v := range rapid.SliceOfN(anyValue(3), 1, 6).Draw(t, "documents") {
@@ -70,7 +70,7 @@ func TestWhatADraftLearntFromFitsIt(t *testing.T) {
 	})
 }
 
-func TestADraftSaysWhatAllHave(t *testing.T) {
+func TestInferredSchemaRequiresCommonFields(t *testing.T) {
 	s := draftOfAll(t, []string{`{"buyer": "a", "total": 1}`, `{"buyer": "b", "total": 1.5, "note": null}`})
 	for doc, fits := range map[string]bool{`{"buyer": "c", "total": 2}`: true, `{"total": 2}`: false,
 		`{"buyer": 1, "total": 2}`: false} {
@@ -80,7 +80,7 @@ func TestADraftSaysWhatAllHave(t *testing.T) {
 	}
 }
 
-func TestNamesThatAreData(t *testing.T) {
+func TestInferredMaps(t *testing.T) {
 	var all []string
 	for i := range 300 {
 		all = append(all, fmt.Sprintf(`{"by": {"customer-%d": {"n": %d}}}`, i, i))

@@ -19,7 +19,7 @@ func parsed(t *testing.T, text string, refs ...string) *JSON {
 	return s
 }
 
-func TestMisfitsNameFieldAndRule(t *testing.T) {
+func TestViolationsNameFieldAndRule(t *testing.T) {
 	const order = `{"type": "object", "required": ["buyer"], "additionalProperties": false, "properties": {
 		"buyer": {"type": "string", "maxLength": 20}, "total": {"type": "number", "minimum": 0}, "state": {"enum": ["open", "paid"]},
 		"at": {"type": "string", "format": "date-time"}, "mail": {"type": "string", "pattern": "^[^@]+@[^@]+$"},
@@ -56,7 +56,7 @@ func TestMisfitsNameFieldAndRule(t *testing.T) {
 	}
 }
 
-func TestJSONIsCheckedAsFilesHaveIt(t *testing.T) {
+func TestFileEncodingsAreAccepted(t *testing.T) {
 	s := parsed(t, `{"type": "object", "properties": {"a": {"type": "integer"}}}`)
 	for data, want := range map[string]string{
 		"\ufeff{\"a\": 1}\r\n": "", "\xff\xfe{\x00}\x00": "", "\ufeff{\"a\": \"1\"}": "data.a is a string, but must be an integer",
@@ -68,7 +68,7 @@ func TestJSONIsCheckedAsFilesHaveIt(t *testing.T) {
 	}
 }
 
-func TestLongNumbersFitNothing(t *testing.T) {
+func TestLongNumbersAreRejected(t *testing.T) {
 	s := parsed(t, `{"properties": {"n": {"minimum": 1, "multipleOf": 3}}}`)
 	for _, data := range []string{
 		`{"n":1e10000000}`, `{"n":1E-401}`, `{"n":` + strings.Repeat("7", 1_000_000) +
@@ -97,7 +97,7 @@ func TestLongNumbersFitNothing(t *testing.T) {
 	}
 }
 
-func TestWhatWouldCheckNothingIsRefused(t *testing.T) {
+func TestIneffectiveKeywordsAreRejected(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"requried": ["a"]}`:                                     "requried is not a JSON Schema keyword; prefix custom keywords with x-",
 		`{"properties": {"a": {"min": 1}}}`:                       "properties.a.min is not a JSON Schema keyword; prefix custom keywords with x-",

@@ -47,7 +47,7 @@ func placed(t testing.TB) (*Set, *Message) {
 	return s, m
 }
 
-func TestMessageMisfits(t *testing.T) {
+func TestMessageViolations(t *testing.T) {
 	s, m := placed(t)
 	data, _, err := s.Encode("shop.Placed",
 		[]byte(`{"buyer": "ann", "total": {"amount": "5"}, "counts": ["1", "2"], "parts": {"a": {"currency": "EUR"}}, "within": [{}]}`))
@@ -80,7 +80,7 @@ func TestMessageMisfits(t *testing.T) {
 
 // The library treats a string in a numeric field as an unknown field. Everything that it rejects must be rejected here
 // too.
-func TestTheWalkRefusesWhatTheLibraryDoes(t *testing.T) {
+func TestWireCheckAgreesWithLibrary(t *testing.T) {
 	_, m := placed(t)
 	rapid.Check(t, func(t *rapid.T) {
 		data := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 2, 4, 8, 10, 18, 26, 34, 50, 57, 11, 12, 0x80, 0xff,
@@ -92,7 +92,7 @@ func TestTheWalkRefusesWhatTheLibraryDoes(t *testing.T) {
 	})
 }
 
-func TestDescriptionsHaveOneForm(t *testing.T) {
+func TestDescriptorsAreCanonical(t *testing.T) {
 	s, _ := placed(t)
 	one, err := s.Only("shop.Placed")
 	if err != nil {

@@ -34,7 +34,7 @@ func paidMessage(t *testing.T) *Message {
 	return m
 }
 
-func TestAMessageAsJSON(t *testing.T) {
+func TestMessageToJSON(t *testing.T) {
 	m := paidMessage(t)
 	data, problem := m.FromJSON([]byte(`{"buyer": "A<b", "cents": 9007199254740993, "parts": ["1"], "taxes": {"de": "19"}, "before": {"cents": "2"}, "tip": "5"}`))
 	if problem != nil {
@@ -53,7 +53,7 @@ func TestAMessageAsJSON(t *testing.T) {
 	}
 }
 
-func TestJSONThatIsNoMessage(t *testing.T) {
+func TestInvalidJSONForMessage(t *testing.T) {
 	m := paidMessage(t)
 	for text, want := range map[string]string{
 		`{"buyr": "4111"}`:                 "data.buyr is not a field of shop.Paid",

@@ -12,7 +12,7 @@ import (
 )
 
 // The fast path never accepts a document that the library rejects.
-func TestTheQuickCheckIsNeverWrong(t *testing.T) {
+func TestFastPathHasNoFalsePositives(t *testing.T) {
 	names := []string{"a", "b", "c"}
 	rapid.Check(t, func(t *rapid.T) {
 		text, _ := json.Marshal(anySchema(2, names).Draw(t, "schema"))
@@ -35,14 +35,14 @@ func neverWrong(t rapid.TB, s *JSON, doc []byte) {
 	}
 }
 
-func TestTheQuickCheckKnowsJSON(t *testing.T) {
+func TestFastPathRejectsMalformedJSON(t *testing.T) {
 	for _, text := range []string{`{}`, usual} {
 		s := parsed(t, text)
 		rapid.Check(t, func(t *rapid.T) {
 			doc, _ := json.Marshal(anyValue(2).Draw(t, "data"))
 			for range 20 {
-				neverWrong(t, s, damaged(t, doc))
-				neverWrong(t, s, damaged(t, []byte(order)))
+				neverWrong(t, s, corrupted(t, doc))
+				neverWrong(t, s, corrupted(t, []byte(order)))
 			}
 		})
 	}
@@ -59,7 +59,7 @@ func FuzzQuickCheck(f *testing.F) {
 }
 
 // corrupted inserts valid and invalid JSON fragments into a document, or replaces parts of it with them.
-func damaged(t *rapid.T, doc []byte) []byte {
+func corrupted(t *rapid.T, doc []byte) []byte {
 	for range rapid.IntRange(1, 3).Draw(t, "pieces") {
 		piece := rapid.SampledFrom([]string{
 			"", " ", "\t", ",", ":", "{", "}", "[", "]", `"`, `\`, `\n`, `\x`, `\u00e4`, `\u00g4`, `\ud834`, `\ud834\udd1e`, "ä", "\xe4", "\x01", "\x00", "0", "1", "-", ".", "e", "E+2",
@@ -72,7 +72,7 @@ func damaged(t *rapid.T, doc []byte) []byte {
 	return doc
 }
 
-func TestTheQuickCheckOfFormats(t *testing.T) {
+func TestFastPathFormats(t *testing.T) {
 	formats := map[string]*JSON{}
 	for name := range quickFormats {
 		formats[name] = parsed(t, `{"format": "`+name+`"}`)
@@ -94,7 +94,7 @@ func TestTheQuickCheckOfFormats(t *testing.T) {
 	})
 }
 
-func TestTheQuickCheckOfNumbers(t *testing.T) {
+func TestFastPathNumbers(t *testing.T) {
 	numbers := rapid.StringMatching(`-?(0|[1-9][0-9]{0,2})(\.[0-9]{1,2}|\.[0-9]{14,18})?|-?1e-?(2|400)`)
 	rapid.Check(t, func(t *rapid.T) {
 		limit := numbers.Draw(t, "limit")
@@ -119,7 +119,7 @@ func TestTheQuickCheckOfNumbers(t *testing.T) {
 	}
 }
 
-func TestTheQuickCheckCountsCharacters(t *testing.T) {
+func TestFastPathCountsCharacters(t *testing.T) {
 	s := parsed(t, `{"minLength": 4, "maxLength": 4}`)
 	for doc, want := range map[string]bool{`"Jörg"`: true, `"J\u00f6rg"`: true, `"öäü"`: false, `"\n\n"`: false, `"12345"`: false} {
 		if got := s.table.certainlyValid([]byte(doc)); got != want {
@@ -136,7 +136,7 @@ const usual = `{"type": "object", "required": ["buyer", "total"], "properties": 
 const order = `{"buyer": "Ann Example", "total": 1234.5, "state": "open", "at": "2026-01-15T10:11:12.5Z", "note": null, "items": [
 	{"sku": "tv-1", "price": 900.5, "n": 1}, {"sku": "cable", "price": 8, "n": 2}, {"sku": "phone", "price": 326, "n": 1}]}`
 
-func TestTheQuickCheckIsSureOfTheUsual(t *testing.T) {
+func TestFastPathHandlesCommonCases(t *testing.T) {
 	s := parsed(t, usual)
 	if !s.table.certainlyValid([]byte(order)) {
 		t.Error("it asks the library about a usual event")
@@ -153,7 +153,7 @@ func TestTheQuickCheckIsSureOfTheUsual(t *testing.T) {
 	}
 }
 
-func TestWhatIsSlowIsNamed(t *testing.T) {
+func TestSlowKeywordsAreListed(t *testing.T) {
 	if slow := parsed(t, usual).Slow(); slow != nil {
 		t.Errorf("the usual: %q", slow)
 	}

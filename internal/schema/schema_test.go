@@ -47,7 +47,7 @@ func parse(t *testing.T, set *descriptorpb.FileDescriptorSet) (*Set, error) {
 	return Parse(b)
 }
 
-func TestThereAndBack(t *testing.T) {
+func TestRoundTrip(t *testing.T) {
 	s, err := parse(t, bank())
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotParseIsNamed(t *testing.T) {
+func TestParseErrorNamesField(t *testing.T) {
 	s, err := parse(t, bank())
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestWhatDoesNotParseIsNamed(t *testing.T) {
 	}
 }
 
-func TestOthersAreNotKnown(t *testing.T) {
+func TestUnknownMessages(t *testing.T) {
 	s, err := parse(t, bank())
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func TestOthersAreNotKnown(t *testing.T) {
 	}
 }
 
-func TestBadDescriptionsAreRefused(t *testing.T) {
+func TestInvalidDescriptorsAreRejected(t *testing.T) {
 	lacking := bank()
 	lacking.File = lacking.File[:1]
 	ring := &descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{file("a.proto", []string{"b.proto"}), file("b.proto", []string{"a.proto"})}}

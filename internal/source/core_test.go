@@ -9,7 +9,7 @@ import (
 )
 
 // Small events use more memory than their payloads. The core must stop accepting them when its memory limit is reached.
-func TestManySmallEventsWaitOutside(t *testing.T) {
+func TestSmallEventsCountTowardMemoryLimit(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
@@ -26,7 +26,7 @@ func TestManySmallEventsWaitOutside(t *testing.T) {
 }
 
 // If a topic rejects the source's writes, the source retries with backoff and reports the reason.
-func TestATopicThatTakesNothing(t *testing.T) {
+func TestTopicThatRejectsWrites(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{}, "me")
 	c.Next(now)
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
@@ -48,7 +48,7 @@ type holder struct{ Origin }
 
 func (holder) Held() uint64 { return 7 }
 
-func TestWhatIsKeptForASourceThatStandsStill(t *testing.T) {
+func TestRetainedBytesOfStalledSource(t *testing.T) {
 	w := newWorker(holder{}, nil, NewCore(Settings{}, "me"), nil, nil)
 	if held := w.status("shop").GetHeldBytes(); held != 7 {
 		t.Errorf("it says %d bytes, not 7", held)
@@ -56,7 +56,7 @@ func TestWhatIsKeptForASourceThatStandsStill(t *testing.T) {
 }
 
 // The observer is notified of each write once and in log order, even if the write's outcome was lost.
-func TestLandedOnce(t *testing.T) {
+func TestObserverSeesEachWriteOnce(t *testing.T) {
 	now, c := time.Now(), NewCore(Settings{Witnessed: true}, "me")
 	c.Next(now)
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
@@ -86,7 +86,7 @@ func TestLandedOnce(t *testing.T) {
 }
 
 // Appends to a Kafka-backed topic wait for its source, so the backoff must stay short even after a long outage.
-func TestWhatAppendsWaitForIsTriedSoon(t *testing.T) {
+func TestObservedSourceRetriesQuickly(t *testing.T) {
 	for _, witnessed := range []bool{false, true} {
 		now, c := time.Now(), NewCore(Settings{Witnessed: witnessed}, "me")
 		c.Next(now)

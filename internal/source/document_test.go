@@ -35,7 +35,7 @@ func TestApply(t *testing.T) {
 }
 
 // Applying the result of diff transforms one document into the other, for any sequence of changes.
-func TestChanges(t *testing.T) {
+func TestDiff(t *testing.T) {
 	var object *rapid.Generator[string]
 	member := func(t *rapid.T, depth int) string {
 		if depth < 2 && rapid.Bool().Draw(t, "inner") {

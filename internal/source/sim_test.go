@@ -36,19 +36,19 @@ type world struct {
 	at       document // the checkpoint in the log
 	revision uint64
 	changes  int
-	events   []fact
+	events   []loggedEvent
 	limbo    []*Write // writes of replaced leaders; the next leader decides whether they are committed
-	workers  []*seat
+	workers  []*simWorker
 }
 
 // loggedEvent is an event in the log. It represents transaction n, or a snapshot of all transactions up to n.
-type fact struct {
+type loggedEvent struct {
 	n    int
 	read bool
 }
 
 // simWorker is a simulated worker with its operations in flight.
-type seat struct {
+type simWorker struct {
 	w       *world
 	core    *Core
 	ops     []func() // pending responses
@@ -89,20 +89,20 @@ func (w *world) lead() {
 		old.writes = nil
 		w.workers = w.workers[n-1:]
 	}
-	s := &seat{w: w, places: map[uint64]int{}}
+	s := &simWorker{w: w, places: map[uint64]int{}}
 	s.core = NewCore(w.set, fmt.Sprint("worker", w.r.Uint32()))
 	w.workers = append(w.workers, s)
 	w.logf("a new leader")
 }
 
-func (s *seat) answer(one *Write, err error) {
+func (s *simWorker) answer(one *Write, err error) {
 	s.ops = append(s.ops, func() { s.core.Wrote(s.w.now, one, err) })
 }
 
 // settle resolves the writes in limbo. A leader has all committed entries before it serves reads.
 func (w *world) settle() {
 	for _, one := range w.limbo {
-		if w.r.IntN(2) == 0 || w.judge(one) != nil {
+		if w.r.IntN(2) == 0 || w.tryCommit(one) != nil {
 			break
 		}
 	}
@@ -110,7 +110,7 @@ func (w *world) settle() {
 }
 
 // tryCommit appends a write to the log or returns the reason why it is rejected.
-func (w *world) judge(one *Write) error {
+func (w *world) tryCommit(one *Write) error {
 	if one.Expect != w.revision {
 		return errs.New(errs.Conflict, "the cursor has moved").With("topic", event.Cursors)
 	}
@@ -132,7 +132,7 @@ func (w *world) judge(one *Write) error {
 		}
 	}
 	for i := range one.Events {
-		var f fact
+		var f loggedEvent
 		if _, err := fmt.Sscan(one.Events[i].Key, &f.n); err != nil {
 			w.t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func (w *world) judge(one *Write) error {
 
 // append checks that each transaction arrives once and in order. A snapshot may repeat earlier transactions but must
 // not skip any.
-func (w *world) append(f fact) {
+func (w *world) append(f loggedEvent) {
 	last := 0
 	if n := len(w.events); n > 0 {
 		last = w.events[n-1].n
@@ -167,7 +167,7 @@ func (w *world) place() (at int, resume string) {
 }
 
 // step performs the core's next actions.
-func (s *seat) step() {
+func (s *simWorker) step() {
 	do, w := s.core.Next(s.w.now), s.w
 	s.take, s.wake = do.Take, do.Wake
 	if do.Load {
@@ -196,7 +196,7 @@ func (s *seat) step() {
 	}
 }
 
-func (s *seat) load() {
+func (s *simWorker) load() {
 	w := s.w
 	if s.over || !w.calm && w.r.IntN(5) == 0 {
 		s.core.Loaded(w.now, storedCheckpoint{}, errs.New(errs.NoLeader, "nobody leads"))
@@ -206,7 +206,7 @@ func (s *seat) load() {
 	s.core.Loaded(w.now, storedCheckpoint{at: w.at.clone(), revision: w.revision, changes: w.changes}, nil)
 }
 
-func (s *seat) open(at Cursor) {
+func (s *simWorker) open(at Cursor) {
 	w := s.w
 	var c struct {
 		At     int
@@ -233,7 +233,7 @@ func (s *seat) open(at Cursor) {
 }
 
 // deliver makes the feed return a batch.
-func (s *seat) give() {
+func (s *simWorker) deliver() {
 	w, b := s.w, Batch{}
 	switch {
 	case s.reading:
@@ -262,17 +262,17 @@ func (s *seat) give() {
 
 // write resolves some of a leader's pending writes. A failed commit is either absent from the log or has an unknown
 // outcome.
-func (s *seat) write() {
+func (s *simWorker) write() {
 	w, one := s.w, s.writes[0]
 	s.writes = s.writes[1:]
 	switch chance := w.r.IntN(12); {
 	case !w.calm && chance == 0:
 		s.answer(one, errs.New(errs.Busy, "the queue is full"))
 	case !w.calm && chance == 1:
-		_ = w.judge(one)
+		_ = w.tryCommit(one)
 		s.answer(one, errs.New(errs.UnknownOutcome, "the answer is lost"))
 	default:
-		s.answer(one, w.judge(one))
+		s.answer(one, w.tryCommit(one))
 	}
 }
 
@@ -288,7 +288,7 @@ func (w *world) act() {
 	case chance < 55 && len(s.writes) > 0:
 		s.write()
 	case chance < 75 && s.feed && s.take:
-		s.give()
+		s.deliver()
 	case chance < 80:
 		w.now = w.now.Add(time.Duration(w.r.IntN(5000)) * time.Millisecond)
 	case w.calm:
@@ -307,12 +307,12 @@ func (w *world) act() {
 }
 
 // run continues until everything is committed and confirmed.
-func (w *world) play() {
+func (w *world) run() {
 	for range 300 + w.r.IntN(700) {
 		w.act()
 	}
 	w.calm = true
-	last := func() *seat { return w.workers[len(w.workers)-1] }
+	last := func() *simWorker { return w.workers[len(w.workers)-1] }
 	for range 100_000 {
 		at, resume := w.place()
 		if at == w.happened && resume == "" && w.forgotten == w.happened {
@@ -338,6 +338,6 @@ func TestWorlds(t *testing.T) {
 		first, count = *seed, 1
 	}
 	for i := range uint64(count) {
-		t.Run(fmt.Sprint(first+i), func(t *testing.T) { newWorld(t, first+i).play() })
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) { newWorld(t, first+i).run() })
 	}
 }

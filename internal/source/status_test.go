@@ -8,18 +8,18 @@ import (
 )
 
 // statusFeed is a feed that only reports a status.
-type still struct {
+type statusFeed struct {
 	Feed
 	FeedStatus
 }
 
-func (s still) Status() FeedStatus { return s.FeedStatus }
+func (s statusFeed) Status() FeedStatus { return s.FeedStatus }
 
 // Events derived from old events do not count as lag once the feed has caught up.
-func TestHistoryIsNotLate(t *testing.T) {
+func TestBacklogIsNotLag(t *testing.T) {
 	now := time.Now()
 	for since, want := range map[time.Time]float64{{}: 3600, now.Add(-time.Minute): 0, now.Add(-2 * time.Hour): 3600} {
-		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: still{FeedStatus: FeedStatus{Since: since}}}
+		w := &worker{stats: stats{newest: now, lag: time.Hour}, open: statusFeed{FeedStatus: FeedStatus{Since: since}}}
 		if got := w.status("made").GetLagSeconds(); got != want {
 			t.Errorf("it has caught up at %v, and is %v s behind; want %v", since, got, want)
 		}

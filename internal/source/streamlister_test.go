@@ -15,16 +15,16 @@ import (
 
 // fakeShard is a shard with some streams of one topic, sorted by key. Stream n has n+1 events, and its latest is at
 // offset n.
-type ends struct {
+type fakeShard struct {
 	keys   []string
 	broken string // key of the stream that fails to load
 }
 
-func (e *ends) Head(context.Context, []byte, []byte) (event.Head, position.Position, error) {
+func (e *fakeShard) Head(context.Context, []byte, []byte) (event.Head, position.Position, error) {
 	return event.Head{}, position.Position{Offset: uint64(len(e.keys) - 1)}, nil
 }
 
-func (e *ends) Streams(_, prefix, after []byte, hasAfter bool, limit int) (all []event.StreamHead, more bool, err error) {
+func (e *fakeShard) Streams(_, prefix, after []byte, hasAfter bool, limit int) (all []event.StreamHead, more bool, err error) {
 	for i, key := range e.keys {
 		if !strings.HasPrefix(key, string(prefix)) || hasAfter && key <= string(after) {
 			continue
@@ -37,7 +37,7 @@ func (e *ends) Streams(_, prefix, after []byte, hasAfter bool, limit int) (all [
 	return all, false, nil
 }
 
-func (e *ends) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error) {
+func (e *fakeShard) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error) {
 	i := slices.Index(e.keys, string(spec.Key))
 	if e.keys[i] == e.broken || spec.After != uint64(i) {
 		return event.Loaded{}, errors.New("it cannot be read")
@@ -48,8 +48,8 @@ func (e *ends) Load(_ context.Context, spec event.LoadSpec) (event.Loaded, error
 }
 
 // A source finds every stream whose latest event it wrote, across pages, and errors are reported.
-func TestWritten(t *testing.T) {
-	log := &ends{keys: []string{""}}
+func TestStreamLister(t *testing.T) {
+	log := &fakeShard{keys: []string{""}}
 	for i := range 2500 {
 		log.keys = append(log.keys, fmt.Sprintf("t/%04d", i))
 	}

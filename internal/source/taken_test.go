@@ -21,7 +21,7 @@ type state struct {
 
 // A source that runs with its previous definition can still ingest events, so waiting for a new definition must wait
 // for the old worker to stop.
-func TestTakenWaitsForWhatWasDeclaredBefore(t *testing.T) {
+func TestTakenWaitsForOldWorker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var now atomic.Pointer[state]
 		now.Store(&state{1, make(chan struct{})})
@@ -45,10 +45,10 @@ func TestTakenWaitsForWhatWasDeclaredBefore(t *testing.T) {
 		was := now.Swap(&state{2, make(chan struct{})})
 		close(was.changed)
 		taken := func() bool {
-			patient, cancel := context.WithTimeout(ctx, time.Second) // virtual time in the synctest bubble
+			timeoutCtx, cancel := context.WithTimeout(ctx, time.Second) // virtual time in the synctest bubble
 			defer cancel()
-			s.Taken(patient)
-			return patient.Err() == nil
+			s.Taken(timeoutCtx)
+			return timeoutCtx.Err() == nil
 		}
 		if taken() {
 			t.Error("the older one still works")

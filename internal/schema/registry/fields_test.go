@@ -8,7 +8,7 @@ import (
 )
 
 // The fields that expressions can no longer read are known, so that an apply can report them.
-func TestFieldsThatTheNewestFormLacks(t *testing.T) {
+func TestRemovedFields(t *testing.T) {
 	const first = `
 kind: schema
 name: placed

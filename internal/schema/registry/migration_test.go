@@ -29,7 +29,7 @@ func anyObject(deep int) *rapid.Generator[map[string]any] {
 }
 
 // formatPath formats a field path in the syntax of a migration.
-func placeNamed(names []string) string {
+func formatPath(names []string) string {
 	place := ""
 	for _, name := range names {
 		if strings.ContainsAny(name, ".\n") {
@@ -85,7 +85,7 @@ func decoded(t rapid.TB, text []byte) (v map[string]any) {
 }
 
 // Setting and dropping fields has the same effect as on a decoded document, and other fields are copied verbatim.
-func TestEditsAreThoseOfADocument(t *testing.T) {
+func TestEditsMatchModel(t *testing.T) {
 	places := rapid.SliceOfN(rapid.SampledFrom(fieldNames), 1, 2)
 	rapid.Check(t, func(t *rapid.T) {
 		spec := &resource.Migration{Set: map[string]resource.Expression{}}
@@ -96,13 +96,13 @@ func TestEditsAreThoseOfADocument(t *testing.T) {
 		var moves []move
 		for range rapid.IntRange(1, 3).Draw(t, "edits") {
 			m := move{to: places.Draw(t, "to"), from: places.Draw(t, "from"), drop: rapid.Bool().Draw(t, "drop")}
-			if _, twice := spec.Set[placeNamed(m.to)]; twice && !m.drop {
+			if _, twice := spec.Set[formatPath(m.to)]; twice && !m.drop {
 				continue
 			}
 			if moves = append(moves, m); m.drop {
-				spec.Drop = append(spec.Drop, placeNamed(m.to))
+				spec.Drop = append(spec.Drop, formatPath(m.to))
 			} else {
-				spec.Set[placeNamed(m.to)] = pathTo(m.from)
+				spec.Set[formatPath(m.to)] = pathTo(m.from)
 			}
 		}
 		by, wrong := migrationOf(spec)
@@ -134,7 +134,7 @@ func TestEditsAreThoseOfADocument(t *testing.T) {
 }
 
 // Data that is valid for one version is either valid for the next after migration or reported by the check.
-func TestWhatFitsIsMigratedOrReported(t *testing.T) {
+func TestValidDataIsMigratedOrReported(t *testing.T) {
 	types := rapid.SampledFrom([]any{"string", "number", []string{"string", "object", "null"}})
 	required := rapid.SampledFrom([][]string{{}, {}, {"a"}, {"b"}})
 	form := rapid.Custom(func(t *rapid.T) resource.Document {
@@ -189,7 +189,7 @@ func TestWhatFitsIsMigratedOrReported(t *testing.T) {
 	}
 }
 
-func TestPlacesOfFields(t *testing.T) {
+func TestFieldPaths(t *testing.T) {
 	for place, want := range map[string][]string{
 		"buyer": {"buyer"}, "address.city": {"address", "city"}, `["a.b"]`: {"a.b"}, `a["b c"].d`: {"a", "b c", "d"},
 		"": nil, "a.": nil, ".a": nil, "a..b": nil, "items[0]": nil, "items[]": nil, `a.["b"]`: nil, `a["b"`: nil,

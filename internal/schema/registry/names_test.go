@@ -23,7 +23,7 @@ versions: {0: {json: {}}}
 `
 
 // A type and its aliases are equivalent, but only in the schema's topic.
-func TestTypesHaveAllTheirNames(t *testing.T) {
+func TestTypeAliases(t *testing.T) {
 	b, k := newBook(t, names)
 	now := b.Reading()
 	for _, c := range []struct{ topic, typ, want string }{

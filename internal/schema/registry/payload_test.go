@@ -17,7 +17,7 @@ versions:
   0: {message: shop.Paid, proto: 'syntax = "proto3"; package shop; message Paid { string buyer = 1; int64 cents = 2; }'}
 `
 
-func TestMessagesAreJSONForPeople(t *testing.T) {
+func TestMessagesConvertToAndFromJSON(t *testing.T) {
 	b, _ := newBook(t, paid)
 	c := commit(t, "orders", "Paid", `{"buyer": "Ann", "cents": 12}`)
 	b.Encode(c)
@@ -44,7 +44,7 @@ func TestMessagesAreJSONForPeople(t *testing.T) {
 	}
 }
 
-func TestJSONThatIsNoMessageIsRefused(t *testing.T) {
+func TestInvalidJSONForMessageIsRejected(t *testing.T) {
 	b, _ := newBook(t, paid)
 	c := commit(t, "orders", "Paid", `{"buyr": "4111"}`)
 	b.Encode(c)
@@ -67,7 +67,7 @@ func TestJSONOfHandlers(t *testing.T) {
 	}
 }
 
-func TestOtherEventsStayAsTheyAre(t *testing.T) {
+func TestOtherEventsAreUnchanged(t *testing.T) {
 	b, _ := newBook(t, paid)
 	c := commit(t, "orders", "Placed", `{"buyer": "Ann"}`)
 	before := string(c.Streams[0].Events[0].Bytes)

@@ -46,7 +46,7 @@ func read(t testing.TB, r Reading, recorded []byte, reads func([]byte, uint32) b
 	return e, err
 }
 
-func TestOldEventsHaveTheNewestForm(t *testing.T) {
+func TestOldEventsAreMigrated(t *testing.T) {
 	b, _ := newBook(t, strings.ReplaceAll(moved, "  3:", "  2:"))
 	for _, c := range []struct {
 		typ     string
@@ -65,7 +65,7 @@ func TestOldEventsHaveTheNewestForm(t *testing.T) {
 	}
 }
 
-func TestReadersGetTheVersionThatTheyRead(t *testing.T) {
+func TestReadersGetAcceptedVersion(t *testing.T) {
 	b, _ := newBook(t, moved)
 	old := stored("Created", 0, typeJSON, `{"id": 1e0, "customer": "Ann", "address": {"town": "Bonn", "zip": "0"}}`)
 	for reads, want := range map[string]string{
@@ -83,7 +83,7 @@ func TestReadersGetTheVersionThatTheyRead(t *testing.T) {
 
 func formIn(typ []byte, version uint32) string { return string(typ) + " " + numbers([]uint32{version}) }
 
-func TestWhatCannotBeMigratedStaysAsItIs(t *testing.T) {
+func TestFailedMigrationLeavesEventUnchanged(t *testing.T) {
 	b, _ := newBook(t, strings.Replace(moved, "data.customer,", "int(data.customer),", 1))
 	for _, data := range []string{`{"customer": "4111"`, `{"customer": "secret"}`, `{"customer": [4111]}`} {
 		e, err := read(t, b.Reading(), stored("Created", 0, "", data), nil)

@@ -14,21 +14,21 @@ import (
 )
 
 // fakeStore is an in-memory Store.
-type kept struct {
+type fakeStore struct {
 	all     []resource.Resource
 	change  uint64
 	away    error
 	changed chan struct{}
 }
 
-func (k *kept) Refresh(context.Context) error { return k.away }
-func (k *kept) Change() uint64                { return k.change }
-func (k *kept) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
+func (k *fakeStore) Refresh(context.Context) error { return k.away }
+func (k *fakeStore) Change() uint64                { return k.change }
+func (k *fakeStore) Declared(string) ([]resource.Resource, uint64, <-chan struct{}) {
 	return k.all, k.change, k.changed
 }
 
 // declare applies resources, replacing those with the same name.
-func (k *kept) declare(t testing.TB, text string) {
+func (k *fakeStore) declare(t testing.TB, text string) {
 	t.Helper()
 	all, err := resource.Read(resource.File{Text: []byte(text)})
 	if err != nil {
@@ -52,8 +52,8 @@ func (k *kept) declare(t testing.TB, text string) {
 	}
 }
 
-func newBook(t testing.TB, text string) (*Book, *kept) {
-	k := &kept{changed: make(chan struct{})}
+func newBook(t testing.TB, text string) (*Book, *fakeStore) {
+	k := &fakeStore{changed: make(chan struct{})}
 	if text != "" {
 		k.declare(t, text)
 	}
@@ -82,7 +82,7 @@ versions:
   0: {json: {required: [buyer], properties: {buyer: {type: string}, items: {items: {properties: {price: {type: number}}}}}}}
 `
 
-func TestObservedMisfitsAreCountedOnceWritten(t *testing.T) {
+func TestObservedViolationsAreCountedOnceWritten(t *testing.T) {
 	b, _ := newBook(t, strings.Replace(placed, "MODE", "observe", 1))
 	written := func(data string, repeated bool, err error) {
 		checked, failed := b.Check(commit(t, "orders", "Placed", data), 0)
@@ -127,7 +127,7 @@ func TestASourceIsNeverRefused(t *testing.T) {
 	}
 }
 
-func TestTheNewestDeclarationHolds(t *testing.T) {
+func TestLatestSchemaApplies(t *testing.T) {
 	b, k := newBook(t, "")
 	one := commit(t, "orders", "Placed", `{}`)
 	if checked, _ := b.Check(one, 0); checked.Refusal != nil || checked.Done != nil {

@@ -140,7 +140,7 @@ func TestOvertaken(t *testing.T) {
 
 // TestUnknownOutcome verifies that the next writer finds out what was written and validates the rest again. An append
 // whose caller is gone is not written.
-func TestWithoutAnAnswer(t *testing.T) {
+func TestUnknownOutcome(t *testing.T) {
 	r := newRig(t)
 	var all []*event.Call
 	for i := range 3 {
@@ -173,7 +173,7 @@ func TestWithoutAnAnswer(t *testing.T) {
 }
 
 // TestRejectedAppendIsIsolated verifies that an append which Kafka rejects fails alone.
-func TestWhoIsToBlame(t *testing.T) {
+func TestRejectedAppendIsIsolated(t *testing.T) {
 	r := newRig(t)
 	large, small := r.add("1", "a", none), r.add("2", "b", none)
 	if do := r.accept(r.take()); names(do.Write) != "ab" {
@@ -259,7 +259,7 @@ func TestRefusals(t *testing.T) {
 }
 
 // TestLinger verifies that a transaction waits briefly for as many appends as the previous one had.
-func TestGathers(t *testing.T) {
+func TestLinger(t *testing.T) {
 	r := newRig(t)
 	r.add("1", "a", none)
 	r.add("2", "b", none)

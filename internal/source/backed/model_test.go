@@ -73,12 +73,12 @@ type shard struct {
 	w      *kafkatest.World
 	term   int
 	places map[int32]kafka.Place
-	log    []fact
+	log    []loggedEvent
 	heads  map[string]uint64
 	notes  map[string]note // the note of each key's latest decision
 }
 
-type fact struct {
+type loggedEvent struct {
 	key, id  string
 	revision uint64
 	reply    bool // whether the event has its decision's reply
@@ -232,7 +232,7 @@ func (s *shard) append(r *kgo.Record, to *ingested) {
 	key := string(r.Key)
 	s.heads[key]++
 	n := s.notes[event.NoteKey([]byte("t"), r.Key)]
-	s.log = append(s.log, fact{key, e.ID, s.heads[key], n.ID == e.ID && len(n.Command) > 0})
+	s.log = append(s.log, loggedEvent{key, e.ID, s.heads[key], n.ID == e.ID && len(n.Command) > 0})
 	to.commit.Streams = append(to.commit.Streams, event.Append{Topic: []byte("t"), Key: r.Key, Events: []event.Prepared{{ID: []byte(e.ID), Bytes: r.Value}}})
 	to.outcome.Streams = append(to.outcome.Streams, event.StreamOutcome{FirstRevision: s.heads[key], LastRevision: s.heads[key]})
 }
@@ -280,7 +280,7 @@ func (c *caller) hear(call *event.Call, try int, w *kafkatest.World) {
 }
 
 // simulate changes the shard's leader repeatedly while callers append and another producer writes.
-func play(t *testing.T, w *kafkatest.World, decisions bool) {
+func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
 	s := &shard{w: w, places: map[int32]kafka.Place{}, heads: map[string]uint64{}, notes: map[string]note{}}
 	for i := range int32(parts) {
 		s.places[i] = kafka.Start
@@ -399,7 +399,7 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 			t.Errorf("event %s expected %+v and has revision %d, overtaken: %t", c.id, c.expect, revision, c.outcome.Overtaken)
 		case !met && !foreign[c.key]:
 			t.Errorf("event %s was overtaken, and nobody else wrote its stream", c.id)
-		case !slices.Contains(s.log, fact{c.key, c.id, revision, c.decides}):
+		case !slices.Contains(s.log, loggedEvent{c.key, c.id, revision, c.decides}):
 			t.Errorf("event %s was acknowledged, and the log does not have it, or the reply to its decision", c.id)
 		}
 	}
@@ -426,7 +426,7 @@ func TestWorlds(t *testing.T) {
 							t.Logf("seed %d", first+i)
 						}
 					}()
-					play(t, w, kind == 2)
+					simulate(t, w, kind == 2)
 				})
 				if t.Failed() {
 					return

@@ -42,7 +42,7 @@ func (n *notes) Streams(_, _, _ []byte, _ bool, _ int) (all []event.StreamHead, 
 
 // TestOvertakenOutcomeIsDurable verifies that an overtaken append's outcome is stored before its caller is notified. A
 // retry gets the same outcome from another leader and after the deduplication window.
-func TestOvertakenForEver(t *testing.T) {
+func TestOvertakenOutcomeIsDurable(t *testing.T) {
 	log := &notes{streams: map[string][][]byte{}}
 	o := newOvertaken(log)
 	first := &event.Call{Commit: appendOf("1", "a", none), Done: func(*event.Call) {}, Outcome: at(7)}

@@ -8,7 +8,7 @@ import (
 
 // Snapshot batches have no stream position. Confirming them together with a batch that has one must not hide that
 // position.
-func TestAPlaceIsConfirmedWithWhatFollowsIt(t *testing.T) {
+func TestConfirmKeepsPositionOfEarlierBatch(t *testing.T) {
 	q := NewQueue()
 	for _, upTo := range []uint64{7, 0} {
 		if _, err := q.Put(t.Context(), source.Batch{}, upTo); err != nil {
@@ -21,7 +21,7 @@ func TestAPlaceIsConfirmedWithWhatFollowsIt(t *testing.T) {
 }
 
 // Several callers wait concurrently, each for its own batch to be committed.
-func TestAllWhoWaitHearOfTheLog(t *testing.T) {
+func TestAllWaitersAreNotified(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
 	for range 5 {
 		go func() { done <- q.Settle(t.Context(), source.Batch{}) }()
@@ -39,7 +39,7 @@ func TestAllWhoWaitHearOfTheLog(t *testing.T) {
 }
 
 // Several producers wait concurrently for space in the queue.
-func TestAllWhoWaitGetRoom(t *testing.T) {
+func TestAllProducersAreUnblocked(t *testing.T) {
 	q, done := NewQueue(), make(chan error)
 	large := source.Batch{Events: []source.Event{{Data: make([]byte, maxQueuedBytes)}}}
 	const putting = 5

@@ -10,7 +10,7 @@ import (
 )
 
 // TestCheckSamplesRecentEvents verifies that Check previews a mapping's results without writing anything.
-func TestCheckTriesTheNewestEvents(t *testing.T) {
+func TestCheckSamplesRecentEvents(t *testing.T) {
 	log := newMemLog(1, 2)
 	notes := func(yaml string) []string {
 		t.Helper()
@@ -43,7 +43,7 @@ func TestCheckTriesTheNewestEvents(t *testing.T) {
 }
 
 // TestItemRequiresSplit verifies the error for an expression that reads item without events.split.
-func TestItemsNeedAList(t *testing.T) {
+func TestItemRequiresSplit(t *testing.T) {
 	w := derive(t, newMemLog(1), "topic: made\nevents: {topic: orders, data: item.price}\n", 0, 1)
 	if err := w.open(); err == nil || !strings.Contains(err.Error(), "only when events.split is set") {
 		t.Error(err)

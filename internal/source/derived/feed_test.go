@@ -137,7 +137,7 @@ func TestCommitsStayWhole(t *testing.T) {
 }
 
 // TestStreamContinuesAfterDeletion verifies that a tombstone is the last event of its stream in a commit.
-func TestAStreamGoesOnAfterItsDeletion(t *testing.T) {
+func TestStreamContinuesAfterDeletion(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	gone := eventwire.Recorded{Topic: "orders", Key: "7", Revision: 2, Event: eventwire.Event{Type: "gesta.deleted"}}
@@ -152,7 +152,7 @@ func TestAStreamGoesOnAfterItsDeletion(t *testing.T) {
 }
 
 // TestNewShardsAreReadFromStart verifies that shards and topics created after the source are read from their start.
-func TestShardsThatComeLater(t *testing.T) { synctest.Test(t, shardsThatComeLater) }
+func TestNewShardsAreReadFromStart(t *testing.T) { synctest.Test(t, shardsThatComeLater) }
 
 func shardsThatComeLater(t *testing.T) {
 	log := newMemLog(1, 2)
@@ -221,7 +221,7 @@ func TestGap(t *testing.T) {
 }
 
 // TestStatusReportsFailures verifies that mapping failures are counted, also across worker restarts.
-func TestStatusSaysWhatFailed(t *testing.T) {
+func TestStatusReportsFailures(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	log.append(1, placed("7", `{"total": "much"}`), placed("8", `{}`), placed("9", `{"total": 7}`))
@@ -238,7 +238,7 @@ func TestStatusSaysWhatFailed(t *testing.T) {
 
 // TestIdleCheckpoint verifies that the checkpoint is written hourly even if no event has a result, so that retention
 // can delete old events.
-func TestHowFarItIs(t *testing.T) { synctest.Test(t, howFarItIs) }
+func TestIdleCheckpoint(t *testing.T) { synctest.Test(t, howFarItIs) }
 
 func howFarItIs(t *testing.T) {
 	log := newMemLog(1)

@@ -22,7 +22,7 @@ func short(e *source.Event) string {
 }
 
 // TestMappings checks the results of various mappings for two orders and a deletion.
-func TestWhatBecomesOfEvents(t *testing.T) {
+func TestMappings(t *testing.T) {
 	reason := func(key string, revision int, id, why string) string {
 		return fmt.Sprintf(`made/%s gesta.refused {"topic":"orders","key":"%[1]s","revision":%d,"id":"%s","reason":"%s"}`, key, revision, id, why)
 	}
@@ -87,7 +87,7 @@ func TestWhatBecomesOfEvents(t *testing.T) {
 
 // TestResultsInheritAttributes verifies that a result has its input's tags, time and metadata, and the input's ID as
 // its cause.
-func TestWhatEventsKeep(t *testing.T) {
+func TestResultsInheritAttributes(t *testing.T) {
 	log := newMemLog(1)
 	log.topic("orders", 1)
 	e := placed("7", `{"n": 1}`)

@@ -120,7 +120,7 @@ type memReader struct {
 }
 
 // maxCommits keeps batches small, so that a read has several.
-const mostCommits = 5
+const maxCommits = 5
 
 func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
 	if r.spec.Backwards {
@@ -159,7 +159,7 @@ func (r *memReader) batch() event.Batch {
 	b := event.Batch{Position: position.Position{Shard: r.number, History: r.shard.history, Offset: r.after}}
 	commits := 0
 	for _, commit := range r.shard.commits {
-		if commit[len(commit)-1].Offset <= r.after || commits == mostCommits {
+		if commit[len(commit)-1].Offset <= r.after || commits == maxCommits {
 			continue
 		}
 		commits++

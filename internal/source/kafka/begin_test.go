@@ -15,7 +15,7 @@ import (
 func from(text string) func(*journal) { return func(j *journal) { j.spec.From = text } }
 
 // TestStartingPoints starts a source at the start, at the end, at a time and at explicit offsets.
-func TestWhereASourceBegins(t *testing.T) {
+func TestStartingPoints(t *testing.T) {
 	k := newRig(t, 2)
 	old := time.Now().Add(-3 * time.Hour)
 	k.produce(&kgo.Record{Value: []byte("a"), Timestamp: old}, &kgo.Record{Value: []byte("b"), Timestamp: old.Add(time.Hour)})

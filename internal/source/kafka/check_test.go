@@ -13,7 +13,7 @@ import (
 )
 
 func (j *journal) check() ([]string, error) {
-	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	return j.origin.Check(ctx)
 }

@@ -21,7 +21,7 @@ func headers(all ...string) (list []kgo.RecordHeader) {
 }
 
 // TestRecordConversion sends records through a broker that are known to cause problems in other products.
-func TestWhatARecordBecomes(t *testing.T) {
+func TestRecordConversion(t *testing.T) {
 	const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC)
 	framed := "\x00\x00\x00\x00\x07{\"a\":1}"
@@ -73,7 +73,7 @@ func TestWhatARecordBecomes(t *testing.T) {
 		metadata := metadataOf(&got)
 		want := c.want
 		if want.Topic = "here"; want.ID == "" {
-			want.ID = j.at2("topic").(string) + "/0/" + metadata[metaOffset]
+			want.ID = j.member("topic").(string) + "/0/" + metadata[metaOffset]
 		}
 		if want.Time.IsZero() && c.listed != "-" && c.record.Timestamp.IsZero() {
 			want.Time = at
@@ -120,11 +120,11 @@ func same(a, b *source.Event) bool {
 }
 
 // member returns a member of the checkpoint.
-func (j *journal) at2(name string) any { return j.cursor[name] }
+func (j *journal) member(name string) any { return j.cursor[name] }
 
 // TestLoopsAreSkipped verifies that records which originated in the target topic are skipped and counted, except for a
 // Kafka-backed topic.
-func TestNothingGoesRound(t *testing.T) {
+func TestLoopsAreSkipped(t *testing.T) {
 	k := newRig(t, 1)
 	event := func(id, origin string) *kgo.Record {
 		return &kgo.Record{Key: []byte("a"), Value: []byte(id), Headers: headers("ce_specversion", "1.0", "ce_id", id, "ce_source", "/shop", "ce_type", "Paid",
@@ -143,7 +143,7 @@ func TestNothingGoesRound(t *testing.T) {
 }
 
 // TestDuplicateID covers retrying producers that write two records with the same ID, which must not share a commit.
-func TestIDTwice(t *testing.T) {
+func TestDuplicateID(t *testing.T) {
 	k := newRig(t, 1)
 	for _, id := range strings.Split("12231", "") {
 		k.produce(&kgo.Record{Key: []byte("a"), Value: []byte("1"), Headers: headers("ce_specversion", "1.0", "ce_id", id, "ce_source", "/shop", "ce_type", "Paid")})
@@ -170,7 +170,7 @@ func backed(j *journal) {
 }
 
 // TestBackedTopicKeepsOrder verifies that the log preserves Kafka's order although a commit groups events by stream.
-func TestOrderOfTheTruth(t *testing.T) {
+func TestBackedTopicKeepsOrder(t *testing.T) {
 	k := newRig(t, 1)
 	for _, key := range strings.Split("abbacbbcda", "") {
 		k.produce(&kgo.Record{Key: []byte(key), Value: []byte("1")})

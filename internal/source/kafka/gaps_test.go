@@ -33,7 +33,7 @@ func (j *journal) accept() {
 func goesOn(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
 
 // deleteRecords deletes the records before an offset, as retention does.
-func (k *rig) forget(partition int32, before int64) {
+func (k *rig) deleteRecords(partition int32, before int64) {
 	k.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: k.topic, Partition: partition, At: before})
@@ -45,7 +45,7 @@ func (k *rig) forget(partition int32, before int64) {
 }
 
 // recreate deletes the topic and creates it again.
-func (k *rig) makeAnew(partitions int32) {
+func (k *rig) recreate(partitions int32) {
 	k.t.Helper()
 	if _, err := k.admin.DeleteTopic(k.context(), k.topic); err != nil {
 		k.t.Fatal(err)
@@ -74,10 +74,10 @@ func TestRetentionPassesASource(t *testing.T) {
 		j.close()
 	}
 	k.write(0, "f", "g", "h")
-	k.forget(0, 3) // these were already read
+	k.deleteRecords(0, 3) // these were already read
 	must(t, stops.open())
 	stops.close()
-	k.forget(0, 6)
+	k.deleteRecords(0, 6)
 	if got := stops.gap(); !strings.Contains(got, "partition 0, offsets 4 to 5: Kafka deleted them") {
 		t.Error(got)
 	}
@@ -96,7 +96,7 @@ func TestRetentionPassesASource(t *testing.T) {
 
 // TestTopicRecreated verifies that a recreated topic is detected. The old offsets would be valid in it and skip its
 // first records.
-func TestTopicMadeAnew(t *testing.T) {
+func TestTopicRecreated(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a", "b")
 	j, running := k.source(), k.source(goesOn)
@@ -106,7 +106,7 @@ func TestTopicMadeAnew(t *testing.T) {
 	}
 	running.origin.refreshInterval = 100 * time.Millisecond
 	j.close()
-	k.makeAnew(2)
+	k.recreate(2)
 	k.write(0, "c", "d", "e")
 	k.write(1, "f")
 	if got := j.gap(); !strings.Contains(got, "partition 0, offsets from 2: the topic was recreated") {
@@ -160,7 +160,7 @@ func TestLostRecords(t *testing.T) {
 }
 
 // TestOversizedBatch verifies that a batch which is too large when decompressed is reported as a gap.
-func TestBatchThatCannotBeRead(t *testing.T) {
+func TestOversizedBatch(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a")
 	k.writeWith(k.client(kgo.ProducerBatchMaxBytes(90<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression())), &kgo.Record{Value: make([]byte, 65<<20)})
@@ -213,7 +213,7 @@ func TestHolesAreNoGaps(t *testing.T) {
 		must(t, err)
 		j.write(b)
 	}
-	k.forget(0, 10)
+	k.deleteRecords(0, 10)
 	must(t, j.open())
 	transaction(kgo.TryCommit, "c")
 	j.expect("c")

@@ -23,7 +23,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result, allowing for a busy machine.
-const patience = time.Minute
+const testTimeout = time.Minute
 
 // shared is the broker for all tests that do not stop their broker.
 var shared struct {
@@ -101,7 +101,7 @@ func (k *rig) make(partitions int32, settings ...string) {
 }
 
 func (k *rig) context() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	k.t.Cleanup(cancel)
 	return ctx
 }
@@ -187,7 +187,7 @@ func (j *journal) at() source.Cursor {
 // open opens a feed as the worker does, retrying transient errors such as those for a newly created topic.
 func (j *journal) open() error {
 	j.close()
-	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	for {
 		feed, err := j.origin.Open(ctx, j.at())
@@ -211,7 +211,7 @@ func (j *journal) close() {
 
 // next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
-	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
@@ -286,7 +286,7 @@ func valuesOf(all []source.Event) []string {
 	return values
 }
 
-func TestRecordsComeOnce(t *testing.T) {
+func TestRecordsAreIngestedOnce(t *testing.T) {
 	k := newRig(t, 2)
 	k.write(0, "a", "b")
 	k.write(1, "c")

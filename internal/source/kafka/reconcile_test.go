@@ -6,7 +6,7 @@ import (
 )
 
 // TestReconcile compares various broker states with a checkpoint whose last record is at offset 9 in epoch 2.
-func TestMend(t *testing.T) {
+func TestReconcile(t *testing.T) {
 	for name, c := range map[string]struct {
 		id    string
 		has   span

@@ -62,7 +62,7 @@ func BenchmarkStream(b *testing.B) {
 }
 
 // BenchmarkSnapshot measures the snapshot of an existing table while the binlog is idle.
-func BenchmarkReading(b *testing.B) {
+func BenchmarkSnapshot(b *testing.B) {
 	for _, kind := range kinds {
 		b.Run(kind, func(b *testing.B) {
 			d := databaseOn(b, kind)

@@ -51,7 +51,7 @@ func TestCheck(t *testing.T) {
 }
 
 // All nodes of a cluster run the check at the same time, while the source is running.
-func TestManyCheckAtOnce(t *testing.T) {
+func TestConcurrentChecks(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)")
 		j := d.journal("items")
@@ -93,7 +93,7 @@ func TestCheckingExcludedColumns(t *testing.T) {
 }
 
 // Some servers store database and table names in lower case, regardless of the source's definition.
-func TestNamesInCapitals(t *testing.T) {
+func TestCaseInsensitiveNames(t *testing.T) {
 	s := &resource.Source{Topic: "all", MySQL: &resource.MySQLSource{Tables: []string{"Orders", "Customers"}, ExcludeColumns: []string{"Orders.Secret"}}}
 	rows, of := databaseOf(s.MySQL, "CRM"), &cdc.Relation{Schema: "crm", Table: "orders"}
 	if prefix := rows.KeyPrefix(s, of); prefix != "orders/" || !rows.Excludes(of, "Secret") {
@@ -102,7 +102,7 @@ func TestNamesInCapitals(t *testing.T) {
 }
 
 // Each required setting and privilege is reported with its remedy.
-func TestSettingsAndRights(t *testing.T) {
+func TestSettingsAndPrivileges(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "create user if not exists guest@'127.0.0.1' identified by 'secret'", "grant select on *.* to guest@'127.0.0.1'")
 		j := d.journal("items")
@@ -132,7 +132,7 @@ func TestSettingsAndRights(t *testing.T) {
 
 // A replica provides only the changes in its own binlog. MariaDB omits replicated changes unless it is configured to
 // log them.
-func TestReplicasThatLogNothing(t *testing.T) {
+func TestReplicaWithoutLogUpdates(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		declare, forget := "change replication source to source_host = '127.0.0.1'", "reset replica all"
 		if d.kind == kindMariaDB {

@@ -30,7 +30,7 @@ func TestFailover(t *testing.T) {
 		r.run(start)
 		has := func(count string) {
 			t.Helper()
-			for end := time.Now().Add(patience); ; {
+			for end := time.Now().Add(testTimeout); ; {
 				if time.Now().After(end) {
 					all, err := queryRows(t.Context(), r, map[string]string{kindMySQL: "show replica status", kindMariaDB: "show slave status"}[d.kind])
 					t.Fatal(all, err)

@@ -54,7 +54,7 @@ func (d *database) purge() {
 	}
 }
 
-func TestRemovedBinlog(t *testing.T) {
+func TestPurgedBinlog(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
 		d.run("insert into items values (1)")
@@ -88,7 +88,7 @@ func TestRemovedBinlog(t *testing.T) {
 }
 
 // A server that was reset reuses GTIDs for different transactions.
-func TestUsedNumbers(t *testing.T) {
+func TestReusedGTIDs(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run(resets[d.kind])
 		j := d.following("id int primary key")

@@ -16,7 +16,7 @@ import (
 // Writers modify a table during its snapshot and streaming, with rollbacks, key changes and large transactions. An
 // online schema change swaps in a copy, and the source restarts repeatedly. In the end, the folded events must equal
 // the table.
-func TestTheEventsAmountToTheTable(t *testing.T) {
+func TestEventsMatchTable(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(a int, b varchar(10), n int, primary key (a, b))")
 		for i := range 30 {

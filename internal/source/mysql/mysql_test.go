@@ -18,7 +18,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result, allowing for a busy machine.
-const patience = time.Minute
+const testTimeout = time.Minute
 
 var kinds = []string{kindMySQL, kindMariaDB}
 
@@ -151,7 +151,7 @@ func (j *journal) at() source.Cursor {
 }
 
 func (j *journal) open() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	feed, err := j.origin.Open(ctx, j.at())
 	if err == nil {
@@ -169,7 +169,7 @@ func (j *journal) close() {
 
 // next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
@@ -248,7 +248,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func TestTablesAreReadThenFollowed(t *testing.T) {
+func TestSnapshotThenStream(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, name text)", "insert into items values (1, 'one'), (2, null)")
 		j := d.journal("items")

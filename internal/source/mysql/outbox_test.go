@@ -11,7 +11,7 @@ import (
 
 // The MySQL outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
 // immediately.
-func TestAnOutboxMadeForDebezium(t *testing.T) {
+func TestDebeziumOutbox(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table outboxevent(id binary(16) primary key, aggregatetype varchar(255) not null, aggregateid varchar(255) not null, "+
 			"type varchar(255) not null, payload json, tenant varchar(20))",
@@ -48,7 +48,7 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 }
 
 // An outbox's existing rows are emitted first, in order and once each, while new rows are inserted.
-func TestAnOutboxThatHasRows(t *testing.T) {
+func TestOutboxWithExistingRows(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table outbox(id varchar(9) primary key, seq int not null auto_increment unique, aggregatetype varchar(9), aggregateid varchar(9), " +
 			"type varchar(9), payload text)")
@@ -90,7 +90,7 @@ func TestAnOutboxThatHasRows(t *testing.T) {
 }
 
 // The outbox from the reference page behaves as documented.
-func TestTheOutboxOfThePage(t *testing.T) {
+func TestDocumentedOutbox(t *testing.T) {
 	d := databaseOn(t, kindMySQL)
 	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
 	must(t, err)

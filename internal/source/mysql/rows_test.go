@@ -73,7 +73,7 @@ func TestTwoClients(t *testing.T) {
 }
 
 // A table can be altered promptly during its snapshot, because no query locks it for long.
-func TestNothingWaitsForAReading(t *testing.T) {
+func TestSnapshotDoesNotBlockDDL(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key, note text)", "set lock_wait_timeout = 20")
 		for i := range 40 {

@@ -76,7 +76,7 @@ func TestXA(t *testing.T) {
 
 // The stream lacks the rows of a transaction that was prepared before the source started, so the table gets a new
 // snapshot.
-func TestXAFromBefore(t *testing.T) {
+func TestXAPreparedBeforeStart(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(id int primary key)", "xa start 'old'", "insert into items values (1)", "xa end 'old'", "xa prepare 'old'")
 		j := d.journal("items")
@@ -172,7 +172,7 @@ func TestSavepoints(t *testing.T) {
 }
 
 // A change that is logged as a statement has no row events, so the table gets a new snapshot.
-func TestStatementsInPlaceOfRows(t *testing.T) {
+func TestStatementBasedLogging(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key, n int")
 		d.run("set binlog_format = STATEMENT", "update items set n = 7", "set binlog_format = ROW")
@@ -180,7 +180,7 @@ func TestStatementsInPlaceOfRows(t *testing.T) {
 	})
 }
 
-func TestDefinitions(t *testing.T) {
+func TestDDL(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key, n int")
 		d.run("alter table items add column a int", "create index i on items(n)", "insert into items values (1, 1, 1)")
@@ -204,7 +204,7 @@ func TestDefinitions(t *testing.T) {
 }
 
 // MariaDB allows a SET STATEMENT prefix, which also appears in the binlog.
-func TestDefinitionsWithSettings(t *testing.T) {
+func TestDDLWithSetStatement(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	j := d.following("id int primary key")
 	d.run("set statement lock_wait_timeout = 20 for alter table items add column n int default 5")
@@ -217,7 +217,7 @@ func TestDefinitionsWithSettings(t *testing.T) {
 }
 
 // Restoring a backup drops and recreates tables. The source continues without intervention.
-func TestTablesThatComeBack(t *testing.T) {
+func TestRecreatedTables(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
 		for i := range 5 {

@@ -12,12 +12,12 @@ import (
 )
 
 // typeCase is a row of the type mapping table: the inserted value and the expected JSON.
-type typed struct{ typ, text, json string }
+type typeCase struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
 // pageOfTypes returns the reference page's type mapping table, without the types of the other product.
-func pageOfTypes(t *testing.T, kind string) (all []typed) {
+func pageOfTypes(t *testing.T, kind string) (all []typeCase) {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/reference/mysql-source.md")
 	must(t, err)
@@ -40,7 +40,7 @@ func pageOfTypes(t *testing.T, kind string) (all []typed) {
 			}
 		}
 		for _, typ := range types {
-			all = append(all, typed{typ, inQuotes.FindStringSubmatch(cells[1])[1], inQuotes.FindStringSubmatch(cells[2])[1]})
+			all = append(all, typeCase{typ, inQuotes.FindStringSubmatch(cells[1])[1], inQuotes.FindStringSubmatch(cells[2])[1]})
 		}
 	}
 	return all
@@ -48,7 +48,7 @@ func pageOfTypes(t *testing.T, kind string) (all []typed) {
 
 // A row with one column per documented type is snapshotted and then inserted again. Both events must match the
 // documentation.
-func TestTypesAreAsThePageSays(t *testing.T) {
+func TestDocumentedTypes(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		all := pageOfTypes(t, d.kind)
 		if len(all) < 40 {

@@ -27,7 +27,7 @@ func drain(b *testing.B, rows int) {
 	j := &journal{t: b, origin: o, cursor: map[string]any{}}
 	defer func() { must(b, o.Remove(b.Context(), j.at())) }()
 	must(b, j.open())
-	j.beginning()
+	j.awaitSlot()
 	j.close()
 	run(b, sql, fmt.Sprintf(`do $$ begin for i in 1..%d loop insert into orders(customer, total, note)
 		select 'customer ' || n, n * 1.25, repeat('x', 120) from generate_series(1, %d) n; commit; end loop; end $$`, max(1, b.N/rows), rows))
@@ -45,7 +45,7 @@ func drain(b *testing.B, rows int) {
 }
 
 // BenchmarkSnapshot measures the snapshot of an existing table while the stream is idle.
-func BenchmarkReading(b *testing.B) {
+func BenchmarkSnapshot(b *testing.B) {
 	url, sql := database(b)
 	run(b, sql, fmt.Sprintf(`create table orders(id bigserial primary key, customer text, total numeric, at timestamptz default now(), note text);
 		insert into orders(customer, total, note) select 'customer ' || n, n * 1.25, repeat('x', 120) from generate_series(1, %d) n; analyze orders`, b.N))

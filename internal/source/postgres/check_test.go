@@ -14,7 +14,7 @@ func without(url, column string) settings {
 }
 
 // Problems that would stop a source are reported when it is applied, without creating anything upstream.
-func TestCheckingADeclaration(t *testing.T) {
+func TestCheck(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int primary key); create table notes(text text);
 		create table days(id int primary key) partition by range (id); alter table days replica identity full;

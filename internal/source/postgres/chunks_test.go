@@ -99,7 +99,7 @@ func TestTablesAreReadWhileTheyChange(t *testing.T) {
 
 // Rows can suddenly become large. The query is cut short when the chunk's memory is used up, and the next one continues
 // from there.
-func TestAChunkOfLargeRowsIsCut(t *testing.T) {
+func TestChunkOfLargeRowsIsCutShort(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, `alter table items alter name set storage external; insert into items select n, repeat('x', 500000) from generate_series(1, 60) n`)
 	f := j.feed.(*feed)

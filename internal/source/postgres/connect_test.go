@@ -9,7 +9,7 @@ import (
 )
 
 // Each of these fails with a remedy before anything is created upstream.
-func TestWhatCannotBeCaptured(t *testing.T) {
+func TestUnsupportedConfigurations(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table items(id int primary key); create view looks as select * from items; create unlogged table fast(id int primary key);
 		create table hidden(id int primary key); alter table hidden enable row level security; create table private(id int primary key);
@@ -49,7 +49,7 @@ func TestAServerWithoutLogicalWAL(t *testing.T) {
 	newJournal(t, settings{url: p.URL, tables: []tableName{{"public", "items"}}}).expectStop(want)
 }
 
-func TestAPoolerIsNamed(t *testing.T) {
+func TestPoolerIsDetected(t *testing.T) {
 	database(t)
 	url, stop, err := servers.StartPgBouncer(shared.Postgres)
 	servers.Need(t, err)
@@ -58,7 +58,7 @@ func TestAPoolerIsNamed(t *testing.T) {
 }
 
 // The table's owner created the publication, and the source's role has only read access.
-func TestAPublicationOfSomebodyElse(t *testing.T) {
+func TestUserManagedPublication(t *testing.T) {
 	url, sql := database(t)
 	if versionOf(sql) < 15 {
 		t.Skip("NOTE: publications have neither columns nor filters before version 15")

@@ -28,12 +28,12 @@ func hostOf(p *servers.Postgres) string {
 
 // A standby is promoted in three scenarios: it is up to date, it lagged behind, or it lacks the slot.
 func TestFailover(t *testing.T) {
-	primary, sql := databaseOfItsOwn(t, "max_wal_senders=8", "wal_keep_size=64MB")
+	primary, sql := dedicatedServer(t, "max_wal_senders=8", "wal_keep_size=64MB")
 	run(t, sql, "create table items(id int primary key)")
 	j := newJournal(t, settings{url: primary.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
-	j.beginning()
-	j.leave(sql)
+	j.awaitSlot()
+	j.disconnect(sql)
 	sql.disconnect()
 	primary.Halt()
 	standby, err := primary.Standby("wal_level=logical")
@@ -75,7 +75,7 @@ func TestFailover(t *testing.T) {
 
 	must(t, primary.Start())
 	after.atServer(primary).expectStop("a former primary")
-	after.leave(there)
+	after.disconnect(there)
 	run(t, there, "select pg_drop_replication_slot('gesta_testfailover')")
 	after.atServer(standby).expectGap("a standby without it was promoted")
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // The server invalidates the slot while the source is running.
-func TestASlotThatTheServerGaveUp(t *testing.T) {
+func TestInvalidatedSlot(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "alter system set max_slot_wal_keep_size = '1MB'")
 	t.Cleanup(func() {
@@ -34,7 +34,7 @@ func TestASlotThatTheServerGaveUp(t *testing.T) {
 }
 
 // A table or the whole publication is removed and added again. The changes in between are not in the stream.
-func TestWhatWasNotPublished(t *testing.T) {
+func TestUnpublishedChanges(t *testing.T) {
 	j, sql := items(t)
 	publication := quoted(j.origin.name)
 	run(t, sql, "insert into items values (1, 'one')")
@@ -76,7 +76,7 @@ func TestWhatWasNotPublished(t *testing.T) {
 
 // An outbox is never resynced, because each row must become exactly one event. If events may be missing, an operator
 // decides.
-func TestAnOutboxIsNotReadAgain(t *testing.T) {
+func TestOutboxIsNeverResynced(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.outbox = true })
 	run(t, sql, "insert into items values (1, 'one'); alter table items add more int default 5")
 	j.close()
@@ -99,7 +99,7 @@ func TestAnOutboxIsNotReadAgain(t *testing.T) {
 
 // A slot also retains dead catalog rows. On a server with little WAL, this goes unnoticed until transaction IDs run
 // out.
-func TestAnOldCatalogIsLetGo(t *testing.T) {
+func TestCatalogAgeLimit(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1)")
 	_, err := j.next() // the batch is not committed
@@ -120,7 +120,7 @@ func TestAnOldCatalogIsLetGo(t *testing.T) {
 }
 
 // A source is removed while its database is unreachable. The error contains the cleanup SQL but no password.
-func TestWhatIsLeftBehind(t *testing.T) {
+func TestRemoveReportsManualCleanup(t *testing.T) {
 	o, err := newOrigin(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
 	must(t, err)
 	err = o.Remove(t.Context(), source.Cursor(`{"slot":"gesta_left","at":"0/1"}`))
@@ -132,7 +132,7 @@ func TestWhatIsLeftBehind(t *testing.T) {
 }
 
 // A role with more privileges is reading from the slot.
-func TestASessionThatCannotBeEnded(t *testing.T) {
+func TestSlotHeldByAnotherRole(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "drop role if exists capturer; create role capturer login replication; grant select on items to capturer")
 	other := newJournal(t, j.origin.settings)
@@ -147,7 +147,7 @@ func TestASessionThatCannotBeEnded(t *testing.T) {
 }
 
 // A stalled worker's connection would otherwise hold the slot forever.
-func TestASlotIsLetGoWhenNobodyTakesWhatCame(t *testing.T) {
+func TestStalledWorkerReleasesSlot(t *testing.T) {
 	j, sql := items(t)
 	j.close()
 	j.origin.stuckAfter = time.Millisecond
@@ -164,14 +164,14 @@ func TestASlotIsLetGoWhenNobodyTakesWhatCame(t *testing.T) {
 }
 
 // A type's output function fails, which breaks the stream at the same position every time.
-func TestAPlaceThatTheServerCannotPass(t *testing.T) {
+func TestRepeatedFailureStopsSource(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create type odd; create function odd_in(cstring) returns odd as 'textin' language internal immutable strict;
 		create function odd_out(odd) returns cstring as 'trigger_out' language internal immutable strict;
 		create type odd (input = odd_in, output = odd_out, like = text); create table items(id int primary key, name odd)`)
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	run(t, sql, "insert into items values (1, 'one')")
 	var held *source.Stop
 	for n := range maxFailures {

@@ -36,7 +36,7 @@ func (j *journal) expectStop(words string) {
 }
 
 // disconnect closes the feed and waits until the server has noticed.
-func (j *journal) leave(sql session) {
+func (j *journal) disconnect(sql session) {
 	j.t.Helper()
 	j.close()
 	eventually(j.t, "the slot is free", func() bool {
@@ -45,10 +45,10 @@ func (j *journal) leave(sql session) {
 }
 
 // A slot that was advanced, dropped, or recreated under the same name is a gap.
-func TestGapsOfTheSlot(t *testing.T) {
+func TestSlotGaps(t *testing.T) {
 	j, sql := items(t)
 	name := literal(j.origin.name)
-	j.leave(sql)
+	j.disconnect(sql)
 	run(t, sql, "insert into items values (1)")
 	run(t, sql, "select pg_replication_slot_advance("+name+", pg_current_wal_lsn())")
 	j.expectGap("ahead of the source position")
@@ -58,7 +58,7 @@ func TestGapsOfTheSlot(t *testing.T) {
 	j.expectGap("ahead of the source position")
 }
 
-func TestAPersonAcceptsWhatIsThere(t *testing.T) {
+func TestAcceptHistory(t *testing.T) {
 	j, sql := items(t)
 	j.close()
 	j.cursor["system"], j.cursor["timeline"] = "1", 7
@@ -74,11 +74,11 @@ func TestAPersonAcceptsWhatIsThere(t *testing.T) {
 	must(t, j.open())
 }
 
-func TestReadingAnew(t *testing.T) {
+func TestResync(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1)")
 	j.until("I items >1,n")
-	j.leave(sql)
+	j.disconnect(sql)
 	run(t, sql, "select pg_drop_replication_slot("+literal(j.origin.name)+")")
 	j.expectGap("no longer exists")
 	j.cursor["resume"] = "resync"
@@ -91,7 +91,7 @@ func TestReadingAnew(t *testing.T) {
 }
 
 // A restored backup has the same system identifier, but its WAL ends before the checkpoint.
-func TestAnOlderCopyIsAGap(t *testing.T) {
+func TestRestoredBackupIsAGap(t *testing.T) {
 	j, _ := items(t)
 	j.close()
 	at := j.cursor["at"]
@@ -101,7 +101,7 @@ func TestAnOlderCopyIsAGap(t *testing.T) {
 	j.expectStop("a former primary")
 }
 
-func TestWhereATimelineLeftAnother(t *testing.T) {
+func TestTimelineFork(t *testing.T) {
 	history := "1\t0/5000000\tno recovery target specified\n\n2\t0/7000148\tno recovery target specified\n"
 	for older, want := range map[uint32]LSN{1: 0x5000000, 2: 0x7000148} {
 		if got, err := forkIn(history, older); err != nil || got != want {
@@ -114,7 +114,7 @@ func TestWhereATimelineLeftAnother(t *testing.T) {
 	}
 }
 
-func TestANameThatIsTaken(t *testing.T) {
+func TestSlotNameInUse(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key)")
 	run(t, sql, "select pg_create_logical_replication_slot('taken', 'pgoutput')")
@@ -124,7 +124,7 @@ func TestANameThatIsTaken(t *testing.T) {
 }
 
 // A source's new session displaces its old one on a partitioned node.
-func TestTheOldSessionGivesWay(t *testing.T) {
+func TestNewSessionDisplacesOld(t *testing.T) {
 	j, sql := items(t)
 	second := newJournal(t, j.origin.settings)
 	second.cursor = j.cursor
@@ -137,7 +137,7 @@ func TestTheOldSessionGivesWay(t *testing.T) {
 }
 
 // Creating a slot waits for all open transactions. The error lists them.
-func TestANewSlotNamesWhatItWaitsFor(t *testing.T) {
+func TestBlockedSlotListsTransactions(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key)")
 	run(t, sql, "begin; insert into items values (1); prepare transaction 'forgotten'")
@@ -156,5 +156,5 @@ func TestANewSlotNamesWhatItWaitsFor(t *testing.T) {
 	run(t, sql, "rollback prepared 'forgotten'")
 	j.close()
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 }

@@ -79,14 +79,14 @@ func TestOutboxLacksColumns(t *testing.T) {
 
 // The outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
 // immediately, with any payload.
-func TestAnOutboxMadeForDebezium(t *testing.T) {
+func TestDebeziumOutbox(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table outboxevent(id uuid not null, aggregatetype varchar(255) not null, aggregateid varchar(255) not null,
 		type varchar(255) not null, payload jsonb)`)
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "outboxevent"}}, outbox: true, fromEnd: true})
 	j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outboxevent"}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	const insert = "insert into outboxevent values ('5b30857f-0bfa-48b5-ac0b-5c64e2807800', 'Order', "
 	run(t, sql, "begin; "+insert+`'1', 'OrderCreated', '{"total": 12.50}'); delete from outboxevent; commit`)
 	run(t, sql, insert+"'2', 'OrderPaid', null)")
@@ -108,7 +108,7 @@ func TestAnOutboxMadeForDebezium(t *testing.T) {
 }
 
 // The outbox from the reference page produces the documented event and stays empty.
-func TestTheOutboxOfThePage(t *testing.T) {
+func TestDocumentedOutbox(t *testing.T) {
 	url, sql := database(t)
 	_, section, _ := strings.Cut(page(t), "## Outbox")
 	blocks := sqlBlocks(section)
@@ -116,7 +116,7 @@ func TestTheOutboxOfThePage(t *testing.T) {
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "outbox"}}, outbox: true, fromEnd: true})
 	j.origin.translate = translatorOf(&resource.Source{Topic: "{aggregatetype}", Postgres: &resource.PostgresSource{Outbox: "outbox"}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	run(t, sql, blocks[1])
 	j.until(`OrderPaid order {"total": 12.50}`)
 	if left := run(t, sql, "select count(*) from outbox")[0][0]; left != "0" {

@@ -24,12 +24,12 @@ func items(t *testing.T, more ...func(*settings)) (*journal, session) {
 	}
 	j := newJournal(t, s)
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	return j, sql
 }
 
 // awaitSlot commits batches until the slot exists.
-func (j *journal) beginning() {
+func (j *journal) awaitSlot() {
 	j.t.Helper()
 	for j.cursor["at"] == nil {
 		b, err := j.next()
@@ -41,7 +41,7 @@ func (j *journal) beginning() {
 
 // A transaction that is too large for one commit is split. Each change is captured once, wherever a crash occurs
 // between the parts.
-func TestALargeTransactionComesInParts(t *testing.T) {
+func TestLargeTransactionIsSplit(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.bounds = cdc.Bounds{Events: 10, Bytes: 1 << 20} })
 	run(t, sql, "begin; insert into items select n, 'x' from generate_series(1, 35) n; update items set name = 'y' where id = 7; commit")
 	run(t, sql, "insert into items values (100, 'after')")
@@ -76,12 +76,12 @@ func TestALargeTransactionComesInParts(t *testing.T) {
 }
 
 // After a crash, the server may resend committed changes, because it persists slots only periodically.
-func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
-	url, sql := databaseOfItsOwn(t)
+func TestNoDuplicatesAfterServerCrash(t *testing.T) {
+	url, sql := dedicatedServer(t)
 	run(t, sql, "create table items(id int primary key)")
 	j := newJournal(t, settings{url: url.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	for n := range 5 {
 		run(t, sql, fmt.Sprintf("insert into items values (%d)", n))
 	}
@@ -112,7 +112,7 @@ func TestNothingComesTwiceAfterACrashOfTheServer(t *testing.T) {
 
 // No new position is confirmed while received changes are uncommitted. The confirmed position is the end of a
 // transaction.
-func TestOnlyWhatTheLogHasIsConfirmed(t *testing.T) {
+func TestOnlyCommittedIsConfirmed(t *testing.T) {
 	j, sql := items(t)
 	confirmed := func() string {
 		return run(t, sql, "select confirmed_flush_lsn from pg_replication_slots where slot_name = "+literal(j.origin.name))[0][0]
@@ -134,7 +134,7 @@ func TestOnlyWhatTheLogHasIsConfirmed(t *testing.T) {
 
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(testTimeout)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for !is() {
@@ -164,11 +164,11 @@ func TestForeignWALMovesTheCursor(t *testing.T) {
 
 // A server that is shutting down waits for confirmation, and gets it immediately.
 func TestAServerCanStop(t *testing.T) {
-	url, sql := databaseOfItsOwn(t)
+	url, sql := dedicatedServer(t)
 	run(t, sql, "create table items(id int primary key); create table others(id int)")
 	j := newJournal(t, settings{url: url.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	run(t, sql, "insert into items values (1); insert into others values (1)")
 	stopped := make(chan time.Duration)
 	go func() {
@@ -190,7 +190,7 @@ func TestAServerCanStop(t *testing.T) {
 }
 
 // A keepalive within a transaction has a position beyond changes that have not arrived yet.
-func TestAKeepaliveWithinATransactionMeansNothing(t *testing.T) {
+func TestKeepaliveInTransactionIsIgnored(t *testing.T) {
 	var given []source.Batch
 	ts := &transactions{translator: plain{}, bounds: cdc.Bounds{Events: 100, Bytes: 1 << 20}, at: 100, written: 100,
 		emit: func(b source.Batch, upTo LSN) error { given = append(given, b); return nil }}

@@ -18,7 +18,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result, allowing for a busy machine.
-const patience = time.Minute
+const testTimeout = time.Minute
 
 // pristine is an unused, stopped server from which others are copied. shared is the server for all tests that do not
 // stop their server.
@@ -67,7 +67,7 @@ func database(t testing.TB) (url string, sql session) {
 }
 
 // dedicatedServer starts a server that the test may stop.
-func databaseOfItsOwn(t *testing.T, settings ...string) (*servers.Postgres, session) {
+func dedicatedServer(t *testing.T, settings ...string) (*servers.Postgres, session) {
 	t.Helper()
 	p, err := startServer(append([]string{"wal_level=logical"}, settings...)...)
 	servers.Need(t, err)
@@ -154,7 +154,7 @@ func newJournal(t *testing.T, s settings) *journal {
 	j := &journal{t: t, origin: o, cursor: map[string]any{}}
 	t.Cleanup(func() {
 		j.close()
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		if err := o.Remove(ctx, j.at()); err != nil {
 			t.Log(err)
@@ -175,7 +175,7 @@ func (j *journal) at() source.Cursor {
 }
 
 func (j *journal) open() error {
-	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	feed, err := j.origin.Open(ctx, j.at())
 	if err == nil {
@@ -193,7 +193,7 @@ func (j *journal) close() {
 
 // next returns a batch without committing it.
 func (j *journal) next() (source.Batch, error) {
-	ctx, cancel := context.WithTimeout(j.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
 	return j.feed.Next(ctx)
 }
@@ -274,7 +274,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func TestTablesAreReadThenFollowed(t *testing.T) {
+func TestSnapshotThenStream(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); insert into items values (1, 'one'), (2, null)")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})

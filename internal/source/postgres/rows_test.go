@@ -138,7 +138,7 @@ func TestKeys(t *testing.T) {
 }
 
 // Translating later changes does not modify earlier events.
-func TestDataStays(t *testing.T) {
+func TestEventDataIsStable(t *testing.T) {
 	r, rel := newRowEvents(sourceOf("shop", "public.Orders")), orders()
 	var events []source.Event
 	for i := range 3000 {

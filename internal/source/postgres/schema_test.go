@@ -20,7 +20,7 @@ func captured(t *testing.T, url string, names ...string) *journal {
 	j := newJournal(t, set)
 	j.origin.translate = translatorOf(rel)
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	return j
 }
 

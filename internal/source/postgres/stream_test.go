@@ -30,7 +30,7 @@ func piped(t *testing.T) (st *stream, reported chan LSN) {
 }
 
 // The log takes 90 s to commit a transaction. The server still gets status updates, but no new position.
-func TestASlowLogEndsNoSession(t *testing.T) {
+func TestSlowLogKeepsSessionAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
@@ -49,7 +49,7 @@ func TestASlowLogEndsNoSession(t *testing.T) {
 }
 
 // A server that is shutting down either gets the requested confirmation promptly or is disconnected.
-func TestAServerThatWaitsIsAnswered(t *testing.T) {
+func TestConfirmationRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, reported := piped(t)
 		ended := make(chan error, 1)
@@ -68,7 +68,7 @@ func TestAServerThatWaitsIsAnswered(t *testing.T) {
 }
 
 // A server may be silent while it decodes other tables' changes, but not indefinitely.
-func TestSilenceEndsASession(t *testing.T) {
+func TestReadTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, _ := piped(t)
 		began := time.Now()

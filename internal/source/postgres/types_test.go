@@ -10,7 +10,7 @@ import (
 )
 
 // typeCase is a row of the type mapping table: PostgreSQL's text and the expected JSON.
-type typed struct{ typ, text, json string }
+type typeCase struct{ typ, text, json string }
 
 var inQuotes = regexp.MustCompile("`([^`]*)`")
 
@@ -32,7 +32,7 @@ func sqlBlocks(part string) (blocks []string) {
 }
 
 // pageOfTypes returns the SQL that creates the page's custom types, and its type mapping table.
-func pageOfTypes(t *testing.T) (made string, all []typed) {
+func pageOfTypes(t *testing.T) (made string, all []typeCase) {
 	t.Helper()
 	_, section, _ := strings.Cut(page(t), "## Types")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -53,14 +53,14 @@ func pageOfTypes(t *testing.T) (made string, all []typed) {
 			}
 		}
 		for _, typ := range types {
-			all = append(all, typed{typ, inQuotes.FindStringSubmatch(cells[1])[1], inQuotes.FindStringSubmatch(cells[2])[1]})
+			all = append(all, typeCase{typ, inQuotes.FindStringSubmatch(cells[1])[1], inQuotes.FindStringSubmatch(cells[2])[1]})
 		}
 	}
 	return sqlBlocks(section)[0], all
 }
 
 // A row with one column per documented type is snapshotted and then updated. Both events must match the documentation.
-func TestTypesAreAsThePageSays(t *testing.T) {
+func TestDocumentedTypes(t *testing.T) {
 	url, sql := database(t)
 	made, all := pageOfTypes(t)
 	if len(all) < 50 {
@@ -95,7 +95,7 @@ func TestTypesAreAsThePageSays(t *testing.T) {
 }
 
 // For every type on the server, an undocumented type becomes a string and an array becomes a list of its element type.
-func TestTypesBesideThePage(t *testing.T) {
+func TestUndocumentedTypes(t *testing.T) {
 	_, sql := database(t)
 	_, all := pageOfTypes(t)
 	named := map[string]bool{}

@@ -30,7 +30,7 @@ func (j *journal) fails() error {
 }
 
 // A migration drops the key of a published table. The application's updates fail only briefly.
-func TestALostKeyStopsNoUpdates(t *testing.T) {
+func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	j, sql := items(t)
 	watchful(j)
 	run(t, sql, "insert into items values (1, 'one'); alter table items drop constraint items_pkey")
@@ -64,13 +64,13 @@ func TestATableWithoutAKey(t *testing.T) {
 	run(t, sql, "create table notes(text text); insert into notes values ('old')")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	run(t, sql, "insert into notes values ('a'); update notes set text = 'b'; delete from notes; insert into notes values ('c')")
 	j.until("I notes >c")
 	j.expect("I notes >a", "I notes >c", "-")
 }
 
-func TestASourceIsNoSynchronousStandby(t *testing.T) {
+func TestSynchronousStandbyIsRejected(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "alter system set synchronous_standby_names = '*'")
 	run(t, sql, "select pg_reload_conf()")
@@ -86,7 +86,7 @@ func TestASourceIsNoSynchronousStandby(t *testing.T) {
 
 // The database's disk must not fill up while the log accepts no writes. The slot is kept if an open transaction holds
 // it back, because a new slot would be held back too.
-func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
+func TestWALLimit(t *testing.T) {
 	j, sql := items(t)
 	holder := sessionAt(t, j.origin.url)
 	run(t, holder, "begin")
@@ -96,7 +96,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 	b, err := j.next()
 	must(t, err)
 	j.write(b)
-	j.leave(sql) // closing confirms the position
+	j.disconnect(sql) // closing confirms the position
 	j.origin.walLimit = 18 << 20
 	watchful(j)
 	eventually(t, "the transaction is named", func() bool {
@@ -118,7 +118,7 @@ func TestTheDatabaseKeepsNoMoreThanItsLimit(t *testing.T) {
 }
 
 // A table whose replica identity is an index gets a snapshot like one with a primary key.
-func TestATableWhoseIndexNamesItsRowsIsRead(t *testing.T) {
+func TestSnapshotWithIdentityIndex(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table seats(number int not null unique, name text); alter table seats replica identity using index seats_number_key;
 		insert into seats values (1, 'ann'), (2, 'bob')`)
@@ -131,12 +131,12 @@ func TestATableWhoseIndexNamesItsRowsIsRead(t *testing.T) {
 }
 
 // With REPLICA IDENTITY FULL, changes are captured without a key, but existing rows need a key to be matched with them.
-func TestATableThatGetsItsFirstKeyIsRead(t *testing.T) {
+func TestFirstKeyCausesSnapshot(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table notes(id int, text text); alter table notes replica identity full; insert into notes values (1, 'old')")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	watchful(j)
 	eventually(t, "it is said", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.notes has no primary key: changes are captured, but existing rows are not")
@@ -151,12 +151,12 @@ func TestATableThatGetsItsFirstKeyIsRead(t *testing.T) {
 }
 
 // A key that is not the replica identity is not reported as a missing key.
-func TestAKeyThatNamesNoRows(t *testing.T) {
+func TestKeyWithoutReplicaIdentity(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, `create table later(id int primary key deferrable); create table hidden(id int primary key); alter table hidden replica identity nothing`)
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	pgErr := func(words string) func() bool {
 		return func() bool { return strings.Count(strings.Join(j.feed.Status().Warnings, "\n"), words) == 2 }
 	}
@@ -167,7 +167,7 @@ func TestAKeyThatNamesNoRows(t *testing.T) {
 }
 
 // The replication stream reports none of these changes.
-func TestTablesThatChangeInSilenceAreReadAgain(t *testing.T) {
+func TestSilentChangesCauseSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
 		do   string
 		want string
@@ -201,12 +201,12 @@ func TestTablesThatChangeInSilenceAreReadAgain(t *testing.T) {
 }
 
 // If a table is dropped, the others are still captured, and it gets a snapshot when a table of that name exists again.
-func TestADroppedTableStopsNoOthers(t *testing.T) {
+func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); create table old(id int primary key)")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "old"}}})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	again := func(do, why string) {
 		t.Helper()
 		watchful(j)
@@ -230,7 +230,7 @@ func TestADroppedTableStopsNoOthers(t *testing.T) {
 }
 
 // After a key change, the rows' streams are named after the new key.
-func TestATableWithAnotherKeyIsReadAgain(t *testing.T) {
+func TestKeyChangeCausesSnapshot(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1, 'one')")
 	j.until("I items >1,one")
@@ -245,7 +245,7 @@ func TestATableWithAnotherKeyIsReadAgain(t *testing.T) {
 }
 
 // After the source's definition changes, the rows in the log have the wrong topic or columns.
-func TestTablesThatAreDeclaredOtherwiseAreReadAgain(t *testing.T) {
+func TestDefinitionChangeCausesSnapshot(t *testing.T) {
 	j, sql := items(t)
 	run(t, sql, "insert into items values (1, 'one')")
 	j.until("I items >1,one")
@@ -276,7 +276,7 @@ func TestPartitions(t *testing.T) {
 		create table days2(id int primary key); insert into days2 values (10)`)
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "days"}}, fromEnd: true})
 	must(t, j.open())
-	j.beginning()
+	j.awaitSlot()
 	run(t, sql, "insert into days values (1)")
 	j.until("I days >1")
 	states := func() map[string]*tableState {
@@ -300,7 +300,7 @@ func TestPartitions(t *testing.T) {
 }
 
 // A source that cannot start because its table is missing still protects the database.
-func TestASourceThatCannotBeginSparesTheDatabase(t *testing.T) {
+func TestFailedOpenProtectsDatabase(t *testing.T) {
 	j, sql := items(t, func(s *settings) { s.walLimit = 18 << 20 })
 	run(t, sql, "create table kept(id int primary key); alter publication "+quoted(j.origin.name)+" add table kept; insert into kept values (1)")
 	j.close()

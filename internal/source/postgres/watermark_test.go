@@ -218,7 +218,7 @@ var simulated = &Relation{ID: 1, Schema: "public", Table: "t", Identity: 'd',
 	Columns: []Column{{Name: "id", Type: 23, Key: true}, {Name: "small", Type: 25}, {Name: "large", Type: 25}}}
 
 // stepSource performs the source's next step and reports whether there was one.
-func (w *world) sourceConfig() bool {
+func (w *world) stepSource() bool {
 	switch drops := w.drops(); {
 	case w.beginAt == w.at:
 		w.begin(w.beginKnown)
@@ -335,7 +335,7 @@ func (w *world) deliver() {
 			continue
 		}
 		if s.op == "move" && w.without != ruleAlone {
-			w.alone(xid, s.to, c)
+			w.fetchToast(xid, s.to, c)
 		}
 		w.fold(w.Events.Append(nil, c, &changePos{}))
 		w.note(uint32(xid), c)
@@ -367,7 +367,7 @@ func (s step) change(before pairs) *Change {
 }
 
 // fetchToast completes a row whose key changed, once the change is visible.
-func (w *world) alone(xid, key int, c *Change) {
+func (w *world) fetchToast(xid, key int, c *Change) {
 	if w.without != ruleUntil {
 		w.all[xid].state = visible
 	}
@@ -424,7 +424,7 @@ func (w *world) sweep() {
 }
 
 // run executes steps in random order and then lets the system settle.
-func (w *world) play(t *testing.T) bool {
+func (w *world) run(t *testing.T) bool {
 	for range 60 {
 		switch w.IntN(40) {
 		case 0:
@@ -433,7 +433,7 @@ func (w *world) play(t *testing.T) bool {
 			if w.IntN(2) == 0 {
 				w.application()
 			} else {
-				w.sourceConfig()
+				w.stepSource()
 			}
 		}
 	}
@@ -449,7 +449,7 @@ func (w *world) play(t *testing.T) bool {
 			}
 		}
 		waits := slices.ContainsFunc(w.all, func(t transaction) bool { return t.state == committed })
-		if !w.sourceConfig() && !waits {
+		if !w.stepSource() && !waits {
 			break
 		}
 		if n > 10_000 {
@@ -473,16 +473,16 @@ func (w *world) play(t *testing.T) bool {
 }
 
 // Once settled, the log matches the table in every run, and disabling any rule makes some run fail.
-func TestTablesReadBesideTheStream(t *testing.T) {
+func TestWatermarkSimulation(t *testing.T) {
 	for seed := range uint64(1000) {
-		if !newWorld(seed, "").play(t) {
+		if !newWorld(seed, "").run(t) {
 			t.Fatalf("seed %d", seed)
 		}
 	}
 	for _, rule := range rules {
 		seed, held := uint64(0), true
 		for ; held && seed < 20_000; seed++ {
-			held = newWorld(seed, rule).play(t)
+			held = newWorld(seed, rule).run(t)
 		}
 		if held {
 			t.Errorf("nothing is lost without the rule that %s", rule)

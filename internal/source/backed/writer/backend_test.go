@@ -28,7 +28,7 @@ import (
 )
 
 // testTimeout is how long a test waits for an expected result, allowing for a busy machine.
-const patience = 2 * time.Minute
+const testTimeout = 2 * time.Minute
 
 // shared is the broker for all tests that do not stop their broker.
 var shared struct {
@@ -38,7 +38,7 @@ var shared struct {
 }
 
 func TestMain(m *testing.M) {
-	writer.LookEvery(time.Second)
+	writer.SetPollInterval(time.Second)
 	code := m.Run()
 	if shared.Kafka != nil {
 		shared.Stop()
@@ -81,7 +81,7 @@ func must(t testing.TB, err error) {
 }
 
 func within(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -130,7 +130,7 @@ func start(t testing.TB, folder string) (*node.Node, *client.Client) {
 	n, err := node.Start(within(t), c, options()...)
 	must(t, err)
 	t.Cleanup(func() { _ = n.Close(within(t)) })
-	to, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience})
+	to, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
 	must(t, err)
 	t.Cleanup(func() { _ = to.Close() })
 	return n, to
@@ -168,7 +168,7 @@ func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
 }
 
 // kafkaRecords returns Kafka's committed records, partition by partition.
-func (k *rig) there() (all []string) {
+func (k *rig) kafkaRecords() (all []string) {
 	k.t.Helper()
 	ends, err := k.admin.ListCommittedOffsets(within(k.t), k.topic)
 	must(k.t, err)
@@ -208,7 +208,7 @@ func mapsKeys(m map[int32][]string) func(func(int32) bool) {
 }
 
 // expectSame checks that the log and Kafka have the same records, in the same order for each key.
-func (k *rig) same(c *client.Client) {
+func (k *rig) expectSame(c *client.Client) {
 	k.t.Helper()
 	byKey := func(all []string) map[string][]string {
 		keys := map[string][]string{}
@@ -218,7 +218,7 @@ func (k *rig) same(c *client.Client) {
 		}
 		return keys
 	}
-	there := k.there()
+	there := k.kafkaRecords()
 	here := k.read(c, client.ReadOptions{})
 	for ctx := within(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
 		select { // wait for the source to ingest them
@@ -286,14 +286,14 @@ func TestAppendsAreRecords(t *testing.T) {
 		})
 	}
 	all.Wait()
-	k.same(c)
+	k.expectSame(c)
 	if got := k.read(c, client.ReadOptions{Limit: 1}); len(got) != 1 || got[0] != `7={"id":"a"}` {
 		t.Errorf("%q", got)
 	}
 }
 
 // TestCustomHeaders verifies that headers listed in an event's metadata cannot change its identity.
-func TestHeadersOfItsOwn(t *testing.T) {
+func TestCustomHeaders(t *testing.T) {
 	k := newRig(t)
 	_, c := start(t, t.TempDir())
 	_, err := k.declare(c, "")

@@ -54,15 +54,15 @@ func TestTwoClustersTakeTurns(t *testing.T) {
 	}
 	both.Wait()
 	for _, c := range clusters {
-		k.same(c)
+		k.expectSame(c)
 	}
-	if all := k.there(); len(all) != 2*each || len(slices.Compact(slices.Sorted(slices.Values(all)))) != 2*each {
+	if all := k.kafkaRecords(); len(all) != 2*each || len(slices.Compact(slices.Sorted(slices.Values(all)))) != 2*each {
 		t.Errorf("%d records: %q", len(all), all)
 	}
 }
 
 // TestEventReportsKafkaPosition appends an event that requests its partition and offset and has a custom header.
-func TestAnEventSaysWhereKafkaHasIt(t *testing.T) {
+func TestEventReportsKafkaPosition(t *testing.T) {
 	k := newRig(t)
 	k.make(1, "retention.ms=-1")
 	_, c := start(t, t.TempDir())

@@ -3,4 +3,4 @@ package writer
 import "time"
 
 // SetPollInterval changes how often Kafka topics are inspected.
-func LookEvery(d time.Duration) { pollInterval = d }
+func SetPollInterval(d time.Duration) { pollInterval = d }

@@ -72,7 +72,7 @@ func TestExistingTopics(t *testing.T) {
 	if got := k.setting("retention.ms"); got != "-1" {
 		t.Errorf("retention.ms is %s", got)
 	}
-	k.same(c)
+	k.expectSame(c)
 	if r, err := k.append(c, "key0", "last", client.Revision(3)); err != nil || r.Overtaken {
 		t.Errorf("the record without a value does not count: %+v, %v", r, err)
 	}
@@ -121,7 +121,7 @@ func TestMorePartitions(t *testing.T) {
 		}
 		return false
 	})
-	if here, there := k.read(c, client.ReadOptions{}), k.there(); len(here) != len(there) {
+	if here, there := k.read(c, client.ReadOptions{}), k.kafkaRecords(); len(here) != len(there) {
 		t.Errorf("%d events here, %d records there", len(here), len(there))
 	}
 }
@@ -154,7 +154,7 @@ func TestOpenTransaction(t *testing.T) {
 	if r, err := k.append(c, "1", "b", client.Revision(1)); err != nil || r.Streams[0].FirstRevision != 2 {
 		t.Errorf("%+v, %v", r, err)
 	}
-	k.same(c)
+	k.expectSame(c)
 }
 
 // TestTopicIsGone verifies that a topic whose Kafka topic was deleted rejects appends with the reason and remains
@@ -231,7 +231,7 @@ func TestLargeTransaction(t *testing.T) {
 		must(t, err)
 	}
 	must(t, w.Write(all))
-	if there := k.there(); len(there) != len(all) {
+	if there := k.kafkaRecords(); len(there) != len(all) {
 		t.Errorf("Kafka has %d records of %d", len(there), len(all))
 	}
 }
@@ -280,10 +280,10 @@ func TestBrokerIsKilled(t *testing.T) {
 	until(t, "it goes on", func() bool { return done.Load() > was+40 })
 	stop()
 	writers.Wait()
-	k.same(c)
+	k.expectSame(c)
 	must(t, n.Close(within(t)))
 	_, c = start(t, folder)
-	k.same(c)
+	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
 		t.Errorf("%d were answered, %d are there", done.Load(), len(here))
 	}

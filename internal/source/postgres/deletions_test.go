@@ -17,18 +17,18 @@ import (
 )
 
 // memStreams is an in-memory log that stores the latest event of each stream.
-type shelf struct {
+type memStreams struct {
 	mu      sync.Mutex
 	end     uint64
 	streams map[[2]string]source.Stream
 	ends    map[[2]string]uint64
 }
 
-func newShelf() *shelf {
-	return &shelf{streams: map[[2]string]source.Stream{}, ends: map[[2]string]uint64{}}
+func newShelf() *memStreams {
+	return &memStreams{streams: map[[2]string]source.Stream{}, ends: map[[2]string]uint64{}}
 }
 
-func (s *shelf) take(events []source.Event) {
+func (s *memStreams) take(events []source.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range events {
@@ -39,13 +39,13 @@ func (s *shelf) take(events []source.Event) {
 	}
 }
 
-func (s *shelf) End(context.Context) (uint64, error) {
+func (s *memStreams) End(context.Context) (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.end, nil
 }
 
-func (s *shelf) Streams(_ context.Context, topic, prefix string, before uint64) iter.Seq2[source.Stream, error] {
+func (s *memStreams) Streams(_ context.Context, topic, prefix string, before uint64) iter.Seq2[source.Stream, error] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var found []source.Stream
@@ -145,7 +145,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 
 // After a gap, a resync deletes the rows that were deleted in the meantime and keeps those that reappeared. If most of
 // a large table is missing, an operator must confirm.
-func TestRowsThatWentMeanwhile(t *testing.T) {
+func TestResyncDeletesMissingRows(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table items(id int primary key, name text); insert into items select n, 'old' from generate_series(1, 2500) n")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
@@ -217,7 +217,7 @@ func TestKeysOfStreams(t *testing.T) {
 }
 
 // Streams from when the table had another key, or was the only table in its topic, are left unchanged.
-func TestKeysOfAnotherTime(t *testing.T) {
+func TestOldKeyFormatsAreIgnored(t *testing.T) {
 	for _, c := range []struct {
 		typ  uint32
 		key  string
