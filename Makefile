@@ -55,9 +55,10 @@ build: ## build bin/gesta
 demo: build ## start a node, import a sample history and query it (ARGS=--exit stops it afterwards)
 	@bin/gesta demo $(ARGS)
 
+# The quick tests mostly wait for timers, so more packages run at once than there are cores.
 test: format-check ## run the quick tests: a few minutes, no root, no external servers
 	go vet -trimpath ./...
-	$(TEST) -short ./...
+	$(TEST) -short -p 4 ./...
 
 test-all: test lint test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
 

@@ -88,7 +88,7 @@ func (r *report) add(e event) {
 		if p.unfinished[top] == nil {
 			p.unfinished[top] = &strings.Builder{}
 		}
-		if !strings.HasPrefix(e.Output, "=== ") {
+		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(strings.TrimSpace(e.Output), "--- PASS") {
 			p.unfinished[top].WriteString(e.Output)
 		}
 	}

@@ -53,6 +53,9 @@ func start(as *syscall.Credential, ready, path string, args ...string) (*process
 
 // end sends a signal and waits until the process is gone.
 func (p *process) end(signal syscall.Signal) {
+	if p == nil { // a restart failed
+		return
+	}
 	_ = p.cmd.Process.Signal(signal) // it may have ended by itself
 	select {
 	case <-p.ended:
