@@ -334,7 +334,7 @@ func TestSuspended(t *testing.T) {
 	}
 	x.program = &suspended{x.program, 1}
 	if _, err := x.Match(encoded, &v); errs.CodeOf(err) != errs.TooLarge {
-		t.Errorf("a reader that waits heard %v", err)
+		t.Errorf("a waiting reader got %v", err)
 	}
 }
 
@@ -370,7 +370,7 @@ func TestMatchRetainsNothing(t *testing.T) {
 		clear(b)
 	}
 	if x.vars.view != nil || x.vars.event.Data != nil || x.vars.data != nil {
-		t.Error("the event is kept")
+		t.Error("the expression retained the event")
 	}
 }
 

@@ -138,13 +138,13 @@ func TestValueRefuses(t *testing.T) {
 		}
 	}
 	if _, err := language.Compile("state == null"); err == nil {
-		t.Error("filters have no state")
+		t.Error("filters must not accept the variable state")
 	}
 	if _, err := NewValues(false).Value("state.x", "c"); err == nil {
-		t.Error("without states there are none")
+		t.Error("state was accepted although the language has none")
 	}
 	if _, err := values.Condition("key", "delete"); err == nil || !strings.Contains(err.Error(), "must return a boolean") {
-		t.Errorf("a condition that is a text: %v", err)
+		t.Errorf("a condition that returns a string: %v", err)
 	}
 }
 
@@ -164,7 +164,7 @@ func TestCondition(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := x.Holds(s); err == nil {
-		t.Error("a number is no condition")
+		t.Error("a number was accepted as a condition")
 	}
 }
 

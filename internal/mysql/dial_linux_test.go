@@ -34,6 +34,6 @@ func TestUserTimeoutIsSet(t *testing.T) {
 		t.Fatal(err)
 	}
 	if limit != 30_000 || idle != 10 {
-		t.Errorf("what is sent may be unanswered for %d ms, and probes begin after %d s", limit, idle)
+		t.Errorf("the user timeout is %d ms, and probes begin after %d s", limit, idle)
 	}
 }

@@ -47,7 +47,7 @@ func TestBreakingChanges(t *testing.T) {
 	}
 	if c := parsed(t, was).Surprises(parsed(t, edit(`"paid"`, `"paid", "sent"`))); len(c) != 1 ||
 		c[0].Field != "data.state" {
-		t.Errorf("another value is a surprise: %v", c)
+		t.Errorf("forward compatibility of a new value: %v", c)
 	}
 	tree := `{"properties": {"children": {"items": {"$ref": "#"}}, "n": {"type": "string"}}}`
 	if c := parsed(t, tree).Breaks(parsed(t, strings.Replace(tree, `"string"`, `"null"`, 1))); len(c) != 1 ||

@@ -64,7 +64,7 @@ func TestInferredSchemaAcceptsSamples(t *testing.T) {
 		s := draftOfAll(t, all)
 		for _, doc := range all {
 			if m := s.Check([]byte(doc)); m != nil {
-				t.Fatalf("%s does not fit: %s", doc, m.Error())
+				t.Fatalf("%s is invalid: %s", doc, m.Error())
 			}
 		}
 	})
@@ -75,7 +75,7 @@ func TestInferredSchemaRequiresCommonFields(t *testing.T) {
 	for doc, fits := range map[string]bool{`{"buyer": "c", "total": 2}`: true, `{"total": 2}`: false,
 		`{"buyer": 1, "total": 2}`: false} {
 		if (s.Check([]byte(doc)) == nil) != fits {
-			t.Errorf("%s: fits must be %v", doc, fits)
+			t.Errorf("%s: want valid = %v", doc, fits)
 		}
 	}
 }

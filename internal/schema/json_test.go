@@ -51,7 +51,7 @@ func TestViolationsNameFieldAndRule(t *testing.T) {
 			t.Errorf("%s\n got %q\nwant %q", data, got, want)
 		}
 		if strings.Contains(got, "4111") {
-			t.Errorf("%s: the answer shows a value: %s", data, got)
+			t.Errorf("%s: the violation reveals a value: %s", data, got)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestLongNumbersAreRejected(t *testing.T) {
 	}
 	nested := `{"a":[1,{"b":"]","c":[[],{}, 1e999]}]}`
 	if m := s.Check([]byte(nested)); m == nil || m.Field != "data.a[1].c[2]" {
-		t.Errorf("the place of a long number: %v", m)
+		t.Errorf("the path of a long number: %v", m)
 	}
 }
 

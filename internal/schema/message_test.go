@@ -42,7 +42,7 @@ func placed(t testing.TB) (*Set, *Message) {
 	}
 	m, ok := s.Message("shop.Placed")
 	if !ok {
-		t.Fatal("there is no message")
+		t.Fatal("message not found")
 	}
 	return s, m
 }
@@ -87,7 +87,7 @@ func TestWireCheckAgreesWithLibrary(t *testing.T) {
 			'a'}), 0, 12).Draw(t, "data")
 		err := proto.Unmarshal(data, dynamicpb.NewMessage(m.kind))
 		if problem := m.Check(data); err != nil && problem == nil {
-			t.Fatalf("%x fits, and the library says: %s", data, err)
+			t.Fatalf("%x was accepted, but the library reports: %s", data, err)
 		}
 	})
 }
@@ -102,7 +102,7 @@ func TestDescriptorsAreCanonical(t *testing.T) {
 		"shop/money.proto": money}
 	other, err := Compile(context.Background(), "shop/orders.proto", files)
 	if err != nil || !bytes.Equal(one, other) {
-		t.Errorf("comments and blanks make a difference: %v", err)
+		t.Errorf("comments and whitespace change the descriptors: %v", err)
 	}
 	if _, err := s.Only("shop.Placd"); err == nil || !strings.Contains(err.Error(),
 		"available messages: shop.Money, shop.Placed") {
@@ -111,7 +111,7 @@ func TestDescriptorsAreCanonical(t *testing.T) {
 	_, err = Compile(context.Background(), "a.proto",
 		map[string]string{"a.proto": "syntax = \"proto3\";\nmessage A { string a = 1 }"})
 	if err == nil || !strings.Contains(err.Error(), "a.proto:2:") {
-		t.Errorf("a mistake has no line: %v", err)
+		t.Errorf("a compile error has no line number: %v", err)
 	}
 }
 
@@ -127,6 +127,6 @@ func TestRequiredFields(t *testing.T) {
 	}
 	m, _ := s.Message("A")
 	if problem := m.Check(nil); problem == nil {
-		t.Error("a required field may be missing")
+		t.Error("a missing required field was accepted")
 	}
 }

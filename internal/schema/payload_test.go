@@ -29,7 +29,7 @@ func paidMessage(t *testing.T) *Message {
 	}
 	m, ok := set.Message("shop.Paid")
 	if !ok {
-		t.Fatal("the message is not there")
+		t.Fatal("message not found")
 	}
 	return m
 }
@@ -49,7 +49,7 @@ func TestMessageToJSON(t *testing.T) {
 		}
 	}
 	if text, ok := m.JSON([]byte(`{"buyer"`), true); ok {
-		t.Errorf("what is no message is %s", text)
+		t.Errorf("invalid data was converted to %s", text)
 	}
 }
 

@@ -30,7 +30,7 @@ func TestFastPathHasNoFalsePositives(t *testing.T) {
 func neverWrong(t rapid.TB, s *JSON, doc []byte) {
 	if s.table.certainlyValid(doc) {
 		if m := s.validateFully(jsondata.Value(doc)); m != nil {
-			t.Fatalf("%q\nit is sure, and the library says: %s", doc, m.Error())
+			t.Fatalf("%q\nthe fast path accepted it, but the library reports: %s", doc, m.Error())
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestFastPathFormats(t *testing.T) {
 		}
 		for name, s := range formats {
 			if doc := []byte(`"` + text + `"`); s.table.certainlyValid(doc) && s.validateFully(doc) != nil {
-				t.Fatalf("%s is taken for a %s", text, name)
+				t.Fatalf("%s was accepted as a %s", text, name)
 			}
 		}
 	})
@@ -111,11 +111,11 @@ func TestFastPathNumbers(t *testing.T) {
 	s := parsed(t, `{"minimum": 0, "exclusiveMaximum": 100.5}`)
 	for _, doc := range []string{"0", "0.00", "100.4999", "100.49999999999"} {
 		if !s.table.certainlyValid([]byte(doc)) {
-			t.Errorf("it asks the library about %s", doc)
+			t.Errorf("the fast path did not accept %s", doc)
 		}
 	}
 	if parsed(t, `{}`).table.certainlyValid([]byte("0." + strings.Repeat("0", maxDigits) + "1")) {
-		t.Error("it is sure of a number that is too long")
+		t.Error("the fast path accepted a number that is too long")
 	}
 }
 
@@ -139,17 +139,17 @@ const order = `{"buyer": "Ann Example", "total": 1234.5, "state": "open", "at": 
 func TestFastPathHandlesCommonCases(t *testing.T) {
 	s := parsed(t, usual)
 	if !s.table.certainlyValid([]byte(order)) {
-		t.Error("it asks the library about a usual event")
+		t.Error("the fast path did not accept a typical event")
 	}
 	for _, doc := range []string{
 		`{"buyer": "Jörg", "total": 0.30000000000000004}`, `{"buyer": "J\u00f6rg \"J\"", "total": 0, "größe": 1}`, ` { "buyer":"" , "total":1.0,"a\/b":[ ] , "b":[-0.5,{ }]}` + "\n",
 	} {
 		if !s.table.certainlyValid([]byte(doc)) {
-			t.Errorf("it asks the library about %s", doc)
+			t.Errorf("the fast path did not accept %s", doc)
 		}
 	}
 	if n := testing.AllocsPerRun(100, func() { _ = s.Check([]byte(order)) }); n > 2 {
-		t.Errorf("it takes %v allocations", n)
+		t.Errorf("the check made %v allocations", n)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestSlowKeywordsAreListed(t *testing.T) {
 		t.Errorf("fields that are named like keywords: %q", slow)
 	}
 	if slow := parsed(t, `{"properties": {"a": {"$id": "https://shop.example/a", "$ref": "#"}}}`).Slow(); slow == nil {
-		t.Error("within another name, a reference means something else")
+		t.Error("the fast path ignored a nested $id, which changes how references resolve")
 	}
 	s := parsed(t, `{"properties": {"sku": {"pattern": "^a"}, "pay": {"oneOf": [{}]}, "items": {"items": {"$ref": "#/$defs/a"}},
 		"tree": {"$ref": "#"}}, "$defs": {"a": {"properties": {"n": {"multipleOf": 2}}}}}`)

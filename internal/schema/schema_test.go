@@ -65,7 +65,7 @@ func TestRoundTrip(t *testing.T) {
 		t.Errorf("%x after %x: %v", again, data, err)
 	}
 	if none, ok, err := s.Encode("bank.Money", nil); !ok || err != nil || len(none) != 0 {
-		t.Errorf("nothing is %x, %v, %v", none, ok, err)
+		t.Errorf("empty input encoded as %x, %v, %v", none, ok, err)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestParseErrorNamesField(t *testing.T) {
 		}
 	}
 	if _, ok := s.Decode("bank.Deposit", []byte{0xff}); ok {
-		t.Error("damaged data was shown as JSON")
+		t.Error("corrupt data was converted to JSON")
 	}
 }
 

@@ -21,7 +21,7 @@ func TestSmallEventsCountTowardMemoryLimit(t *testing.T) {
 		taken += 100
 	}
 	if limit := maxBytes/eventBytes + 100; taken == 0 || taken > limit {
-		t.Fatalf("it took %d events, not up to %d", taken, limit)
+		t.Fatalf("the core accepted %d events, want at most %d", taken, limit)
 	}
 }
 
@@ -35,11 +35,11 @@ func TestTopicThatRejectsWrites(t *testing.T) {
 	c.Got(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
 	c.Wrote(now, c.Next(now).Write[0], errs.New(errs.Conflict, "only the handler of its entities appends").With("topic", "orders"))
 	if do := c.Next(now); do.Load || !do.Wake.After(now) {
-		t.Errorf("it goes on at once: %+v", do)
+		t.Errorf("the core retried without a backoff: %+v", do)
 	}
 	stands := c.status()
 	if state, reason := stands.state("shop"); state != Retrying || !strings.Contains(reason, "only the handler") {
-		t.Errorf("it is %s: %s", state, reason)
+		t.Errorf("state = %s: %s", state, reason)
 	}
 }
 
@@ -51,7 +51,7 @@ func (holder) Held() uint64 { return 7 }
 func TestRetainedBytesOfStalledSource(t *testing.T) {
 	w := newWorker(holder{}, nil, NewCore(Settings{}, "me"), nil, nil)
 	if held := w.status("shop").GetHeldBytes(); held != 7 {
-		t.Errorf("it says %d bytes, not 7", held)
+		t.Errorf("held bytes = %d, want 7", held)
 	}
 }
 
@@ -68,12 +68,12 @@ func TestObserverSeesEachWriteOnce(t *testing.T) {
 	writes := c.Next(now).Write
 	c.Wrote(now, writes[1], nil)
 	if got := c.Landed(); got != nil {
-		t.Fatalf("the second landed before the first: %v", got)
+		t.Fatalf("the second write was reported before the first: %v", got)
 	}
 	c.Wrote(now, writes[0], errs.New(errs.UnknownOutcome, "no answer"))
 	now = now.Add(time.Minute)
 	if !c.Next(now).Load {
-		t.Fatal("it does not look into the log")
+		t.Fatal("the core did not reload the checkpoint")
 	}
 	at := document{}
 	if err := at.apply([]byte(`{"gesta":{"writer":"me"}}`)); err != nil {
@@ -100,7 +100,7 @@ func TestObservedSourceRetriesQuickly(t *testing.T) {
 			c.Opened(now, errs.New(errs.Unavailable, "connection refused"))
 		}
 		if soon := longest <= maxObservedWait; soon != witnessed {
-			t.Errorf("with a witness %t, it is tried after %s", witnessed, longest)
+			t.Errorf("observed = %t: retry after %s", witnessed, longest)
 		}
 	}
 }

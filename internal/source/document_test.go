@@ -30,7 +30,7 @@ func TestApply(t *testing.T) {
 		}
 	}
 	if err := (document{}).apply([]byte(`[1]`)); err == nil {
-		t.Error("a list is taken for a patch")
+		t.Error("a list was accepted as a patch")
 	}
 }
 

@@ -128,7 +128,7 @@ func (w *world) tryCommit(one *Write) error {
 	w.revision++
 	if w.changes++; one.Whole != nil {
 		if w.changes = 0; string(one.Whole) != string(w.at.encode()) {
-			w.t.Fatalf("the whole cursor is %s, and the changes amount to %s", one.Whole, w.at.encode())
+			w.t.Fatalf("the full checkpoint is %s, but the patches add up to %s", one.Whole, w.at.encode())
 		}
 	}
 	for i := range one.Events {
@@ -190,7 +190,7 @@ func (s *simWorker) step() {
 	if do.Confirm > 0 {
 		upTo := s.places[do.Confirm]
 		if at, _ := w.place(); upTo > at {
-			w.t.Fatalf("transaction %d is confirmed, and the log is at %d", upTo, at)
+			w.t.Fatalf("transaction %d was confirmed, but the log is at %d", upTo, at)
 		}
 		w.forgotten = max(w.forgotten, upTo)
 	}
@@ -221,7 +221,7 @@ func (s *simWorker) open(at Cursor) {
 		return
 	case c.Resume == "" && c.At < w.forgotten:
 		if !w.lossy && !s.over {
-			w.t.Fatalf("a feed begins at %d, and transactions up to %d were confirmed", c.At, w.forgotten)
+			w.t.Fatalf("a feed starts at %d, but transactions up to %d were confirmed", c.At, w.forgotten)
 		}
 		s.core.Opened(w.now, &Gap{Words: "they are gone", Rereadable: true})
 		return
@@ -327,7 +327,7 @@ func (w *world) run() {
 		w.act()
 	}
 	s := last()
-	w.t.Fatalf("the log is at %s, %d transactions have happened, and nothing goes on: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
+	w.t.Fatalf("no progress: the log is at %s with %d upstream transactions: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
 }
 
 // TestWorlds runs the core against random faults. Every transaction must reach the log once and in order, and nothing

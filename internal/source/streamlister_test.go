@@ -74,6 +74,6 @@ func TestStreamLister(t *testing.T) {
 		last = err
 	}
 	if last == nil {
-		t.Error("the list ended without the error")
+		t.Error("the listing ended without the error")
 	}
 }

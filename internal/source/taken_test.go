@@ -51,11 +51,11 @@ func TestTakenWaitsForOldWorker(t *testing.T) {
 			return timeoutCtx.Err() == nil
 		}
 		if taken() {
-			t.Error("the older one still works")
+			t.Error("the old worker is still running")
 		}
 		close(older)
 		if !taken() {
-			t.Error("nobody works as it was declared before")
+			t.Error("no worker runs with the previous definition")
 		}
 		end()
 	})

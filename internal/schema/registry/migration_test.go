@@ -185,7 +185,7 @@ func TestValidDataIsMigratedOrReported(t *testing.T) {
 		}
 	})
 	if found == 0 {
-		t.Error("nothing ever fitted")
+		t.Error("no generated document was valid")
 	}
 }
 

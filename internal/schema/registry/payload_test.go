@@ -27,7 +27,7 @@ func TestMessagesConvertToAndFromJSON(t *testing.T) {
 		t.Fatalf("%d bytes: %q %q %q", c.Bytes, p.Type, contentType, data)
 	}
 	if checked, err := b.Check(c, 0); err != nil || checked.Refusal != nil {
-		t.Errorf("it does not fit: %v, %v", checked.Refusal, err)
+		t.Errorf("unexpected violation: %v, %v", checked.Refusal, err)
 	}
 	recorded := eventwire.AppendBegins(eventwire.AppendRecorded(nil, p.Bytes, 9, 3, []byte("orders"), []byte("1"), 5))
 	var v eventwire.View

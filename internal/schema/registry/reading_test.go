@@ -41,7 +41,7 @@ func read(t testing.TB, r Reading, recorded []byte, reads func([]byte, uint32) b
 		t.Fatal(err)
 	}
 	if e.Offset != 9 || e.Revision != 3 || e.Key != "o-1" || e.ID != "id" || !v.Begins || string(v.Type) != e.Type {
-		t.Errorf("its place or view is lost: %+v, %+v", e, v)
+		t.Errorf("the event's position or view was lost: %+v, %+v", e, v)
 	}
 	return e, err
 }
@@ -91,7 +91,7 @@ func TestFailedMigrationLeavesEventUnchanged(t *testing.T) {
 			t.Fatalf("%s: %+v, %v", data, e, err)
 		}
 		if strings.Contains(err.Error(), "4111") || strings.Contains(err.Error(), "secret") {
-			t.Errorf("the error shows a value: %v", err)
+			t.Errorf("the error reveals a value: %v", err)
 		}
 	}
 }

@@ -131,23 +131,23 @@ func TestLatestSchemaApplies(t *testing.T) {
 	b, k := newBook(t, "")
 	one := commit(t, "orders", "Placed", `{}`)
 	if checked, _ := b.Check(one, 0); checked.Refusal != nil || checked.Done != nil {
-		t.Error("something holds though nothing is declared")
+		t.Error("a schema applies although none is registered")
 	}
 	k.declare(t, strings.Replace(placed, "MODE", "enforce", 1))
 	if checked, _ := b.Check(one, 0); checked.Refusal == nil || checked.By != 1 {
-		t.Errorf("the new schema does not hold: %+v", checked)
+		t.Errorf("the new schema does not apply: %+v", checked)
 	}
 	k.declare(t, strings.Replace(placed, "MODE", "observe", 1))
 	if checked, _ := b.Check(one, 0); checked.Refusal != nil || checked.By != 2 {
-		t.Errorf("the old schema holds: %+v", checked)
+		t.Errorf("the old schema still applies: %+v", checked)
 	}
 	k.away = errs.New(errs.NoLeader, "nobody answers")
 	if _, err := b.Check(one, 3); errs.CodeOf(err) != errs.NoLeader {
-		t.Errorf("with a copy that is too old: %v", err)
+		t.Errorf("with stale resources: %v", err)
 	}
 	k.away = nil // the change was lost together with the cluster's quorum
 	if checked, err := b.Check(one, 3); err != nil || checked.By != 3 {
-		t.Errorf("with the newest that there is: %+v, %v", checked, err)
+		t.Errorf("with the latest available resources: %+v, %v", checked, err)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestRequiredSchemas(t *testing.T) {
 		}
 	}
 	if checked, _ := b.Check(commit(t, "others", "Anything", `{}`), 0); checked.Refusal != nil {
-		t.Error("another topic has no such rule")
+		t.Error("the requirement was applied to another topic")
 	}
 }
 

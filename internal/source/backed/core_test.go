@@ -45,7 +45,7 @@ func (r *rig) next() Do {
 	do := r.c.Next(r.now)
 	for _, c := range do.Done {
 		if r.done[c] {
-			r.t.Fatal("a call was answered twice")
+			r.t.Fatal("a call was completed twice")
 		}
 		r.done[c] = true
 	}
@@ -58,13 +58,13 @@ func (r *rig) take() Do {
 	r.now = r.now.Add(maxWait)
 	do := r.next()
 	if do.Take == 0 || len(do.Judge)+len(do.Write) > 0 {
-		r.t.Fatalf("it does not take over: %+v", do)
+		r.t.Fatalf("the core did not acquire the writer: %+v", do)
 	}
 	r.epoch++
 	mark := source.Mark{Writer: 7, Epoch: r.epoch}
 	r.c.Took(r.now, do.Take, []source.Mark{mark}, nil)
 	if do := r.next(); len(do.Judge) > 0 {
-		r.t.Fatal("it judges before the log has what was written")
+		r.t.Fatal("the core validated appends before catching up")
 	}
 	r.c.Passed([]source.Mark{mark})
 	return r.next()
@@ -105,15 +105,15 @@ func TestOneAtATime(t *testing.T) {
 	x, y := r.add("3", "x", event.Expect{}), r.add("3", "y", event.Expect{})
 	do := r.take()
 	if got := names(do.Judge); got != "acxy" {
-		t.Fatalf("it judges %s", got)
+		t.Fatalf("validating %s", got)
 	}
 	do = r.accept(do)
 	if got := names(do.Write); got != "acxy" {
-		t.Fatalf("it writes %s", got)
+		t.Fatalf("writing %s", got)
 	}
 	r.c.Wrote(r.now, nil, false)
 	if r.next(); r.done[a] {
-		t.Error("it is answered before the log has it")
+		t.Error("the call completed before its event was in the log")
 	}
 	for i, one := range do.Write {
 		r.came(one, uint64(max(i-1, 1)))
@@ -123,7 +123,7 @@ func TestOneAtATime(t *testing.T) {
 	}
 	do = r.next()
 	if got := names(do.Judge); got != "" { // already returned when a was read back
-		t.Errorf("it judges %s again", got)
+		t.Errorf("validating %s again", got)
 	}
 }
 
@@ -157,18 +157,18 @@ func TestUnknownOutcome(t *testing.T) {
 	r.c.Wrote(r.now, ErrUnknown, true)
 	r.came(do.Write[0], 1)
 	if !r.done[all[0]] || r.done[all[1]] {
-		t.Fatal("what came before the mark is not answered")
+		t.Fatal("the append read back before the mark was not completed")
 	}
 	do = r.take()
 	if got := names(do.Judge); got != "1" {
-		t.Fatalf("it judges %s", got)
+		t.Fatalf("validating %s", got)
 	}
 	r.c.Judged(stale.Ticket, do.Judge[0], event.Outcome{}, nil)
 	if do := r.next(); len(do.Write) > 0 {
-		t.Error("it writes what was judged before")
+		t.Error("the core wrote an append that was validated for the previous writer")
 	}
 	if do = r.accept(do); names(do.Write) != "1" {
-		t.Errorf("it writes %s", names(do.Write))
+		t.Errorf("writing %s", names(do.Write))
 	}
 }
 
@@ -223,7 +223,7 @@ func TestDeadlines(t *testing.T) {
 	}
 	again := r.add("1", "b", none)
 	if do := r.next(); len(do.Judge) > 0 {
-		t.Error("a repeat does not wait for what is under way")
+		t.Error("a retry did not wait for the append in flight")
 	}
 	r.c.Wrote(r.now, nil, false)
 	s := do.Write[0].Commit.Streams[0]
@@ -271,11 +271,11 @@ func TestLinger(t *testing.T) {
 	}
 	r.add("3", "c", none)
 	if do = r.accept(r.next()); len(do.Write) > 0 || !do.Wake.Equal(r.now.Add(maxLinger)) {
-		t.Fatalf("it does not wait: %+v", do)
+		t.Fatalf("the core did not linger: %+v", do)
 	}
 	r.add("4", "d", none)
 	if do = r.accept(r.next()); names(do.Write) != "cd" {
-		t.Fatalf("it writes %q", names(do.Write))
+		t.Fatalf("writing %q", names(do.Write))
 	}
 	r.now = r.now.Add(time.Second)
 	r.c.Wrote(r.now, nil, false)
@@ -283,7 +283,7 @@ func TestLinger(t *testing.T) {
 	r.accept(r.next())
 	r.now = r.now.Add(maxLinger)
 	if do = r.next(); names(do.Write) != "e" {
-		t.Errorf("it waits for too long: %+v", do)
+		t.Errorf("the core lingered too long: %+v", do)
 	}
 }
 
@@ -306,6 +306,6 @@ func TestStopped(t *testing.T) {
 	}
 	r.add("3", "d", none)
 	if do := r.accept(r.next()); names(do.Write) != "d" {
-		t.Errorf("it writes %q", names(do.Write))
+		t.Errorf("writing %q", names(do.Write))
 	}
 }

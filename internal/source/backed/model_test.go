@@ -330,7 +330,7 @@ func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
 	}
 	for steps := 0; slices.ContainsFunc(callers, func(c *caller) bool { return !c.over }); steps++ {
 		if steps > 20_000 {
-			t.Fatal("callers wait for ever")
+			t.Fatal("callers are blocked forever")
 		}
 		for _, c := range callers {
 			if !c.over && (c.at == nil || c.at != newest()) {
@@ -386,7 +386,7 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 		}
 		if c.err != nil {
 			if len(is) > 0 {
-				t.Errorf("event %s is there at %d, and its caller was told: %v", c.id, is, c.err)
+				t.Errorf("event %s is at %d, but its caller received: %v", c.id, is, c.err)
 			}
 			continue
 		}
@@ -394,13 +394,13 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 		met := c.expect.Met(revision - 1)
 		switch {
 		case !slices.Equal(is, []uint64{revision}):
-			t.Errorf("event %s is there at %d, and its caller was told %d", c.id, is, revision)
+			t.Errorf("event %s is at %d, but its caller received %d", c.id, is, revision)
 		case met == c.outcome.Overtaken:
 			t.Errorf("event %s expected %+v and has revision %d, overtaken: %t", c.id, c.expect, revision, c.outcome.Overtaken)
 		case !met && !foreign[c.key]:
-			t.Errorf("event %s was overtaken, and nobody else wrote its stream", c.id)
+			t.Errorf("event %s was overtaken although no other producer wrote its stream", c.id)
 		case !slices.Contains(s.log, loggedEvent{c.key, c.id, revision, c.decides}):
-			t.Errorf("event %s was acknowledged, and the log does not have it, or the reply to its decision", c.id)
+			t.Errorf("event %s was acknowledged, but the log lacks it or the reply to its decision", c.id)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestConfirmKeepsPositionOfEarlierBatch(t *testing.T) {
 		}
 	}
 	if upTo := q.Confirm(2); upTo != 7 {
-		t.Errorf("the place is %d, not 7", upTo)
+		t.Errorf("position = %d, want 7", upTo)
 	}
 }
 

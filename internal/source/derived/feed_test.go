@@ -132,7 +132,7 @@ func TestCommitsStayWhole(t *testing.T) {
 		}
 	}
 	if len(w.commits[0]) < targetEvents {
-		t.Errorf("a commit has %d events although more were there", len(w.commits[0]))
+		t.Errorf("a commit has only %d events although more were available", len(w.commits[0]))
 	}
 }
 
@@ -215,7 +215,7 @@ func TestGap(t *testing.T) {
 	again := w.until(7 + 5)[7:]
 	for i, e := range again {
 		if slices.ContainsFunc(before, func(b source.Event) bool { return b.ID == e.ID }) {
-			t.Errorf("event %d has an id that was used: %s", i, e.ID)
+			t.Errorf("event %d reuses an ID: %s", i, e.ID)
 		}
 	}
 }
@@ -258,7 +258,7 @@ func howFarItIs(t *testing.T) {
 		<-time.After(10 * time.Minute)
 	}
 	if due != 3 {
-		t.Errorf("the cursor is to be written %d times in 3 hours", due)
+		t.Errorf("the checkpoint was due %d times in 3 hours", due)
 	}
 }
 

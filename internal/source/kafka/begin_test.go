@@ -32,7 +32,7 @@ func TestStartingPoints(t *testing.T) {
 		must(t, err)
 		all[text].write(b)
 		if len(b.Events) > 0 || !b.Due {
-			t.Errorf("from %q: the places are not kept at once: %+v", text, b)
+			t.Errorf("from %q: the starting positions were not written immediately: %+v", text, b)
 		}
 	}
 	k.write(0, "d")
@@ -87,7 +87,7 @@ func TestLargeTopic(t *testing.T) {
 	}
 	j.take(n / 2)
 	if s := j.feed.Status(); s.Phase != "reading" || s.Read < n/2 || s.Read >= n {
-		t.Errorf("on the way: %+v", s)
+		t.Errorf("while catching up: %+v", s)
 	}
 	had := len(j.events())
 	j.begin() // another leader takes over
@@ -136,7 +136,7 @@ func TestDrain(t *testing.T) {
 			continue
 		}
 		if number := <-drained; number > b.Number {
-			t.Errorf("batch %d is waited for, and the newest is %d", number, b.Number)
+			t.Errorf("Drain returned batch %d, but the latest is %d", number, b.Number)
 		}
 		return
 	}

@@ -18,7 +18,7 @@ func (j *journal) gap() string {
 	j.t.Helper()
 	var gap *source.Gap
 	if err := j.open(); !errors.As(err, &gap) {
-		j.t.Fatalf("%v is no gap", err)
+		j.t.Fatalf("%v is not a gap", err)
 	}
 	return gap.Words
 }
@@ -116,7 +116,7 @@ func TestTopicRecreated(t *testing.T) {
 	j.expect("c", "d", "e", "f")
 
 	if b, err := running.next(); err == nil {
-		t.Errorf("a feed of the old topic gives %q", valuesOf(b.Events))
+		t.Errorf("a feed of the old topic returned %q", valuesOf(b.Events))
 	}
 	must(t, running.open())
 	all := running.take(5)
@@ -170,7 +170,7 @@ func TestOversizedBatch(t *testing.T) {
 		must(t, j.open())
 		j.expect("a")
 		if b, err := j.next(); err == nil {
-			t.Fatalf("%d events come", len(b.Events))
+			t.Fatalf("received %d events", len(b.Events))
 		}
 	}
 	if got := j.gap(); !strings.Contains(got, "partition 0, offsets 1 to 1: their batch exceeds") {

@@ -260,7 +260,7 @@ func (j *journal) take(n int) []source.Event {
 	for len(j.events()) < n {
 		b, err := j.next()
 		if err != nil {
-			j.t.Fatalf("%v; before that came: %s", err, valuesOf(j.events()))
+			j.t.Fatalf("%v; events so far: %s", err, valuesOf(j.events()))
 		}
 		j.write(b)
 	}

@@ -44,7 +44,7 @@ func TestReconcile(t *testing.T) {
 	p := position{Topic: "t", Parts: map[int32]*partitionPos{0: positionAt(0), 1: positionAt(0)}}
 	for id, known := range map[string]bool{"t": false, "u": true, "": true} {
 		if err := p.checkPartitions(&extent{id: id, spans: map[int32]span{0: {}}}); (err == nil) != known {
-			t.Errorf("topic %q with a partition less: %v", id, err)
+			t.Errorf("topic %q with a missing partition: %v", id, err)
 		}
 	}
 }

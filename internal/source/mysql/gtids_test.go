@@ -27,7 +27,7 @@ func TestGTIDs(t *testing.T) {
 	}
 	for _, wrong := range []string{"x:1-", uuid + ":1-a"} {
 		if _, err := readGTIDs(wrong, false); err == nil {
-			t.Errorf("%s can be read", wrong)
+			t.Errorf("%s was parsed without an error", wrong)
 		}
 	}
 }

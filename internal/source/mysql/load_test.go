@@ -58,7 +58,7 @@ func TestEventsMatchTable(t *testing.T) {
 		j.read("items")
 		f.take(j)
 		if table := d.contents(); !maps.Equal(f, table) {
-			t.Errorf("the events amount to %d rows, and the table has %d", len(f), len(table))
+			t.Errorf("the events fold to %d rows, but the table has %d", len(f), len(table))
 			for key, row := range table {
 				if f[key] != row {
 					t.Fatalf("%s is %s in the events, and %s in the table", key, f[key], row)

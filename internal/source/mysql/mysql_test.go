@@ -206,7 +206,7 @@ func (j *journal) until(line string) {
 	for {
 		b, err := j.next()
 		if err != nil {
-			j.t.Fatalf("%v; before that came:\n%s", err, strings.Join(j.lines(), "\n"))
+			j.t.Fatalf("%v; events so far:\n%s", err, strings.Join(j.lines(), "\n"))
 		}
 		j.write(b)
 		for _, e := range b.Events {

@@ -76,7 +76,7 @@ func TestOutboxWithExistingRows(t *testing.T) {
 			j.write(b)
 			for _, e := range b.Events {
 				if e.Key != fmt.Sprint(next) {
-					t.Fatalf("%s comes in the place of %d", e.Key, next)
+					t.Fatalf("got %s instead of %d", e.Key, next)
 				}
 				next++
 			}

@@ -30,7 +30,7 @@ func TestKeysOfSets(t *testing.T) {
 			must(t, err)
 			for _, e := range b.Events {
 				if came[lineOf(e)]++; came[lineOf(e)] > 1 {
-					t.Fatalf("%s comes again", lineOf(e))
+					t.Fatalf("%s was emitted twice", lineOf(e))
 				}
 			}
 			j.write(b)

@@ -58,7 +58,7 @@ func TestCheck(t *testing.T) {
 	}
 	absent := publications{name: "absent", foreign: true} // dropped after it was looked up
 	if err := absent.covers(t.Context(), sql, []*table{{schema: "public", name: "days", kind: "p"}}); err == nil || !strings.Contains(err.Error(), "does not include table") {
-		t.Errorf("a publication that is gone covers a partitioned table: %v", err)
+		t.Errorf("a dropped publication covers a partitioned table: %v", err)
 	}
 	if made := run(t, sql, "select count(*) from pg_publication")[0][0]; made != "2" {
 		t.Errorf("there are %s publications, and two were there before", made)

@@ -120,7 +120,7 @@ func TestChunkOfLargeRowsIsCutShort(t *testing.T) {
 		after = found.last
 	}
 	if count != 60 || cuts < 3 {
-		t.Errorf("%d rows came in %d chunks", count, cuts+1)
+		t.Errorf("%d rows arrived in %d chunks", count, cuts+1)
 	}
 }
 
@@ -147,6 +147,6 @@ func TestARowThatCannotBeSent(t *testing.T) {
 		}
 	}
 	if count != 300 {
-		t.Errorf("%d events came", count)
+		t.Errorf("received %d events", count)
 	}
 }

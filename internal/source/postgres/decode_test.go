@@ -70,7 +70,7 @@ func TestRecordedStreams(t *testing.T) {
 	files, err := filepath.Glob("testdata/pgoutput-*")
 	must(t, err)
 	if len(files) != 6 {
-		t.Fatalf("there are the streams of %d versions", len(files))
+		t.Fatalf("found recorded streams for %d versions", len(files))
 	}
 	for _, file := range files {
 		j := &journal{t: t}

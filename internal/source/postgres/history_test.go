@@ -14,7 +14,7 @@ func (j *journal) refused() error {
 	j.close()
 	err := j.open()
 	if err == nil {
-		j.t.Fatal("it went on")
+		j.t.Fatal("the source continued")
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func TestAcceptHistory(t *testing.T) {
 	must(t, j.open())
 	j.until("I items >1,n")
 	if j.cursor["resume"] != nil || j.cursor["system"] == "1" {
-		t.Fatalf("the cursor is %v", j.cursor)
+		t.Fatalf("the checkpoint is %v", j.cursor)
 	}
 	j.close()
 	must(t, j.open())
@@ -132,7 +132,7 @@ func TestNewSessionDisplacesOld(t *testing.T) {
 	run(t, sql, "insert into items values (1)")
 	second.until("I items >1,n")
 	if _, err := j.next(); err == nil {
-		t.Fatal("the old session goes on")
+		t.Fatal("the old session is still running")
 	}
 }
 

@@ -98,11 +98,11 @@ func TestNoDuplicatesAfterServerCrash(t *testing.T) {
 	j.close()
 	j.origin.stopped.Store(time.Now().UnixNano()) // a restarted server ends the grace period early
 	if j.origin.restarted(t.Context()) {
-		t.Fatal("the server is said to be there again")
+		t.Fatal("the server was reported as restarted")
 	}
 	must(t, url.Start())
 	if !j.origin.restarted(t.Context()) {
-		t.Fatal("the server has begun anew")
+		t.Fatal("the server has restarted")
 	}
 	run(t, sessionAt(t, url.URL), "insert into items values (5)")
 	must(t, j.open())
@@ -126,7 +126,7 @@ func TestOnlyCommittedIsConfirmed(t *testing.T) {
 	must(t, st.status(true))
 	must(t, st.status(true))
 	if now := confirmed(); now != before {
-		t.Fatalf("%s was confirmed although the log had nothing behind %s", now, before)
+		t.Fatalf("%s was confirmed although the log had nothing after %s", now, before)
 	}
 	j.write(b)
 	eventually(t, "the commit's end is confirmed", func() bool { return confirmed() == end })
@@ -140,7 +140,7 @@ func eventually(t testing.TB, what string, is func() bool) {
 	for !is() {
 		select {
 		case <-deadline:
-			t.Fatalf("waited too long until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		case <-tick.C:
 		}
 	}
@@ -158,7 +158,7 @@ func TestForeignWALMovesTheCursor(t *testing.T) {
 	}
 	j.write(b)
 	if j.cursor["at"] == before {
-		t.Fatal("the cursor has not moved")
+		t.Fatal("the checkpoint has not advanced")
 	}
 }
 
@@ -197,7 +197,7 @@ func TestKeepaliveInTransactionIsIgnored(t *testing.T) {
 	must(t, ts.handle(begin(200)))
 	must(t, ts.idle(500+idleWAL, true))
 	if len(given) != 0 || ts.at != 100 {
-		t.Fatalf("it gave %+v and stands at %s", given, ts.at)
+		t.Fatalf("emitted %+v at position %s", given, ts.at)
 	}
 }
 

@@ -44,7 +44,7 @@ func texts(t *testing.T, events []source.Event) string {
 	var lines []string
 	for _, e := range events {
 		if !json.Valid(e.Data) {
-			t.Errorf("%s is no JSON", e.Data)
+			t.Errorf("%s is not valid JSON", e.Data)
 		}
 		lines = append(lines, fmt.Sprintf("%s/%s %s %s", e.Topic, e.Key, e.Type, e.Data))
 	}

@@ -39,7 +39,7 @@ func TestSlowLogKeepsSessionAlive(t *testing.T) {
 		go func() { must(t, st.report(ctx)) }()
 		for time.Since(began) < 80*time.Second {
 			if at := <-reported; at != 100 || time.Since(last) > statusInterval+time.Second {
-				t.Fatalf("after %s it heard %s", time.Since(last), at)
+				t.Fatalf("after %s the server received %s", time.Since(last), at)
 			}
 			last = time.Now()
 		}
@@ -58,7 +58,7 @@ func TestConfirmationRequest(t *testing.T) {
 		st.confirm(200)
 		asked := time.Now()
 		if at := <-reported; at != 200 || time.Since(asked) > 0 {
-			t.Fatalf("it heard %s after %s", at, time.Since(asked))
+			t.Fatalf("the server received %s after %s", at, time.Since(asked))
 		}
 		st.await(300)
 		if err := <-ended; err == nil || time.Since(asked) > confirmTimeout+2*time.Second {

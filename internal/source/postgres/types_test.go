@@ -108,9 +108,9 @@ func TestUndocumentedTypes(t *testing.T) {
 		oid, element := number(row[0]), number(row[2])
 		switch c := codecOf(&Column{Type: oid}); {
 		case element != 0 && (c.form != asList || c.element != forms[element]):
-			t.Errorf("%s is no list of its elements", row[1])
+			t.Errorf("%s is not a list of its elements", row[1])
 		case element == 0 && c.form != asText && !named[row[0]]:
-			t.Errorf("%s is no text, and the page does not say what it is", row[1])
+			t.Errorf("%s is not a string, and the page does not document it", row[1])
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestValues(t *testing.T) {
 			t.Errorf("%d %s becomes %s, not %s", v.column.Type, v.text, got, v.want)
 		}
 		if !json.Valid([]byte(got)) {
-			t.Errorf("%s is no JSON", got)
+			t.Errorf("%s is not valid JSON", got)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	run(t, sql, "insert into items values (2, 'two')")
 	j.until("I items >2,two")
 	j.expect("I items >1,one", "-", "I items >2,two", "-")
-	eventually(t, "it is said", func() bool {
+	eventually(t, "the warning appears", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.items has no primary key")
 	})
 	run(t, sql, "alter table items add primary key (id)") // a new snapshot covers the missed changes
@@ -99,7 +99,7 @@ func TestWALLimit(t *testing.T) {
 	j.disconnect(sql) // closing confirms the position
 	j.origin.walLimit = 18 << 20
 	watchful(j)
-	eventually(t, "the transaction is named", func() bool {
+	eventually(t, "the warning identifies the transaction", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is caught up, because session")
 	})
 	run(t, holder, "commit")
@@ -138,7 +138,7 @@ func TestFirstKeyCausesSnapshot(t *testing.T) {
 	must(t, j.open())
 	j.awaitSlot()
 	watchful(j)
-	eventually(t, "it is said", func() bool {
+	eventually(t, "the warning appears", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.notes has no primary key: changes are captured, but existing rows are not")
 	})
 	run(t, sql, "alter table notes add primary key (id)")
@@ -160,10 +160,10 @@ func TestKeyWithoutReplicaIdentity(t *testing.T) {
 	pgErr := func(words string) func() bool {
 		return func() bool { return strings.Count(strings.Join(j.feed.Status().Warnings, "\n"), words) == 2 }
 	}
-	eventually(t, "it is said", pgErr("updates and deletes are not captured"))
+	eventually(t, "the warning appears", pgErr("updates and deletes are not captured"))
 	run(t, sql, "alter table hidden replica identity default; alter table later replica identity full")
 	watchful(j)
-	eventually(t, "it is said what to do", pgErr("because it had no key; resync the source"))
+	eventually(t, "the warning includes the remedy", pgErr("because it had no key; resync the source"))
 }
 
 // The replication stream reports none of these changes.
@@ -218,7 +218,7 @@ func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 		must(t, j.open())
 	}
 	again("drop table old", "public.old was dropped")
-	eventually(t, "it is said", func() bool {
+	eventually(t, "the warning appears", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "table public.old not found. The other tables are captured")
 	})
 	run(t, sql, "insert into items values (1, 'one')")
@@ -310,7 +310,7 @@ func TestFailedOpenProtectsDatabase(t *testing.T) {
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 10000) n")
 	_ = j.refused()
 	if now := j.origin.Held(); now < before+10_000_000 {
-		t.Errorf("the database keeps %d bytes, and it says %d", before+10_000_000, now)
+		t.Errorf("the database retains %d bytes, but the source reports %d", before+10_000_000, now)
 	}
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	err := j.open()

@@ -16,17 +16,17 @@ import (
 // The rules for merging a snapshot with the stream. Each is disabled in turn to verify that the simulation detects the
 // resulting bug.
 const (
-	ruleMark     = "a chunk is written where its mark comes"
+	ruleMark     = "a chunk is written at its watermark"
 	ruleCompare  = "a chunk's rows are compared with its snapshot"
 	ruleColumns  = "a changed row is merged column by column"
-	ruleUpdated  = "a chunk gives a column only to a row that was merely updated meanwhile"
-	ruleFence    = "the first chunk waits until all have ended that are older than the reading"
-	ruleAgain    = "so does the first one after a restart"
-	ruleBegin    = "a reading begins where its own mark comes"
-	ruleNoted    = "the source notes the tables as they were before that mark was written"
+	ruleUpdated  = "a chunk supplies a column only to a row that was merely updated meanwhile"
+	ruleFence    = "the first chunk waits for all transactions older than the snapshot"
+	ruleAgain    = "the first chunk after a restart waits for older transactions too"
+	ruleBegin    = "a snapshot begins at its own watermark"
+	ruleNoted    = "the source records the table states from before that watermark"
 	ruleRevision = "a deletion of the sweep expects the stream's revision"
-	ruleAlone    = "a row is read alone when it gets another key without a column"
-	ruleUntil    = "a row is read alone by a snapshot that sees the change"
+	ruleAlone    = "a row is fetched when its key changes and a column is omitted"
+	ruleUntil    = "a row is fetched with a snapshot that sees the change"
 )
 
 var rules = []string{ruleMark, ruleCompare, ruleColumns, ruleUpdated, ruleFence, ruleAgain, ruleBegin, ruleNoted, ruleRevision, ruleAlone, ruleUntil}
@@ -453,7 +453,7 @@ func (w *world) run(t *testing.T) bool {
 			break
 		}
 		if n > 10_000 {
-			t.Fatalf("it never rests: %+v", w)
+			t.Fatalf("the simulation never settles: %+v", w)
 		}
 	}
 	got, want := map[string]any{}, map[string]any{}

@@ -227,12 +227,12 @@ func (k *rig) expectSame(c *client.Client) {
 		}
 	}
 	if len(here) != len(there) {
-		k.t.Errorf("%d events here, %d records there", len(here), len(there))
+		k.t.Errorf("%d events in the log, %d records in Kafka", len(here), len(there))
 	}
 	mine, theirs := byKey(here), byKey(there)
 	for key, list := range theirs {
 		if !slices.Equal(mine[key], list) {
-			k.t.Errorf("%s is %q here, %q there", key, mine[key], list)
+			k.t.Errorf("%s is %q in the log, %q in Kafka", key, mine[key], list)
 		}
 	}
 }

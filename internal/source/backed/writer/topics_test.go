@@ -28,7 +28,7 @@ func until(t testing.TB, what string, is func() bool) {
 	for ctx := within(t); !is(); {
 		select {
 		case <-ctx.Done():
-			t.Fatal("waited in vain until " + what)
+			t.Fatal("timed out waiting until " + what)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -104,7 +104,7 @@ func TestMorePartitions(t *testing.T) {
 	must(t, err)
 	must(t, known.Error())
 	var elsewhere atomic.Int32
-	until(t, "a record lies in a new partition", func() bool {
+	until(t, "a record is in a new partition", func() bool {
 		ends, err := k.admin.ListEndOffsets(within(t), k.topic)
 		must(t, err)
 		for n := int32(1); n < 4; n++ {
@@ -122,7 +122,7 @@ func TestMorePartitions(t *testing.T) {
 		return false
 	})
 	if here, there := k.read(c, client.ReadOptions{}), k.kafkaRecords(); len(here) != len(there) {
-		t.Errorf("%d events here, %d records there", len(here), len(there))
+		t.Errorf("%d events in the log, %d records in Kafka", len(here), len(there))
 	}
 }
 
@@ -145,7 +145,7 @@ func TestOpenTransaction(t *testing.T) {
 	if client.CodeOf(err) != client.CodeUnknownOutcome {
 		t.Errorf("%v", err)
 	}
-	until(t, "the status says who blocks", func() bool {
+	until(t, "the status identifies the blocking producer", func() bool {
 		all, err := c.Sources(within(t), k.topic)
 		must(t, err)
 		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "an open transaction")
@@ -168,12 +168,12 @@ func TestTopicIsGone(t *testing.T) {
 	must(t, err)
 	_, err = k.admin.DeleteTopics(within(t), k.topic)
 	must(t, err)
-	until(t, "appends are refused at once", func() bool {
+	until(t, "appends are rejected immediately", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{{Type: "T"}}})
 		if err == nil {
-			t.Fatal("it was written")
+			t.Fatal("the append was written")
 		}
 		return client.CodeOf(err) == client.CodeUnavailable && strings.Contains(err.Error(), "until an operator resumes")
 	})
@@ -273,11 +273,11 @@ func TestBrokerIsKilled(t *testing.T) {
 			}
 		})
 	}
-	until(t, "some are there", func() bool { return done.Load() > 40 })
+	until(t, "some appends have completed", func() bool { return done.Load() > 40 })
 	broker.Kill()
 	must(t, broker.Start())
 	was := done.Load()
-	until(t, "it goes on", func() bool { return done.Load() > was+40 })
+	until(t, "appends have resumed", func() bool { return done.Load() > was+40 })
 	stop()
 	writers.Wait()
 	k.expectSame(c)
@@ -285,6 +285,6 @@ func TestBrokerIsKilled(t *testing.T) {
 	_, c = start(t, folder)
 	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
-		t.Errorf("%d were answered, %d are there", done.Load(), len(here))
+		t.Errorf("%d appends were acknowledged, but %d are stored", done.Load(), len(here))
 	}
 }
