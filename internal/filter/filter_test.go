@@ -285,8 +285,8 @@ func TestStopped(t *testing.T) {
 	e := order()
 	e.Data = []byte(`{"l": [` + strings.Repeat("1,", 2000) + `1]}`)
 	_, err := match(t, `data.l.all(a, data.l.all(b, a == b))`, e)
-	told := errs.As(err)
-	if err == nil || told.Code != errs.TooLarge || told.Details["limit"] != "where_steps" || !strings.Contains(err.Error(), "offset 42") {
+	reported := errs.As(err)
+	if err == nil || reported.Code != errs.TooLarge || reported.Details["limit"] != "where_steps" || !strings.Contains(err.Error(), "offset 42") {
 		t.Fatal(err)
 	}
 }

@@ -46,19 +46,19 @@ func TestTLS(t *testing.T) {
 	server, err := servers.StartMySQL("mysql")
 	servers.Need(t, err)
 	defer server.Stop()
-	var folder string
-	if err := open(t, server.URL).QueryRow("select @@datadir").Scan(&folder); err != nil {
+	var dir string
+	if err := open(t, server.URL).QueryRow("select @@datadir").Scan(&dir); err != nil {
 		t.Fatal(err)
 	}
 	for mode, encrypted := range map[string]bool{
-		"DISABLED": false, "PREFERRED": true, "REQUIRED": true, "VERIFY_CA&ssl-ca=" + folder + "ca.pem": true,
+		"DISABLED": false, "PREFERRED": true, "REQUIRED": true, "VERIFY_CA&ssl-ca=" + dir + "ca.pem": true,
 	} {
 		var name, cipher string
 		if err := open(t, server.URL+"?ssl-mode="+mode).QueryRow("show status like 'Ssl_cipher'").Scan(&name, &cipher); err != nil || (cipher != "") != encrypted {
 			t.Errorf("%s: %q %v", mode, cipher, err)
 		}
 	}
-	for _, mode := range []string{"VERIFY_CA", "VERIFY_IDENTITY", "VERIFY_IDENTITY&ssl-ca=" + folder + "ca.pem"} {
+	for _, mode := range []string{"VERIFY_CA", "VERIFY_IDENTITY", "VERIFY_IDENTITY&ssl-ca=" + dir + "ca.pem"} {
 		if err := open(t, server.URL+"?ssl-mode="+mode).Ping(); err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("%s: %v", mode, err)
 		}

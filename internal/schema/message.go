@@ -100,8 +100,8 @@ func wireOf(k protoreflect.Kind) protowire.Type {
 
 // utf8Only reports whether the file's syntax requires a string field to be valid UTF-8.
 func utf8Only(f protoreflect.FieldDescriptor) bool {
-	if says, is := f.(interface{ EnforceUTF8() bool }); is {
-		return says.EnforceUTF8()
+	if enforcer, is := f.(interface{ EnforceUTF8() bool }); is {
+		return enforcer.EnforceUTF8()
 	}
 	return f.Syntax() == protoreflect.Proto3
 }

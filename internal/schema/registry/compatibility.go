@@ -120,7 +120,7 @@ func describe(f Form) string {
 func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, changes *[]schema.Change) (have bool,
 	example string, err error) {
 	was, now := e.Was.versions[version], e.Now.versions[version]
-	look := func(v *eventwire.View) {
+	inspect := func(v *eventwire.View) {
 		if !have {
 			have, example = true, describeEvent(e.Was, v)
 		}
@@ -135,7 +135,7 @@ func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, cha
 		}
 	}
 	for _, last := range []bool{false, true} {
-		if err := sampleVersion(ctx, log, e.Was, version, last, look); err != nil || !have || len(*changes) > 0 {
+		if err := sampleVersion(ctx, log, e.Was, version, last, inspect); err != nil || !have || len(*changes) > 0 {
 			return have, example, err
 		}
 	}

@@ -96,7 +96,7 @@ func TestFailedMigrationLeavesEventUnchanged(t *testing.T) {
 	}
 }
 
-const paidAnew = `
+const paidMigrated = `
 kind: schema
 name: paid
 topic: orders
@@ -110,7 +110,7 @@ versions:
 `
 
 func TestMessagesAreMigrated(t *testing.T) {
-	b, _ := newBook(t, paidAnew)
+	b, _ := newBook(t, paidMigrated)
 	e, err := read(t, b.Reading(), stored("Paid", 0, typeProtobuf, "\n\x03Ann\x10\f\x78\x01"), nil)
 	if err != nil || e.SchemaVersion != 1 || e.ContentType != typeProtobuf || string(e.Data) != "\x78\x01\n\x03Ann\x10\f\x1a\x04card" {
 		t.Errorf("%+v %q, %v", e, e.Data, err)

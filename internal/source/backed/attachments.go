@@ -14,8 +14,8 @@ type attachments struct {
 }
 
 type attachment struct {
-	name   string
-	beside *event.Beside
+	name string
+	data *event.Beside
 }
 
 // stash keeps the attachment of a commit's event until the event is read back.
@@ -44,7 +44,7 @@ func (l *attachments) join(c *event.Commit) {
 		}
 		for j := range s.Events {
 			if eventIdentity(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
-				b := *found.beside
+				b := *found.data
 				b.At = j
 				s.Beside = []event.Beside{b}
 			}

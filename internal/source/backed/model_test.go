@@ -134,7 +134,7 @@ func (l *leader) Submit(calls []*event.Call) {
 		}
 		what := fmt.Sprintf("judges %s", c.Commit.Streams[0].Events[0].ID)
 		l.shard.w.Then(l.name(), what, func() {
-			l.judge(c)
+			l.validate(c)
 			l.shard.w.Then(l.name(), what+", and has the answer", func() { c.Done(c) })
 		})
 	}
@@ -158,7 +158,7 @@ func (l *leader) note(c *event.Call) {
 
 func (l *leader) name() string { return fmt.Sprint("shard ", l.term) }
 
-func (l *leader) judge(c *event.Call) {
+func (l *leader) validate(c *event.Call) {
 	s := &c.Commit.Streams[0]
 	key, id, head := string(s.Key), string(s.Events[0].ID), l.shard.heads[string(s.Key)]
 	switch revision := l.shard.find(key, id); {

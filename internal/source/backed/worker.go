@@ -128,7 +128,7 @@ func (w *worker) closeWriter(ctx context.Context) {
 func (w *worker) processMailbox(ctx context.Context) {
 	m := &w.mailbox
 	m.mu.Lock()
-	calls, judged, noted, came, what := m.calls, m.validated, m.noted, m.ingested, m.callbacks
+	calls, validated, noted, came, what := m.calls, m.validated, m.noted, m.ingested, m.callbacks
 	m.calls, m.validated, m.noted, m.ingested, m.callbacks = nil, nil, nil, nil, nil
 	m.mu.Unlock()
 	for _, f := range what {
@@ -137,7 +137,7 @@ func (w *worker) processMailbox(ctx context.Context) {
 	for i := range came {
 		came[i].report(w.core)
 	}
-	for _, c := range judged {
+	for _, c := range validated {
 		j := c.User.(request)
 		w.overtaken.lookUp(ctx, c)
 		w.core.Judged(j.ticket, j.append, c.Outcome, c.Err)
@@ -261,9 +261,9 @@ func (w *worker) onValidated(c *event.Call) {
 func (w *worker) note(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	for i, a := range all {
-		beside := a.Commit.TakeBeside()
-		w.stash(a.Commit, beside)
-		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, beside), Done: w.onNoted, User: request{a, ticket}}
+		data := a.Commit.TakeBeside()
+		w.stash(a.Commit, data)
+		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, data), Done: w.onNoted, User: request{a, ticket}}
 	}
 	w.log.Submit(calls)
 }

@@ -30,7 +30,7 @@ func (j *journal) accept() {
 	must(j.t, j.open())
 }
 
-func goesOn(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
+func continues(j *journal) { j.spec.Kafka.OnGap = onGapContinue }
 
 // deleteRecords deletes the records before an offset, as retention does.
 func (k *rig) deleteRecords(partition int32, before int64) {
@@ -67,7 +67,7 @@ func TestRetentionPassesASource(t *testing.T) {
 	k := newRig(t, 2)
 	k.write(0, "a", "b", "c", "d")
 	k.write(1, "e")
-	stops, continues := k.source(), k.source(goesOn)
+	stops, continues := k.source(), k.source(continues)
 	for _, j := range []*journal{stops, continues} {
 		must(t, j.open())
 		j.expect("a", "b", "c", "d", "e")
@@ -99,7 +99,7 @@ func TestRetentionPassesASource(t *testing.T) {
 func TestTopicRecreated(t *testing.T) {
 	k := newRig(t, 1)
 	k.write(0, "a", "b")
-	j, running := k.source(), k.source(goesOn)
+	j, running := k.source(), k.source(continues)
 	for _, j := range []*journal{j, running} {
 		must(t, j.open())
 		j.expect("a", "b")
@@ -165,7 +165,7 @@ func TestOversizedBatch(t *testing.T) {
 	k.write(0, "a")
 	k.writeWith(k.client(kgo.ProducerBatchMaxBytes(90<<20), kgo.ProducerBatchCompression(kgo.ZstdCompression())), &kgo.Record{Value: make([]byte, 65<<20)})
 	k.write(0, "b")
-	j, continues := k.source(), k.source(goesOn)
+	j, continues := k.source(), k.source(continues)
 	for _, j := range []*journal{j, continues} {
 		must(t, j.open())
 		j.expect("a")

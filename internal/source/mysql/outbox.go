@@ -21,8 +21,8 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	newer := &newRows{keys: map[string]bool{}, merger: newMerger(f.position)}
-	var looking sync.WaitGroup
-	looking.Go(func() {
+	var scanning sync.WaitGroup
+	scanning.Go(func() {
 		defer errs.Contain(ctx)
 		cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.known(false)))
 	})
@@ -31,7 +31,7 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 		err = cause
 	}
 	cancel(nil)
-	looking.Wait()
+	scanning.Wait()
 	return err
 }
 

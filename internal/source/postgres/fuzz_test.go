@@ -28,9 +28,9 @@ func FuzzStream(f *testing.F) {
 	keyedByJSON := "R\x00\x00\x00\x01public\x00t\x00d\x00\x01\x01id\x00\x00\x00\x00\x72\x00\x00\x00\x00" + separator
 	f.Add(pgText([]byte(keyedByJSON+"I\x00\x00\x00\x01N"), ""))
 	f.Add(pgText([]byte(keyedByJSON+"D\x00\x00\x00\x01N"), "1"))
-	sourceConfig := sourceOf("shop", "t")
+	spec := sourceOf("shop", "t")
 	f.Fuzz(func(_ *testing.T, stream []byte) {
-		for _, to := range []translator{newRowEvents(sourceConfig), &cdc.Outbox{Source: sourceConfig, Of: databaseOf(sourceConfig.Postgres)}} {
+		for _, to := range []translator{newRowEvents(spec), &cdc.Outbox{Source: spec, Of: databaseOf(spec.Postgres)}} {
 			t := transactions{translator: to, bounds: cdc.Bounds{Events: 2, Bytes: 1 << 20},
 				emit: func(source.Batch, LSN) error { return nil }}
 			for m := range bytes.SplitSeq(stream, []byte(separator)) {

@@ -116,10 +116,10 @@ func TestKeys(t *testing.T) {
 	}
 	one, two := sourceOf("shop", "a.t"), sourceOf("shop", "a.t", "public.t")
 	for _, c := range []struct {
-		sourceConfig *resource.Source
-		rel          *Relation
-		values       []string
-		want         string
+		spec   *resource.Source
+		rel    *Relation
+		values []string
+		want   string
 	}{
 		{one, rel("a", "t", 25), []string{`a/b "c"`}, `a/b "c"`},
 		{one, rel("a", "t", 25, 25), []string{"a/b", "c%"}, "a%2Fb/c%25"},
@@ -130,7 +130,7 @@ func TestKeys(t *testing.T) {
 		{two, rel("public", "t", 23), []string{"7"}, "t/7"},
 		{two, rel("public", "t"), nil, "t"},
 	} {
-		got := newRowEvents(c.sourceConfig).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, here)
+		got := newRowEvents(c.spec).Append(nil, &Change{Op: opInsert, Relation: c.rel, New: cells(c.values...)}, here)
 		if got[0].Key != c.want || got[0].Topic != "shop" {
 			t.Errorf("%v has the key %q, not %q", c.values, got[0].Key, c.want)
 		}

@@ -21,15 +21,15 @@ const (
 	ruleColumns  = "a changed row is merged column by column"
 	ruleUpdated  = "a chunk supplies a column only to a row that was merely updated meanwhile"
 	ruleFence    = "the first chunk waits for all transactions older than the snapshot"
-	ruleAgain    = "the first chunk after a restart waits for older transactions too"
+	ruleRestart  = "the first chunk after a restart waits for older transactions too"
 	ruleBegin    = "a snapshot begins at its own watermark"
 	ruleNoted    = "the source records the table states from before that watermark"
 	ruleRevision = "a deletion of the sweep expects the stream's revision"
-	ruleAlone    = "a row is fetched when its key changes and a column is omitted"
+	ruleFetch    = "a row is fetched when its key changes and a column is omitted"
 	ruleUntil    = "a row is fetched with a snapshot that sees the change"
 )
 
-var rules = []string{ruleMark, ruleCompare, ruleColumns, ruleUpdated, ruleFence, ruleAgain, ruleBegin, ruleNoted, ruleRevision, ruleAlone, ruleUntil}
+var rules = []string{ruleMark, ruleCompare, ruleColumns, ruleUpdated, ruleFence, ruleRestart, ruleBegin, ruleNoted, ruleRevision, ruleFetch, ruleUntil}
 
 const (
 	worldRows  = 3
@@ -133,7 +133,7 @@ func newWorld(seed uint64, without string) *world {
 func (w *world) restart() {
 	w.merger, w.Events = &merger{}, newRowEvents(sourceOf("t", "public.t"))
 	w.markAt, w.beginAt, w.found = -1, -1, nil
-	if w.without == ruleAgain && w.reading {
+	if w.without == ruleRestart && w.reading {
 		w.fencePassed = true
 	}
 }
@@ -334,7 +334,7 @@ func (w *world) deliver() {
 		if c == nil {
 			continue
 		}
-		if s.op == "move" && w.without != ruleAlone {
+		if s.op == "move" && w.without != ruleFetch {
 			w.fetchToast(xid, s.to, c)
 		}
 		w.fold(w.Events.Append(nil, c, &changePos{}))

@@ -122,10 +122,10 @@ func options() []node.Option {
 	)}
 }
 
-func start(t testing.TB, folder string) (*node.Node, *client.Client) {
+func start(t testing.TB, dir string) (*node.Node, *client.Client) {
 	t.Helper()
 	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = folder, "127.0.0.1:0", "127.0.0.1:0"
+	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.SegmentBytes = 64 << 20
 	n, err := node.Start(within(t), c, options()...)
 	must(t, err)
@@ -241,8 +241,8 @@ func (k *rig) expectSame(c *client.Client) {
 // restart.
 func TestAppendsAreRecords(t *testing.T) {
 	k := newRig(t)
-	folder := t.TempDir()
-	n, c := start(t, folder)
+	dir := t.TempDir()
+	n, c := start(t, dir)
 	notes, err := k.declare(c, ", partitions: 3")
 	must(t, err)
 	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "will be created in Kafka") }) {
@@ -273,7 +273,7 @@ func TestAppendsAreRecords(t *testing.T) {
 		break
 	}
 	must(t, n.Close(within(t)))
-	_, c = start(t, folder)
+	_, c = start(t, dir)
 	if again, err := k.append(c, "7", "c", client.Revision(2)); err != nil || !again.Repeated {
 		t.Errorf("%+v, %v", again, err)
 	}
@@ -310,14 +310,14 @@ func TestCustomHeaders(t *testing.T) {
 	}
 	must(t, add(kafka.HeadersName, `[["ce_id","other"],["Content-Type","text/plain"],["order","3"]]`))
 	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(within(t), 1).Records()[0]
-	var beside []string
+	var extra []string
 	for _, h := range r.Headers {
 		if h.Key == "ce_id" || !kafka.IsAttribute(&h) {
-			beside = append(beside, h.Key+"="+string(h.Value))
+			extra = append(extra, h.Key+"="+string(h.Value))
 		}
 	}
-	if want := []string{"ce_id=mine", "order=3"}; !slices.Equal(beside, want) {
-		t.Errorf("the record has %q", beside)
+	if want := []string{"ce_id=mine", "order=3"}; !slices.Equal(extra, want) {
+		t.Errorf("the record has %q", extra)
 	}
 }
 

@@ -33,11 +33,11 @@ func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text
 // Open implements source.Connector. If nothing has been read yet, it creates or configures the Kafka topic. Later it
 // only verifies the configuration, because a recreated topic would have a different history.
 func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
-	look := f.verify
+	verify := f.verify
 	if len(at) == 0 {
-		look = f.prepare
+		verify = f.prepare
 	}
-	if err := look(ctx); err != nil {
+	if err := verify(ctx); err != nil {
 		return nil, err
 	}
 	feed, err := f.Origin.Open(ctx, at)

@@ -246,8 +246,8 @@ func TestBrokerIsKilled(t *testing.T) {
 	k.addr = broker.Addr
 	k.Client = k.client()
 	k.admin = adminOf(k.Client)
-	folder := t.TempDir()
-	n, c := start(t, folder)
+	dir := t.TempDir()
+	n, c := start(t, dir)
 	_, err = k.declare(c, ", partitions: 2")
 	must(t, err)
 	var done atomic.Int64
@@ -282,7 +282,7 @@ func TestBrokerIsKilled(t *testing.T) {
 	writers.Wait()
 	k.expectSame(c)
 	must(t, n.Close(within(t)))
-	_, c = start(t, folder)
+	_, c = start(t, dir)
 	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
 		t.Errorf("%d appends were acknowledged, but %d are stored", done.Load(), len(here))
