@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Whoever could use a node's secrets must be known, or there is nobody else.
+// Only an authenticated admin, or a local caller of a loopback-only node, may make use of the node's secrets.
 func TestWhoMayDeclareWhatReachesOthers(t *testing.T) {
 	near, far := gateway.Caller{Addr: "127.0.0.1:5"}, gateway.Caller{Addr: "10.0.0.2:5"}
 	with := func(caller gateway.Caller, set func(*gateway.Caller)) gateway.Caller { set(&caller); return caller }
@@ -43,7 +43,7 @@ func TestWhoMayDeclareWhatReachesOthers(t *testing.T) {
 	}
 }
 
-// A token that an operator has chosen counts beside the node's own, and can be changed while the node runs.
+// An operator-supplied token is accepted in addition to the node's own, and can be rotated at run time.
 func TestAChosenToken(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	write := func(text string) {
@@ -101,7 +101,7 @@ func TestTheAdminsTokenIsNewAndPrivate(t *testing.T) {
 	}
 }
 
-// Who may say who may do what is an admin by a credential that holds, whether the cluster is open or closed.
+// An admin with valid credentials may change access control, in both permissive and enforced mode.
 func TestTrustedCallers(t *testing.T) {
 	now := time.Unix(1000, 0)
 	ops := func(until time.Time) gateway.Caller {

@@ -59,7 +59,7 @@ func TestWhereProfilesMayBeServed(t *testing.T) {
 	for name, c := range map[string]struct {
 		admin    string
 		insecure bool
-		says     string // empty: it is fine
+		says     string // empty if the configuration is valid
 	}{
 		"loopback":        {"127.0.0.1:7090", false, ""},
 		"a free port":     {"localhost:0", false, ""},
@@ -79,7 +79,7 @@ func TestWhereProfilesMayBeServed(t *testing.T) {
 	}
 }
 
-// TestAdminCalls has every call of the admin API served by somebody.
+// TestAdminCalls checks that every call of the admin API has a server.
 func TestAdminCalls(t *testing.T) {
 	servers := start(t, testConfig(t, t.TempDir())).Gate().Admin()
 	for _, c := range calls.Calls() {

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// wantCode holds an error to its code.
+// wantCode fails the test unless err has the given code.
 func wantCode(t *testing.T, err error, code client.Code) *client.Error {
 	t.Helper()
 	var e *client.Error
@@ -21,7 +21,7 @@ func wantCode(t *testing.T, err error, code client.Code) *client.Error {
 	return e
 }
 
-// without lists the nodes that have no replica of a shard.
+// nodesWithout returns the nodes that have no replica of a shard.
 func (c *crew) without(shard uint32) (names []string) {
 	for name, n := range c.nodes {
 		if n.engine.host.Local(shard) == nil {
@@ -38,7 +38,7 @@ func (c *crew) all() (nodes []*Node) {
 	return nodes
 }
 
-// served waits until every node knows at how many nodes a kind is served.
+// awaitServed waits until every node sees a kind's handlers on the given number of nodes.
 func (c *crew) served(kind string, nodes int) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("%s served at %d nodes, as all know", kind, nodes), func() bool {
@@ -57,8 +57,8 @@ func (c *crew) served(kind string, nodes int) {
 	})
 }
 
-// TestAttachAnywhere attaches handlers to nodes that have no replica of their kind's shard: they serve the whole cluster, whatever an
-// entity is asked for.
+// TestAttachAnywhere attaches handlers to nodes that have no replica of their kind's shard. They must serve every type
+// of entity request for the whole cluster.
 func TestAttachAnywhere(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3", "n4", "n5")
 	c.start("n1", "n2", "n3", "n4", "n5")
@@ -67,7 +67,7 @@ func TestAttachAnywhere(t *testing.T) {
 	c.until("three replicas", func() bool { bare = c.without(1); return len(bare) == 2 })
 	handler(t, c.nodes[bare[0]])
 	c.served("account", 1)
-	const entities, rounds = 8, 10 // more than the states' distance
+	const entities, rounds = 8, 10 // more than the snapshot interval
 	for round := 1; round <= rounds; round++ {
 		names := []string{"n1", "n2", "n3", "n4", "n5"}
 		deposits(t, clientOf(t, c.nodes[names[round%5]]), round, entities)
@@ -75,7 +75,7 @@ func TestAttachAnywhere(t *testing.T) {
 	anyNode := clientOf(t, c.all()...)
 	checkEntity(t, anyNode, "a3", rounds)
 
-	handler(t, c.nodes[bare[1]]) // half of the entities move, and are loaded from elsewhere again
+	handler(t, c.nodes[bare[1]]) // half of the entities move and are reloaded remotely
 	c.served("account", 2)
 	deposits(t, anyNode, rounds+1, entities)
 	deposits(t, anyNode, rounds+1, entities)
@@ -84,7 +84,7 @@ func TestAttachAnywhere(t *testing.T) {
 	}
 }
 
-// checkEntity asks for everything that an account with so many deposits can be asked for.
+// checkEntity makes every type of request to an account that has received the given number of deposits.
 func checkEntity(t *testing.T, c *client.Client, key string, deposits int) {
 	t.Helper()
 	ctx := within(t)
@@ -113,8 +113,8 @@ func checkEntity(t *testing.T, c *client.Client, key string, deposits int) {
 	wantCode(t, err, client.CodeConflict)
 }
 
-// TestOneServiceInACluster holds that a kind is served by one service, wherever its handlers attach: another one is refused while it
-// is, and may come when it has gone.
+// TestOneServiceInACluster checks that only one service can serve a kind, wherever its handlers attach. Another service
+// is rejected until the first has detached.
 func TestOneServiceInACluster(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -126,14 +126,15 @@ func TestOneServiceInACluster(t *testing.T) {
 	if e := wantCode(t, err, client.CodeExists); e.Details["service"] != "accounts" || e.Details["kind"] != "account" {
 		t.Errorf("%+v", e)
 	}
-	handler(t, c.nodes["n3"])() // one more of the same may come, and go
+	handler(t, c.nodes["n3"])() // another instance of the same service can attach and detach
 	stop()
 	c.served("account", 0)
 	serves(t, c.nodes["n2"], other)
 	deposits(t, clientOf(t, c.nodes["n3"]), 1, 4)
 }
 
-// TestTwoServicesAtOnce lets two services attach at nodes that cannot have heard of each other: the later one is ended when they have.
+// TestTwoServicesAtOnce attaches two services concurrently to different nodes. The later one must be detached once the
+// nodes learn of the conflict.
 func TestTwoServicesAtOnce(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -148,7 +149,7 @@ func TestTwoServicesAtOnce(t *testing.T) {
 		go func() { ended <- from.Serve(ctx, s) }()
 	}
 	select {
-	case err := <-ended: // refused at once, or displaced
+	case err := <-ended: // rejected immediately, or detached later
 		if e := wantCode(t, err, client.CodeExists); !strings.Contains(e.Message, "accounts") || !strings.Contains(e.Message, "others") {
 			t.Error(err)
 		}

@@ -18,18 +18,19 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed"
 )
 
-// elsewhere is another system that has the truth of a topic, in memory: a log of records, and who may write to it by way of Gesta.
+// fakeKafka is an in-memory upstream for a Kafka-backed topic. It has a log of records and the epoch of the current
+// Gesta writer.
 type elsewhere struct {
 	topic   string
 	mu      sync.Mutex
 	log     []fact
 	holder  int16
 	more    chan struct{}
-	between func() // is called once, before the next transaction is written
-	unsure  bool   // the next transaction is written, and its answer lost
+	between func() // called once, before the next transaction is written
+	unsure  bool   // write the next transaction but lose its response
 }
 
-// fact is a record, or a mark.
+// fakeRecord is an event or an epoch marker.
 type fact struct {
 	source.Event
 	mark int16
@@ -50,14 +51,14 @@ func (s *elsewhere) put(all ...fact) {
 	s.more = make(chan struct{})
 }
 
-// foreign has somebody else write.
+// foreign writes a record as another producer.
 func (s *elsewhere) foreign(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.put(fact{Event: source.Event{Topic: s.topic, Key: key, ID: id, Type: "Deposited", Data: []byte(`{"N":0}`)}})
 }
 
-// ids are those of all events, in their order.
+// ids returns the key and ID of every event, in log order.
 func (s *elsewhere) ids() (all []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,7 +175,8 @@ kafka: {brokers: ["kafka:9092"], topic: orders}
 
 func happened(id string) []client.Event { return []client.Event{{ID: id, Type: "Happened"}} }
 
-// TestBackedTopic appends to a topic that has its truth elsewhere: what is judged here is written there, in one order with what others write.
+// TestBackedTopic checks that appends to a Kafka-backed topic are validated locally and written upstream, in a single
+// order with the records of other producers.
 func TestBackedTopic(t *testing.T) {
 	conf, there := testConfig(t, t.TempDir()), newElsewhere()
 	there.foreign("7", "before")
@@ -216,7 +218,7 @@ func TestBackedTopic(t *testing.T) {
 	sameThere(t, c, there, 6)
 }
 
-// TestWhereTheTruthIsStays: a topic with a history of its own gets no other truth, and nobody else writes to one that has its truth elsewhere.
+// A topic that already has events cannot become Kafka-backed, and a source cannot write to a Kafka-backed topic.
 func TestWhereTheTruthIsStays(t *testing.T) {
 	facts := newFacts()
 	n := start(t, testConfig(t, t.TempDir()), newElsewhere().option(), facts.sources())
@@ -232,7 +234,8 @@ func TestWhereTheTruthIsStays(t *testing.T) {
 	}
 }
 
-// TestBackedTopicsCanBePaused: a copy of a folder neither reads nor writes what the first one does, until somebody says so.
+// A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
+// resumed.
 func TestBackedTopicsCanBePaused(t *testing.T) {
 	conf, there := testConfig(t, t.TempDir()), newElsewhere()
 	n := start(t, conf, there.option())
@@ -259,7 +262,7 @@ func TestBackedTopicsCanBePaused(t *testing.T) {
 	sameThere(t, c, there, 1)
 }
 
-// sameThere holds the log against the other system.
+// checkMatchesUpstream checks that the topic and the upstream have the same events.
 func sameThere(t *testing.T, c *client.Client, there *elsewhere, want int) {
 	t.Helper()
 	events, _ := readAll(t, c, "orders", 1, client.ReadOptions{})
@@ -272,8 +275,8 @@ func sameThere(t *testing.T, c *client.Client, there *elsewhere, want int) {
 	}
 }
 
-// TestBackedTopicOutlivesTheLeader has writers race through all nodes while leaders change: of those that expect the same one wins, and what
-// lost is not in the other system.
+// Writers race through all nodes while the leader changes. Of those that expect the same revision, exactly one must
+// succeed, and the others' events must not reach the upstream.
 func TestBackedTopicOutlivesTheLeader(t *testing.T) {
 	c, there := newCrew(t, "n1", "n2", "n3"), newElsewhere()
 	for name := range c.conf {
@@ -319,7 +322,8 @@ func TestBackedTopicOutlivesTheLeader(t *testing.T) {
 	}
 }
 
-// TestBackedEntities: a command's reply is there for its repeat, also after a restart, and a decision that was overtaken leaves no state.
+// TestBackedEntities checks that a duplicate command gets its original reply, even after a restart, and that a decision
+// followed by an interleaved write stores no snapshot.
 func TestBackedEntities(t *testing.T) {
 	conf, there := testConfig(t, t.TempDir()), newElsewhere()
 	there.topic = "account"

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// BenchmarkAppend measures the whole way of single-event appends on loopback: client, door, log, sync, and back.
+// BenchmarkAppend measures single-event appends end to end over loopback: client, server, log, fsync and response.
 func BenchmarkAppend(b *testing.B) {
 	for _, callers := range []int{1, 64, 256, 1024} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) { benchmarkAppend(b, callers) })

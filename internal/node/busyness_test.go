@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Load is told of the last seconds, not since the start.
+// Load is averaged over the last few seconds, not over the node's lifetime.
 func TestLoadIsThatOfTheLastSeconds(t *testing.T) {
 	var b loadTracker
 	at := time.Now()

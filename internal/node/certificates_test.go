@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// shown is the certificate that a listener shows.
+// presentedCert returns the certificate that a listener presents.
 func shown(t *testing.T, addr string) string {
 	t.Helper()
 	conn, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
@@ -40,8 +40,8 @@ func replace(t *testing.T, name, by string) {
 	}
 }
 
-// A certificate that is renewed while the node runs is shown from then on, at both listeners and to peers. One that cannot be used is not, and
-// is told of once.
+// A certificate that is renewed at run time is presented on both listeners and to peers. An unusable one is ignored and
+// logged once.
 func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	var told strings.Builder
 	at := clock.NewManual(time.Now())
@@ -87,7 +87,8 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	}
 }
 
-// Nodes are servers and clients of each other: a pair that is not for both is refused at the start, and on renewal the old one stays.
+// A peer certificate must be valid for both server and client authentication. One that is not fails the start, and is
+// ignored on reload.
 func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
 	by, c := newAuthority(t), testConfig(t, t.TempDir())
 	c.Cluster.PeerCA = by.file
@@ -116,7 +117,7 @@ func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
 	}
 }
 
-// While some nodes have the new authority and others the old one, they go on with each other.
+// Nodes keep trusting each other while a new CA is being rolled out.
 func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 	old, next, c := newAuthority(t), newAuthority(t), testConfig(t, t.TempDir())
 	c.Cluster.PeerListen = "127.0.0.1:0"
@@ -155,8 +156,8 @@ func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 	isTrusted("an hour later", next, true)
 }
 
-// A certificate that ends is spoken of in time: in the log, in the cluster's status and in a metric. One that has ended is named before what
-// comes of it.
+// An expiring certificate is reported in the log, the cluster status and a metric. An expired one is reported before
+// its consequences.
 func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	by, c, told := newAuthority(t), testConfig(t, t.TempDir()), &output{}
 	end := time.Now().Add(100 * 24 * time.Hour).Truncate(time.Second)

@@ -13,12 +13,13 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
-// TestClientsMayShowCertificates: who has one that the authority signed is known by it, who has none is let in, and HTTP/2 is spoken all the same.
+// A client with a certificate signed by the CA is identified by it, and a client without one can still connect. Both
+// negotiate HTTP/2.
 func TestClientsMayShowCertificates(t *testing.T) {
 	c := DefaultConfig()
 	c.TLSCert, c.TLSKey = certificate(t)
 	own, key := certificate(t)
-	c.TLSClientCA = own // it is its own authority
+	c.TLSClientCA = own // self-signed
 	if err := c.checkTLS(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// What the server does itself goes on in a closed cluster: it delivers, and derives topics from others.
+// Subscriptions and derived topics keep working in enforced mode.
 func TestWorkersGoOnInAClosedCluster(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())

@@ -8,13 +8,14 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// A token that one node has made holds at the others at once, and none of them takes it once it is revoked. Appends go on by way of nodes that
-// do not lead.
+// A token created on one node is immediately valid on all nodes, and is rejected by all once revoked. Appends through
+// followers keep working.
 func TestTokensHoldAtAllNodes(t *testing.T) {
 	c, by := newCrew(t, "n1", "n2", "n3"), newAuthority(t)
 	for name, conf := range c.conf {
 		by.node(&conf)
-		conf.Cluster.PeerCert, conf.Cluster.PeerKey, conf.TLSCert, conf.TLSKey = conf.TLSCert, conf.TLSKey, "", "" // for the nodes alone
+		// TLS between peers only
+		conf.Cluster.PeerCert, conf.Cluster.PeerKey, conf.TLSCert, conf.TLSKey = conf.TLSCert, conf.TLSKey, "", ""
 		c.conf[name] = conf
 	}
 	c.start("n1", "n2", "n3")

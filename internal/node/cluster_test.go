@@ -24,7 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// crew is a cluster of nodes in this process, each with a folder and fixed peer ports.
+// testCluster is a cluster of in-process nodes, each with its own data directory and a fixed peer port.
 type crew struct {
 	t     *testing.T
 	conf  map[string]Config
@@ -32,19 +32,20 @@ type crew struct {
 	nodes map[string]*Node
 }
 
-// newCrew gives nodes that found a cluster when they are started. Most of what such a test does is wait, so several run at once.
+// newTestCluster configures nodes that bootstrap a cluster when started. It marks the test as parallel, because cluster
+// tests mostly wait.
 func newCrew(t *testing.T, names ...string) *crew {
 	t.Parallel()
 	return anotherCrew(t, names...)
 }
 
-// anotherCrew is of a second cluster of a test.
+// anotherCluster is like newTestCluster, for a test that is already parallel.
 func anotherCrew(t *testing.T, names ...string) *crew {
 	testkit.Slow(t, "starts a cluster")
 	return unstartedCluster(t, names...)
 }
 
-// unstartedCluster configures the nodes of a new cluster. Unlike newCrew, it also runs in the quick tier.
+// unstartedCluster configures the nodes of a new cluster. Unlike newTestCluster, it also runs in the quick tier.
 func unstartedCluster(t *testing.T, names ...string) *crew {
 	c := &crew{t: t, conf: map[string]Config{}, with: map[string]Option{}, nodes: map[string]*Node{}}
 	var list []string
@@ -60,7 +61,7 @@ func unstartedCluster(t *testing.T, names ...string) *crew {
 	return c
 }
 
-// config makes the settings of one more node.
+// config creates and returns the configuration of an additional node.
 func (c *crew) config(name string) Config {
 	conf := testConfig(c.t, c.t.TempDir())
 	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.FreeAddr(c.t)
@@ -68,7 +69,7 @@ func (c *crew) config(name string) Config {
 	return conf
 }
 
-// start starts nodes at the same time.
+// start starts the named nodes concurrently.
 func (c *crew) start(names ...string) {
 	c.t.Helper()
 	type started struct {
@@ -112,14 +113,14 @@ func (c *crew) logger(name string) Option {
 	return WithLogger(testLogger(c.t, name))
 }
 
-// gone is a context that has ended: what is closed with it hands nothing over.
+// canceledContext returns a canceled context. A node that is closed with it does not transfer leadership.
 func gone() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }
 
-// drop stops a node at once.
+// drop stops a node immediately, without draining it.
 func (c *crew) drop(name string) {
 	c.t.Helper()
 	if err := c.nodes[name].Close(gone()); err != nil {
@@ -130,7 +131,7 @@ func (c *crew) drop(name string) {
 
 func (c *crew) host(name string) *cluster.Host { return c.nodes[name].engine.host }
 
-// until waits until what is asked for is so; the test says what that is when it never comes.
+// until waits until ok returns true. On timeout, it fails the test with the description and the cluster's state.
 func (c *crew) until(what string, ok func() bool) {
 	c.t.Helper()
 	end, tick := time.After(patience), time.NewTicker(5*time.Millisecond)
@@ -144,7 +145,7 @@ func (c *crew) until(what string, ok func() bool) {
 	}
 }
 
-// describe tells how every node that runs sees itself and the groups.
+// describe returns each running node's view of its readiness and of the Raft groups.
 func (c *crew) describe() string {
 	var b strings.Builder
 	for name, n := range c.nodes {
@@ -157,7 +158,7 @@ func (c *crew) describe() string {
 	return b.String()
 }
 
-// leader waits until a node leads a shard and all nodes that run agree.
+// leader waits until all running nodes agree on the leader of a shard, and returns it.
 func (c *crew) leader(shard uint32) (name string) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("a leader of shard %d that all agree on", shard), func() bool {
@@ -165,7 +166,7 @@ func (c *crew) leader(shard uint32) (name string) {
 		for _, n := range c.nodes {
 			l := n.engine.host.Local(shard)
 			if l == nil {
-				continue // it has no replica
+				continue // this node has no replica
 			}
 			leader := n.engine.host.Name(l.Status().Leader)
 			if leader == "" || name != "" && leader != name || c.nodes[leader] == nil {
@@ -178,14 +179,14 @@ func (c *crew) leader(shard uint32) (name string) {
 	return name
 }
 
-// voters waits until the shard's voters are these nodes.
+// voters waits until the shard's voters are exactly the named nodes.
 func (c *crew) voters(shard uint32, names ...string) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
 		for _, n := range c.nodes {
 			l := n.engine.host.Local(shard)
 			if l == nil {
-				continue // it has no replica
+				continue // this node has no replica
 			}
 			st := l.Status()
 			if len(st.Conf.Voters) != len(names) || len(st.Conf.VotersOutgoing) > 0 {
@@ -220,7 +221,7 @@ func contains(ids []uint64, id uint64) bool {
 	return false
 }
 
-// puts appends to a stream through a node, and expects it to work.
+// puts appends n events to a stream through a node, and fails the test on error.
 func (c *crew) puts(name, key string, n int) {
 	c.t.Helper()
 	log := dial(c.t, c.nodes[name])
@@ -229,12 +230,12 @@ func (c *crew) puts(name, key string, n int) {
 	}
 }
 
-// heads expects every node to answer the same revision for a stream.
+// heads checks that every node reports the given revision for a stream.
 func (c *crew) heads(key string, revision uint64) {
 	c.t.Helper()
 	for name, n := range c.nodes {
 		var h event.Head
-		c.until(name+" says where orders/"+key+" ends", func() bool { // while the leadership moves, nobody can
+		c.until(name+" says where orders/"+key+" ends", func() bool { // fails during a leadership transfer
 			head, _, err := n.shard(1).Head(within(c.t), []byte("orders"), []byte(key))
 			h = head
 			return err == nil
@@ -245,7 +246,7 @@ func (c *crew) heads(key string, revision uint64) {
 	}
 }
 
-// shard is the node's way to a shard.
+// shard returns the router's handle for a shard.
 func (n *Node) shard(number uint32) *router.Shard {
 	s, _ := n.engine.router.Shard(number)
 	return s
@@ -267,7 +268,7 @@ func TestThreeNodes(t *testing.T) {
 	}
 	c.heads("a", 13)
 
-	// What is left of a minority answers only who says that it may be behind.
+	// Without a quorum, only stale reads are served.
 	var left, other string
 	for name := range c.nodes {
 		left, other = name, left
@@ -296,7 +297,7 @@ func TestThreeNodes(t *testing.T) {
 	c.heads("a", 14)
 }
 
-// A fourth node joins, takes the place of one that is removed, and the removed one cannot come back with its folder.
+// A fourth node joins and replaces a removed one. The removed node cannot rejoin with its old data directory.
 func TestANodeIsReplaced(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -334,7 +335,7 @@ func TestANodeIsReplaced(t *testing.T) {
 	}
 }
 
-// One node alone becomes three.
+// A single-node cluster grows to three nodes.
 func TestOneGrowsToThree(t *testing.T) {
 	c := newCrew(t)
 	c.config("n1")
@@ -345,7 +346,7 @@ func TestOneGrowsToThree(t *testing.T) {
 		conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
 		c.conf[name] = conf
 		c.start(name)
-		if name == "n2" { // with two nodes, one votes
+		if name == "n2" { // a two-node cluster has one voter
 			for _, shard := range []uint32{0, 1} {
 				c.until(fmt.Sprintf("n2 is refused as the leader of shard %d", shard), func() bool {
 					return errs.CodeOf(c.host("n2").TransferShard(within(t), shard, "n2")) == errs.Conflict
@@ -360,7 +361,7 @@ func TestOneGrowsToThree(t *testing.T) {
 	c.heads("a", 6)
 }
 
-// A member that is started as if it were alone would wait for the others for ever.
+// A member that is started as a standalone node fails, instead of waiting forever for its peers.
 func TestAMemberNeedsItsPeers(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -374,7 +375,7 @@ func TestAMemberNeedsItsPeers(t *testing.T) {
 	}
 }
 
-// What cannot be is refused with what to do.
+// Invalid joins and removals are rejected with the right error codes.
 func TestForeignNodesAreRefused(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -387,7 +388,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	}
 	twice.Cluster.NodeID = "n4"
 	c.conf["n4"] = twice
-	c.start("n4") // in the same folder, which is of no cluster yet
+	c.start("n4") // in the same directory, which has not joined a cluster yet
 	twice.Cluster.NodeID = "n5"
 	c.drop("n4")
 	if _, err := Start(within(t), twice); errs.CodeOf(err) != errs.Invalid {
@@ -397,7 +398,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 		t.Error(err)
 	}
 
-	// A folder that was lost and made anew is not the founder that it replaces.
+	// An empty data directory cannot take the identity of the initial member that it replaces.
 	c.drop("n3")
 	conf := c.conf["n3"]
 	conf.Data = t.TempDir()
@@ -415,7 +416,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	}
 }
 
-// Leadership is handed over before a node stops: appends through the others go on without a failure.
+// A node transfers leadership before it stops, so appends through the other nodes do not fail.
 func TestDrainingHandsOver(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -435,7 +436,7 @@ func TestDrainingHandsOver(t *testing.T) {
 	c.heads("a", 3)
 }
 
-// testLogger writes a node's log lines to the test's.
+// testLogger returns a logger that writes to the test log.
 func testLogger(t *testing.T, name string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(lineWriter{t}, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", name)
 }
@@ -447,7 +448,7 @@ func (w lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A node that was away for many segments gets them as files, and goes on from there; so does one that joins late.
+// A node that is many segments behind catches up by fetching segment files, and then replicates normally.
 func TestFarBehindCatchesUpBySegments(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	for name, conf := range c.conf {
@@ -488,7 +489,7 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 	c.heads("a", 2)
 }
 
-// scarce is a disk whose free space a test sets; 0 is the disk's own.
+// fakeDisk is a file system whose free space the test controls. A value of 0 selects the real free space.
 type scarce struct {
 	vfs.FS
 	free atomic.Uint64
@@ -501,7 +502,8 @@ func (s *scarce) Free(dir string) (uint64, error) {
 	return s.FS.Free(dir)
 }
 
-// A leader whose disk is nearly full lets another lead; when all are nearly full, appends are refused; with space they go on.
+// A leader with a nearly full disk transfers leadership. Appends are rejected while all disks are nearly full, and
+// resume once space is freed.
 func TestLowDiskHandsOver(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	disks := map[string]*scarce{}
@@ -531,7 +533,7 @@ func TestLowDiskHandsOver(t *testing.T) {
 	c.until("appends go on", func() bool { return again() == nil })
 }
 
-// Any node tells of all, and takes the changes.
+// Any node can report the status of the whole cluster and accept changes to it.
 func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -587,7 +589,7 @@ func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 	c.mayNotLead(other, gone, gone+" does not answer")
 }
 
-// mayNotLead expects that no group can be given to a node, whoever is asked.
+// mayNotLead checks that transferring the leadership of any group to the named node is rejected.
 func (c *crew) mayNotLead(asked, name, why string) {
 	c.t.Helper()
 	for _, shard := range []uint32{0, 1} {

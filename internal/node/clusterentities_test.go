@@ -16,7 +16,7 @@ type deposit struct{ N int }
 
 type deposited struct{ N int }
 
-// account adds up.
+// account returns an entity kind that sums deposits.
 func account() *client.Entity[balance, deposit, deposited] {
 	return &client.Entity[balance, deposit, deposited]{
 		Kind: "account",
@@ -46,14 +46,15 @@ func clientOf(t *testing.T, nodes ...*Node) *client.Client {
 	return c
 }
 
-// handler attaches to a node until the test ends, or stop is called.
+// handler attaches the account handler to a node until the test ends or stop is called.
 func handler(t *testing.T, n *Node) (stop func()) {
 	t.Helper()
 	return serves(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{account()}})
 }
 
-// serves attaches a service to a node until the test ends, or stop is called. It returns once the node has taken it. A client that was
-// turned away for a while goes to other nodes: then another one is tried.
+// attachService attaches a service to a node until the test ends or stop is called. It returns once that node has
+// accepted the service. A client that is rejected temporarily moves on to other nodes, in which case attachService
+// retries with a new client.
 func serves(t *testing.T, n *Node, s client.Service) (stop func()) {
 	t.Helper()
 	for {
@@ -82,7 +83,7 @@ func serves(t *testing.T, n *Node, s client.Service) (stop func()) {
 	}
 }
 
-// deposits sends a command to each of some entities through a client, and gives the sum of the replies.
+// deposits sends one deposit to each of the given number of entities, and checks the resulting revisions.
 func deposits(t *testing.T, c *client.Client, round, entities int) {
 	t.Helper()
 	a := account()
@@ -100,7 +101,8 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 	all.Wait()
 }
 
-// A handler on one node serves the cluster; with a second one the entities are spread; when the node of one is lost, they move.
+// A handler on one node serves the whole cluster. Entities are spread over a second handler, and move back when its
+// node is lost.
 func TestEntitiesOfACluster(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -139,8 +141,8 @@ func TestEntitiesOfACluster(t *testing.T) {
 		t.Errorf("state of a7: %+v %v", state, err)
 	}
 
-	stop() // it will not find n3 again
+	stop() // it could not reconnect to n3
 	c.drop("n3")
 	deposits(t, clientOf(t, c.nodes["n2"]), 6, entities)
-	deposits(t, clientOf(t, c.nodes["n1"]), 6, entities) // a repeat has no second effect
+	deposits(t, clientOf(t, c.nodes["n1"]), 6, entities) // duplicates have no effect
 }

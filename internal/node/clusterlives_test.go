@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// TestPartitionedEntities runs entities of a kind over four shards on three nodes: commands, states now and then, events, and moves
-// when a node dies.
+// TestPartitionedEntities runs an entity kind on four shards and three nodes. It covers commands, current and past
+// states, events, and failover.
 func TestPartitionedEntities(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -49,11 +49,11 @@ func TestPartitionedEntities(t *testing.T) {
 	stop()
 	c.drop("n2")
 	deposits(t, clientOf(t, c.nodes["n3"]), rounds+1, entities)
-	deposits(t, clientOf(t, c.nodes["n1"]), rounds+1, entities) // a repeat has no second effect
+	deposits(t, clientOf(t, c.nodes["n1"]), rounds+1, entities) // duplicates have no effect
 	checkEntity(t, clientOf(t, c.nodes["n3"]), "a5", rounds+1)
 }
 
-// lastRecorded is a moment that all events of the accounts lie before.
+// lastRecorded returns a time just after the latest event of any account.
 func lastRecorded(t *testing.T, c *client.Client, entities int) (last time.Time) {
 	t.Helper()
 	for i := range entities {
@@ -70,7 +70,7 @@ func lastRecorded(t *testing.T, c *client.Client, entities int) (last time.Time)
 	return last.Add(time.Nanosecond)
 }
 
-// eventsOf reads an entity's events, and tells in which shard they are.
+// eventsOf checks an entity's events and returns the shard that stores them.
 func eventsOf(t *testing.T, c *client.Client, key string, want int) (shard uint32) {
 	t.Helper()
 	r := c.Read(within(t), client.StreamScope("account", key), client.ReadOptions{})
@@ -85,8 +85,8 @@ func eventsOf(t *testing.T, c *client.Client, key string, want int) (shard uint3
 	return shard
 }
 
-// TestEndAndNewLifeInACluster ends entities at one node, and asks for them at the others: gone, as they were before, and begun anew only
-// where the kind allows it.
+// Entities are deleted through one node and queried through the others. They must be gone, keep their past states, and
+// be recreated only if their kind allows it.
 func TestEndAndNewLifeInACluster(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -128,7 +128,8 @@ func TestEndAndNewLifeInACluster(t *testing.T) {
 	}
 }
 
-// live lets an entity begin and end, each step at another node; one of a kind that allows it begins anew.
+// createAndDelete creates and deletes an entity, using a different node for each step. It recreates the entity if the
+// kind allows that.
 func live(t *testing.T, c *crew, kind *client.Entity[balance, deposit, deposited], key string) {
 	t.Helper()
 	ctx := within(t)
@@ -150,11 +151,12 @@ func live(t *testing.T, c *crew, kind *client.Entity[balance, deposit, deposited
 	}
 }
 
-// movedWithin is how long an entity may be without a node that answers for it, when a node or handler joins, leaves or dies. This machine
-// may have much else to do: what is held is that nothing waits for a timeout of several seconds, beside what commands take on it anyway.
+// maxMoveDelay is how long an entity may be unavailable when a node or handler joins, leaves or crashes. It is added to
+// the usual command latency, because the machine may be busy. The aim is to detect waits for timeouts of several
+// seconds.
 const movedWithin = 2 * time.Second
 
-// TestEntitiesMoveAtOnce measures how long commands wait for entities that move.
+// TestEntitiesMovePromptly measures how long commands wait for entities that are moving between nodes.
 func TestEntitiesMoveAtOnce(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -167,7 +169,7 @@ func TestEntitiesMoveAtOnce(t *testing.T) {
 	n1 := clientOf(t, c.nodes["n1"])
 	longest := func(what string, change func()) {
 		round++
-		deposits(t, n1, round, entities) // all are in somebody's hands
+		deposits(t, n1, round, entities) // loads every entity into a handler
 		began := time.Now()
 		round++
 		deposits(t, n1, round, entities)
@@ -186,7 +188,7 @@ func TestEntitiesMoveAtOnce(t *testing.T) {
 	longest("a handler leaves", stop2)
 	handler(t, c.nodes["n2"])
 	c.served("account", 3)
-	if c.leader(1) == "n3" { // an election is not what is measured
+	if c.leader(1) == "n3" { // exclude election time from the measurement
 		if err := c.host("n3").TransferShard(within(t), 1, "n1"); err != nil {
 			t.Fatal(err)
 		}
@@ -196,7 +198,8 @@ func TestEntitiesMoveAtOnce(t *testing.T) {
 	longest("a node joins", func() { c.start("n3") })
 }
 
-// TestEntityCatchesUp appends to an entity's stream beside its handler, whose copy then gets the events that it lacks.
+// TestEntityCatchesUp appends directly to an entity's stream. The handler must then receive only the events that it
+// lacks.
 func TestEntityCatchesUp(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -214,13 +217,13 @@ func TestEntityCatchesUp(t *testing.T) {
 		}
 		deposits(t, n3, revision+1, 1)
 	}
-	// Cold, each load would bring all since the last carried state.
+	// A cold load would read every event since the last snapshot.
 	if n := scraped(t, c.nodes["n2"], "gesta_entity_load_events_total"); n != "5" {
 		t.Errorf("%s events were read for 5 that were lacking", n)
 	}
 }
 
-// scraped is the value of a metric without labels.
+// metricValue returns the value of a metric that has no labels.
 func scraped(t *testing.T, n *Node, name string) string {
 	t.Helper()
 	r, err := http.Get("http://" + n.HTTPAddr() + "/metrics")

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// has reports whether a node's metrics have all of these lines, as beginnings.
+// hasMetrics reports whether a node's metrics include a line that starts with each of the given prefixes.
 func has(t *testing.T, n *Node, lines ...string) bool {
 	t.Helper()
 	_, body := get(t, n, "/metrics")
@@ -20,12 +20,12 @@ func has(t *testing.T, n *Node, lines ...string) bool {
 	return true
 }
 
-// Every node tells of the cluster as it sees it, and leaders of their replicas.
+// Every node exports its view of the cluster, and leaders also export the lag of their replicas.
 func TestClusterMetrics(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for name := range c.nodes {
-		c.puts(name, "a", 2) // some are sent on
+		c.puts(name, "a", 2) // some of these are forwarded
 	}
 	leader := c.leader(1)
 	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
@@ -43,7 +43,7 @@ func TestClusterMetrics(t *testing.T) {
 	}
 	c.drop(lost)
 	c.until("the loss is told, and grows", func() bool {
-		if now := c.leader(1); now != leader { // leaders are spread anew
+		if now := c.leader(1); now != leader { // leadership was rebalanced
 			leader, other = now, leader
 		}
 		c.puts(leader, "a", 1)

@@ -34,7 +34,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// Every setting's text reads back as the same setting, by each way to set it.
+// Every setting survives a round trip through the file, the environment and flags.
 func TestEverySettingGoesRound(t *testing.T) {
 	c := DefaultConfig()
 	c.DiskFloor, c.DrainTimeout, c.Limits.EventBytes, c.LogLevel, c.Insecure = 300<<20, time.Minute, 12345, "debug", true
@@ -160,7 +160,7 @@ func TestValidate(t *testing.T) {
 	cert, key := certificate(t)
 	for name, c := range map[string]struct {
 		change func(*Config)
-		says   string // empty: it is fine
+		says   string // empty if the configuration is valid
 	}{
 		"no data":              {func(c *Config) { c.Data = " " }, "data (--data) is empty"},
 		"no port":              {func(c *Config) { c.GRPC = "localhost" }, "expected HOST:PORT"},
@@ -223,7 +223,8 @@ func TestSizes(t *testing.T) {
 
 func TestLoggers(t *testing.T) {
 	c := DefaultConfig()
-	for format, isJSON := range map[string]bool{"auto": true, "json": true, "text": false} { // a buffer is no terminal
+	// a buffer is not a terminal
+	for format, isJSON := range map[string]bool{"auto": true, "json": true, "text": false} {
 		c.LogFormat = format
 		var out bytes.Buffer
 		log := c.NewLogger(&out)
@@ -264,7 +265,7 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// certificate makes a self-signed one for 127.0.0.1.
+// certificate writes a self-signed certificate for 127.0.0.1, and returns the paths of it and its key.
 func certificate(t *testing.T) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

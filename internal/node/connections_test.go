@@ -16,7 +16,7 @@ func TestClientsAmongFiles(t *testing.T) {
 	}
 }
 
-// Clients beyond the limit are sent away with one line in the log, and there is room again when others have left.
+// Connections beyond the limit are closed, with a single log line. New ones are accepted after others have closed.
 func TestConnectionsAreBounded(t *testing.T) {
 	var log strings.Builder
 	c := newConnLimiter(minReservedFiles+2, slog.New(slog.NewTextHandler(&log, nil)))
@@ -59,7 +59,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_ = first.Close() // counts once
+	_ = first.Close() // a second Close must not be counted
 	dial()
 	<-accepted
 	if n := strings.Count(log.String(), "refused"); n == 0 || strings.Count(log.String(), "\n") != 1 {

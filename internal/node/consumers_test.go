@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// book notes what subscribers have done, and how often.
+// deliveryLog records the events that consumers have processed, including duplicates.
 type book struct {
 	mu   sync.Mutex
 	done []string
@@ -34,7 +34,7 @@ func (b *book) has(n int) bool {
 	return len(b.done) >= n
 }
 
-// subscribe has a subscriber work until the returned function is called.
+// subscribe runs a consumer until the returned function is called.
 func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOptions, handle func(context.Context, *client.Delivery) error) (leave func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -50,7 +50,7 @@ func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOp
 	return leave
 }
 
-// TestConsumersShare has two programs handle a subscription's events: each once, and those of a stream in order.
+// TestConsumersShare checks that two consumers together process each event once, in order within each stream.
 func TestConsumersShare(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
@@ -78,7 +78,8 @@ func TestConsumersShare(t *testing.T) {
 	}
 }
 
-// TestVerdicts has a handler that parks, one that fails once, and one that leaves with an event in hand.
+// TestVerdicts covers a consumer that parks an event, one that fails once, and one that disconnects with an event in
+// flight.
 func TestVerdicts(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
@@ -130,7 +131,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// TestPull takes events by single calls, settles one in time and one too late.
+// TestPull pulls events with unary calls, and acknowledges one in time and one too late.
 func TestPull(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start","to":{"consumers":{"ack_timeout":"300ms"}}}`)
@@ -154,7 +155,7 @@ func TestPull(t *testing.T) {
 		return len(r.GetLate())
 	}
 	first := pull()
-	second := pull() // the first has run out of time
+	second := pull() // redelivered after the ack timeout
 	if first == second || settle(first) != 1 || settle(second) != 0 || settle(second) != 1 {
 		t.Error("a late verdict must say so, and one in time count")
 	}

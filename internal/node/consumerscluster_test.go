@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestConsumersOutliveTheLeader has programs that reached any node go on when the shard's leader is gone: nothing is lost, and streams keep their
+// Consumers connected to any node continue after the shard's leader is lost. No event is lost, and streams keep their
 // order.
 func TestConsumersOutliveTheLeader(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
@@ -50,7 +50,7 @@ func TestConsumersOutliveTheLeader(t *testing.T) {
 	}
 }
 
-// BenchmarkIdleConsumer measures how long after its commit an event is with a consumer, on a server that does nothing else.
+// BenchmarkIdleConsumer measures the latency from commit to delivery on an otherwise idle server.
 func BenchmarkIdleConsumer(b *testing.B) {
 	c := DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = b.TempDir(), "127.0.0.1:0", "127.0.0.1:0"

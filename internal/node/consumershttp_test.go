@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestPullByHTTP takes an event and settles it as a program in any language can.
+// TestPullByHTTP pulls and acknowledges an event over the HTTP API.
 func TestPullByHTTP(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestDamageIsToldOnce lets many reads meet the same two damaged places: each is in the log and in the count once.
+// Many reads hit the same corrupt locations. Each location must be logged and counted once.
 func TestDamageIsToldOnce(t *testing.T) {
 	var out bytes.Buffer
 	m := newMetrics()

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/go-sql-driver/mysql" // the driver that is called mysql
-	_ "github.com/jackc/pgx/v5/stdlib" // the driver that is called pgx
+	_ "github.com/go-sql-driver/mysql" // registers the "mysql" driver
+	_ "github.com/jackc/pgx/v5/stdlib" // registers the "pgx" driver
 
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// killable is a database's server that can be killed and started again.
+// killable is a database server that can be killed and restarted.
 type killable struct {
 	process
 	kind, url string
@@ -25,7 +25,8 @@ type process interface {
 	Stop()
 }
 
-// startDatabase starts a server of a kind: postgres, mysql or mariadb. What it has committed survives its end, and not that of the machine.
+// startDatabase starts a postgres, mysql or mariadb server. Its commits survive a process crash, but not a machine
+// crash.
 func startDatabase(t *testing.T, kind string) *killable {
 	t.Helper()
 	d := &killable{kind: kind}
@@ -42,7 +43,7 @@ func startDatabase(t *testing.T, kind string) *killable {
 	return d
 }
 
-// receiver is the one that fills its tables.
+// sinkName returns the name of the sink connector for this database.
 func (d *killable) receiver() string {
 	if d.kind == "mariadb" {
 		return "mysql"

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestEveryNodeIsAsked declares on one node what another could not deliver: the answer names that one. A file is tried
-// where it is.
+// An apply on one node must report a preflight failure on another node, and name that node. A SQLite sink is checked
+// only on the node that stores its file.
 func TestEveryNodeIsAsked(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	for name := range c.conf {
@@ -72,7 +72,7 @@ type silentSink struct{ subscription.Sink }
 
 func (silentSink) Close() {}
 
-// listSink notes what it was given.
+// listSink records the events that are delivered to it.
 type listSink struct {
 	mu   sync.Mutex
 	seen []string
@@ -96,7 +96,7 @@ func (l *listSink) forget() {
 
 func (l *listSink) Close() {}
 
-// has reports whether exactly these events came, in any order between topics.
+// has reports whether exactly the given events were delivered, ignoring order.
 func (l *listSink) has(want ...string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,8 +104,8 @@ func (l *listSink) has(want ...string) bool {
 	return slices.Equal(got, want)
 }
 
-// TestWiderScope has a subscription read more topics: each begins as the declaration says, whatever place the others
-// have.
+// TestWiderScope adds topics to a subscription. Each new topic starts at the configured starting point, regardless of
+// the other topics' checkpoints.
 func TestWiderScope(t *testing.T) {
 	var list listSink
 	open := func(*resource.Subscription) (subscription.Receiver, error) {

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// A topic is deleted through one node while its first event is appended through another: whatever comes first, an event that was
-// acknowledged is in a topic that every node knows.
+// A topic is deleted through one node while its first event is appended through another. In either order, an
+// acknowledged event must end up in a topic that every node knows.
 func TestDeletionBesideAnAppend(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

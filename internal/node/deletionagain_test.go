@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// A deletion whose answer was lost comes again after others have written to the stream: what they wrote stays. Another deletion removes it.
+// A deletion is retried after other events were appended to the stream. The retry must not delete them, but a new
+// deletion must.
 func TestALateRepeatOfADeletion(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	defer closeNode(t, n)

@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// mortals are accounts that a client can close, and that begin anew where newLife says so.
+// deletableAccounts returns an account kind whose entities a command can delete. They can be recreated if newLife is
+// true.
 func mortals(kind string, newLife bool) *client.Entity[balance, deposit, deposited] {
 	a := account()
 	a.Kind, a.NewLife = kind, newLife
@@ -21,8 +22,8 @@ func mortals(kind string, newLife bool) *client.Entity[balance, deposit, deposit
 	return a
 }
 
-// TestDeletedStaysDeleted deletes entities by a decision and by plain appends, alone and with other events, at a node
-// that serves them and at another one. What comes behind is refused by both, but for a kind that allows a new life.
+// TestDeletedStaysDeleted deletes entities by a decision and by direct appends, with and without other events, through
+// the handler's node and through another. Both nodes must reject later events unless the kind allows recreation.
 func TestDeletedStaysDeleted(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

@@ -36,8 +36,8 @@ type orderedItem struct {
 	N     int    `json:"n"`
 }
 
-// placeOrders appends orders until ctx ends, with up to four items each. Whether one whose outcome is unknown was
-// placed, the log says.
+// placeOrders appends orders of up to four items until ctx is done. It ignores errors, because the test treats the log
+// as the source of truth.
 func placeOrders(ctx context.Context, c *client.Client, worker int) {
 	for i := 0; ctx.Err() == nil; i++ {
 		var order struct {
@@ -53,8 +53,7 @@ func placeOrders(ctx context.Context, c *client.Client, worker int) {
 	}
 }
 
-// itemsOf folds the orders, as anybody would who reads them: the items of each stream and order that are large, in
-// their order.
+// itemsOf computes the expected derived events from the orders: the expensive items, in order, keyed by SKU and order.
 func itemsOf(t *testing.T, c *client.Client) (items map[string][]int, total int) {
 	t.Helper()
 	items = map[string][]int{}
@@ -74,13 +73,13 @@ func itemsOf(t *testing.T, c *client.Client) (items map[string][]int, total int)
 	return items, total
 }
 
-// compareItems waits until the derived topic has as many events as it should, and holds each against the orders.
+// compareItems waits until the derived topic has the expected number of events, and compares them with the orders.
 func compareItems(t *testing.T, c *client.Client) {
 	t.Helper()
 	var want map[string][]int
 	var total int
 	var made []*client.Recorded
-	testkit.Eventually(t, "all items are there", func() bool { // an append that was given up may still come
+	testkit.Eventually(t, "all items are there", func() bool { // an abandoned append may still be committed
 		want, total = itemsOf(t, c)
 		made, _ = readAll(t, c, "large-items", 0, client.ReadOptions{})
 		return len(made) == total
@@ -99,7 +98,7 @@ func compareItems(t *testing.T, c *client.Client) {
 	}
 }
 
-// TestDerivedTopicAcrossShards derives a topic on two shards from one on three, while nodes die under load.
+// TestDerivedTopicAcrossShards derives a two-shard topic from a three-shard topic, while nodes fail under load.
 func TestDerivedTopicAcrossShards(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -146,7 +145,7 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 	}
 }
 
-// TestDerivedTopicIsDeclared tries a rule before it holds, changes it, and deletes it.
+// TestDerivedTopicLifecycle previews a derived topic with a dry run, and then creates, changes and deletes it.
 func TestDerivedTopicIsDeclared(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
@@ -190,7 +189,7 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	apply(largeItems)
 	order(`{"items":[{"sku":"a","price":"much","n":2}]}`)
 	types("ItemOrdered", "gesta.refused")
-	change := func(text string) { // what comes after it is made by the new rule
+	change := func(text string) { // later events use the new definition
 		t.Helper()
 		apply(text)
 		if err := c.PauseSource(within(t), "large-items", false); err != nil {
@@ -203,7 +202,7 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	change(strings.ReplaceAll(largeItems, "ItemOrdered", "ItemSold"))
 	order(`{"items":[{"sku":"a","price":52,"n":3}]}`)
 	types("ItemOrdered", "gesta.refused", "ItemSold")
-	// Another topic that it reads begins at its start, though the source was beyond that.
+	// A newly added input topic is read from its start, although the source's checkpoint is past it.
 	if _, err := c.Append(within(t), client.Append{Topic: "offers", Key: "1", Events: []client.Event{{Type: "OrderPlaced", Data: []byte(`{"items":[{"sku":"b","price":60,"n":5}]}`)}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -214,6 +213,7 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 		t.Fatal(err)
 	}
 	order(`{"items":[{"sku":"a","price":53,"n":4}]}`)
-	apply(strings.ReplaceAll(largeItems, "ItemOrdered", "ItemAgain")) // all in one commit, which has the events of each stream together
+	// derived in one commit, which groups events by stream
+	apply(strings.ReplaceAll(largeItems, "ItemOrdered", "ItemAgain"))
 	types("ItemOrdered", "gesta.refused", "ItemSold", "ItemWanted", "ItemAgain", "ItemAgain", "ItemAgain", "gesta.refused")
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestDerivedTopicOfAKilledNode kills a node again and again while it appends and derives. In the end the topic has
-// what the orders give, each once and in order.
+// TestDerivedTopicOfAKilledNode repeatedly kills a node that is appending and deriving events. The derived topic must
+// end up with each expected event exactly once, in order.
 func TestDerivedTopicOfAKilledNode(t *testing.T) {
 	testkit.Chaos(t)
 	if dir := os.Getenv(killedFolder); dir != "" {
@@ -26,7 +26,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 		for worker := range 3 {
 			go placeOrders(t.Context(), clientOf(t, n), worker)
 		}
-		select {} // until it is killed
+		select {} // wait to be killed
 	}
 	dir := t.TempDir()
 	for range 3 {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// firstError passes on the first error that is logged.
+// firstError is a slog.Handler that sends the first error message to a channel.
 type firstError struct {
 	slog.Handler
 	message chan string
@@ -30,7 +30,7 @@ func (f firstError) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-// A node that starts on a full disk says what it waits for, ends when it is stopped, and goes on when there is space.
+// A node that starts on a full disk reports why it is waiting. It can be stopped, and it continues once space is freed.
 func TestStartOnAFullDisk(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	closeNode(t, start(t, c))

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 )
 
-// TestNoListenerForgetsTheRules asks at each listener of a node for what an admin may, as somebody, as a known caller and as an admin, while the
-// cluster is open and when it is closed. A listener that this does not know fails the test.
+// An admin-only request is sent to every listener, anonymously, as an ordinary subject and as an admin, in both
+// permissive and enforced mode. The test fails if a listener is added without being covered here.
 func TestNoListenerForgetsTheRules(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	c.Admin = "127.0.0.1:0"
@@ -33,7 +33,7 @@ func TestNoListenerForgetsTheRules(t *testing.T) {
 		},
 		"http":  func(token string) int { return bears(t, "http://"+n.HTTPAddr()+"/v1/tokens", token) },
 		"admin": func(token string) int { return bears(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token) },
-		"peer":  nil, // internal/transport has its table: it takes certificates of nodes alone
+		"peer":  nil, // accepts only peer certificates; tested in internal/transport
 	}
 	for _, closed := range []bool{false, true} {
 		if closed {
@@ -61,7 +61,7 @@ func TestNoListenerForgetsTheRules(t *testing.T) {
 	}
 }
 
-// bears gives the status with which a page answers who has a token; empty: none.
+// statusWithToken returns the HTTP status of a GET request with a bearer token, or without one if token is empty.
 func bears(t *testing.T, url, token string) int {
 	t.Helper()
 	q, err := http.NewRequestWithContext(within(t), http.MethodGet, url, http.NoBody)

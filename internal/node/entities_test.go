@@ -19,15 +19,15 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// counter is a handler without an SDK: entities that count. It keeps its sessions, folds, and decides.
+// counter is a handler for counter entities that implements the wire protocol directly, without an SDK.
 type counter struct {
 	stream gestav1.Runtime_AttachClient
 	ended  chan struct{}
 
 	mu    sync.Mutex
-	state map[string]*tally // by session
+	state map[string]*tally // keyed by session
 	colds int
-	lies  bool // the states that it gives are not what it folds
+	lies  bool // return snapshots that differ from the folded state
 }
 
 type tally struct {
@@ -198,7 +198,7 @@ func codeOf(t *testing.T, err error) (string, map[string]string) {
 	return "", nil
 }
 
-// TestEntitiesByWire sends commands by the wire to a handler on the wire, over a restart, and asks for states of all times.
+// TestEntitiesByWire tests commands and current and past states over the raw wire protocol, across a restart.
 func TestEntitiesByWire(t *testing.T) {
 	config := testConfig(t, t.TempDir())
 	n := start(t, config)
@@ -249,7 +249,7 @@ func TestEntitiesByWire(t *testing.T) {
 		t.Fatalf("a repeat with its state got %v", r)
 	}
 	h.mu.Lock()
-	if h.colds != 2 { // at the beginning, and after the undeclared event
+	if h.colds != 2 { // initially, and after the undeclared event
 		t.Errorf("the entity was loaded %d times", h.colds)
 	}
 	h.mu.Unlock()
@@ -317,7 +317,8 @@ func TestEntitiesByWire(t *testing.T) {
 	refused(plus("b", "b3", 1), "gone")
 }
 
-// TestReplayIsChecked holds that an entity is not served whose carried state is not what its events fold to, and others are.
+// TestReplayIsChecked checks that an entity is not served if its snapshot differs from its replayed state, and that
+// other entities are unaffected.
 func TestReplayIsChecked(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
@@ -329,7 +330,7 @@ func TestReplayIsChecked(t *testing.T) {
 		h.mu.Lock()
 		h.lies = lies
 		h.mu.Unlock()
-		for i := range 7 { // two carry a state
+		for i := range 7 { // two of these store a snapshot
 			if _, err := entities.Execute(within(t), plus(key, fmt.Sprint(i), 1)); err != nil {
 				t.Fatal(err)
 			}
@@ -338,7 +339,7 @@ func TestReplayIsChecked(t *testing.T) {
 	if err := h.stream.Send(&gestav1.HandlerFrame{Drain: &gestav1.Drain{}}); err != nil {
 		t.Fatal(err)
 	}
-	<-h.ended // it was told to go
+	<-h.ended // the server ends the stream after the drain
 	attach(t, conn, hello)
 	if r, err := entities.Execute(within(t), plus("honest", "more", 1)); err != nil || string(r.Reply.Data) != "8" {
 		t.Fatal(r, err)
@@ -349,7 +350,7 @@ func TestReplayIsChecked(t *testing.T) {
 	}
 }
 
-// What a command has wrong is told in one way, whoever finds it.
+// A malformed command gets the same error whether the server or the handler detects it.
 func TestMalformedCommands(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	handler(t, n)
@@ -364,7 +365,8 @@ func TestMalformedCommands(t *testing.T) {
 	wantCode(t, err, client.CodeInvalid)
 }
 
-// Whoever asks for a state that nobody can make learns why, also when the time ends before a server gives up waiting for a handler.
+// A state query without a handler reports that reason, even if its deadline is shorter than the server's wait for a
+// handler.
 func TestAStateThatNobodyMakes(t *testing.T) {
 	c := clientOf(t, start(t, testConfig(t, t.TempDir())))
 	for _, limit := range []time.Duration{2 * time.Second, 600 * time.Millisecond} {

@@ -18,7 +18,8 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// protobufHello says that notes are taken and told as Protobuf messages; of what they are made is a message that is at hand.
+// protobufHello declares a note kind whose commands, events and state are Protobuf messages. It borrows an arbitrary
+// existing message type.
 func protobufHello(t *testing.T) *gestav1.Hello {
 	t.Helper()
 	note := (&gestav1.Action{}).ProtoReflect().Descriptor()
@@ -47,7 +48,7 @@ func protobufHello(t *testing.T) *gestav1.Hello {
 	}}}
 }
 
-// serveNotes is a handler that knows Protobuf alone: the state is the newest note, the reply is its name.
+// serveNotes runs a handler that supports only Protobuf. The state is the latest note, and the reply is its name.
 func serveNotes(t *testing.T, ctx context.Context, client gestav1.RuntimeClient, hello *gestav1.Hello) {
 	t.Helper()
 	stream, err := client.Attach(ctx)
@@ -107,7 +108,7 @@ func takeNotes(task *gestav1.Task) *gestav1.Result {
 	return r
 }
 
-// httpSays asks by HTTP, and gives the status and the answer.
+// httpJSON sends an HTTP request and returns the status and the decoded JSON response.
 func httpSays(t *testing.T, n *Node, method, path, id, body string) (int, map[string]any) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTPAddr()+path, strings.NewReader(body))
@@ -134,14 +135,14 @@ func httpSays(t *testing.T, n *Node, method, path, id, body string) (int, map[st
 	return a.StatusCode, said
 }
 
-// data is the JSON in a reply or a state.
+// data returns the JSON payload of a response's reply or state.
 func data(t *testing.T, said map[string]any, what string) any {
 	t.Helper()
 	v, _ := said[what].(map[string]any)
 	return v["data"]
 }
 
-// TestProtobufEntitiesSpeakJSON lets callers write and read JSON, where the handler knows nothing but Protobuf.
+// TestProtobufEntitiesSpeakJSON checks that clients can use JSON with a handler that supports only Protobuf.
 func TestProtobufEntitiesSpeakJSON(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
@@ -190,7 +191,7 @@ func TestDescriptionsThatDoNotParseAreRefused(t *testing.T) {
 	}
 }
 
-// What a handler says of its events is there for who drafts schemas.
+// The event descriptors that a handler provides are available for drafting schemas.
 func TestHandlersDescribeTheirEvents(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	serveNotes(t, within(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))

@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestEraseAnEventOfAnEntity erases an event once a state stands for it that the attached handler reads. The entity is loaded without it, and a build that reads
-// another state is no reason to let more go.
+// An entity's event can be erased once a snapshot that the attached handler can read covers it. The entity then loads
+// without the event. A handler that reads a different state version does not allow further erasures.
 func TestEraseAnEventOfAnEntity(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	db, of := clientOf(t, n), stocks("stock", 3)

@@ -13,11 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// annabel stands wherever a person's events can have a text.
+// annabel is the personal data that the tests put into every string field of an event.
 const annabel = "Annabel-Lee-1849"
 
-// TestErasedEverywhere erases a person while one node of three is away, and looks for her name in every file of every node: when it is back, and after a damaged
-// segment was replaced by another node's.
+// TestErasedEverywhere erases a stream while one of three nodes is down. The data must be absent from every file of
+// every node after that node returns, and after a corrupt segment is repaired from a peer.
 func TestErasedEverywhere(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -68,7 +68,8 @@ func receipt(t *testing.T, c *client.Client) (found client.Erasure) {
 	return found
 }
 
-// heldBy waits until the files of all these nodes have the secret, or none has.
+// awaitDataOnDisk waits until the files of every named node contain the personal data or, if held is false, until none
+// do.
 func (c *crew) heldBy(held bool, names ...string) {
 	c.t.Helper()
 	var last []string
@@ -89,12 +90,12 @@ func (c *crew) heldBy(held bool, names ...string) {
 	})
 }
 
-// filesWith are the files below a folder that have a text.
+// filesWith returns the files under dir that contain text.
 func filesWith(t *testing.T, dir, text string) (found []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
-			return nil // it was removed meanwhile
+			return nil // the file was removed concurrently
 		}
 		if b, err := os.ReadFile(path); err == nil && bytes.Contains(b, []byte(text)) {
 			found = append(found, path)
@@ -107,7 +108,8 @@ func filesWith(t *testing.T, dir, text string) (found []string) {
 	return found
 }
 
-// TestErasedInDerivedTopics erases a stream, and with it the one that was derived from it, although no type and no condition lets a tombstone through.
+// TestErasedInDerivedTopics checks that an erasure propagates to the derived stream, even though the source's filter
+// would reject a tombstone.
 func TestErasedInDerivedTopics(t *testing.T) {
 	t.Parallel()
 	n := start(t, testConfig(t, t.TempDir()))
@@ -125,7 +127,7 @@ func TestErasedInDerivedTopics(t *testing.T) {
 	revisions := func() (all []uint64) {
 		for e, err := range c.Read(within(t), client.StreamScope("moves", "c-1"), client.ReadOptions{}).All() {
 			if err != nil {
-				return nil // there is no such topic yet
+				return nil // the topic does not exist yet
 			}
 			all = append(all, e.Revision)
 		}
@@ -153,7 +155,8 @@ func TestErasedInDerivedTopics(t *testing.T) {
 	}
 }
 
-// TestErasedInTables erases a stream whose rows are several, of subscriptions whose filters let no tombstone through, and leaves those of others.
+// TestErasedInTables checks that an erasure deletes all of a stream's rows and no others, even though the
+// subscriptions' filters would reject a tombstone.
 func TestErasedInTables(t *testing.T) {
 	t.Parallel()
 	files := &sqlite.Files{Folder: t.TempDir()}

@@ -36,7 +36,7 @@ type (
 	moved struct{ By int }
 )
 
-// stocks are entities whose commands have several events each.
+// stocks returns an entity kind whose commands can produce several events.
 func stocks(kind string, every int) *client.Entity[stock, moves, moved] {
 	return &client.Entity[stock, moves, moved]{
 		Kind: kind, SnapshotEvery: every,
@@ -52,7 +52,8 @@ func stocks(kind string, every int) *client.Entity[stock, moves, moved] {
 	}
 }
 
-// states are what receivers got, by topic, key and revision: sums, and none after a deletion.
+// states records the states that sinks received, keyed by topic, key and revision. Each is a sum, or "none" after a
+// deletion.
 type states struct {
 	mu  sync.Mutex
 	got map[string]string
@@ -85,7 +86,7 @@ func (s *states) all() map[string]string {
 	return maps.Clone(s.got)
 }
 
-// follower is a receiver of states in a test. It refuses the streams of the key "bad" until it is mended.
+// stateSink is a sink under test. It rejects the streams with the key "bad" until repair is called.
 type follower struct {
 	with Option
 	to   string
@@ -94,9 +95,9 @@ type follower struct {
 	all  func() map[string]string
 }
 
-// TestStatesAfterEachEvent has each kind of receiver follow entities whose commits have several events. It gets the
-// state after each, none after a deletion, and the same when a parked stream is replayed; whether the commits
-// carried the states or the handler makes them.
+// TestStatesAfterEachEvent delivers multi-event commits to each type of sink. The sink must receive the state after
+// each event and no state after a deletion, also when a parked stream is replayed. This must hold whether the states
+// come from snapshots or from the handler.
 func TestStatesAfterEachEvent(t *testing.T) {
 	for name, open := range map[string]func(t *testing.T) follower{
 		"http": toHTTP, "consumers": toConsumers, "sqlite": toSQLite, "postgres": toPostgres,
@@ -123,7 +124,7 @@ func TestStatesAfterEachEvent(t *testing.T) {
 			f.mend(n)
 			all := gestav1.NewSubscriptionsClient(n.Connect())
 			testkit.Eventually(t, "none is parked", func() bool {
-				if len(parked(t, n)) > 0 { // also by the worker that has not heard of the new declaration
+				if len(parked(t, n)) > 0 { // a worker with the old definition may have parked it again
 					_, _ = all.ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
 					return false
 				}
@@ -137,7 +138,7 @@ func TestStatesAfterEachEvent(t *testing.T) {
 	}
 }
 
-// moveAll sends commands to an entity, and adds the states that they lead to.
+// moveAll sends commands to an entity, and adds the expected states to want.
 func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]string) {
 	t.Helper()
 	revision, sum := 0, 0
@@ -167,7 +168,7 @@ func parked(t *testing.T, n *Node) (held []subscription.Held) {
 	return held
 }
 
-// toStates declares the subscription: %s is its receiver.
+// toStates is the subscription's spec, with %s for its sink.
 const toStates = `{"topics":["carried","folded"],"from":"start","with_state":true,
 	"retry":{"attempts":1,"at_least":"1ms"},"to":%s}`
 
@@ -229,7 +230,8 @@ func toConsumers(t *testing.T) follower {
 	}
 }
 
-// toTable declares a table with a row for each event; bad ones have no value until they are mended.
+// toTable returns a table sink with one row per event. The column expression fails for bad streams until it is
+// repaired.
 func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.DB, error)) follower {
 	declare := func(bad string) string {
 		n := fmt.Sprintf(`key == "bad" ? (%s) : state == null ? "none" : string(int(state.Sum))`, bad)
@@ -280,8 +282,9 @@ func toPostgres(t *testing.T) follower {
 	return toTable(t, "postgres", fmt.Sprintf(`"url":%q`, server.URL), tableReceivers(), read)
 }
 
-// TestLogHasEveryState has a program get the states of a commit with several events when their handler is gone. The
-// log has them from the first declaration on: a release that knows none could take over until then.
+// TestLogHasEveryState checks that a consumer receives the state after each event of a commit, even when the handler
+// has detached. The log stores these states only after the first resource is applied, because until then an older
+// release that cannot read them could take over.
 func TestLogHasEveryState(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	stop := serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
@@ -312,8 +315,8 @@ func TestLogHasEveryState(t *testing.T) {
 	}
 }
 
-// TestStatesOfOneVersion has a subscription begin at the start after a handler came that writes states of a newer
-// version: what older commits carried comes in the new form too.
+// TestStatesOfOneVersion starts a subscription from the beginning after a handler with a newer state version has
+// attached. The states of older commits must be delivered in the new version too.
 func TestStatesOfOneVersion(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		n := start(t, testConfig(t, t.TempDir()))
@@ -322,7 +325,7 @@ func TestStatesOfOneVersion(t *testing.T) {
 	t.Run("of a cluster", func(t *testing.T) {
 		c := newCrew(t, "n1", "n2", "n3")
 		c.start("n1", "n2", "n3")
-		handlersAt := "n1" // which does not lead
+		handlersAt := "n1" // must not be the leader
 		if c.leader(1) == handlersAt {
 			handlersAt = "n2"
 		}
@@ -375,8 +378,8 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 	}
 }
 
-// TestCarriedProtobuf delivers carried states that are Protobuf messages as JSON, with the handler gone that described
-// them.
+// TestProtobufSnapshots checks that Protobuf snapshots are delivered as JSON after the handler that described them has
+// detached.
 func TestCarriedProtobuf(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	names := &client.Entity[*apipb.Method, moves, moved]{

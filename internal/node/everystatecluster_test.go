@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// statesAt are the revisions of the states with which the load of a stock begins, as of each of its events: the event's
-// own where the log has its state.
+// statesAt returns, for each event of a stock, the revision of the snapshot from which a load at that event starts. It
+// equals the event's revision if the log has a snapshot for that event.
 func statesAt(t *testing.T, n *Node, key string, events uint64) (at []uint64) {
 	t.Helper()
 	for revision := uint64(1); revision <= events; revision++ {
@@ -31,16 +31,16 @@ func statesAt(t *testing.T, n *Node, key string, events uint64) (at []uint64) {
 	return at
 }
 
-// TestEveryStateInACluster decides at a node that does not lead, about commands from every node. While a member is of
-// an older release, commits have the form that it reads. Once all are upgraded and something is declared, they carry
-// the state after each event, and consumers at any node get it with the handler gone.
+// TestEveryStateInACluster runs the handler on a follower and sends commands through every node. While one member runs
+// an older release, commits use the format that it can read. Once all are upgraded and a resource is applied, commits
+// store the state after each event, and consumers on any node receive it without a handler.
 func TestEveryStateInACluster(t *testing.T) {
 	const subscription = `{"topic":"stock","where":"key.startsWith(\"new\")","from":"start","with_state":true}`
 	names := []string{"n1", "n2", "n3"}
 	c := newCrew(t, names...)
 	c.with["n3"] = withFeature(meta.FeatureUnasked)
 	c.start(names...)
-	decider := "n1" // not n3, which is started anew
+	decider := "n1" // not n3, which is restarted
 	if c.leader(1) == decider {
 		decider = "n2"
 	}

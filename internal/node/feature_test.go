@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// A cluster of two releases serves, follows the level of the older one, and refuses what that one could not follow. When it is upgraded,
-// the level rises, and nobody of the older release comes in any more.
+// A mixed-version cluster works at the feature level of the older release, and rejects features that it lacks. After
+// the upgrade, the level rises and nodes of the older release can no longer join.
 func TestMixedReleases(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.with["n3"] = withFeature(meta.FeatureCluster)

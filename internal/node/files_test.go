@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// fileReceivers are SQLite files in a folder.
+// sqliteSinks returns the option that adds the SQLite sink.
 func fileReceivers(files *sqlite.Files) Option {
 	return WithReceivers(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
@@ -18,8 +18,8 @@ func fileReceivers(files *sqlite.Files) Option {
 	}})
 }
 
-// TestFileOfAClustersNode fills a file at a node that has no replica of one of the shards, and leads none. It goes on when the leaders are
-// others, and when the node itself begins again; and it has what the subscription wants alone.
+// A SQLite sink runs on a node that has no replica of one of the shards and leads none. It must receive only the
+// matching events, and continue after leadership changes and after its node restarts.
 func TestFileOfAClustersNode(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	folders := map[string]*sqlite.Files{}

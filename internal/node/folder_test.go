@@ -27,7 +27,8 @@ func TestIdentityGoesRound(t *testing.T) {
 	}
 }
 
-// Any changed byte of the file is found, but for one that makes it a newer format's, which is refused too.
+// Any modified byte is detected as corruption, unless it changes the format version to a newer one, which is rejected
+// too.
 func TestADamagedIdentityIsFound(t *testing.T) {
 	whole := newIdentity("").encode()
 	for at := range whole {
@@ -40,7 +41,7 @@ func TestADamagedIdentityIsFound(t *testing.T) {
 			}
 		}
 	}
-	for n := range whole[:len(whole)-1] { // without its last newline it is whole
+	for n := range whole[:len(whole)-1] { // the final newline is optional
 		if _, err := decodeIdentity("node.yaml", whole[:n]); errs.CodeOf(err) != errs.Corrupt {
 			t.Fatalf("cut at %d: %v", n, err)
 		}
@@ -101,7 +102,8 @@ func TestAFolderThatIsAFile(t *testing.T) {
 	}
 }
 
-// Wherever the power goes while a folder is made, the next start makes it or finds it whole; once it was made it stays.
+// After a power failure at any point during initialization, the next start either initializes the directory or finds it
+// complete. A completed identity never changes.
 func TestPowerCutsWhileAFolderIsMade(t *testing.T) {
 	for n := 1; ; n++ {
 		for seed := range uint64(8) {
@@ -110,7 +112,7 @@ func TestPowerCutsWhileAFolderIsMade(t *testing.T) {
 			faults.FailNth(n)
 			f, err := openDataDir(faults, "data", "")
 			if err == nil && seed == 0 && faults.Count() < n {
-				return // there was no n-th operation
+				return // every operation has been tested
 			}
 			var made *Identity
 			if err == nil {
@@ -127,8 +129,8 @@ func TestPowerCutsWhileAFolderIsMade(t *testing.T) {
 	}
 }
 
-// Who a node is at its start, it stays: also when the process before was killed, or a write failed, while it became that, and the power goes
-// next.
+// The identity that a node starts with survives a power failure, even if the previous process was killed, or a write
+// failed, while updating it.
 func TestWhoAFolderShowsIsDurable(t *testing.T) {
 	for n := 0; ; n++ {
 		for seed := range uint64(16) {
@@ -141,7 +143,7 @@ func TestWhoAFolderShowsIsDurable(t *testing.T) {
 			faults.Fail(faultfs.Rule{After: n, Times: 1})
 			begun := faults.Count()
 			if f.setCluster("c", nil, false) == nil && faults.Count() <= begun+n {
-				return // there was no n-th operation
+				return // every operation has been tested
 			}
 			disk = disk.CrashKeepAll()
 			disk.Forget()

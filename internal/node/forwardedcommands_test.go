@@ -11,10 +11,10 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// padded is a state that is large once something large was deposited.
+// padded is a state that becomes large after a large deposit.
 type padded struct{ Pad string }
 
-// vault holds up deposits of 0 until hung is closed.
+// vault returns an entity kind whose deposits of 0 block until hung is closed.
 func vault(hung <-chan struct{}) *client.Entity[padded, deposit, deposited] {
 	return &client.Entity[padded, deposit, deposited]{
 		Kind: "vault",
@@ -34,10 +34,11 @@ func vault(hung <-chan struct{}) *client.Entity[padded, deposit, deposited] {
 	}
 }
 
-// Commands that are forwarded do not wait for each other, keep their order, and are answered whatever the answers come to together.
+// Forwarded commands do not block each other, keep their order per entity, and are answered even if the combined
+// responses are large.
 func TestForwardedCommands(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
-	for name, conf := range c.conf { // as a node has them that is not for tests
+	for name, conf := range c.conf { // use the production limits
 		usual := DefaultConfig().Limits
 		conf.Limits.StateBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes, conf.Limits.SegmentBytes = usual.StateBytes, usual.EntryBytes, 2<<20, 16<<20
 		c.conf[name] = conf
@@ -83,12 +84,12 @@ func TestForwardedCommands(t *testing.T) {
 	}
 }
 
-// forwarding is one stream of commands.
+// forwarding is a stream of commands under test.
 type forwarding struct {
 	t         *testing.T
 	stream    gestav1.Entities_ExecuteStreamClient
-	keys      []string // by call
-	places    []int    // among the commands of the entity
+	keys      []string // indexed by call ID
+	places    []int    // each call's index among its entity's commands
 	revisions map[string][]uint64
 }
 
@@ -113,7 +114,7 @@ func (f *forwarding) send(state bool, calls ...*gestav1.ExecuteCall) {
 	}
 }
 
-// answers waits for the next n, which must be good.
+// answers waits for the next n responses, which must be successful.
 func (f *forwarding) answers(n int) map[string]*gestav1.ExecuteResponse {
 	f.t.Helper()
 	got := map[string]*gestav1.ExecuteResponse{}

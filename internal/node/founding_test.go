@@ -20,7 +20,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// A founder is lost with its folder before it has described itself. The others name it, and it is replaced as any other node.
+// An initial member is lost with its data directory before it has registered. The others report it as expected, and it
+// can be replaced like any other node.
 func TestALostFounderIsReplaced(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	var founders []cluster.Founder
@@ -45,14 +46,14 @@ func TestALostFounderIsReplaced(t *testing.T) {
 	if err := c.host("n2").Remove(within(t), "n3", false); err != nil {
 		t.Fatal(err)
 	}
-	c.start("n3") // with an empty folder
+	c.start("n3") // with an empty data directory
 	c.voters(1, "n1", "n2", "n3")
 	c.until("the cluster follows the newest level", func() bool { return c.host("n1").Level() == meta.FeatureUnasked })
 	c.puts("n3", "a", 1)
 	c.heads("a", 1)
 }
 
-// A node that has heard many times that it was removed still stops when its listeners fail.
+// A node that has been notified of its removal repeatedly can still be closed when a listener fails.
 func TestARemovedNodeStops(t *testing.T) {
 	n, err := Start(within(t), testConfig(t, t.TempDir()))
 	if err != nil {
@@ -76,7 +77,7 @@ func TestARemovedNodeStops(t *testing.T) {
 	}
 }
 
-// Who waits for others says for whom, at every door, and is stopped as any other.
+// A node that waits for other initial members names them on every listener, and can be stopped normally.
 func TestAFounderThatWaitsSaysForWhom(t *testing.T) {
 	c := newCrew(t, "n1", "n2")
 	conf := c.conf["n1"]
@@ -97,7 +98,8 @@ func TestAFounderThatWaitsSaysForWhom(t *testing.T) {
 		_, err := gestav1.NewClusterClient(conn).Status(ctx, &gestav1.ClusterStatusRequest{}, grpc.WaitForReady(true))
 		return strings.Contains(status.Convert(err).Message(), want)
 	})
-	for path, says := range map[string]string{"/ready": want, "/v1/cluster": want, "/metrics": "\ngesta_ready 0\n"} { // which an alert waits for
+	// alerts depend on this metric
+	for path, says := range map[string]string{"/ready": want, "/v1/cluster": want, "/metrics": "\ngesta_ready 0\n"} {
 		answer, err := http.Get("http://" + conf.HTTP + path)
 		if err != nil {
 			t.Fatal(err)
@@ -114,7 +116,7 @@ func TestAFounderThatWaitsSaysForWhom(t *testing.T) {
 	}
 }
 
-// A founder that is listed where it is not would found the cluster alone.
+// An initial member must be listed with its real address. Otherwise it would bootstrap the cluster alone.
 func TestAFounderIsWhereItIsListed(t *testing.T) {
 	for _, c := range []struct {
 		listed, is string
@@ -139,9 +141,9 @@ func TestAFounderIsWhereItIsListed(t *testing.T) {
 	if _, err := Start(within(t), conf); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "initial_members" {
 		t.Fatal(err)
 	}
-	c.start("n1", "n2") // where they are listed
+	c.start("n1", "n2") // at their listed addresses
 	conf.Cluster.PeerListen = testkit.FreeAddr(t)
 	c.drop("n1")
 	c.conf["n1"] = conf
-	c.start("n1") // a member may move
+	c.start("n1") // after bootstrap, a member can change its address
 }

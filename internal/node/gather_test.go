@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// strangers are nodes that know where others may be, and not who founds.
+// discoveringNodes returns nodes that know each other's addresses, but have no list of initial members.
 func strangers(t *testing.T, founders int64, names ...string) *crew {
 	c := newCrew(t)
 	var addrs []string
@@ -22,7 +22,7 @@ func strangers(t *testing.T, founders int64, names ...string) *crew {
 	return c
 }
 
-// oneCluster checks that nodes which serve do so in the same cluster.
+// oneCluster checks that the named nodes belong to the same cluster.
 func (c *crew) oneCluster(names ...string) {
 	c.t.Helper()
 	for _, name := range names {
@@ -32,7 +32,7 @@ func (c *crew) oneCluster(names ...string) {
 	}
 }
 
-// Three nodes find each other, and found one cluster, whichever comes first. One that comes later joins it.
+// Three nodes discover each other and bootstrap one cluster, in any start order. A later node joins it.
 func TestNodesThatFindEachOtherFound(t *testing.T) {
 	c := strangers(t, 3, "n1", "n2", "n3", "n4")
 	c.start("n1", "n2", "n3")
@@ -43,7 +43,7 @@ func TestNodesThatFindEachOtherFound(t *testing.T) {
 	c.oneCluster("n1", "n2", "n3", "n4")
 }
 
-// More than are needed are there at once: some found, and the others join them.
+// If more nodes than needed start at once, some bootstrap the cluster and the rest join it.
 func TestMoreFindEachOtherThanFound(t *testing.T) {
 	c := strangers(t, 1, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

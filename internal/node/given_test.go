@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// fromFile loads a settings file with a text.
+// fromFile loads a configuration file with the given contents.
 func fromFile(t *testing.T, text string) (Config, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "gesta.yaml")
@@ -19,7 +19,7 @@ func fromFile(t *testing.T, text string) (Config, error) {
 	return LoadConfig(Sources{File: path})
 }
 
-// What a file leaves open is not given, in each of YAML's ways to say so.
+// Every YAML spelling of an empty value leaves the setting at its default.
 func TestWhatAFileLeavesOpenIsTheDefault(t *testing.T) {
 	for _, text := range []string{
 		"limits:\n#  event_bytes: 2MiB\n", "limits: ~\n", "limits: {}\n", "data:\n", "data: null\n", "data: ~\ngrpc: ~\n", "log:\n  level:\n",
@@ -79,7 +79,7 @@ func TestFilesThatCannotBeMeant(t *testing.T) {
 	}
 }
 
-// Files of variables that no shell reads leave their quotes and line ends in the values.
+// Environment files that no shell interprets leave quotes and line endings in their values.
 func TestVariablesAsFilesLeaveThem(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for value, want := range map[string]string{"./d\r": "./d", `"./d"`: "./d", "'./d'\r": "./d", " ./d ": "./d", `"a b"`: "a b", "it's": "it's"} {
@@ -97,12 +97,12 @@ func TestVariablesAsFilesLeaveThem(t *testing.T) {
 	}
 }
 
-// A folder that an earlier version made of a name as it was written stays the one that is meant.
+// A directory that an earlier version created under a literal name is still used.
 func TestAFolderThatIsThereIsMeant(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"d\r", "~", "$HOME"} {
 		if err := os.Mkdir(name, 0o700); err != nil {
-			t.Skip(err) // not every file system takes them
+			t.Skip(err) // not every file system allows these names
 		}
 		if c, err := LoadConfig(Sources{Env: []string{"GESTA_DATA=" + name}}); err != nil || c.Data != name {
 			t.Errorf("%q became %q, %v", name, c.Data, err)
@@ -126,7 +126,7 @@ func TestVariablesOfServicesDoNoHarm(t *testing.T) {
 	}
 }
 
-// A file that was named by mistake is not read into memory whole.
+// A wrong path does not cause a huge file to be read into memory.
 func TestFilesOfSettingsHaveALimit(t *testing.T) {
 	const endless = "/dev/zero"
 	if !pathExists(endless) {

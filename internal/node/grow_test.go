@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// clusterOf returns the calls about the cluster, as a node serves them.
+// clusterOf returns an in-process client for a node's cluster API.
 func clusterOf(n *Node) gestav1.ClusterClient {
 	return gestav1.NewClusterClient(n.gate.As(gateway.Caller{}))
 }
@@ -25,13 +25,13 @@ func topicsOf(n *Node) gestav1.TopicsClient {
 	return gestav1.NewTopicsClient(n.gate.As(gateway.Caller{}))
 }
 
-// add is what an operator asks a node for.
+// add registers a new node through the cluster API of the node named at.
 func (c *crew) add(at, node, addr string) error {
 	_, err := clusterOf(c.nodes[at]).Add(within(c.t), &gestav1.ClusterAddRequest{NodeId: node, PeerAddress: addr})
 	return err
 }
 
-// group gives a group as a node knows it.
+// group returns the status of a Raft group as seen by the node named at.
 func (c *crew) group(at string, shard uint32) *gestav1.ClusterGroup {
 	c.t.Helper()
 	s, err := clusterOf(c.nodes[at]).Status(within(c.t), &gestav1.ClusterStatusRequest{})
@@ -45,7 +45,7 @@ func (c *crew) group(at string, shard uint32) *gestav1.ClusterGroup {
 	return s.Groups[i]
 }
 
-// settles waits until a group is settled with these voters and bears so many failures.
+// awaitSettled waits until a group has settled on the named voters and tolerates the given number of failures.
 func (c *crew) settles(at string, shard uint32, tolerates int, names ...string) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("shard %d settled on %v", shard, names), func() bool {
@@ -54,7 +54,7 @@ func (c *crew) settles(at string, shard uint32, tolerates int, names ...string) 
 	})
 }
 
-// A node that waits comes in when it was added, and not before; what cannot be is refused.
+// A node started with join_wait joins only after it has been added. Invalid additions are rejected.
 func TestANodeIsAdded(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -89,14 +89,14 @@ func TestANodeIsAdded(t *testing.T) {
 	default:
 	}
 	for what, want := range map[[2]string]errs.Code{
-		{"n2", testkit.FreeAddr(t)}:              errs.Exists,  // a member's name
-		{"n5", c.conf["n3"].Cluster.PeerListen}:  errs.Invalid, // another node is there
+		{"n2", testkit.FreeAddr(t)}:              errs.Exists,  // a member's ID
+		{"n5", c.conf["n3"].Cluster.PeerListen}:  errs.Invalid, // another node's address
 		{"n5", "10.0.0.1"}:                       errs.Invalid,
 		{"n/5", addr}:                            errs.Invalid,
 		{"", addr}:                               errs.Invalid,
 		{"n5", ""}:                               errs.Invalid,
 		{"n5", "0.0.0.0:7090"}:                   errs.Invalid,
-		{"n3", c.conf["n3"].Cluster.PeerListen}:  errs.Exists, // it is one already
+		{"n3", c.conf["n3"].Cluster.PeerListen}:  errs.Exists, // already a member
 		{strings.Repeat("n", 64), "127.0.0.1:1"}: errs.Invalid,
 	} {
 		if err := c.add("n1", what[0], what[1]); errs.CodeOf(err) != want {
@@ -121,7 +121,7 @@ func TestANodeIsAdded(t *testing.T) {
 	}
 }
 
-// A node that listens to no others promises no place to join.
+// A node without a peer listener cannot add other nodes.
 func TestNobodyIsAddedToANodeWithoutPeers(t *testing.T) {
 	conf := testConfig(t, t.TempDir())
 	conf.Cluster.PeerAdvertise = "10.0.0.1:7090"
@@ -135,7 +135,8 @@ func TestNobodyIsAddedToANodeWithoutPeers(t *testing.T) {
 	}
 }
 
-// A node that says another address than it was added with, or that of another, is refused, and so is one of another cluster.
+// A node is rejected if it advertises an address other than the one it was added with, uses another node's address, or
+// belongs to another cluster.
 func TestOnlyWhoWasAddedComesIn(t *testing.T) {
 	c := newCrew(t)
 	c.config("n1")
@@ -182,7 +183,7 @@ func TestOnlyWhoWasAddedComesIn(t *testing.T) {
 	}
 }
 
-// A node that came later takes its part of a shard, while the shard goes on.
+// A replica moves to a node that joined later, while the shard stays available.
 func TestAShardMoves(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -207,7 +208,7 @@ func TestAShardMoves(t *testing.T) {
 		t.Errorf("no such shard: %v", err)
 	}
 
-	from := c.leader(1) // which lets another lead first
+	from := c.leader(1) // it must transfer leadership first
 	c.until("n4 is heard of", func() bool {
 		s, err := clusterOf(c.nodes[from]).GetNode(within(t), &gestav1.GetNodeRequest{NodeId: "n4"})
 		return err == nil && s.GetNode().GetState() == gateway.NodeReady
@@ -217,12 +218,12 @@ func TestAShardMoves(t *testing.T) {
 	}
 	stay := slices.DeleteFunc([]string{"n1", "n2", "n3", "n4"}, func(name string) bool { return name == from })
 	c.settles(stay[0], 1, 1, stay...)
-	c.puts(from, "a", 2) // it has no replica any more, and still answers
+	c.puts(from, "a", 2) // it has no replica now, but still forwards appends
 	c.puts("n4", "a", 2)
 	c.until("the replica is closed", func() bool { return c.host(from).Local(1) == nil })
 	c.heads("a", 9)
 
-	// One of the three that decide now is lost: from the others nothing moves, and from the lost one it does.
+	// One of the three voters is lost. Its replica can be moved, but those of the other two cannot.
 	lost := stay[0]
 	at := stay[1]
 	c.drop(lost)
@@ -240,7 +241,7 @@ func TestAShardMoves(t *testing.T) {
 	c.puts(at, "a", 1)
 }
 
-// A shard has fewer replicas for a while, and then as many as before, while events are appended; none is lost.
+// A shard's replication factor is reduced and restored under load, without losing events.
 func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -277,7 +278,7 @@ func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 	c.until("the others are closed", func() bool {
 		return !slices.ContainsFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name != leader && c.host(name).Local(1) != nil })
 	})
-	replicate("n2", 5, 3) // there are no more nodes
+	replicate("n2", 5, 3) // there are only three nodes
 	c.settles("n1", 1, 1, "n1", "n2", "n3")
 	replicate("n1", 3, 3)
 
@@ -292,7 +293,7 @@ func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 	c.puts(c.leader(1), "a", 1)
 }
 
-// A shard of five replicas goes on without its leader and one more, and so does what the nodes know in common.
+// With five replicas, a shard and the meta group survive the loss of the shard's leader and one more node.
 func TestFiveReplicasBearTheLossOfTwo(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
 	c := newCrew(t, names...)
@@ -318,7 +319,7 @@ func TestFiveReplicasBearTheLossOfTwo(t *testing.T) {
 	c.until("no more may be lost", func() bool { return c.group(stay[1], 1).Tolerates == 0 })
 }
 
-// A shard's only replica is needed until another has taken its place, also when its node is restarted meanwhile.
+// A shard's only replica is kept until its replacement is ready, even if its node restarts during the move.
 func TestAMoveBearsARestart(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -344,7 +345,7 @@ func TestAMoveBearsARestart(t *testing.T) {
 			to = name
 		}
 	}
-	c.drop(to) // so it cannot take the place yet
+	c.drop(to) // delays the move
 	m := c.host(from).Meta()
 	s, _ := m.Shard(2)
 	was := s.Replicas
@@ -364,7 +365,7 @@ func TestAMoveBearsARestart(t *testing.T) {
 	}
 }
 
-// What the cluster bears is told as it is at the moment.
+// The reported fault tolerance follows node failures.
 func TestToleranceIsTold(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -390,7 +391,7 @@ func TestToleranceIsTold(t *testing.T) {
 	}
 }
 
-// A node that has led for a moment only hands over as well when it stops, while others append.
+// A newly elected leader also transfers leadership when it stops under load.
 func TestAYoungLeaderHandsOver(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

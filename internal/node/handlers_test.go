@@ -23,7 +23,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// till is the state of the entities that every way to a handler is tested with; its commands say what goes wrong.
+// till is the state of the entity kind used to test every handler transport. Its commands select the failure to
+// simulate.
 type till struct {
 	N   int    `json:"n"`
 	Pad string `json:"pad,omitempty"`
@@ -39,14 +40,14 @@ type sold struct {
 	Pad string `json:"pad,omitempty"`
 }
 
-// sells decides about an order. The first time that one is told to be late, it is.
+// tillHandler is the handler for tills. It asks for a retry the first time that it sees each "later" command.
 type sells struct {
 	hang chan struct{}
 	mu   sync.Mutex
 	late map[string]bool
 }
 
-const tooMuch = 300 << 10 // of a reply or a state
+const tooMuch = 300 << 10 // exceeds the reply and state limits
 
 func (d *sells) decide(s till, o order, id string) (events []sold, reply any, end bool, err error) {
 	switch o.What {
@@ -94,7 +95,7 @@ func (d *sells) entity() *client.Entity[till, order, sold] {
 	}
 }
 
-// ServeHTTP is the handler as a webhook: each request is cold.
+// ServeHTTP serves the handler as a webhook, which is stateless between requests.
 func (d *sells) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		State    *struct{ Data till }
@@ -151,7 +152,7 @@ func (d *sells) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-// ways are how the till's handler comes to a node; each gives a node that it serves.
+// handlerTransports returns, for each handler transport, a function that starts a node with the handler attached.
 func ways(d *sells) map[string]func(t *testing.T) *Node {
 	serve := func(t *testing.T, run func(ctx context.Context, s client.Service) error) {
 		ctx, stop := context.WithCancel(context.Background())
@@ -189,7 +190,7 @@ func ways(d *sells) map[string]func(t *testing.T) *Node {
 		},
 		"webhook": func(t *testing.T) *Node {
 			hook := httptest.NewUnstartedServer(d)
-			hook.Config.ErrorLog = log.New(io.Discard, "", 0) // it tells of panics
+			hook.Config.ErrorLog = log.New(io.Discard, "", 0) // silence the logged panics
 			hook.Start()
 			t.Cleanup(hook.Close)
 			file := filepath.Join(t.TempDir(), "webhooks.json")
@@ -204,11 +205,11 @@ func ways(d *sells) map[string]func(t *testing.T) *Node {
 	}
 }
 
-// However a handler is reached, the same comes of the same commands, and what it does wrong is contained in the same way.
+// Every handler transport gives the same results for the same commands, and contains handler faults in the same way.
 func TestEveryWayToAHandler(t *testing.T) {
 	for _, name := range []string{"attached", "in process", "webhook"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // it waits for what hangs
+			t.Parallel() // the test waits for a handler timeout
 			d := &sells{hang: make(chan struct{}), late: map[string]bool{}}
 			n := ways(d)[name](t)
 			release := sync.OnceFunc(func() { close(d.hang) })
@@ -223,11 +224,11 @@ func TestEveryWayToAHandler(t *testing.T) {
 	}
 }
 
-// wayTest asks the till's handler, wherever it is.
+// transportTest runs the checks against one handler transport.
 type wayTest struct {
 	*testing.T
 	client *client.Client
-	conn   *grpc.ClientConn // for a call that nobody repeats
+	conn   *grpc.ClientConn // for calls that must not be retried
 }
 
 func (t *wayTest) send(key string, o order, with ...func(*client.Command)) (client.Outcome, error) {
@@ -252,7 +253,7 @@ func (t *wayTest) sells(key string, o order, reply string, revision uint64, with
 	return out
 }
 
-// fails wants an error, which leaves the entity as it is.
+// fails sends a command that must fail with the given code.
 func (t *wayTest) fails(key string, o order, code client.Code, with ...func(*client.Command)) *client.Error {
 	t.Helper()
 	_, err := t.send(key, o, with...)
@@ -299,7 +300,7 @@ func (t *wayTest) refuses() {
 	t.fails("a", order{By: 1}, client.CodeInvalid, func(c *client.Command) { c.Name = "Steal" })
 }
 
-// contains has everything go wrong for one entity. It, and another, go on as if nothing was.
+// contains triggers each handler fault for one entity, and checks that it and another entity keep working.
 func (t *wayTest) contains() {
 	t.Helper()
 	for _, what := range []string{"fail", "panic"} {
@@ -313,7 +314,7 @@ func (t *wayTest) contains() {
 	t.sells("a", order{By: 1}, "13", 8)
 }
 
-// hangs lets a decision take for ever: its caller is told so in time, and nobody else waits for it.
+// hangs blocks a decision indefinitely. Its caller must get a timely error, and other entities must not be blocked.
 func (t *wayTest) hangs(release func()) {
 	t.Helper()
 	var other sync.WaitGroup
@@ -328,7 +329,7 @@ func (t *wayTest) hangs(release func()) {
 	}
 	other.Wait()
 	release()
-	t.sells("hangs", order{By: 1}, "1", 1) // what it came to in the end was too late
+	t.sells("hangs", order{By: 1}, "1", 1) // the late decision was discarded
 }
 
 func (t *wayTest) ends() {
@@ -336,7 +337,7 @@ func (t *wayTest) ends() {
 	t.sells("b", order{What: "end"}, "", 4)
 	t.fails("b", order{By: 1}, client.CodeGone)
 	topic, err := t.client.Topic(t.Context(), "till")
-	if err != nil || topic.Events != 13 { // eight of a, three and the tombstone of b, one of what hung
+	if err != nil || topic.Events != 13 { // eight for a, three and a tombstone for b, one for hangs
 		t.Errorf("the log has %d events: %v", topic.Events, err)
 	}
 }

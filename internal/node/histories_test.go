@@ -14,7 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
-// left is what is left of an entity's history elsewhere: its events from revision 57 on, and the states after them.
+// importedHistory returns an append that imports the tail of an entity's history: events from revision 57 on, each with
+// its state.
 func left(t *testing.T, key string, events int) client.Append {
 	t.Helper()
 	a := client.Append{Topic: "stock", Key: key, FirstRevision: 57}
@@ -32,8 +33,8 @@ func left(t *testing.T, key string, events int) client.Append {
 	return a
 }
 
-// TestEntitiesGoOnFromAHistory brings in entities whose older events are gone, and has a handler go on with them. It checks the
-// states that it finds, and never asks for what was before them.
+// Entities are imported without their older events, and a handler continues them. It verifies the imported snapshots,
+// and never requests earlier events.
 func TestEntitiesGoOnFromAHistory(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
@@ -83,7 +84,7 @@ func TestEntitiesGoOnFromAHistory(t *testing.T) {
 	statesGoOut(t, n, c)
 }
 
-// TestHistoryOfAnEntityInMemory brings in the history of an entity that its handler knows as one without events.
+// TestHistoryOfAnEntityInMemory imports the history of an entity that its handler has cached as empty.
 func TestHistoryOfAnEntityInMemory(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c, handler := clientOf(t, n), stocks("stock", 0)
@@ -107,8 +108,8 @@ func TestHistoryOfAnEntityInMemory(t *testing.T) {
 	}
 }
 
-// TestHistoryThatNobodyCanRead has a handler that lacks the version of the state with which a history begins: it is told so, and makes no
-// state of the events alone.
+// A handler that cannot read the snapshot at the start of an imported history must fail, instead of computing a state
+// from the remaining events.
 func TestHistoryThatNobodyCanRead(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c, handler := clientOf(t, n), stocks("stock", 0)
@@ -134,7 +135,8 @@ func TestHistoryThatNobodyCanRead(t *testing.T) {
 	}
 }
 
-// statesGoOut has a subscription and a reader get the states that came with a history, which no handler makes.
+// checkImportedStates checks that a subscription and a reader receive the imported states, which no handler could
+// compute.
 func statesGoOut(t *testing.T, n *Node, c *client.Client) {
 	t.Helper()
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true,"where":"key == \"every\""}`)
@@ -168,8 +170,8 @@ func statesGoOut(t *testing.T, n *Node, c *client.Client) {
 	}
 }
 
-// TestHistoriesWaitForTheUpgrade appends a history through every node of a cluster with an older release among them: it is refused, and
-// the level stays. When all are upgraded, any node takes it, and any other has it.
+// TestHistoriesWaitForTheUpgrade checks that importing a history is rejected, without raising the feature level, while
+// one node runs an older release. After the upgrade, any node accepts it and the others can read it.
 func TestHistoriesWaitForTheUpgrade(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.with["n3"] = withFeature(meta.FeatureLayouts)

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// lists asks for the topics, as somebody with a token or with none.
+// listTopics lists the topics with the given token, or anonymously if it is empty.
 func (n *Node) lists(t *testing.T, token string) error {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Token: token})
@@ -27,7 +27,8 @@ func (n *Node) lists(t *testing.T, token string) error {
 	return nil
 }
 
-// A cluster that begins closed answers its admin alone, until that opens it: for good, whatever the setting says.
+// A cluster that starts in enforced mode serves only its admin. Once the admin disables access control, it stays
+// disabled regardless of the setting.
 func TestANewClusterBeginsClosed(t *testing.T) {
 	const token = "a-token-that-an-operator-has-chosen"
 	conf, told := testConfig(t, t.TempDir()), &output{}
@@ -73,7 +74,8 @@ func TestAnOpenClusterStaysOpen(t *testing.T) {
 	}
 }
 
-// Nodes found a closed cluster together, take in one that is announced, and say how old their rules are when they have lost the others.
+// Nodes bootstrap a cluster in enforced mode and admit an added node. A node that loses contact reports the age of its
+// rules.
 func TestNodesFoundAClosedCluster(t *testing.T) {
 	c, by := newCrew(t, "n1", "n2", "n3"), newAuthority(t)
 	for name, conf := range c.conf {
@@ -114,7 +116,7 @@ func TestNodesFoundAClosedCluster(t *testing.T) {
 	})
 }
 
-// Without certificates they would turn each other away.
+// Without certificates, the nodes would reject each other.
 func TestAClosedClusterIsNotFoundedInPlainText(t *testing.T) {
 	conf := newCrew(t, "n1", "n2").conf["n1"]
 	conf.InitialAccess = "closed"

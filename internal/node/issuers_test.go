@@ -23,7 +23,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// openProvider runs an OpenID Connect provider with one key, and gives its name and what signs its tokens.
+// openProvider starts an OpenID Connect provider with one key. It returns the issuer URL and a function that signs
+// tokens.
 func openProvider(t *testing.T) (name string, sign func(claims jwt.MapClaims) string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -51,7 +52,7 @@ func openProvider(t *testing.T) (name string, sign func(claims jwt.MapClaims) st
 	}
 }
 
-// declareAll has resources hold, as the program around the node.
+// mustApply applies resources as the embedding program.
 func declareAll(t *testing.T, n *Node, text string) {
 	t.Helper()
 	if err := tryDeclare(t, n, text); err != nil {
@@ -66,7 +67,7 @@ func tryDeclare(t *testing.T, n *Node, text string) error {
 	return err
 }
 
-// closeAccess closes the cluster, whatever speaks against it.
+// enforceAccess enables access control, overriding the safety checks.
 func closeAccess(t *testing.T, n *Node) {
 	t.Helper()
 	asAdmin := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
@@ -75,7 +76,8 @@ func closeAccess(t *testing.T, n *Node) {
 	}
 }
 
-// TestAnIssuersTokens declares an issuer and a rule for one of its groups, closes the node, and comes with tokens of people in it and others.
+// TestOIDCTokens creates an issuer and a rule for one of its groups, enables access control, and tries tokens of
+// members and non-members.
 func TestAnIssuersTokens(t *testing.T) {
 	name, sign := openProvider(t)
 	n := start(t, testConfig(t, t.TempDir()))
@@ -107,7 +109,7 @@ func TestAnIssuersTokens(t *testing.T) {
 		t.Error("who is in no group with a right:", err)
 	}
 
-	// What an issuer has opened ends when it is declared otherwise.
+	// Changing an issuer ends the open calls that it authenticated.
 	caller, err := n.authn.Identify(within(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +125,7 @@ func TestAnIssuersTokens(t *testing.T) {
 	case <-within(t).Done():
 		t.Fatal("an open call goes on")
 	}
-	if errs.CodeOf(grant.Err()) != errs.Unavailable { // so that clients begin again
+	if errs.CodeOf(grant.Err()) != errs.Unavailable { // so that clients retry
 		t.Error(grant.Err())
 	}
 	if err := write(ann); !strings.Contains(fmt.Sprint(err), "user:corp/ann is not permitted to append orders") {

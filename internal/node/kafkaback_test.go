@@ -36,8 +36,8 @@ topic: copies
 kafka: {brokers: ["%[1]s"], topic: shop}
 `
 
-// TestThereAndBack: events that went to Kafka come back as they were, into another topic. Into their own they do not come
-// back; what somebody else wrote there comes once, and nothing goes round for ever.
+// TestKafkaRoundTrip checks that events delivered to Kafka are ingested unchanged into another topic, but not into
+// their own. A record from another producer is ingested once, and nothing loops.
 func TestThereAndBack(t *testing.T) {
 	broker, err := servers.StartKafka()
 	servers.Need(t, err)
@@ -95,7 +95,8 @@ func TestThereAndBack(t *testing.T) {
 	if e := orders[4]; e.Type != "KafkaRecord" || e.Key != "a" || string(e.Data) != string(foreign.Value) {
 		t.Errorf("somebody else's record became %+v", e)
 	}
-	// It went out once more, since it is an event of the topic now. Who reads on behind that finds nothing else.
+	// The ingested record is now an event of the topic, so it is delivered to Kafka again. It must not be ingested a
+	// second time.
 	awaitEvents(t, c, "copies", 6)
 	last := &kgo.Record{Topic: "shop", Key: []byte("last")}
 	if err := k.ProduceSync(within(t), last).FirstErr(); err != nil {
@@ -106,7 +107,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// awaitEvents waits until a topic has so many events.
+// awaitEvents waits until a topic has n events, and returns them.
 func awaitEvents(t *testing.T, c *client.Client, topic string, n int) (all []*client.Recorded) {
 	t.Helper()
 	for e, err := range c.Read(within(t), client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {

@@ -20,9 +20,9 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// BenchmarkKafkaSource reads a topic of Kafka into the log, in turn with the bare loop of the client library, which keeps nothing: ratio is what the
-// source reaches of the loop, the median of the rounds. Beside the rates it gives the processor's time, since that tells more on a machine that does
-// much else. Nodes are there before, and end later.
+// BenchmarkKafkaSource alternates between ingesting a Kafka topic and reading it with the bare client library. The
+// ratio metric is the source's throughput relative to the library's, as the median over the rounds. CPU time is
+// reported too, because it is more reliable on a busy machine. Node startup and shutdown are not measured.
 func BenchmarkKafkaSource(b *testing.B) {
 	k, err := servers.StartKafka()
 	servers.Need(b, err)
@@ -62,7 +62,7 @@ func median(all []float64) float64 {
 
 func processor() time.Duration {
 	var used syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // it knows this process
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // cannot fail for RUSAGE_SELF
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
@@ -73,7 +73,7 @@ func fillTopic(b *testing.B, addr, topic string, size, n int) {
 		b.Fatal(err)
 	}
 	defer c.Close()
-	_, _ = kadm.NewClient(c).CreateTopic(b.Context(), 4, 1, nil, topic) // it may be there
+	_, _ = kadm.NewClient(c).CreateTopic(b.Context(), 4, 1, nil, topic) // the topic may already exist
 	noise := make([]byte, 1<<20)
 	for i := range noise {
 		noise[i] = 'a' + byte(rand.IntN(26))

@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestKeepNewestOfKeys declares that the newest event of each key is kept: for a topic that is not there yet, but not for one with events without a key, nor for
-// a kind that has a handler. Then what was replaced goes, and no handler may serve the kind.
+// TestCompaction checks that compaction can be enabled for a new topic, but not for one that has keyless events or a
+// handler. Superseded events are then deleted, and no handler can attach to the kind.
 func TestKeepNewestOfKeys(t *testing.T) {
 	now := clock.NewManual(time.Now())
 	n := start(t, testConfig(t, t.TempDir()), WithClock(now))

@@ -13,8 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestEntityWithoutBeginning has an entity of 100,000 events lose what is before one of its states. Whoever may have it loads it from there on: commands at a
-// new process and after a start, questions, and a subscription with states. What was before is trimmed, and a handler that does not read the state is refused.
+// Retention deletes the events before a snapshot of an entity that has 100,000 events. The entity must load from that
+// snapshot for commands (with a new handler and after a restart), state queries and a subscription with states. Earlier
+// revisions are trimmed, and a handler that cannot read the snapshot is rejected.
 func TestEntityWithoutBeginning(t *testing.T) {
 	const commands, each = 400, 250
 	now, c := clock.NewManual(time.Now()), testConfig(t, t.TempDir())

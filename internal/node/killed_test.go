@@ -14,15 +14,15 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// The variables by which the test below starts itself as a node that it can kill.
+// Environment variables that make the test binary run as a killable node.
 const (
 	killedFolder   = "GESTA_TEST_FOLDER"
 	killedReceiver = "GESTA_TEST_RECEIVER"
 	killedTable    = "GESTA_TEST_DATABASE"
 )
 
-// TestTableOfAKilledNode kills a node again and again while it appends and a table follows, then its database too. In the
-// end the table has the log's events, each once.
+// TestTableOfAKilledNode repeatedly kills a node, and sometimes its sink's database, during appends. The table must end
+// up with each event of the log exactly once.
 func TestTableOfAKilledNode(t *testing.T) {
 	testkit.Chaos(t)
 	if dir := os.Getenv(killedFolder); dir != "" {
@@ -40,7 +40,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 	}
 }
 
-// killAppending lets a node append for a moment. With both, its database is killed before it.
+// killAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
 func killAppending(t *testing.T, db *killable, dir string, both bool) {
 	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=2m")
 	child.Env = append(os.Environ(), killedFolder+"="+dir, killedReceiver+"="+db.receiver(), killedTable+"="+db.url)
@@ -81,7 +81,7 @@ func appendUntilKilled(t *testing.T, dir, receiver, url string) {
 	}
 }
 
-// compareTable holds the table against what the log has.
+// compareTable checks the table against the log.
 func compareTable(t *testing.T, n *Node, in *killable) {
 	t.Helper()
 	stream, err := dial(t, n).Read(within(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})

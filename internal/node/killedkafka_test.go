@@ -27,9 +27,9 @@ from: start
 to: {kafka: {brokers: ["%[1]s"], topic: plain, partitions: 3, exactly_once: false}}
 `
 
-// TestRecordsOfKilledNodes kills a node of a cluster, then another one and the broker together, while clients append.
-// In the end the topic in Kafka has a record for each event of the log, once and in the order of its stream; without
-// transactions some come twice, and none before the one before it.
+// TestRecordsOfKilledNodes kills one node, and then another together with the broker, during appends. Kafka must end up
+// with exactly one record per event, in order within each stream. Without transactions, duplicates are allowed but gaps
+// are not.
 func TestRecordsOfKilledNodes(t *testing.T) {
 	if config := os.Getenv(killedNode); config != "" {
 		liveUntilKilled(t, config)
@@ -84,8 +84,8 @@ func TestRecordsOfKilledNodes(t *testing.T) {
 	t.Logf("%d events; without transactions %d came again", len(history), len(again))
 }
 
-// recordsOf reads what is committed in a topic with three partitions, up to marks at their ends. again says where
-// those are that had been there before, and who wrote them.
+// recordsOf reads the committed records of a three-partition topic, up to markers that it writes at the ends. again
+// describes the duplicates and their producers.
 func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []string) {
 	t.Helper()
 	k, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, nil)

@@ -29,19 +29,20 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// killedNode is the variable by which the test below starts itself as a node of a cluster.
+// killedNode is the environment variable that makes the test binary run as a cluster node.
 const killedNode = "GESTA_TEST_NODE"
 
-// member is a node in a process of its own, so that it can be killed.
+// member is a node that runs in its own process, so that it can be killed.
 type member struct {
 	Folder, Name, GRPC, Peer, Initial string
 
 	process *exec.Cmd
 	out     io.Reader
-	life    io.Closer // the process ends with it
+	life    io.Closer // closing it ends the process
 }
 
-// tables are the tables. A row's columns come from several events, and some events remove it.
+// tables defines the subscriptions under test. A row's columns come from several events, and some events delete the
+// row.
 const tables = `
 kind: subscription
 name: orders
@@ -85,9 +86,9 @@ topic: orders
 from: start
 `
 
-// TestTablesOfKilledNodes kills nodes of a cluster, the databases, and both, while clients append. In the end the tables of
-// PostgreSQL, MySQL and SQLite are what a fold of the log gives, row by row; a webhook and consumers had each event, in the
-// order of its stream.
+// TestTablesOfKilledNodes kills cluster nodes, the databases, and both, during appends. The PostgreSQL, MySQL and
+// SQLite tables must end up equal to a fold of the log. The webhook and the consumers must receive every event, in
+// order within each stream.
 func TestTablesOfKilledNodes(t *testing.T) {
 	testkit.Chaos(t)
 	if config := os.Getenv(killedNode); config != "" {
@@ -163,7 +164,7 @@ func TestTablesOfKilledNodes(t *testing.T) {
 	t.Logf("%d events, %d rows", len(history), len(rows))
 }
 
-// members starts a cluster.
+// members starts a cluster of node processes.
 func members(t *testing.T, names ...string) (all []*member) {
 	var initial []string
 	for _, name := range names {
@@ -204,7 +205,7 @@ func (m *member) start(t *testing.T) {
 
 const serving = "serving"
 
-// ready waits until the node serves.
+// ready waits until the node is serving.
 func (m *member) ready(t *testing.T) {
 	t.Helper()
 	said := make([]byte, len(serving))
@@ -219,7 +220,7 @@ func (m *member) kill() {
 	_ = m.process.Wait()
 }
 
-// liveUntilKilled is what a member's process does.
+// runUntilKilled is the main function of a member's process.
 func liveUntilKilled(t *testing.T, config string) {
 	var m member
 	if err := json.Unmarshal([]byte(config), &m); err != nil {
@@ -246,7 +247,8 @@ func liveUntilKilled(t *testing.T, config string) {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
-// appendOrders has clients append until stop is called. Whether an append that failed is there, the log says.
+// appendOrders appends concurrently until stop is called. It ignores errors, because the test treats the log as the
+// source of truth.
 func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
@@ -267,7 +269,7 @@ func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	return func() { cancel(); writers.Wait() }
 }
 
-// inOrder is a receiver that may get events again, but none before the one before it in its stream.
+// inOrder is a sink that tolerates duplicates but detects gaps within a stream.
 type inOrder struct {
 	mu     sync.Mutex
 	newest map[string]uint64
@@ -299,7 +301,7 @@ func (o *inOrder) all(t *testing.T) []string {
 	return o.events
 }
 
-// ServeHTTP takes an event from the webhook.
+// ServeHTTP receives an event from the webhook sink.
 func (o *inOrder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var e struct {
 		Subject       string
@@ -313,7 +315,7 @@ func (o *inOrder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	o.take(e.Subject, e.GestaRevision, e.Data)
 }
 
-// subscribe has two programs share the subscription until stop is called.
+// subscribe runs two consumers on the subscription until stop is called.
 func (o *inOrder) subscribe(t *testing.T, c *client.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var programs sync.WaitGroup
@@ -331,7 +333,7 @@ func (o *inOrder) subscribe(t *testing.T, c *client.Client) (stop func()) {
 	return func() { cancel(); programs.Wait() }
 }
 
-// foldOrders gives the rows that the log amounts to, and one for each event.
+// foldOrders computes the expected rows from the log: the current rows, and one history row per event.
 func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 	type row struct{ N, Note any }
 	now := map[string]*row{}
@@ -359,7 +361,7 @@ func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 	return rows, history
 }
 
-// rowsOf gives the rows of a query with three columns, as foldOrders writes them.
+// rowsOf returns the rows of a three-column query, in the format of foldOrders.
 func rowsOf(t *testing.T, db *sql.DB, query string) (all []string) {
 	t.Helper()
 	rows, err := db.QueryContext(within(t), query)

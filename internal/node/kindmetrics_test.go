@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Metrics name the kinds that are served, up to a number, and no name that somebody made up.
+// Only kinds that have a handler get their own label value, up to a limit.
 func TestMetricsNameKinds(t *testing.T) {
 	m := newMetrics()
 	l := m.entityListener()
@@ -34,7 +34,7 @@ func TestMetricsNameKinds(t *testing.T) {
 		`gesta_handler_faults_total{kind="account",what="failure"} 1`,
 		`gesta_handler_breakers_opened_total{kind="account"} 2`,
 		`gesta_handler_breakers_open{kind="account"} 1`,
-		`gesta_commands_total{code="ok",kind="(other)"} 2`, // the last one, twice
+		`gesta_commands_total{code="ok",kind="(other)"} 2`, // the kind beyond the limit, twice
 	} {
 		if !strings.Contains(page.Body.String(), want+"\n") {
 			t.Errorf("there is no %s", want)

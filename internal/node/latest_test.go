@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// sumTable fills a table from a field; more are further fields of the subscription.
+// sumTable returns a subscription that fills a table from a field. more holds additional fields of the subscription.
 func sumTable(name, field, more string) string {
 	return fmt.Sprintf("kind: subscription\nname: %s\ntopic: account\nretry: {attempts: 1, every: 1ms}\n%s\n"+
 		"to: {sqlite: {file: x.db, table: %[1]s, upsert: {id: key}, columns: {kind: type, sum: %[3]s}}}\n---\n",
@@ -28,7 +28,7 @@ versions:
   0: {json: {required: [sum], properties: {sum: {}}}}
 ---
 `
-	// renamed has another name for the type and for its field.
+	// renamed is a schema that renames both the event type and its field.
 	renamed = `
 kind: schema
 name: deposited
@@ -49,7 +49,7 @@ events: {topic: account, types: [Deposited], where: data.N > 0, data: '{"copied"
 `
 )
 
-// notes are what an apply says.
+// notes returns the notes of an apply response, one per line.
 func notes(done *gestav1.ApplyResourcesResponse) string {
 	var all []string
 	for _, e := range done.GetEffects() {
@@ -58,7 +58,7 @@ func notes(done *gestav1.ApplyResourcesResponse) string {
 	return strings.Join(all, "\n")
 }
 
-// paid is what an older build of the handler decides on.
+// paid is the event that an older build of the handler produces.
 type paid struct {
 	Sum int `json:"sum"`
 }
@@ -82,7 +82,7 @@ func paysIn(t *testing.T, c *client.Client, key, typ string, version uint32, dat
 	}
 }
 
-// waitFor waits until a subscription has everything.
+// waitFor waits until a subscription has caught up.
 func waitFor(t *testing.T, c *client.Client, name string) {
 	t.Helper()
 	if err := c.WaitForSubscription(within(t), name, ""); err != nil {
@@ -90,7 +90,7 @@ func waitFor(t *testing.T, c *client.Client, name string) {
 	}
 }
 
-// sumsOf gives the rows of a table.
+// sumsOf returns the rows of a table as a string.
 func sumsOf(t *testing.T, files *sqlite.Files, table string) (rows string) {
 	t.Helper()
 	file, err := files.Reader("x.db")
@@ -105,7 +105,7 @@ func sumsOf(t *testing.T, files *sqlite.Files, table string) (rows string) {
 	return rows
 }
 
-// A field and its type are renamed. Whoever reads finds old and new events alike, under the new names.
+// After an event type and its field are renamed, every reader sees both old and new events under the new names.
 func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 	files := &sqlite.Files{Folder: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), fileReceivers(files))
@@ -122,7 +122,7 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 		t.Fatalf("before, the table has %q", got)
 	}
 
-	// What is tried is the form that events will have.
+	// A dry run evaluates events in their migrated form.
 	next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
 	dry, err := gestav1.NewResourcesClient(n.gate.As(serverCaller)).ApplyResources(within(t),
 		&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
@@ -132,11 +132,11 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 	}
 	declareAt(t, n, next+"---\n"+sumTable("large", "data.N", "where: data.N > 4")+
 		sumTable("old", "data.sum", "schema: stored\ntypes: [Deposited]"))
-	waitFor(t, c, "large") // begins when the others go on as they are declared now
+	waitFor(t, c, "large") // by now the other subscriptions use their new definitions too
 	paysIn(t, c, "bob", "PaidIn", 0, `{"sum":6}`)
 	paysIn(t, c, "cid", "Deposited", 1, `{"N":7}`)
 	for table, want := range map[string]string{
-		"sums":  "ann PaidIn 5, bob Deposited 6, cid Deposited 7", // a row stays as it was made
+		"sums":  "ann PaidIn 5, bob Deposited 6, cid Deposited 7", // existing rows are not rewritten
 		"large": "ann Deposited 5, bob Deposited 6, cid Deposited 7",
 		"old":   "ann PaidIn 5, bob PaidIn 6",
 	} {
@@ -184,7 +184,7 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 		t.Errorf("by HTTP: %d %s", status, body)
 	}
 
-	a := account() // knows neither the old type nor the old field, and is taken all the same
+	a := account() // accepted although it knows neither the old type nor the old field
 	a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
 	serves(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
 	o, err := a.Send(within(t), c, "ann", deposit{N: 10}, "")
@@ -197,7 +197,8 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 	}
 }
 
-// What cannot be migrated is held back alone. Once the migration is mended, the next attempt reads the event anew.
+// An event that cannot be migrated blocks only its own stream. Once the migration is fixed, the next attempt migrates
+// it again.
 func TestAMigrationIsMended(t *testing.T) {
 	files := &sqlite.Files{Folder: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), fileReceivers(files))

@@ -17,15 +17,15 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// watchedLead is the work beside a shard's leader at a node, from its begin to its end.
+// watchedLead records the lifetime of one worker on a shard's leader.
 type watchedLead struct {
 	router.Lead
 	node  string
 	ended bool
-	last  error // how its last write ended, which came after its context's end
+	last  error // result of the write made after its context was canceled
 }
 
-// leadWatch has a worker at every node, and notes what they see of shard 1.
+// leadWatch runs a worker on every node, and records their leadership terms of shard 1.
 type leadWatch struct {
 	t     *testing.T
 	mu    sync.Mutex
@@ -46,7 +46,7 @@ func (w *leadWatch) at(c *crew, name string) {
 	})
 }
 
-// write appends an event to the shard's own stream of leaders.
+// write appends an event through a worker's leadership handle.
 func write(l router.Lead, node string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -71,7 +71,7 @@ func leaderCommit(node string) *event.Commit {
 	return &event.Commit{Streams: []event.Append{to}, Bytes: size}
 }
 
-// begun waits until a worker runs at the node that leads, and gives it.
+// begun waits until a worker is running on the given node, checks that it can write, and returns it.
 func (w *leadWatch) begun(c *crew, node string) (l *watchedLead) {
 	w.t.Helper()
 	c.until("a worker at "+node, func() bool {
@@ -89,8 +89,8 @@ func (w *leadWatch) begun(c *crew, node string) (l *watchedLead) {
 	return l
 }
 
-// ended waits until a worker has ended, and expects that it wrote its last words where the leadership was handed over,
-// and can write no more.
+// ended waits until a worker has stopped, and checks that it can no longer write. After a planned transfer, its final
+// write must have succeeded.
 func (w *leadWatch) ended(c *crew, l *watchedLead, planned bool) {
 	w.t.Helper()
 	c.until(fmt.Sprintf("the end of the worker of term %d", l.Term), func() bool {
@@ -106,7 +106,7 @@ func (w *leadWatch) ended(c *crew, l *watchedLead, planned bool) {
 	}
 }
 
-// once expects that no term had two workers.
+// once checks that no term had two workers.
 func (w *leadWatch) once() {
 	w.t.Helper()
 	w.mu.Lock()

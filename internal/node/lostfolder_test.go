@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// A replica whose folder is gone has forgotten what it acknowledged. Had it begun anew, it would have made up a majority with the node that
-// was away, and the events that only the two others had would be lost.
+// A replica that has lost its directory has forgotten what it acknowledged. If it restarted empty, it could form a
+// quorum with the node that was down, and the events that only the other two had would be lost.
 func TestALostShardFolderDoesNotVote(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -35,7 +35,7 @@ func TestALostShardFolderDoesNotVote(t *testing.T) {
 	c.heads("a", 5)
 	c.until("n2 is not ready, so that nobody restarts the next node", func() bool { ready, _ := c.nodes["n2"].gate.Ready(); return !ready })
 
-	// It counts as lost with its node, which can be removed, and no other can.
+	// The stopped replica counts as lost, so its node can be removed but no other node can.
 	ctx := within(t)
 	c.until("the others have heard that n2's replica is stopped", func() bool { return c.hearsStopped("n1", "n2") && c.hearsStopped("n3", "n2") })
 	c.until("n1 may not be removed", func() bool { return errs.CodeOf(c.host("n3").Remove(ctx, "n1", false)) == errs.Conflict })
@@ -44,7 +44,7 @@ func TestALostShardFolderDoesNotVote(t *testing.T) {
 	c.puts("n1", "a", 1)
 }
 
-// hearsStopped tells that a node has heard of another that a replica there is stopped.
+// seesStopped reports whether the named node knows that other has a stopped replica.
 func (c *crew) hearsStopped(name, other string) bool {
 	for _, n := range c.host(name).Nodes() {
 		if n.Member.Node == other {
@@ -54,7 +54,7 @@ func (c *crew) hearsStopped(name, other string) bool {
 	return false
 }
 
-// A node alone refuses to start without what it had, and says what to do.
+// A standalone node refuses to start if part of its data is missing, and explains the remedy.
 func TestALostFolderAlone(t *testing.T) {
 	for _, lost := range []string{"shards", filepath.Join("shards", "0001"), "meta"} {
 		t.Run(lost, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestALostFolderAlone(t *testing.T) {
 	}
 }
 
-// A shard that does not open leaves the others of its node alone.
+// A shard that fails to open does not affect the node's other shards.
 func TestOneShardOfTwoIsDamaged(t *testing.T) {
 	conf := testConfig(t, t.TempDir())
 	n, err := Start(within(t), conf)

@@ -9,8 +9,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// TestMendedBehindAnErasure loses an old segment of a node that is away, while the others erase somebody from theirs: nobody has the file any more as it was. When the node is
-// back it takes theirs, and what that rests on.
+// A node loses an old segment while it is down, and the others rewrite their copies for an erasure, so the original
+// file no longer exists anywhere. When the node returns, it must fetch the rewritten segment and the log entries that
+// it depends on.
 func TestMendedBehindAnErasure(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -47,7 +48,7 @@ func TestMendedBehindAnErasure(t *testing.T) {
 	}
 }
 
-// compacted is the generation of a node's first segment of shard 1.
+// compacted returns the generation of a node's first segment of shard 1.
 func (c *crew) compacted(name string) uint64 {
 	s := c.host(name).Local(1)
 	if s == nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// turn turns a bit of a file's byte: of the last that is not zero, or at a place.
+// flipBit flips one bit in a file, at offset at or, if at is negative, near the end of its data.
 func turn(t *testing.T, name string, at int) {
 	t.Helper()
 	b, err := os.ReadFile(name)
@@ -18,7 +18,7 @@ func turn(t *testing.T, name string, at int) {
 	if at < 0 {
 		for at = len(b) - 1; b[at] == 0; at-- {
 		}
-		at -= 200 // not in what a power cut may have torn
+		at -= 200 // before the part that would look like a torn write
 	}
 	b[at] ^= 4
 	if err := os.WriteFile(name, b, 0o600); err != nil {
@@ -26,8 +26,8 @@ func turn(t *testing.T, name string, at int) {
 	}
 }
 
-// A node whose meta group is damaged comes back by itself, and finds the others by what is left of it, or by where it was told to look. Alone
-// it says what to do.
+// A node with a corrupt meta log recovers automatically, finding its peers through the intact part of the log or
+// through its settings. A standalone node explains the remedy instead.
 func TestADamagedMetaGroupComesBack(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

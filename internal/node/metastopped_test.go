@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// A node that cannot write its log of the meta group leads nothing, says so, and goes on through the others.
+// A node that cannot write its meta log gives up leadership, reports the failure, and keeps serving through the other
+// nodes.
 func TestAMetaGroupThatStops(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	disks := map[string]*faultfs.FS{}
@@ -32,7 +33,8 @@ func TestAMetaGroupThatStops(t *testing.T) {
 		})
 		disks[broken].Fail(faultfs.Rule{Op: faultfs.SyncData, Path: filepath.Join(c.conf[broken].Data, "meta", "*")})
 		topic := strings.ReplaceAll(leads, " ", "-")
-		_ = c.host(other).DrainNode(within(t), other, false) // a write; its outcome is unknown when the leader of the meta group fails with it
+		// triggers a write, whose outcome is unknown if the meta leader fails
+		_ = c.host(other).DrainNode(within(t), other, false)
 
 		c.until(broken+" is not ready, and says why", func() bool {
 			ready, checks := c.nodes[broken].gate.Ready()

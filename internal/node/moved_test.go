@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// moveTo gives nodes that are stopped new addresses for their peers, and tells each of them where to look.
+// moveTo assigns new peer addresses to stopped nodes, and sets their seed addresses.
 func (c *crew) moveTo(seeds func(addrs map[string]string) (initial, join string), names ...string) {
 	addrs := map[string]string{}
 	for _, name := range names {
@@ -21,7 +21,7 @@ func (c *crew) moveTo(seeds func(addrs map[string]string) (initial, join string)
 	}
 }
 
-// A node registers its new address with a leader, and there is none before those that moved have found each other.
+// A node registers its new address with a leader, but none can be elected until the moved nodes have found each other.
 func TestMovedNodesFindEachOther(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	all := []string{"n1", "n2", "n3"}
@@ -67,7 +67,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 	c.moveTo(func(addrs map[string]string) (initial, join string) { return "", addrs["n2"] }, all...)
 	serve(all...)
 
-	// One that moves while another is down looks where the third was.
+	// A node that moves while another is down contacts the third at its last known address.
 	c.drop("n3")
 	c.drop("n2")
 	c.moveTo(func(map[string]string) (initial, join string) { return "", "" }, "n2")

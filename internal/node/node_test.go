@@ -28,11 +28,11 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// patience is how long a test waits for what must come: far longer than it takes, also on a machine that is busy with
-// something else. A test that passes does not wait for it.
+// testTimeout limits how long a test waits for an expected event. It is generous, to allow for a busy machine; a
+// passing test never waits this long.
 const patience = 2 * time.Minute
 
-// drainTimeout is for how long a node that closes waits for calls.
+// drainTimeout is how long a closing node waits for in-flight requests.
 const drainTimeout = 20 * time.Second
 
 func testConfig(t *testing.T, dir string) Config {
@@ -105,7 +105,7 @@ func get(t *testing.T, n *Node, path string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// The real shard and topics keep what the gateway relies on.
+// The real shard and topic implementations satisfy the gateway's contracts.
 func TestContracts(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	gatewaytest.TopicsContract(t, topicStore{n.engine.host.Meta()})
@@ -224,7 +224,7 @@ func TestDrainEndsFollowersAndKeepsReadyHonest(t *testing.T) {
 	}
 }
 
-// fullDisk tells how much is free as it is told.
+// fullDisk is a file system that reports the configured free space or error.
 type fullDisk struct {
 	vfs.FS
 	free uint64
@@ -238,7 +238,7 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 	var out strings.Builder
 	n := start(t, testConfig(t, t.TempDir()))
 	w := &diskMonitor{fs: disk, dir: n.config.Data, minFree: 256 << 20, gate: n.gate, log: slog.New(slog.NewTextHandler(&out, nil))}
-	n.stopBackground() // from here the test looks
+	n.stopBackground() // the test polls manually from here on
 	log := dial(t, n)
 	put(t, log, "orders", "1")
 	expect := func(free uint64, err error, refused bool) {
@@ -254,9 +254,9 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 		}
 	}
 	expect(255<<20, nil, true)
-	expect(257<<20, nil, true) // not yet: it would waver
+	expect(257<<20, nil, true) // still within the hysteresis margin
 	expect(280<<20, nil, false)
-	expect(0, errors.New("no such volume"), false) // what cannot be told refuses nothing
+	expect(0, errors.New("no such volume"), false) // unknown free space does not reject appends
 	if !strings.Contains(out.String(), "nearly full") || !strings.Contains(out.String(), "disk space recovered") {
 		t.Fatal(out.String())
 	}
@@ -269,7 +269,7 @@ func TestRunEndsWhenItIsStoppedBeforeItServes(t *testing.T) {
 	if err := Run(ctx, c); err != nil {
 		t.Fatal(err)
 	}
-	start(t, c) // the folder is free again
+	start(t, c) // the directory lock was released
 }
 
 func TestRunStopsAtOnceAtASecondSignal(t *testing.T) {
@@ -297,7 +297,7 @@ func TestRunStopsAtOnceAtASecondSignal(t *testing.T) {
 	}
 }
 
-// onReady closes a channel when the node says that it is ready.
+// onReady is a slog.Handler that closes a channel when the node logs that it is ready.
 type onReady struct{ ready chan struct{} }
 
 func (onReady) Enabled(context.Context, slog.Level) bool { return true }

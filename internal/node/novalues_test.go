@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// marked is a value in the data that only readers of events may see.
+// marked is a payload value that only readers of events may see.
 const marked = "c4rd-4111"
 
 const readsMarked = `
@@ -37,7 +37,7 @@ from: start
 events: {topic: orders, schema: stored, data: '{"card": int(data.card)}'}
 `
 
-// Whatever is wrong with an event, no error, log line or metric shows what is in it.
+// No error, log line or metric reveals the payload of an invalid event.
 func TestNoValueIsShown(t *testing.T) {
 	said := &output{}
 	n := start(t, testConfig(t, t.TempDir()), fileReceivers(&sqlite.Files{Folder: t.TempDir()}),

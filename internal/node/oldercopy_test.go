@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// copies of a part of a node's data folder, or of all of it.
+// copyOf copies a node's data directory, or a part of it, and returns the paths of the original and the copy.
 func (c *crew) copyOf(name, part string) (from, to string) {
 	c.t.Helper()
 	from, to = filepath.Join(c.conf[name].Data, part), filepath.Join(c.t.TempDir(), "copy")
@@ -28,8 +28,8 @@ func (c *crew) putBack(from, to string) {
 	}
 }
 
-// An older copy of one node's folder, or of a part of it, is put back while the one node is away that has everything.
-// The third remembers that the first was open since, so nothing goes on without the second, and nothing is lost.
+// An older copy of n1's data directory, or of a part of it, is restored while n2, the only node with all events, is
+// down. n3 remembers that n1 has run since the copy was taken, so the cluster waits for n2 and loses nothing.
 func TestAnOlderCopyIsRecognised(t *testing.T) {
 	for _, part := range []string{".", filepath.Join("shards", "0001"), "meta"} {
 		t.Run(part, func(t *testing.T) {
@@ -64,8 +64,8 @@ func TestAnOlderCopyIsRecognised(t *testing.T) {
 	}
 }
 
-// When nobody can remember, the group goes on without what only the second node has. That is found when it returns: its
-// replica is stopped, and no append counts on it.
+// If no running node can detect the older copy, the group continues without the events that only n2 has. The divergence
+// is detected when n2 returns: its replica stops and counts toward no quorum.
 func TestTwoHistoriesAreFound(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -91,7 +91,7 @@ func TestTwoHistoriesAreFound(t *testing.T) {
 	c.heads("a", 1)
 }
 
-// reports reports whether a node's health says something of the node or of one of its shards.
+// reports reports whether the health of the node or of its shards contains the given text.
 func (n *Node) reports(what string) bool {
 	for _, one := range n.engine.host.Nodes() {
 		if one.Self {
@@ -101,8 +101,8 @@ func (n *Node) reports(what string) bool {
 	return false
 }
 
-// Two machines run with copies of one node's folder. The one that the others do not find at the node's address is
-// turned away, and the cluster goes on.
+// Two processes run with copies of one data directory. The one that is not at the node's registered address is
+// rejected, and the cluster keeps working.
 func TestAClonedNode(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -116,7 +116,7 @@ func TestAClonedNode(t *testing.T) {
 	c.conf["clone"] = conf
 	c.start("clone")
 	clone := c.nodes["clone"]
-	delete(c.nodes, "clone") // it is none of the cluster
+	delete(c.nodes, "clone") // not a member of the cluster
 	for range 5 {
 		c.puts("n1", "a", 1)
 		c.puts("n2", "a", 1)

@@ -20,7 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// guarded is a node of a closed cluster, where the services a and b may do all that services do.
+// enforcedNode is a node in enforced mode, on which tokens a and b have all non-admin permissions that a service needs.
 type guarded struct {
 	*Node
 	t     *testing.T
@@ -43,7 +43,7 @@ func newGuarded(t *testing.T, with ...Option) *guarded {
 	return g
 }
 
-// issue makes a token.
+// issue creates a token and returns its secret.
 func (g *guarded) issue(name string) string {
 	g.t.Helper()
 	r, err := g.authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name})
@@ -60,7 +60,7 @@ func (g *guarded) revoke(name string) {
 	}
 }
 
-// service is a client that does what clients do for long: it reads, serves entities and shares a subscription.
+// service is a client with every type of long-lived call: a following read, an entity handler and a consumer.
 type service struct {
 	*client.Client
 	reader               *client.Reader
@@ -90,7 +90,7 @@ func (g *guarded) service(o client.Options) *service {
 	return s
 }
 
-// works has the service do everything once more.
+// works checks that each of the service's calls still works.
 func (s *service) works(t *testing.T, round int) {
 	t.Helper()
 	key := fmt.Sprint("k", round)
@@ -115,7 +115,7 @@ func (s *service) works(t *testing.T, round int) {
 	}
 }
 
-// TestServicesOutliveTheirTokens: when a token is revoked, each kind of call goes on with the one that the file has by then.
+// After a token is revoked, every type of call continues with the token that is now in the token file.
 func TestServicesOutliveTheirTokens(t *testing.T) {
 	g, file := newGuarded(t), filepath.Join(t.TempDir(), "token")
 	write := func(token string) {
@@ -135,7 +135,7 @@ func TestServicesOutliveTheirTokens(t *testing.T) {
 	s.works(t, 3)
 }
 
-// drained is a handler that notes what it is told at its end.
+// drained is a handler that records the reason when it is asked to drain.
 type drained struct{ reason chan string }
 
 func (d drained) Send(f entity.Frame) {
@@ -146,7 +146,7 @@ func (d drained) Send(f entity.Frame) {
 
 func (d drained) End(error) {}
 
-// TestHandlersAttachAgainInTime: a handler is asked to before its credential ends, so that no command waits for one.
+// A handler is asked to reattach before its credentials expire, so that no command has to wait for it.
 func TestHandlersAttachAgainInTime(t *testing.T) {
 	n, h := start(t, testConfig(t, t.TempDir())), drained{make(chan string, 1)}
 	caller := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// ownDoor is a door of a protocol that has only gRPC's own services.
+// extraServer returns the option for an extra listener that serves only the standard gRPC services.
 func ownDoor(addr string) Option {
 	return WithDoor(OwnDoor{Name: "other", Addr: addr, New: func(p *Parts) Door { return rpc.New(p.RPC()) }})
 }
@@ -41,7 +41,7 @@ func TestADoorThatTheNodeDoesNotKnow(t *testing.T) {
 	}
 }
 
-// The rules for addresses hold for such doors too, before anything is written.
+// The address checks also apply to extra listeners, before anything is written.
 func TestWhereSuchADoorMayListen(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

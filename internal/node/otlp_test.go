@@ -29,7 +29,7 @@ const (
 	someTrace   = "00-" + someTraceID + "-00f067aa0ba902b7-01"
 )
 
-// collector is an OpenTelemetry collector that keeps what it is sent.
+// collector is an OpenTelemetry collector that records everything it receives.
 type collector struct {
 	collecttraces.UnimplementedTraceServiceServer
 	addr string
@@ -41,7 +41,7 @@ type collector struct {
 	tokens   []string
 }
 
-// metricsService is its other half: both have a method Export.
+// metricsService is the collector's metrics service. It is a separate type because both services have an Export method.
 type metricsService struct {
 	collectmetrics.UnimplementedMetricsServiceServer
 	*collector
@@ -94,7 +94,7 @@ func (m metricsService) Export(_ context.Context, q *collectmetrics.ExportMetric
 	return &collectmetrics.ExportMetricsServiceResponse{}, nil
 }
 
-// of gives the spans with a name, and in a trace.
+// of returns the spans with the given name in the given trace.
 func (c *collector) of(name, trace string) (found []*tracepb.Span) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,7 +124,7 @@ func noTelemetry(t *testing.T) {
 	}
 }
 
-// One trace leads from the caller's span through the commit to whoever reads the event.
+// One trace spans the caller, the commit and the reader of the event.
 func TestOneTraceFromCallerToReader(t *testing.T) {
 	noTelemetry(t)
 	at := openCollector(t)
@@ -163,7 +163,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 			t.Errorf("the event of %s has the traceparent %q", e.Key, got)
 		}
 	}
-	closeNode(t, n) // pushes what is left
+	closeNode(t, n) // flushes the exporters
 
 	for name, parent := range map[string]string{
 		"POST /v1/streams/{topic}/{key}/events": "00f067aa0ba902b7",
@@ -214,7 +214,7 @@ func appendHTTP(t *testing.T, n *Node, path string) {
 	}
 }
 
-// Without the variables there is no tracer to ask.
+// Tracing is disabled unless the OTEL_ variables are set.
 func TestNothingIsTracedUnasked(t *testing.T) {
 	noTelemetry(t)
 	n := start(t, testConfig(t, t.TempDir()))
@@ -223,7 +223,7 @@ func TestNothingIsTracedUnasked(t *testing.T) {
 	}
 }
 
-// What telemetry cannot do is said in the log, and the node serves.
+// An unsupported OTLP protocol is logged, and the node still serves.
 func TestOtherProtocolsDoNotStopANode(t *testing.T) {
 	noTelemetry(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
@@ -240,7 +240,7 @@ func TestOtherProtocolsDoNotStopANode(t *testing.T) {
 	}
 }
 
-// A collector that is not there changes nothing for callers, and is said in the log.
+// An unreachable collector is logged and does not affect requests.
 func TestWithoutACollectorCallsGoOn(t *testing.T) {
 	noTelemetry(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

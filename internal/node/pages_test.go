@@ -33,7 +33,7 @@ func TestReferencePages(t *testing.T) {
 	}
 }
 
-// What /metrics shows is on the page, and what is on the page is shown: of other nodes where there are some.
+// The reference page lists exactly the metrics that /metrics exports. Per-peer metrics are checked in a cluster.
 func TestMetricsPageIsComplete(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := newCrew(t, "n1", "n2")
@@ -64,7 +64,7 @@ func shownBy(t *testing.T, n *Node) (shown []string) {
 	return shown
 }
 
-// describedBy lists what is on the page; what is told of other nodes counts only where there are some.
+// documentedMetrics returns the metrics on the reference page. It includes per-peer metrics only if others is true.
 func describedBy(n *Node, others bool) (metricFactory []string) {
 	for _, d := range n.metrics.docs {
 		ofOthers := slices.Contains(d.Labels, "node") && strings.Contains(d.Name, "_total") || slices.Contains(d.Labels, "node") && slices.Contains(d.Labels, "shard")

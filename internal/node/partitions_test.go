@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// addShards makes shards until there are n, and waits until each has a leader.
+// addShards adds shards until there are n, and waits until each has a leader.
 func (c *crew) addShards(name string, n, factor int) {
 	c.t.Helper()
 	c.until("nodes that can take a shard", func() bool { return c.host(name).Meta().Size() >= factor && len(c.host(name).Meta().Shards()) > 0 })
@@ -36,7 +36,7 @@ func appendTo(t *testing.T, c *client.Client, topic, key string, i int) client.R
 	return r
 }
 
-// readAll reads a topic to its end, and a new read begins at every position that every-th event leaves.
+// readAll reads a topic to its end. After each run of `every` events, it starts a new read from the current position.
 func readAll(t *testing.T, c *client.Client, topic string, every int, o client.ReadOptions) (events []*client.Recorded, shards []uint32) {
 	t.Helper()
 	for {
@@ -61,8 +61,8 @@ func readAll(t *testing.T, c *client.Client, topic string, every int, o client.R
 	}
 }
 
-// TestPartitions holds that a topic over four shards is read whole, each shard in its order and no event twice, however often the
-// reader goes on from its position.
+// TestPartitions checks that a four-shard topic is read completely, in order within each shard and without duplicates,
+// however often the reader resumes from its position.
 func TestPartitions(t *testing.T) {
 	c := newCrew(t)
 	c.config("n1")
@@ -155,7 +155,7 @@ func checkRefusals(t *testing.T, log *client.Client) {
 	}
 }
 
-// checkFollow reads what there is and what comes, and is told once that it has caught up.
+// checkFollow checks that a following read returns existing and new events, and reports once that it has caught up.
 func checkFollow(t *testing.T, log *client.Client, there int) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(within(t))
@@ -178,7 +178,7 @@ func checkFollow(t *testing.T, log *client.Client, there int) {
 	}
 }
 
-// Four shards on three nodes: their leaders are spread, and when a node is lost all is there.
+// The leaders of four shards are spread over three nodes, and no event is lost when a node fails.
 func TestShardsOfThreeNodes(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -213,8 +213,7 @@ func TestShardsOfThreeNodes(t *testing.T) {
 	}
 }
 
-// talk gives a client of a node.
-// TestConditionElsewhere reads by an expression at a node that has no replica of the shard.
+// TestFilterOnRemoteShard reads with a filter expression through a node that has no replica of the shard.
 func TestConditionElsewhere(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3", "n4")
 	c.start("n1", "n2", "n3", "n4")

@@ -13,11 +13,11 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// poison is what a handler process does not survive.
+// poison is the deposit that crashes a handler process.
 const poison = -99
 
-// fragile attaches a process to a node that ends without a word when it is to decide about poison. One that comes to
-// another node, as clients do that were turned away for a while, is replaced.
+// attachCrashingHandler attaches a handler that disconnects abruptly when it receives the poison command. If the client
+// attaches to another node, as it does after a temporary rejection, it is replaced.
 func fragile(t *testing.T, n *Node, ended *atomic.Int32) {
 	t.Helper()
 	c := clientOf(t, n)
@@ -47,8 +47,8 @@ func fragile(t *testing.T, n *Node, ended *atomic.Int32) {
 	}
 }
 
-// TestPoisonAcrossNodes sends a command that ends its handler's process, again and again, through all nodes of a cluster: two processes end,
-// wherever they are attached, and the others serve.
+// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. Only two handlers may
+// crash in the whole cluster, and the others must keep serving.
 func TestPoisonAcrossNodes(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -75,7 +75,7 @@ func TestPoisonAcrossNodes(t *testing.T) {
 	}
 }
 
-// TestPoisonedWebhook has a webhook that breaks the connection off: it is asked once more, and as a process is, no more than that.
+// TestPoisonedWebhook checks that a webhook that aborts the connection is retried only once, like a crashing handler.
 func TestPoisonedWebhook(t *testing.T) {
 	var asked atomic.Int32
 	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {

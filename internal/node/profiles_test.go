@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// The admin address has the paths and parameters of net/http/pprof.
+// The admin listener supports the paths and parameters of net/http/pprof.
 func TestProfiles(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	c.Admin = "127.0.0.1:0"
@@ -37,7 +37,7 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// What has not changed adds up to nothing, and every id and text that is named is there.
+// The delta of two identical profiles sums to zero, and every ID and string that it references exists.
 func TestProfileDelta(t *testing.T) {
 	var same bytes.Buffer
 	if err := pprof.Lookup("threadcreate").WriteTo(&same, 0); err != nil {
@@ -84,7 +84,8 @@ func TestProfileDelta(t *testing.T) {
 	}
 }
 
-// each gives the fields of a message: the bytes of those that have a length, and of the others the encoded value.
+// eachField calls field for each field of a message, with the contents of length-delimited fields and the encoded value
+// of others.
 func each(t *testing.T, b []byte, field func(protowire.Number, []byte)) {
 	t.Helper()
 	for len(b) > 0 {

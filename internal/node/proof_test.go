@@ -31,7 +31,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// authority signs the certificates of a test's nodes.
+// authority is a test CA.
 type authority struct {
 	t    *testing.T
 	file string
@@ -47,7 +47,7 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-// sign writes a certificate and its key. The first one is the authority's own.
+// sign writes a certificate and its key, and returns their paths. The first call creates the CA's own certificate.
 func (a *authority) sign(what *x509.Certificate) (cert, key string) {
 	a.t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -78,7 +78,7 @@ func (a *authority) sign(what *x509.Certificate) (cert, key string) {
 	return cert, key
 }
 
-// node gives a node a certificate for the host at which it listens for the others.
+// node configures a node with a certificate for its peer host.
 func (a *authority) node(c *Config) {
 	host, _, _ := net.SplitHostPort(c.Cluster.PeerListen)
 	a.shows(c, host)
@@ -89,14 +89,14 @@ func (a *authority) shows(c *Config, host string) {
 	c.Cluster.PeerCA = a.file
 }
 
-// closes has a node close the cluster against all that can be overruled.
+// enforce enables access control, overriding every safety check that can be overridden.
 func (n *Node) closes(t *testing.T) error {
 	caller := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
 	_, err := n.authn.CloseAccess(caller, &gestav1.CloseAccessRequest{Force: true})
 	return err
 }
 
-// appends is one by the program around the node, which is never refused.
+// appendLocally appends an event as the embedding program, which is never denied.
 func (n *Node) appends(t *testing.T) error {
 	_, err := gestav1.NewLogClient(n.Connect()).Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{
 		{Topic: "orders", Key: "a", Events: []*gestav1.Event{{Type: "Placed"}}},
@@ -104,7 +104,7 @@ func (n *Node) appends(t *testing.T) error {
 	return err
 }
 
-// Closing a cluster whose nodes do not prove themselves would stop it: it is refused, whatever is passed.
+// Enforcing access control without mutual TLS would stop the cluster, so it is refused even with force.
 func TestAClusterInPlainTextStaysOpen(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -135,7 +135,7 @@ func TestANodeAloneIsClosedWithoutACertificate(t *testing.T) {
 	}
 }
 
-// A closed cluster goes on, and takes in only whose certificate is for a host of a node, or of one that was announced.
+// In enforced mode, the cluster admits only nodes whose certificate matches the host of a member or of an added node.
 func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 	c, by := newCrew(t, "n1", "n2", "n3"), newAuthority(t)
 	for name, conf := range c.conf {
@@ -158,7 +158,7 @@ func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 
 	conf := c.config("n4")
 	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
-	by.shows(&conf, "192.0.2.7") // as a client's may be
+	by.shows(&conf, "192.0.2.7") // like a client's certificate
 	for _, plain := range []bool{false, true} {
 		stranger, says := conf, "does not match the host of any cluster member"
 		if plain {
@@ -176,13 +176,14 @@ func TestAClosedClusterTakesOnlyNodesThatProveThemselves(t *testing.T) {
 	c.until("n4 appends", func() bool { return c.nodes["n4"].appends(t) == nil })
 }
 
-// acquainted waits until a node knows all members.
+// awaitMembers waits until a node knows the given number of members.
 func (c *crew) acquainted(name string, members int) {
 	c.t.Helper()
 	c.until(name+" knows all members", func() bool { return len(c.host(name).Meta().Members()) == members })
 }
 
-// saysThatItIsRefused starts a member of a closed cluster without its certificate, and then as it was.
+// checkRejectedWithoutCert restarts a member without its certificate, checks that it reports why it is rejected, and
+// then restores it.
 func (c *crew) saysThatItIsRefused(name string) {
 	c.t.Helper()
 	was := c.conf[name]
@@ -201,7 +202,7 @@ func (c *crew) saysThatItIsRefused(name string) {
 	c.until(name+" is back", func() bool { return c.nodes[name].ready() })
 }
 
-// staysOut starts a node that is not taken in, until its log says why.
+// checkNotAdmitted starts a node that must not be admitted, and waits until its log gives the expected reason.
 func (c *crew) staysOut(conf Config, says string) {
 	c.t.Helper()
 	ctx, cancel := context.WithCancel(within(c.t))
@@ -221,7 +222,7 @@ func (c *crew) staysOut(conf Config, says string) {
 	}
 }
 
-// A cluster in plain text gets its certificates node by node, and goes on all the while: with clients by TLS and without.
+// A plaintext cluster migrates to TLS one node at a time, and serves both TLS and plaintext clients throughout.
 func TestAClusterReachesTLSNodeByNode(t *testing.T) {
 	c, by := newCrew(t, "n1", "n2", "n3"), newAuthority(t)
 	c.start("n1", "n2", "n3")
@@ -260,10 +261,11 @@ func TestAClusterReachesTLSNodeByNode(t *testing.T) {
 
 func (n *Node) ready() bool { ready, _ := n.gate.Ready(); return ready }
 
-// dial connects to a node by TLS.
+// dialTLS connects to a node over TLS.
 func dialTLS(t *testing.T, n *Node) gestav1.LogClient {
 	t.Helper()
-	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true}))) // nodes listen for clients at another host
+	// the certificate is for the peer host
+	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ topic: orders
 where: data.cents > 100
 `
 
-// A Protobuf event is JSON for everybody who looks into it, and bytes for programs.
+// A Protobuf event is JSON to filters, sinks and readers that ask for JSON, and binary to other readers.
 func TestProtobufIsReadAsJSON(t *testing.T) {
 	files := &sqlite.Files{Folder: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), fileReceivers(files))

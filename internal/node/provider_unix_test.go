@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// TestAProvidersKeysRotate has a client work with the tokens of a real provider, which signs with another key meanwhile. No call fails.
+// A client uses tokens from a real OIDC provider while the provider rotates its signing key. No request may fail.
 func TestAProvidersKeysRotate(t *testing.T) {
 	p, err := servers.StartProvider()
 	servers.Need(t, err)
@@ -22,7 +22,7 @@ func TestAProvidersKeysRotate(t *testing.T) {
 	declareAll(t, n, "kind: issuer\nname: corp\nissuer: "+p.URL+"\naudiences: [gesta]\ngroups: claims.groups\n"+
 		"---\nkind: access\nname: admins\nsubjects: [group:corp/admins]\nactions: [append]\ntopics: [orders]\n")
 	closeAccess(t, n)
-	var key atomic.Value // the header of the token that was given last, which names its key
+	var key atomic.Value // the header of the latest token, which identifies its key
 	work := func() {
 		t.Helper()
 		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience, TokenSource: func(ctx context.Context) (string, error) {

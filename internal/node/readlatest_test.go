@@ -21,8 +21,8 @@ versions:
   1: {json: {type: object}, migrate: {set: {buyer: 'data.customer + ""'}, drop: [customer]}}
 `
 
-// Old and new events are alike to who asks for the latest form, also of shards that are elsewhere, and the read counts those that
-// cannot be.
+// A read of the latest schema version upcasts old events, also from remote shards, and counts the events that cannot be
+// migrated.
 func TestTheLatestFormIsReadAnywhere(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -63,7 +63,7 @@ func TestTheLatestFormIsReadAnywhere(t *testing.T) {
 	}
 }
 
-// HTTP says so in each of its shapes.
+// Every HTTP response format reports unmigrated events.
 func TestTheLatestFormByHTTP(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	for key, data := range map[string]string{"a": `{"customer":"Ann"}`, "b": `{"customer":4111}`} {
@@ -98,7 +98,7 @@ func TestTheLatestFormByHTTP(t *testing.T) {
 	}
 }
 
-// readAs reads in one of the shapes that HTTP has.
+// readAs reads over HTTP with the given Accept header.
 func readAs(t *testing.T, n *Node, path, accept string) (body string, h http.Header) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+n.HTTPAddr()+path, nil)

@@ -17,8 +17,8 @@ func (c *crew) isReady(name string) bool {
 	return ready
 }
 
-// The first shard is spread over the founders' zones. When nobody leads a shard that takes no node out of service: the other shards would be
-// lost with it. The cluster's status names it.
+// The first shard is spread over the initial members' zones. A shard without a leader does not make the nodes unready,
+// because that would take the other shards out of service too. The cluster status reports it instead.
 func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3", "n4", "n5")
 	for i, name := range []string{"n1", "n2", "n3", "n4", "n5"} {
@@ -52,8 +52,8 @@ func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 	}
 }
 
-// In a rolling restart the next node may stop when the one before is ready: so that one must have all that was written meanwhile, or appends
-// would wait for it.
+// A rolling restart stops the next node once the previous one is ready. A ready node must therefore have caught up, or
+// appends would stall.
 func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -66,7 +66,7 @@ func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 		delete(c.nodes, name)
 		c.puts(other, "a", 3)
 		release, disk := make(chan struct{}), faultfs.New(vfs.OS())
-		// The first write is that of opening: the newest batch, again.
+		// Skip the first write, which rewrites the latest batch when the log is opened.
 		disk.Fail(faultfs.Rule{Op: faultfs.Write, Path: filepath.Join(c.conf[name].Data, "shards", "*", "*.seg"), After: 1, Block: func() { <-release }})
 		c.with[name] = WithFS(disk)
 		c.start(name)

@@ -15,14 +15,14 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Two of three nodes are lost for good: the third goes on alone with what it has, in a new history, and others join again.
+// After two of three nodes are lost permanently, the third continues alone in a new history, and new nodes can join it.
 func TestRecoveryFromALostMajority(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
 	c.heads("a", 3)
 	early := c.position("n1")
-	c.drop("n3") // what comes now it will never have
+	c.drop("n3") // n3 never receives the following events
 	c.puts("n1", "a", 2)
 	late := c.position("n1")
 	c.drop("n1")
@@ -70,7 +70,7 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	}
 }
 
-// position is where the shard ends.
+// position returns the position at the end of shard 1.
 func (c *crew) position(name string) position.Position {
 	c.t.Helper()
 	_, p, err := c.nodes[name].shard(1).Head(within(c.t), []byte("orders"), []byte("a"))
@@ -80,7 +80,8 @@ func (c *crew) position(name string) position.Position {
 	return p
 }
 
-// A node is not recovered while others answer, unless that is said. Then there are two clusters, which share nothing.
+// Recovery is refused while other nodes are reachable, unless that is explicitly allowed. It then results in two
+// independent clusters.
 func TestRecoveryBesideTheLiving(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -91,7 +92,7 @@ func TestRecoveryBesideTheLiving(t *testing.T) {
 	if _, err := Recover(vfs.OS(), data, Recovery{}); errs.CodeOf(err) != errs.Conflict {
 		t.Fatalf("recovered while others answer: %v", err)
 	}
-	c.start("n3") // nothing was changed
+	c.start("n3") // the failed recovery changed nothing
 	c.puts("n3", "a", 1)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.drop(name)
@@ -128,13 +129,13 @@ func TestRecoveryBesideTheLiving(t *testing.T) {
 	c.drop("n3")
 	c.until("the others keep their cluster", func() bool { return c.host("n1").Remove(within(t), "n3", false) == nil })
 	c.until("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].gate.Ready(); return ready })
-	c.start("n3") // as any other node
+	c.start("n3") // an ordinary restart
 	if again := c.host("n3").Identity().Cluster; again != made {
 		t.Errorf("after a restart it is of cluster %s, not %s", again, made)
 	}
 }
 
-// A recovered node grows to three again, and then bears the loss of one: also of the one that was recovered.
+// A recovered node grows to a three-node cluster, which then tolerates the loss of the recovered node itself.
 func TestRecoveredGrows(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -168,7 +169,7 @@ func TestRecoveredGrows(t *testing.T) {
 	c.heads("a", 4)
 }
 
-// A node that is recovered and never held a shard begins it anew, and serves.
+// A recovered node that never had a replica of a shard recreates it empty, and serves it.
 func TestRecoveredWithoutAShard(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4"}
 	c := newCrew(t, names...)

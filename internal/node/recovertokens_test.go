@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Tokens of an older copy may have been revoked since: who recovers it says what becomes of them. A closed cluster stays closed.
+// The tokens in an older copy may have been revoked since, so recovery requires a token policy. Enforced mode is
+// preserved.
 func TestRecoveryAsksAboutTokens(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	local := admin.WithCaller(t.Context(), serverCaller)

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// TestRemains holds for each receiver whether a receipt of an erasure says that somebody must look after what is there.
+// TestResidualData checks, for each type of sink, whether an erasure receipt reports data that needs manual removal.
 func TestRemains(t *testing.T) {
 	for to, want := range map[string]string{
 		``: "",

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// sayer logs lines at times of its own.
+// timedLogger logs records with timestamps that the test controls.
 type sayer struct {
 	t   *testing.T
 	now time.Time
@@ -29,7 +29,7 @@ func (s *sayer) say(level slog.Level, text string, shard int, why string) {
 	}
 }
 
-// What fails many times a second is logged once a minute, with how often it was repeated; what is new is logged at once.
+// A repeated error is logged once a minute with its repeat count, and a new error is logged immediately.
 func TestRepeatsAreLoggedOnceAMinute(t *testing.T) {
 	s := newSayer(t)
 	for range 600 { // two minutes
@@ -48,7 +48,7 @@ func TestRepeatsAreLoggedOnceAMinute(t *testing.T) {
 	}
 }
 
-// Lines that differ in a number each time are no way around it, and no matter how many there are, few are remembered.
+// Varying an attribute does not bypass the limit, and the number of tracked lines stays bounded.
 func TestLinesThatAreAlike(t *testing.T) {
 	s := newSayer(t)
 	for i := range maxTrackedLines - 1 {

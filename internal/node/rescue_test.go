@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// holders are the nodes that hold a shard.
+// holders returns the voters of a shard, as seen by the node named at.
 func (c *crew) holders(at string, shard uint32) (names []string) {
 	c.t.Helper()
 	c.until("the shard is served", func() bool {
@@ -18,8 +18,8 @@ func (c *crew) holders(at string, shard uint32) (names []string) {
 	return names
 }
 
-// Two of the three nodes that hold a shard are lost for good, and the cluster lives on: once both are removed although events may be lost, the
-// last copy goes on, and gets company.
+// Two of a shard's three replicas are lost permanently. Once both nodes are removed with data loss accepted, the shard
+// continues from its last replica and is replicated again.
 func TestAShardGoesOnWithItsLastCopy(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
 	c := newCrew(t, names...)
@@ -61,7 +61,7 @@ func TestAShardGoesOnWithItsLastCopy(t *testing.T) {
 	appendTo(t, rest, "kept", "a", 6)
 }
 
-// The only copy of a shard is lost with its node: the shard begins anew, empty.
+// When a shard's only replica is lost with its node, the shard is recreated empty.
 func TestAShardBeginsAnew(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Every example can be declared as it stands, and again without a difference, also while the other systems are away.
+// Every example resource can be applied, and applied again without changes, even while the external systems are
+// unreachable.
 func TestExamplesOfResources(t *testing.T) {
 	away := func(source.Place, *resource.Source) (source.Origin, error) {
 		return nil, errs.New(errs.Unavailable, "the database does not answer")

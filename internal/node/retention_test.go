@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// keeping is a node whose topic beats is to lose events, and a table that follows it.
+// retentionFixture is a node with a topic, beats, that is subject to retention, and a table that subscribes to it.
 type keeping struct {
 	t     *testing.T
 	c     Config
@@ -47,7 +47,7 @@ func (k *keeping) declare(text string, opts ...client.ApplyOption) []client.Reso
 	return effects
 }
 
-// follow declares the table.
+// follow creates the subscription for the table.
 func (k *keeping) follow() { k.followBy("{postgres: {url: postgres://x/y, table: beats}}") }
 
 func (k *keeping) followBy(to string) {
@@ -69,7 +69,7 @@ func (k *keeping) resume() {
 	}
 }
 
-// write appends events of 1,000 bytes, 50 in each commit.
+// write appends events of 1,000 bytes, in commits of 50.
 func (k *keeping) write(from, to int) {
 	k.t.Helper()
 	for i := from; i < to; i += 50 {
@@ -94,8 +94,8 @@ func (k *keeping) topic() client.Topic {
 
 const fourThousand = "kind: topic\nname: beats\nkeep: {events: 4000}\n"
 
-// TestKeep declares how many events of a topic are kept. They wait for a subscription that is paused, and go when it has had them. It goes on after a start,
-// and so do those whose cursors stood where nothing is left.
+// TestRetentionByCount checks that retention waits for a paused subscription, and deletes events once they have been
+// delivered. Subscriptions continue after a restart, even if their checkpoints were in the deleted part of the log.
 func TestKeep(t *testing.T) {
 	k := newKeeping(t)
 	k.write(0, 50)
@@ -127,8 +127,9 @@ func TestKeep(t *testing.T) {
 	testkit.Eventually(t, "the table goes on", func() bool { return k.table.has(12_050) })
 }
 
-// TestAwayForTooLong lets events go that a subscription has not had in a week, be it in the middle or before its first event. It stops and says so, and goes on with
-// what is left when it is told to.
+// TestRetentionHoldExpires checks that events are deleted if a subscription has not received them within a week,
+// whether or not it had received any before. The subscription then stops with an explanation, and can be told to
+// continue with the remaining events.
 func TestAwayForTooLong(t *testing.T) {
 	for _, had := range []int{50, 0} {
 		t.Run(fmt.Sprint(had, " events"), func(t *testing.T) {
@@ -147,7 +148,8 @@ func TestAwayForTooLong(t *testing.T) {
 	}
 }
 
-// TestFileAwayForTooLong is the same for a file, which its node fills from elsewhere: it was paused before it had any event.
+// TestRetentionHoldExpiresForSQLite is the same for a SQLite sink, which does not run on the shard's leader. It is
+// paused before its first event.
 func TestFileAwayForTooLong(t *testing.T) {
 	k := newKeeping(t)
 	k.write(0, 50)
@@ -189,7 +191,8 @@ func (k *keeping) awayForTooLong(had int) {
 	testkit.Eventually(t, "it goes on with what is left", func() bool { return k.table.has(had + left) })
 }
 
-// TestKeepOnAFullDisk lowers a limit while appends are refused because the disk is full: they go on by themselves.
+// TestRetentionOnAFullDisk lowers a retention limit while the disk is full. Events must be deleted, and appends must
+// resume automatically.
 func TestKeepOnAFullDisk(t *testing.T) {
 	k := newKeeping(t)
 	k.write(0, 12_000)

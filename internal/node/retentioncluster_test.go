@@ -10,11 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// TestBeatsPassThroughACluster writes many times what a topic keeps, while each node in turn is away, the leader too. In the end every node has a log within
-// the limit, with the same beginning, and the newest events in their order.
+// TestRetentionInACluster writes many times a topic's retention limit while each node in turn is down, including the
+// leader. Every node's log must end up within the limit, start at the same offset, and have the latest events in order.
 func TestBeatsPassThroughACluster(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
-	c, now := newCrew(t, names...), clock.NewManual(time.Now().Add(-time.Hour)) // callers have deadlines
+	// in the past, so that request deadlines do not expire
+	c, now := newCrew(t, names...), clock.NewManual(time.Now().Add(-time.Hour))
 	for _, name := range names {
 		c.with[name] = WithClock(now)
 	}
@@ -69,7 +70,7 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 	last := write(50)
 	keeps("in the end", names)
 	for _, name := range names {
-		c.until(name+" has caught up", func() bool { // its replica is opened anew when it gets whole segments
+		c.until(name+" has caught up", func() bool { // the replica is reopened when it fetches whole segments
 			replica := c.host(name).Local(1)
 			return replica != nil && replica.Status().LastOffset >= last.Streams[0].LastOffset
 		})

@@ -8,7 +8,8 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// A retry is another call, mostly in another span: it is recognised by its ids, with an exact expectation, and by its command.
+// A retry usually has a different trace context. It must still be recognized as a duplicate, by event ID, with an
+// expected revision, and by command ID.
 func TestARetryInAnotherTraceIsARepeat(t *testing.T) {
 	log := dial(t, start(t, testConfig(t, t.TempDir())))
 	event := []*gestav1.Event{{Id: "e", Type: "Happened", Metadata: map[string]string{"actor": "me", "z": "1"}}}

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
-// TestOpenCallsEndWithTheirRight has a service do by each kind of call what it does for long, takes its right by each way there is, and looks
-// how every call ends.
+// Every type of long-lived call is opened, and its permission is then withdrawn in each possible way. Each call must
+// end with the right error.
 func TestOpenCallsEndWithTheirRight(t *testing.T) {
 	for name, cause := range map[string]struct {
 		take   func(*guarded, *clock.Manual)
@@ -52,7 +52,7 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 			for what, end := range ends {
 				text := strings.ReplaceAll(<-end, " ", "")
 				reasoned := cause.reason == "" || strings.Contains(text, `"reason":"`+cause.reason) ||
-					what == "pull" // nobody sees it begin: it may come when the token is unknown already
+					what == "pull" // the request may arrive after the token is already unknown
 				if !reasoned || !strings.Contains(text, `"code":"`+string(cause.code)+`"`) {
 					t.Errorf("%s by HTTP: %s", what, text)
 				}
@@ -61,7 +61,7 @@ func TestOpenCallsEndWithTheirRight(t *testing.T) {
 	}
 }
 
-// openByHTTP makes calls that go on for long. Each gives what comes after its first line, when it has ended.
+// openByHTTP starts the long-lived HTTP calls. Each channel receives the response body when its call ends.
 func (g *guarded) openByHTTP(token string) map[string]<-chan string {
 	g.t.Helper()
 	return map[string]<-chan string{
@@ -90,10 +90,10 @@ func (g *guarded) goesOn(token, method, path, accept, body string) <-chan string
 		first := make([]byte, 1)
 		_, _ = io.ReadFull(a.Body, first)
 		close(begun)
-		rest, _ := io.ReadAll(a.Body) // lines are cut off, so that nobody takes them for whole
+		rest, _ := io.ReadAll(a.Body) // the stream is aborted, so that it cannot be mistaken for complete
 		ended <- string(first) + string(rest)
 	}()
-	if method == http.MethodGet { // a pull says nothing until it ends
+	if method == http.MethodGet { // a pull sends nothing until it ends
 		<-begun
 	}
 	return ended

@@ -9,15 +9,15 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// builds notes which build of a service decided for which key.
+// builds records which build of a service handled each key.
 type builds struct {
 	mu   sync.Mutex
-	last map[string]string // by key, which build decided last
-	back []string          // keys that went back to a build that they had left
-	left map[string]bool   // key and build
+	last map[string]string // the latest build for each key
+	back []string          // keys that returned to an earlier build
+	left map[string]bool   // key and build pairs that were left
 }
 
-// note holds that a key is served by one build at a time: it does not go to and fro.
+// note records a decision, and detects a key that moves back to an earlier build.
 func (b *builds) note(key, build string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -40,8 +40,8 @@ func (b *builds) build(name string) client.Service {
 	return client.Service{Name: "accounts", Build: name, Kinds: []client.Kind{a}}
 }
 
-// TestRollingBuilds exchanges one build for another at three nodes while commands go on: each key moves once, and none has two effects.
-// A build that cannot read what the newer one wrote is refused at every node, with the list.
+// TestRollingBuilds replaces one handler build with another under load. Each key must move once, and no command may
+// take effect twice. A build that cannot read the newer events is rejected on every node, with a list of those events.
 func TestRollingBuilds(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -83,10 +83,11 @@ func TestRollingBuilds(t *testing.T) {
 	refusedBuild(t, c)
 }
 
-// charged is what the newer build makes of a deposit.
+// charged is the event that the newer build produces for a deposit.
 type charged struct{ N, Fee int }
 
-// TestBuildsThatDiffer has a build beside a newer one, which takes a command more and writes its events in a version that only it reads.
+// TestBuildsThatDiffer runs an old build alongside a newer one, which supports an extra command and writes an event
+// version that the old build cannot read.
 func TestBuildsThatDiffer(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
@@ -115,7 +116,8 @@ func TestBuildsThatDiffer(t *testing.T) {
 	all("Charge")
 }
 
-// refusedBuild writes an event as a newer build decides it, in a version that the service does not read, and attaches that everywhere.
+// checkOldBuildRejected appends an event in a version that only a newer build can read, and checks that every node
+// rejects the old build.
 func refusedBuild(t *testing.T, c *crew) {
 	t.Helper()
 	n1 := clientOf(t, c.nodes["n1"])

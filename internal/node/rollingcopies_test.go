@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// Each node of a cluster is copied in its turn, as for an upgrade, and later all copies are put back: none is as old as
-// what the next ones remember of it, and the cluster goes on with what the newest has.
+// Each node is backed up in turn, as during an upgrade, and later all backups are restored. The cluster must continue
+// from the newest backup, although the nodes' records of each other are inconsistent.
 func TestCopiesOfAllNodes(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

@@ -39,7 +39,7 @@ func appendAt(t *testing.T, n *Node, data string) error {
 	return err
 }
 
-// Once an apply is answered, no node takes what does not fit, and no later leader does.
+// Once an apply has returned, every node rejects events that violate the schema, also after a failover.
 func TestSchemasHoldAtAllNodes(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -68,7 +68,7 @@ func TestSchemasHoldAtAllNodes(t *testing.T) {
 	refuses()
 }
 
-// What a derived topic is made of does not get in where it does not fit: an event says so in its place.
+// A derived event that violates its schema is replaced by a gesta.refused event.
 func TestADerivedTopicFitsItsSchema(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	declareAt(t, n, enforced+"---\nkind: source\nname: all\ntopic: orders\nfrom: start\nevents: {topic: carts, type: Placed, data: data}\n")

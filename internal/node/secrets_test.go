@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// output is all that a node says, whoever hears it.
+// output is a concurrency-safe buffer that collects everything that a node emits.
 type output struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -41,8 +41,8 @@ func (o *output) has(s string) bool {
 	return bytes.Contains(o.text.Bytes(), []byte(s))
 }
 
-// TestSecretsStayInside has callers of all kinds refused and served, with debug logs, traces and profiles, and looks for what they sent in
-// whatever comes out: answers, logs, traces, metrics, profiles, and the data folder.
+// TestSecretsDoNotLeak sends valid and invalid credentials with debug logging, tracing and profiling enabled. The
+// credentials must not appear in responses, logs, traces, metrics, profiles or the data directory.
 func TestSecretsStayInside(t *testing.T) {
 	noTelemetry(t)
 	at, out := openCollector(t), &output{}
@@ -61,7 +61,7 @@ func TestSecretsStayInside(t *testing.T) {
 	if _, err := n.authn.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	secrets := map[string]string{ // by what stands before them in the header
+	secrets := map[string]string{ // keyed by the full Authorization header
 		"Bearer " + made.GetSecret(): made.GetSecret(), "Bearer " + n.adminAuth.token: n.adminAuth.token,
 		"Bearer gesta_marked1unknown": "marked1unknown", "gesta_marked2bare": "marked2bare", "Token marked3other": "marked3other",
 		"Basic bWFya2VkNGJhc2lj": "bWFya2VkNGJhc2lj", "Bearer eyJhbGciOi.marked5jwt.x": "marked5jwt",
@@ -73,7 +73,7 @@ func TestSecretsStayInside(t *testing.T) {
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
 		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.adminAuth.token, out)
 	}
-	closeNode(t, n) // pushes what is left
+	closeNode(t, n) // flushes the exporters
 	at.mu.Lock()
 	for _, s := range at.spans {
 		_, _ = io.WriteString(out, prototext.Format(s))
@@ -94,7 +94,7 @@ func TestSecretsStayInside(t *testing.T) {
 	}
 }
 
-// callAll makes calls at both doors with a header, and keeps what is answered.
+// callAll makes gRPC and HTTP requests with an Authorization header, and collects the responses.
 func callAll(t *testing.T, n *Node, header string, out *output) {
 	t.Helper()
 	for _, path := range []string{"/v1/topics/orders/events", "/v1/topics", "/v1/status", "/v1/resources", "/metrics", "/ready", "/v1/nothing"} {
@@ -131,7 +131,7 @@ func fetch(t *testing.T, address, header string, out *output) {
 	}
 }
 
-// keepFolder keeps what is in a data folder, but for the file that is there to have a token.
+// collectDataDir collects the contents of a data directory, except the admin token file.
 func keepFolder(t *testing.T, folder string, out *output) {
 	t.Helper()
 	err := filepath.WalkDir(folder, func(name string, d fs.DirEntry, err error) error {
@@ -149,7 +149,7 @@ func keepFolder(t *testing.T, folder string, out *output) {
 	}
 }
 
-// around shows where a secret came out, without the secret.
+// around returns the text that precedes a leaked secret, without the secret itself.
 func around(out *output, secret string) string {
 	before, _, _ := strings.Cut(out.text.String(), secret)
 	return before[max(0, len(before)-200):]

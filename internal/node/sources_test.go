@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// ledgerOfFacts is another system, in memory: its transactions, and how much of them it may forget.
+// fakeUpstream is an in-memory upstream. It holds its transactions and the number that have been confirmed.
 type ledgerOfFacts struct {
 	mu        sync.Mutex
 	txs       [][]source.Event
@@ -125,7 +125,7 @@ topic: "shop.{table}"
 postgres: {url: "postgres://x/y", tables: [public.orders]}
 `
 
-// TestFactsComeIn brings transactions into the log, with a restart in between: each is one commit, once and in order.
+// TestIngestion ingests transactions across a restart. Each must become one commit, exactly once and in order.
 func TestFactsComeIn(t *testing.T) {
 	c, facts := testConfig(t, t.TempDir()), newFacts()
 	n := start(t, c, facts.sources())
@@ -165,7 +165,7 @@ func TestFactsComeIn(t *testing.T) {
 	}
 }
 
-// What cannot be an event becomes one that says so, and the source goes on.
+// A change that cannot be stored becomes a gesta.refused event, and the source continues.
 func TestFactsThatAreRefused(t *testing.T) {
 	facts := newFacts()
 	n := start(t, testConfig(t, t.TempDir()), facts.sources())
@@ -195,7 +195,7 @@ func TestFactsThatAreRefused(t *testing.T) {
 	}
 }
 
-// A copy of a folder must not take the place of the node that it was copied from.
+// A node that starts paused, such as a restored copy, must not take over the original's source.
 func TestCopiesTakeNothing(t *testing.T) {
 	c, facts := testConfig(t, t.TempDir()), newFacts()
 	n := start(t, c, facts.sources())
@@ -210,7 +210,7 @@ func TestCopiesTakeNothing(t *testing.T) {
 	}
 }
 
-// Who may not have others reached cannot declare a source, and an expression that means nothing is refused.
+// The preflight check rejects an invalid source, and leaves no topic behind.
 func TestSourceIsTried(t *testing.T) {
 	facts := newFacts()
 	n := start(t, testConfig(t, t.TempDir()), facts.sources())
@@ -227,7 +227,7 @@ func TestSourceIsTried(t *testing.T) {
 	}
 }
 
-// TestSourceOutlivesTheLeader has a source go on with the next leader, and any node pause and resume it.
+// A source continues on the next leader after a failover, and any node can pause and resume it.
 func TestSourceOutlivesTheLeader(t *testing.T) {
 	c, facts := newCrew(t, "n1", "n2", "n3"), newFacts()
 	for name := range c.conf {
@@ -250,7 +250,7 @@ func TestSourceOutlivesTheLeader(t *testing.T) {
 	c.until("all are confirmed", func() bool { return facts.confirmed() == 2*each })
 	var reader *client.Client
 	for _, n := range c.nodes {
-		reader = clientOf(t, n) // one of them does not lead
+		reader = clientOf(t, n) // one of them is not the leader
 		c.until("the source is at work", func() bool {
 			all, err := reader.Sources(t.Context(), "shop")
 			return err == nil && len(all) == 1 && all[0].State == source.Running

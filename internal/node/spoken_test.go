@@ -10,22 +10,22 @@ import (
 	"testing"
 )
 
-// secret is what a cluster's token and a signed token of an issuer look like.
+// secret matches Gesta tokens and JWTs.
 var secret = regexp.MustCompile(`gesta_[a-z2-7]{20,}|eyJ[\w-]{8,}\.[\w-]{8,}`)
 
-// spoken are lines that nodes have logged with a secret in them, in any test of the package. They are kept without it.
+// leakedLines holds the log lines from any test in this package that contained a secret, with the secret redacted.
 var spoken struct {
 	sync.Mutex
 	lines []string
 }
 
-// mostSpoken bounds them: the same line may come from every test.
+// maxLeakedLines limits leakedLines, because every test may log the same line.
 const mostSpoken = 20
 
-// searched is a log, down to what is for debugging, whose lines are searched for secrets on their way.
+// secretScanner is a writer that scans log lines for secrets.
 type searched struct{ to io.Writer }
 
-// Write is that of io.Writer.
+// Write implements io.Writer.
 func (s searched) Write(line []byte) (int, error) {
 	if secret.Match(line) {
 		spoken.Lock()
@@ -37,12 +37,12 @@ func (s searched) Write(line []byte) (int, error) {
 	return s.to.Write(line)
 }
 
-// searchedLog is what nodes of tests log to that need no log.
+// scannedLog returns the default logger for test nodes. It scans debug-level logs for secrets and discards them.
 func searchedLog() Option {
 	return WithLogger(slog.New(slog.NewTextHandler(searched{io.Discard}, &slog.HandlerOptions{Level: slog.LevelDebug})))
 }
 
-// TestMain fails when a node of any test has logged a secret.
+// TestMain fails the run if any test's node has logged a secret.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	spoken.Lock()

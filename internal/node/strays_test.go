@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// stray appends what no build of the accounts reads.
+// stray appends an event directly to an account's stream, bypassing its handler.
 func stray(t *testing.T, n *Node, key string, e client.Event) {
 	t.Helper()
 	e.Data = []byte(`{}`)
@@ -24,8 +24,8 @@ func stray(t *testing.T, n *Node, key string, e client.Event) {
 	}
 }
 
-// An event that was appended by mistake stops its own entity, and no build of the handler; one that ignores it serves
-// that, too.
+// An unreadable event that was appended by mistake blocks only its own entity, and does not prevent a handler from
+// attaching. A handler that ignores the event can serve that entity too.
 func TestStrayEventsStopTheirEntityAlone(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	stop := handler(t, n)
@@ -34,7 +34,7 @@ func TestStrayEventsStopTheirEntityAlone(t *testing.T) {
 	stray(t, n, "a0", client.Event{Type: "Typo"})
 	stray(t, n, "a1", client.Event{Type: "Deposited", SchemaVersion: 7})
 	stop()
-	stop = handler(t, n) // as a later build would
+	stop = handler(t, n) // like a later build
 	deposit := func(key string) error {
 		_, err := c.Execute(within(t), client.Command{Kind: "account", Key: key, Name: "Deposit", Payload: client.Payload{Data: []byte(`{"N":1}`)}})
 		return err
@@ -42,7 +42,7 @@ func TestStrayEventsStopTheirEntityAlone(t *testing.T) {
 	if err := deposit("a2"); err != nil {
 		t.Fatal(err)
 	}
-	// A client would ask until its time is up, since a build that reads the event may come.
+	// Use raw gRPC, because the client would retry until its deadline in case a newer build attaches.
 	_, err := gestav1.NewEntitiesClient(connect(t, n)).Execute(within(t), &gestav1.ExecuteRequest{Kind: "account", Key: "a0", Command: "Deposit", Payload: &gestav1.Payload{Data: []byte(`{"N":1}`)}})
 	if code, details := codeOf(t, err); code != "unavailable" || details["unreadable"] != "Typo version 0" || !strings.Contains(err.Error(), "ignore") {
 		t.Errorf("%v %v", err, details)
@@ -58,7 +58,7 @@ func TestStrayEventsStopTheirEntityAlone(t *testing.T) {
 	}
 }
 
-// A webhook is not sent what its kind ignores.
+// A webhook does not receive the event types that its kind ignores.
 func TestWebhookIgnores(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, _ := io.ReadAll(r.Body)

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestSubscriptionMetrics holds what /metrics says of a subscription: every state, and ages, not times.
+// TestSubscriptionMetrics checks that /metrics exports every subscription state, and ages instead of timestamps.
 func TestSubscriptionMetrics(t *testing.T) {
 	m := newMetrics()
 	m.subscriptionMetrics(func(context.Context, int) []*subscription.Summary {
@@ -48,7 +48,7 @@ func TestSubscriptionMetrics(t *testing.T) {
 	}
 }
 
-// TestLagOfPaused holds that the lag of a paused subscription is known, also after the node was started anew.
+// TestLagOfPaused checks that a paused subscription reports its lag, also after a restart.
 func TestLagOfPaused(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())

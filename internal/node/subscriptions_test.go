@@ -19,11 +19,11 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// ledgerTable is a table with its cursor, in memory.
+// fakeTable is an in-memory transactional sink.
 type ledgerTable struct {
 	mu   sync.Mutex
 	row  subscription.Row
-	rows map[string]int // how often each event had its effect
+	rows map[string]int // number of times that each event was applied
 	away atomic.Bool
 }
 
@@ -88,7 +88,7 @@ func applySubscription(t *testing.T, n *Node, name string, spec string) {
 	}
 }
 
-// TestTableFollowsTheLog declares a table, and starts the node anew in between: each event has its effect once.
+// TestTableFollowsTheLog checks that each event is applied to a table exactly once, across a restart.
 func TestTableFollowsTheLog(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
@@ -118,7 +118,7 @@ func TestTableFollowsTheLog(t *testing.T) {
 	}
 }
 
-// TestCopiesDeliverNothing starts a copy of a folder as one should, and one that was recovered by force: both deliver nothing.
+// TestCopiesDeliverNothing checks that a node delivers nothing if it starts paused or after a forced recovery.
 func TestCopiesDeliverNothing(t *testing.T) {
 	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
@@ -153,7 +153,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	}
 }
 
-// TestFileOfANode holds that a file is filled by the node that has it.
+// TestFileOfANode checks that a SQLite sink runs only on the node that stores its file.
 func TestFileOfANode(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())
@@ -166,7 +166,7 @@ func TestFileOfANode(t *testing.T) {
 	}
 }
 
-// TestManageSubscriptions has a cluster's node asked about lanes that others lead, and has them paused and resumed.
+// TestManageSubscriptions waits for, lists, pauses and resumes a subscription through the API.
 func TestManageSubscriptions(t *testing.T) {
 	table := &ledgerTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
 
-// tableReceivers fill tables of databases.
+// databaseSinks returns the option that adds the PostgreSQL and MySQL sinks.
 func tableReceivers() Option {
 	one, other := &postgres.Pools{}, &mysql.Pools{}
 	return WithReceivers(map[string]subscription.Factory{

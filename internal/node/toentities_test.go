@@ -16,8 +16,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// TestTableOfStates has a table follow what entities amount to, without code: its rows are what the handler folds, and a
-// deleted entity has none. Some commits carry their state, some have several events or come from elsewhere.
+// TestTableOfStates projects entity states into a table. The rows must match the handler's states, and a deleted entity
+// must have no row. The commits include ones with snapshots, with several events, and from direct appends.
 func TestTableOfStates(t *testing.T) {
 	server, err := servers.StartPostgres("fsync=off")
 	servers.Need(t, err)
@@ -75,7 +75,8 @@ func TestTableOfStates(t *testing.T) {
 	}
 }
 
-// TestEventsCommandEntities has events add to a counter, for two subscriptions. What is rejected parks its stream alone.
+// TestEventsCommandEntities has two subscriptions send commands to a counter entity. A rejected command parks only its
+// own stream.
 func TestEventsCommandEntities(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)
@@ -135,7 +136,7 @@ func TestEventsCommandEntities(t *testing.T) {
 	}
 }
 
-// TestConsumersGetStates has a program keep a read side of its own: it gets each event with the state after it.
+// TestConsumersGetStates checks that a consumer receives each event together with the state after it.
 func TestConsumersGetStates(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	conn := connect(t, n)

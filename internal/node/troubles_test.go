@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// troublesOf is what a node's status says of a member: its state, then its reasons.
+// troublesOf returns the state and reasons of the named member, as seen by the node named at.
 func (c *crew) troublesOf(at, name string) string {
 	got, err := clusterOf(c.nodes[at]).GetNode(within(c.t), &gestav1.GetNodeRequest{NodeId: name})
 	if err != nil {
@@ -19,7 +19,8 @@ func (c *crew) troublesOf(at, name string) string {
 	return got.Node.State + ": " + strings.Join(got.Node.Reasons, "\n")
 }
 
-// All others have moved while a node was away, and it looks for them where they were: who still knows where it is tells it.
+// All other nodes change their addresses while one node is down. When it returns, they contact it and give it their new
+// addresses.
 func TestANodeFindsTheOthersThoughTheyHaveMoved(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -37,8 +38,8 @@ func TestANodeFindsTheOthersThoughTheyHaveMoved(t *testing.T) {
 	c.puts("n3", "a", 1)
 }
 
-// A node that runs again is not said to stop, though there is no leader with whom it could register that; and those that are away are named,
-// with where they were looked for.
+// A restarted node is not reported as stopping, although it has no leader with which to update its state. Unreachable
+// nodes are reported with the addresses that were tried.
 func TestAStartedNodeDoesNotStop(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -59,7 +60,7 @@ func TestAStartedNodeDoesNotStop(t *testing.T) {
 	})
 }
 
-// A machine was cloned with the data folder of a node: the status names it, with what to do.
+// If a machine is cloned with a node's data directory, the status reports the clone and the remedy.
 func TestACloneIsNamed(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -81,7 +82,7 @@ func TestACloneIsNamed(t *testing.T) {
 	c.until("the original is ready", func() bool { return strings.HasPrefix(c.troublesOf("n1", "n2"), gateway.NodeReady) })
 }
 
-// No other node reaches this one: it is not ready, and says where they look for it.
+// A node that no peer can reach is not ready, and reports the address that they are trying.
 func TestANodeThatNobodyReaches(t *testing.T) {
 	c := newCrew(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")

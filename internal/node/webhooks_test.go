@@ -18,7 +18,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// hookServer is the other side of a webhook: it counts.
+// hookServer starts a webhook handler for counter entities.
 func hookServer(t *testing.T, busy *atomic.Int32) *httptest.Server {
 	type data struct{ By, N int }
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -78,7 +78,7 @@ func hookServer(t *testing.T, busy *atomic.Int32) *httptest.Server {
 	return s
 }
 
-// A handler behind a URL decides as one that attaches does.
+// A webhook handler behaves like an attached one.
 func TestWebhook(t *testing.T) {
 	var busy atomic.Int32
 	hook := hookServer(t, &busy)
@@ -101,7 +101,7 @@ func TestWebhook(t *testing.T) {
 	}
 	for i, want := range []string{"2", "4", "6", "8", "10"} {
 		if i == 3 {
-			busy.Store(2) // 503 asks for the command again
+			busy.Store(2) // a 503 response causes a retry
 		}
 		r, err := send("Add", `{"By":2}`, fmt.Sprint("c", i))
 		if err != nil || string(r.GetReply().GetData()) != want || r.GetRevision() != uint64(i)+1 {

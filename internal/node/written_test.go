@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// A source finds the streams that it has written in its shard, with what ended them, and what is older than a place.
+// A source can list the streams that it has written in its shard, with their latest event types, up to a given offset.
 func TestSourcesKnowWhatTheyHaveWritten(t *testing.T) {
 	facts, places := newFacts(), make(chan source.Place, 9)
 	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]source.Factory{
 		"postgres": func(at source.Place, _ *resource.Source) (source.Origin, error) {
-			if at.Written != nil { // otherwise it is only tried
+			if at.Written != nil { // nil during the preflight check
 				places <- at
 			}
 			return facts, nil
