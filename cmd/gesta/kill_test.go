@@ -20,11 +20,13 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// killRounds is how often the server is killed: enough to meet every moment of a batch, few enough for every test run.
+// killRounds is how often the server is killed. It is enough to hit every phase of a batch without making the test
+// slow.
 const killRounds = 12
 
-// TestKilledServerKeepsWhatItAcknowledged kills the real binary under load, again and again, on one data folder. In the end every
-// acknowledged event is where its caller was told, once, in the order in which each caller sent them; and the folder is sound.
+// TestKilledServerKeepsWhatItAcknowledged repeatedly kills the real binary under load, on one data directory. Every
+// acknowledged event must end up at its acknowledged position, exactly once and in each client's order, and gesta check
+// must pass.
 func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -46,13 +48,13 @@ func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
 	}
 }
 
-// ack is where an event was acknowledged.
+// ack is the acknowledged position of an event.
 type ack struct {
 	key              string
 	revision, offset uint64
 }
 
-// binary is the program that is run; see TestMain.
+// binary returns the path of the test binary, which acts as gesta (see TestMain).
 func binary(t *testing.T) string {
 	t.Helper()
 	bin, err := os.Executable()
@@ -62,16 +64,16 @@ func binary(t *testing.T) string {
 	return bin
 }
 
-// server is a running gesta serve.
+// server is a running gesta serve process.
 type server struct {
 	cmd  *exec.Cmd
-	addr string // gRPC's
+	addr string // gRPC address
 	http string
 	log  *strings.Builder
 	done chan struct{}
 }
 
-// serve starts the server and waits until it says that it is ready.
+// serve starts a server and waits until it logs that it is ready.
 func serve(t *testing.T, bin, data string, more ...string) *server {
 	t.Helper()
 	args := append([]string{"serve", "--data", data, "--http", "127.0.0.1:0", "--log-format", "json"}, more...)
@@ -100,7 +102,7 @@ func serve(t *testing.T, bin, data string, more ...string) *server {
 	return s
 }
 
-// follow reads the server's log; the line that says ready has the addresses.
+// follow collects the server's log, and sends the addresses from its "ready" line.
 func (s *server) follow(out io.Reader, ready chan<- [2]string) {
 	defer close(s.done)
 	defer s.cmd.Wait()
@@ -126,8 +128,8 @@ func (s *server) end(t *testing.T, signal os.Signal) {
 	}
 }
 
-// load appends from many callers until the server is killed, and notes what was acknowledged. A call that ends with an error
-// counts for nothing: it may have been written.
+// load appends concurrently until it kills the server, and records the acknowledged events. Failed appends are ignored,
+// because they may or may not have been written.
 func load(t *testing.T, s *server, round int, acked map[string]ack, until time.Duration) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{s.addr}})
@@ -159,7 +161,7 @@ func load(t *testing.T, s *server, round int, acked map[string]ack, until time.D
 	callers.Wait()
 }
 
-// verify reads everything back.
+// verify reads the whole log and checks it against the acknowledgments.
 func verify(t *testing.T, addr string, acked map[string]ack) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})

@@ -30,9 +30,10 @@ var (
 	clusterSeed   = flag.Uint64("kill-seed", 0, "says what is killed when; 0: another each time")
 )
 
-// TestKilledClusterOfEntities kills handlers, servers or both of three nodes under load, while callers send each command to any node
-// until it is answered, and somebody else writes to the same streams. In the end every command had at most one effect, every answer is
-// true of the log, and the states are what it folds to, asked of each node.
+// TestKilledClusterOfEntities kills handlers, servers or both in a three-node cluster under load. Clients retry each
+// command on random nodes until it is answered, and another client appends directly to the same streams. Each command
+// must take effect at most once, every reply must match the log, and every node must report the states that the log
+// folds to.
 func TestKilledClusterOfEntities(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -72,14 +73,14 @@ func TestKilledClusterOfEntities(t *testing.T) {
 	}
 }
 
-// killCluster is three servers with a handler each; what callers were told is gathered in its own killing.
+// killCluster is three servers with one handler each. The embedded killFixture collects the replies.
 type killCluster struct {
 	killing
 	nodes []killNode
 }
 
 type killNode struct {
-	killing // of its server and handler
+	killing // this node's server and handler
 	more    []string
 	entity  gestav1.EntitiesClient
 }
@@ -118,23 +119,23 @@ func (n *killNode) start() {
 	n.server = serve(n.t, n.bin, n.data, append([]string{"--grpc", n.addr}, n.more...)...)
 }
 
-// round kills what is at one node, or lets it go, and brings it up again.
+// round kills or gracefully stops one node's server or handler, and restarts it.
 func (w *killCluster) round(n *killNode, what int) {
 	switch what {
-	case 0: // the handler
+	case 0: // kill the handler
 		n.stopHandler()
-	case 1: // the server
+	case 1: // kill the server
 		n.server.end(w.t, os.Kill)
 		n.start()
 		return
-	case 2: // both
+	case 2: // kill both
 		n.stopHandler()
 		n.server.end(w.t, os.Kill)
 		n.start()
-	case 3: // the handler goes in peace
+	case 3: // stop the handler gracefully
 		_ = n.handler.Process.Signal(os.Interrupt)
 		_ = n.handler.Wait()
-	case 4: // the server does
+	case 4: // stop the server gracefully
 		n.server.end(w.t, os.Interrupt)
 		n.start()
 		return
@@ -142,7 +143,7 @@ func (w *killCluster) round(n *killNode, what int) {
 	n.startHandler()
 }
 
-// load lets callers send commands and a stranger append, until stop is called.
+// load sends commands and direct appends until stop is called.
 func (w *killCluster) load() (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var group sync.WaitGroup
@@ -150,7 +151,7 @@ func (w *killCluster) load() (stop func()) {
 		group.Go(func() {
 			rng := rand.New(rand.NewPCG(uint64(caller), 5))
 			for n := 0; ctx.Err() == nil; n++ {
-				<-time.After(time.Duration(rng.IntN(5)) * time.Millisecond) // leave the nodes some time for each other
+				<-time.After(time.Duration(rng.IntN(5)) * time.Millisecond) // leave CPU time for replication
 				w.command(rng, fmt.Sprint("account-", rng.IntN(8)), fmt.Sprintf("%d-%d", caller, n), rng.IntN(21)-10)
 			}
 		})
@@ -162,7 +163,7 @@ func (w *killCluster) load() (stop func()) {
 	}
 }
 
-// command sends one command to one node after another, with the same id, until it is answered.
+// command retries one command, with the same ID, on random nodes until it is answered.
 func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 	data, _ := json.Marshal(move{By: by})
 	q := &gestav1.ExecuteRequest{Kind: "accounts", Key: key, Command: "move", Id: id, Payload: &gestav1.Payload{ContentType: "application/json", Data: data}}
@@ -189,7 +190,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 	w.t.Errorf("command %s has no answer after a minute: %v", id, last)
 }
 
-// stranger appends to accounts without asking their handler.
+// appendDirectly appends to the accounts' streams, bypassing their handler.
 func (w *killCluster) stranger(ctx context.Context) {
 	c, err := client.New(client.Options{Addrs: []string{w.nodes[0].addr, w.nodes[1].addr, w.nodes[2].addr}})
 	if err != nil {
@@ -203,7 +204,8 @@ func (w *killCluster) stranger(ctx context.Context) {
 		w.mu.Lock()
 		w.foreign[id] = true
 		w.mu.Unlock()
-		trying, cancel := context.WithTimeout(context.Background(), 10*time.Second) // what is let go of would come later
+		// not ctx: a canceled append could still be committed later
+		trying, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		_, _ = c.Append(trying, client.Append{Topic: "accounts", Key: fmt.Sprint("account-", n%8), Events: []client.Event{{ID: id, Type: "moved", SchemaVersion: 1, ContentType: "application/json", Data: data}}})
 		cancel()
 		select {

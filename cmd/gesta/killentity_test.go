@@ -20,13 +20,13 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// handlerAddr makes this test's binary a handler of accounts, at the server of that address.
+// handlerAddr is the environment variable that makes the test binary run the account handler against that address.
 const handlerAddr = "GESTA_TEST_HANDLER"
 
-// account is the state of an entity in this test.
+// account is the state of the entities in this test.
 type account struct{ Balance, Moves int }
 
-// move is its one command and its one event. Before is what the handler knew when it decided.
+// move is the only command and event. Before is the balance that the handler saw when it decided.
 type move struct{ By, Before int }
 
 func accounts() *client.Entity[account, move, move] {
@@ -46,7 +46,7 @@ func accounts() *client.Entity[account, move, move] {
 	}
 }
 
-// The test's binary is gesta, too: what is run and killed here need not be built again.
+// TestMain lets the test binary act as gesta or as a handler, so that no separate build is needed.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		main()
@@ -69,8 +69,9 @@ func serveAccounts(addr string) {
 	}
 }
 
-// TestKilledHandlersAndServers kills the handler, the server or both under load, again and again, while callers retry until they have
-// an answer. In the end every command had at most one effect, every answer is true of the log, and the states are what it folds to.
+// TestKilledHandlersAndServers repeatedly kills the handler, the server or both under load, while clients retry until
+// they get a reply. Each command must take effect at most once, every reply must match the log, and the states must be
+// those that the log folds to.
 func TestKilledHandlersAndServers(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -104,10 +105,10 @@ func TestKilledHandlersAndServers(t *testing.T) {
 	}
 }
 
-// entityRounds is how often something is killed.
+// entityRounds is the number of kills.
 const entityRounds = 8
 
-// answered is what a caller was told.
+// commandReply is the reply that a client received.
 type answered struct {
 	key      string
 	rejected bool
@@ -126,7 +127,7 @@ type killing struct {
 	mu      sync.Mutex
 	answers map[string]answered
 	again   int
-	foreign map[string]bool // events that no handler decided
+	foreign map[string]bool // IDs of events that were appended directly
 }
 
 func (w *killing) startServer() {
@@ -148,10 +149,11 @@ func (w *killing) startHandler() {
 
 func (w *killing) stopHandler() {
 	_ = w.handler.Process.Kill()
-	_ = w.handler.Wait() // it was killed: its error says so
+	_ = w.handler.Wait() // the error only reports the kill
 }
 
-// callers send commands, each until it has its answer, until stop is called: a few at least, however slow the machine is.
+// callers sends commands, retrying each until it is answered, until stop is called. Each client sends at least a few,
+// even on a slow machine.
 func (w *killing) callers() (stop func()) {
 	c, err := client.New(client.Options{Addrs: []string{w.addr}})
 	if err != nil {
@@ -179,7 +181,7 @@ func (w *killing) callers() (stop func()) {
 	}
 }
 
-// send sends one command again and again, with the same id, until it is answered.
+// send retries one command, with the same ID, until it is answered.
 func (w *killing) send(c *client.Client, key, id string, by int) {
 	payload, err := client.PayloadOf(move{By: by})
 	if err != nil {
@@ -206,7 +208,7 @@ func (w *killing) send(c *client.Client, key, id string, by int) {
 	w.t.Errorf("command %s has no answer after a minute", id)
 }
 
-// verify holds the log against what was answered, and the states against the log.
+// verify checks the replies and the states against the log.
 func (w *killing) verify() (states map[string]*folded) {
 	t := w.t
 	c, err := client.New(client.Options{Addrs: []string{w.addr}})
@@ -231,7 +233,7 @@ func (w *killing) verify() (states map[string]*folded) {
 	return states
 }
 
-// checkStates holds the states that a server tells against what the log folds to, now and at a moment of the past.
+// checkStates checks the current and a past state of each account against a fold of the log.
 func checkStates(t *testing.T, c *client.Client, states map[string]*folded) {
 	t.Helper()
 	for key, s := range states {
@@ -247,7 +249,7 @@ func checkStates(t *testing.T, c *client.Client, states map[string]*folded) {
 	}
 }
 
-// folded is an account as the log tells it, with the balance after each revision.
+// folded is an account computed from the log, with its balance after each revision.
 type folded struct {
 	account
 	after []int
@@ -258,7 +260,7 @@ func (a *answered) found(states map[string]*folded) bool {
 	return s != nil && a.revision > 0 && a.revision <= uint64(len(s.after)) && s.after[a.revision-1] == a.balance
 }
 
-// fold reads all accounts, and holds each event against the one before it.
+// fold reads all accounts, and checks each event against its predecessor.
 func (w *killing) fold(c *client.Client) map[string]*folded {
 	t := w.t
 	states, effects := map[string]*folded{}, map[string]bool{}

@@ -23,8 +23,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// TestKilledImportOfAJournal kills the import of Chief of State's journal, and the server that it writes to, by
-// turns. In the end every event is there once, in its place.
+// TestKilledImportOfAJournal kills a Chief of State journal import and its target server in turn. Every event must end
+// up in the log exactly once, at the right revision.
 func TestKilledImportOfAJournal(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -65,12 +65,12 @@ func TestKilledImportOfAJournal(t *testing.T) {
 			t.Fatal(err)
 		}
 		untilEvents(t, c, arrived)
-		if round%2 == 1 { // the server goes, and the import waits for it
+		if round%2 == 1 { // kill the server; the import waits for it
 			s.end(t, os.Kill)
 			s = serve(t, bin, data, "--grpc", addr)
 			untilEvents(t, c, arrived+100)
 		}
-		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
 	}
 	if out, err := run().CombinedOutput(); err != nil || !strings.Contains(string(out), "compared") {
@@ -79,7 +79,7 @@ func TestKilledImportOfAJournal(t *testing.T) {
 	sameEvents(t, from, c)
 }
 
-// untilEvents waits until the entities have so many events.
+// untilEvents waits until the entity topic has at least n events.
 func untilEvents(t *testing.T, c *client.Client, n uint64) {
 	t.Helper()
 	look := time.NewTicker(5 * time.Millisecond)

@@ -26,11 +26,12 @@ topic: clicks
 kafka: {brokers: ["BROKER"], topic: clicks}
 `
 
-// kafkaRounds is how often the server is killed while a topic of Kafka grows; the second time the broker too, which takes seconds to begin again.
+// kafkaRounds is how often the server is killed while a Kafka topic grows. The second round also kills the broker,
+// which takes seconds to restart.
 const kafkaRounds = 5
 
-// TestKafkaSourceOfAKilledServer kills the real binary and the broker at any moment while a topic of Kafka grows. In the end the log has every
-// committed record once, those of each key in their order, and none that was rolled back.
+// TestKafkaSourceOfAKilledServer kills the real binary and the broker at random times while a Kafka topic grows. The
+// log must end up with every committed record exactly once, in order per key, and with no aborted record.
 func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -79,7 +80,7 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	}
 }
 
-// clicks writes transactions, of which some are rolled back.
+// clicks is a Kafka producer that aborts some of its transactions.
 type clicks struct {
 	*kgo.Client
 	n int
@@ -104,7 +105,7 @@ func clicksClient(t *testing.T, addr string) *kgo.Client {
 	return c
 }
 
-// twice writes two events that have one id, as producers do that try again.
+// twice writes two events with the same ID, as a retrying producer would.
 func (w *clicks) twice(t *testing.T) {
 	t.Helper()
 	headers := []kgo.RecordHeader{
@@ -136,7 +137,7 @@ func (w *clicks) write(t *testing.T, commit bool, records ...*kgo.Record) {
 	}
 }
 
-// committed reads the topic in Kafka to its end: the values by partition and offset.
+// committed reads the whole Kafka topic, and returns the committed values keyed by partition and offset.
 func committed(t *testing.T, addr string) map[string]string {
 	t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics("clicks"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
@@ -163,7 +164,7 @@ func committed(t *testing.T, addr string) map[string]string {
 			if !r.Attrs.IsControl() {
 				all[fmt.Sprint(r.Partition, "/", r.Offset)] = string(r.Value)
 			}
-			if r.Offset+1 >= left[r.Partition] { // the last one is a transaction's end
+			if r.Offset+1 >= left[r.Partition] { // the last record is a transaction marker
 				delete(left, r.Partition)
 			}
 		}
@@ -171,7 +172,7 @@ func committed(t *testing.T, addr string) map[string]string {
 	return all
 }
 
-// clicksHere reads so many events of the log, and holds that each comes once and behind those before it with its key.
+// readClicks reads n events from the log, and checks that they are unique and in order per key.
 func clicksHere(t *testing.T, addr string, n int) map[string]string {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})

@@ -23,8 +23,8 @@ topic: shop
 mysql: {url: "URL", tables: [orders]}
 `
 
-// TestMySQLSourceOfAKilledServer kills the real binary, and sometimes the database, at any moment while that changes. In the end the log has
-// every change of every row once and in order, and folds to the table.
+// TestMySQLSourceOfAKilledServer kills the real binary, and sometimes the database, at random times during updates. The
+// log must end up with every change exactly once and in order, and fold to the table.
 func TestMySQLSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -49,7 +49,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 					i := testkit.Random.IntN(90)
 					changeMySQL(t, db, "update orders set changes = changes + 1 where id in (?, ?)", i, i+10)
 				}
-				if round == 2 { // as tools do that change a schema online
+				if round == 2 { // like an online schema change tool
 					changeMySQL(t, db, "create table _orders_gho like orders")
 					changeMySQL(t, db, "alter table _orders_gho add column note text")
 					changeMySQL(t, db, "insert into _orders_gho select *, null from orders")
@@ -63,7 +63,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 				}
 				s.end(t, os.Kill)
 			}
-			changeMySQL(t, db, "insert into orders(id, changes) values (100, 1)") // behind all others
+			changeMySQL(t, db, "insert into orders(id, changes) values (100, 1)") // marks the end of the changes
 			got := foldRows(t, serve(t, bin, data).addr)
 			rows, err := db.QueryContext(t.Context(), "select id, changes from orders")
 			if err != nil {

@@ -24,11 +24,11 @@ topic: shop
 postgres: {url: "URL", tables: [orders]}
 `
 
-// sourceRounds is how often the server is killed while a database changes.
+// sourceRounds is how often the server is killed while the database is being updated.
 const sourceRounds = 6
 
-// TestSourceOfAKilledServer kills the real binary at any moment while a database changes. In the end the log has every change of every row
-// once and in order, and folds to the table.
+// TestSourceOfAKilledServer kills the real binary at random times while a database is being updated. The log must end
+// up with every change exactly once and in order, and fold to the table.
 func TestSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -55,7 +55,7 @@ func TestSourceOfAKilledServer(t *testing.T) {
 		}
 		s.end(t, os.Kill)
 	}
-	change(t, db, "insert into orders values (100, 1)") // behind all others
+	change(t, db, "insert into orders values (100, 1)") // marks the end of the changes
 	s := serve(t, bin, data)
 	got := foldRows(t, s.addr)
 	rows, err := db.Query(t.Context(), "select id::text, changes from orders")
@@ -84,7 +84,8 @@ func change(t *testing.T, db *pgx.Conn, sql string, args ...any) {
 	}
 }
 
-// foldRows reads until the order 100 comes, and gives the newest of each. Each change must follow the one before.
+// foldRows reads until order 100 appears, and returns the latest change count of each order. It checks that no change
+// is missing.
 func foldRows(t *testing.T, addr string) map[string]int {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
@@ -107,7 +108,7 @@ func foldRows(t *testing.T, addr string) map[string]int {
 			t.Fatal(err)
 		}
 		due := rows[e.Key]
-		if e.Type != "RowRead" { // which gives a row as it stands, also where its changes have come before
+		if e.Type != "RowRead" { // a snapshot row repeats the latest change
 			due++
 		}
 		if before, known := rows[e.Key]; known && row.After.Changes != due {

@@ -20,7 +20,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// orderTables are two read sides of one file: the newest event of each order, and sums, where an event that came twice would count twice.
+// orderTables defines two projections in one file: the latest event of each order, and sums that would reveal a
+// duplicate delivery.
 const orderTables = `
 kind: subscription
 name: order-table
@@ -44,14 +45,14 @@ to:
         args: [key, data.total]
 `
 
-// order is what the tables say of one.
+// order is an order's data from both tables.
 type order struct {
 	status                          string
 	total, revision, events, totals int64
 }
 
-// TestTableOfAKilledServer kills the real binary at any moment while SQL tables follow its log. In the end they are what the log folds to, row
-// by row.
+// TestTableOfAKilledServer kills the real binary at random times while it maintains SQL projections. The tables must
+// end up equal to a fold of the log.
 func TestTableOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -123,7 +124,7 @@ func declare(t *testing.T, bin, addr, declarations string) {
 	}
 }
 
-// place places orders from several callers until ctx ends; then done waits for them.
+// placeOrders places orders concurrently until ctx is done. The returned function waits for the writers.
 func place(t *testing.T, ctx context.Context, addr string) (done func()) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
@@ -135,7 +136,8 @@ func place(t *testing.T, ctx context.Context, addr string) (done func()) {
 		callers.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"total":%d}`, testkit.Random.IntN(1000))}
-				_, _ = c.Append(ctx, client.Append{Topic: "orders", Key: fmt.Sprint("o-", (caller+n)%30), Events: []client.Event{e}}) // the log says what was written
+				// the log is the source of truth
+				_, _ = c.Append(ctx, client.Append{Topic: "orders", Key: fmt.Sprint("o-", (caller+n)%30), Events: []client.Event{e}})
 			}
 		})
 	}
@@ -145,7 +147,7 @@ func place(t *testing.T, ctx context.Context, addr string) (done func()) {
 	}
 }
 
-// foldOrders reads what the tables must have.
+// foldOrders computes the expected table contents from the log.
 func foldOrders(t *testing.T, c *client.Client) map[string]order {
 	t.Helper()
 	all := map[string]order{}

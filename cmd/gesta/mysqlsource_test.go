@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// TestManagedMySQLSource has people pause, resume, resync and delete a source of MySQL, and holds the log against what they say. Rows that went
-// while nobody listened get their deletion.
+// TestManagedMySQLSource pauses, resumes, resyncs and deletes a MySQL source through the CLI, and checks the log after
+// each step. Rows that were deleted while the source was not reading must get a deletion event.
 func TestManagedMySQLSource(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {

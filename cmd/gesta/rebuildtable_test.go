@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// orderHistory is a second table of the file: a row for each event.
+// orderHistory is another table in the same file, with one row per event.
 const orderHistory = `
 kind: subscription
 name: order-history
@@ -24,8 +24,8 @@ topic: orders
 to: {sqlite: {file: orders.db, table: history}}
 `
 
-// TestRebuildOnAKilledServer rebuilds two tables at once, twice in a row, while orders are placed and the server is killed. In the end they are
-// what the log folds to.
+// TestRebuildOnAKilledServer rebuilds two tables concurrently, twice, while orders are placed and the server is killed.
+// The tables must end up equal to a fold of the log.
 func TestRebuildOnAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -44,7 +44,8 @@ func TestRebuildOnAKilledServer(t *testing.T) {
 		spoil(t, file)
 		for _, name := range []string{"order-table", "order-history"} {
 			begin, end := context.WithTimeout(t.Context(), 500*time.Millisecond)
-			_ = exec.CommandContext(begin, bin, "subscriptions", "rebuild", name, "--addr", s.addr).Run() // the server goes on without it
+			// the rebuild continues on the server
+			_ = exec.CommandContext(begin, bin, "subscriptions", "rebuild", name, "--addr", s.addr).Run()
 			end()
 		}
 		s.end(t, os.Kill)
@@ -86,7 +87,7 @@ func TestRebuildOnAKilledServer(t *testing.T) {
 	}
 }
 
-// rebuildAll rebuilds tables at once, and waits until they are in use.
+// rebuildAll rebuilds the tables concurrently, and waits until the rebuilds are complete.
 func rebuildAll(t *testing.T, bin, addr string, names ...string) {
 	t.Helper()
 	var all sync.WaitGroup
@@ -103,7 +104,7 @@ func rebuildAll(t *testing.T, bin, addr string, names ...string) {
 	all.Wait()
 }
 
-// spoil does to the tables what a mistake in an expression does.
+// corruptTables modifies the tables as a faulty expression would.
 func spoil(t *testing.T, file string) {
 	t.Helper()
 	db := openFile(t, file)

@@ -25,7 +25,7 @@ func TestServerOutlivesTheReaderOfItsLog(t *testing.T) {
 	for lines := bufio.NewScanner(log); lines.Scan() && !strings.Contains(lines.Text(), `"msg":"ready"`); {
 	}
 	log.Close()
-	if err := cmd.Process.Signal(os.Interrupt); err != nil { // it logs that it drains
+	if err := cmd.Process.Signal(os.Interrupt); err != nil { // makes the server write to its log
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// captured is a server with a source, and the database that it reads.
+// sourceFixture is a server with a source, together with the source's upstream database.
 type captured struct {
 	*server
 	t   *testing.T
@@ -46,7 +46,7 @@ func capture(t *testing.T) *captured {
 	return &captured{server: s, t: t, bin: bin, db: db, log: c}
 }
 
-// run gives what a command prints.
+// run runs a gesta command and returns its output.
 func (c *captured) run(args ...string) string {
 	c.t.Helper()
 	out, err := exec.Command(c.bin, append(args, "--addr", c.addr)...).CombinedOutput()
@@ -56,7 +56,7 @@ func (c *captured) run(args ...string) string {
 	return string(out)
 }
 
-// types are those of the events that there are.
+// types returns the types of the ingested events, without their "Row" prefix.
 func (c *captured) types() string {
 	c.t.Helper()
 	r := c.log.Read(c.t.Context(), client.TopicScope("shop"), client.ReadOptions{})
@@ -84,7 +84,8 @@ func (c *captured) until(want string) {
 	}
 }
 
-// TestManagedSource has people pause, resume, resync and delete a source, and holds the log and the database against what they say.
+// TestManagedSource pauses, resumes, resyncs and deletes a source through the CLI, and checks the log and the database
+// after each step.
 func TestManagedSource(t *testing.T) {
 	c := capture(t)
 	c.until("Read")
@@ -115,7 +116,7 @@ func TestManagedSource(t *testing.T) {
 	}
 }
 
-// dropSlot pauses the source, drops its slot, and inserts an order that nobody sees.
+// dropSlot pauses the source, drops its replication slot, and inserts an order that the source therefore misses.
 func (c *captured) dropSlot(id int) {
 	c.t.Helper()
 	c.run("sources", "pause", "shop")
@@ -123,7 +124,8 @@ func (c *captured) dropSlot(id int) {
 	change(c.t, c.db, "insert into orders values ($1, 1)", id)
 }
 
-// TestLostSlot drops the slot of a source: what is missing is said, and a person has everything read anew, or says that nothing is missing.
+// TestLostSlot drops a source's replication slot. The source must report the gap, and the operator can either resync or
+// confirm that nothing was lost.
 func TestLostSlot(t *testing.T) {
 	c := capture(t)
 	c.until("Read")
@@ -137,7 +139,7 @@ func TestLostSlot(t *testing.T) {
 	c.run("sources", "resync", "shop")
 	c.until("Read Read Read")
 	c.dropSlot(3)
-	c.run("sources", "resync", "shop") // what it is to do is kept until it is resumed
+	c.run("sources", "resync", "shop") // the request is kept until the source is resumed
 	c.run("sources", "resume", "shop")
 	c.until("Read Read Read Read Read Read")
 	c.dropSlot(4)

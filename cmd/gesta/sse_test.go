@@ -17,8 +17,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// TestServerSentEventsGoOnOverRestarts follows a shard as a browser does, by its last id, over restarts of the real binary while
-// callers append: clean ones, and one that nothing could prepare for. Every event comes once, in order, and every acknowledged one.
+// TestServerSentEventsResumeAfterRestarts follows a shard with Last-Event-ID, like a browser, across graceful restarts
+// and a kill under load. Every event, including every acknowledged one, must arrive exactly once and in order.
 func TestServerSentEventsGoOnOverRestarts(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")
@@ -42,14 +42,14 @@ func TestServerSentEventsGoOnOverRestarts(t *testing.T) {
 	t.Logf("%d events over 3 restarts, %d acknowledged", f.offset, acked.n)
 }
 
-// tally is what was acknowledged.
+// tally counts acknowledged appends.
 type tally struct {
 	mu   sync.Mutex
 	n    int
 	last uint64
 }
 
-// appends goes on from several callers until stop is called.
+// appends appends concurrently until stop is called.
 func (a *tally) appends(t *testing.T, addr string) (stop func()) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
@@ -75,13 +75,14 @@ func (a *tally) appends(t *testing.T, addr string) (stop func()) {
 	return func() { cancel(); callers.Wait(); c.Close() }
 }
 
-// follower keeps what a browser's EventSource keeps: the last id.
+// follower tracks the last event ID, like a browser's EventSource.
 type follower struct {
 	lastID string
 	offset uint64
 }
 
-// follow reads on from the last id. At an offset it gives the server a signal, and goes on until the stream and the server end.
+// follow resumes from the last event ID. At offset until, it signals the server, and keeps reading until both the
+// stream and the server have ended.
 func (f *follower) follow(t *testing.T, s *server, until uint64, signal os.Signal) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -128,7 +129,7 @@ func (f *follower) follow(t *testing.T, s *server, until uint64, signal os.Signa
 	}
 }
 
-// dispatch takes in one whole event; what a broken connection cut off never comes here.
+// dispatch handles one complete event. An event that a broken connection truncated is never dispatched.
 func (f *follower) dispatch(t *testing.T, block []string) {
 	t.Helper()
 	name, data := "", ""
@@ -156,7 +157,7 @@ func (f *follower) dispatch(t *testing.T, block []string) {
 	f.offset = e.Offset
 }
 
-// endOf is the offset of the shard's newest event.
+// endOf returns the offset of the shard's latest event.
 func endOf(t *testing.T, addr string) uint64 {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})

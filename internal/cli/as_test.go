@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// listening waits until the log says something, and gives where clients of Chief of State are served, and those of Gesta.
+// awaitListening waits until the log contains the given message. It returns the Chief of State address and Gesta's own.
 func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
 	t.Helper()
 	var all []string
@@ -31,7 +31,7 @@ func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
 	lines := bufio.NewScanner(log)
 	for lines.Scan() {
 		var line struct{ Msg, Door, Addr, GRPC string }
-		_ = json.Unmarshal(lines.Bytes(), &line) // all lines are JSON
+		_ = json.Unmarshal(lines.Bytes(), &line) // every line is JSON
 		switch {
 		case line.Msg == "listening" && line.Door == "chief-of-state":
 			addr = line.Addr
@@ -49,14 +49,15 @@ func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
 	return "", ""
 }
 
-// asChiefOfState runs a node in its place until the test ends. The write handler listens at a port.
+// asChiefOfState runs a Chief of State replacement until the test ends. Its write handler listens on the given port.
 func asChiefOfState(t *testing.T, port int) cospb.ChiefOfStateServiceClient {
 	t.Helper()
 	client, _ := startAsChiefOfState(t, "serving Chief of State clients", "COS_WRITE_SIDE_HOST=127.0.0.1", "COS_WRITE_SIDE_PORT="+strconv.Itoa(port))
 	return client
 }
 
-// startAsChiefOfState waits until the log says something, and gives besides where Gesta's own clients are served.
+// startAsChiefOfState starts a Chief of State replacement and waits for a log message. It also returns Gesta's own gRPC
+// address.
 func startAsChiefOfState(t *testing.T, says string, environ ...string) (cospb.ChiefOfStateServiceClient, string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
@@ -82,7 +83,8 @@ func startAsChiefOfState(t *testing.T, says string, environ ...string) (cospb.Ch
 	return cospb.NewChiefOfStateServiceClient(conn), own
 }
 
-// TestClosedDoorsAreUnavailable has a database that does not answer: clients try again, as with one that starts.
+// While the journal database is unreachable, requests fail with Unavailable, so that clients retry as they do during
+// startup.
 func TestClosedDoorsAreUnavailable(t *testing.T) {
 	client, _ := startAsChiefOfState(t, "API is not available yet", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
 	_, err := client.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "a"})
@@ -98,7 +100,7 @@ func TestAsChiefOfState(t *testing.T) {
 	}
 }
 
-// TestAPortThatIsTaken names the variable that changes it.
+// The error for a port that is in use names the variable that sets the port.
 func TestAPortThatIsTaken(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -114,7 +116,7 @@ func TestAPortThatIsTaken(t *testing.T) {
 	}
 }
 
-// configured is what variables come to.
+// configured returns the node configuration that results from the given environment.
 func configured(t *testing.T, environ ...string) (node.Config, error) {
 	t.Helper()
 	s, _, err := chiefofstate.ParseSettings(environ)
@@ -151,12 +153,12 @@ func TestNodesOfChiefOfStateFindEachOther(t *testing.T) {
 	}
 }
 
-// large is a write handler whose states, or events, are as large as they may be.
+// largeHandler is a write handler that produces events or states of the maximum size.
 type large struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
-// most leaves room in a message of 4 MiB for what is around.
+// maxPayload leaves room for the envelope in a 4 MiB message.
 const most = 4<<20 - 1<<10
 
 func (large) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
@@ -175,7 +177,7 @@ func (large) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb
 	return &cospb.HandleEventResponse{ResultingState: state}, nil
 }
 
-// TestLargeMessagesPass has events and states of the size that passed before.
+// TestLargeMessagesPass checks that events and states of the largest size that Chief of State allows are accepted.
 func TestLargeMessagesPass(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/goethe"
 )
 
-// TestSettingsOfGoethe has its variables say where the data is, before an image does, and flags before all.
+// Goethe's variables take precedence over a container image's GESTA_DATA for the data directory.
 func TestSettingsOfGoethe(t *testing.T) {
 	for want, environ := range map[string]string{
 		"/a": "STORAGE_FILE=/a", "/b": "GOETHE_STORAGE_FILE=/b STORAGE_FILE=/a GESTA_DATA=/c", "/c": "GESTA_DATA=/c",

@@ -13,7 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// TestComingOver starts a node beside a journal, which it does not serve without; imports that, and finds the entities as they were.
+// A node that finds a Chief of State journal does not serve until the journal is imported. The entities then have their
+// previous states.
 func TestComingOver(t *testing.T) {
 	o := oldJournal(t)
 	want := &anypb.Any{TypeUrl: "type.googleapis.com/bank.v1.Account", Value: []byte{8, 7}}

@@ -29,7 +29,7 @@ func TestDevNamesTheAddressThatIsInUse(t *testing.T) {
 	}
 }
 
-// TestMain lets the test's binary be gesta, too, for the nodes that gesta dev starts.
+// TestMain lets the test binary act as gesta, for the nodes that gesta dev starts.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		os.Exit(Main(os.Args[1:], Process("v0.0.0-test")))

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestImportCopiesNewLives exports a stream that was deleted and began anew, and imports it: at once, again, and behind
-// an import that ended at the deletion.
+// TestImportCopiesRecreatedStreams exports a stream that was deleted and recreated. It imports the file in one run, a
+// second time, and after an earlier import that ended at the deletion.
 func TestImportCopiesNewLives(t *testing.T) {
 	addr := testServer(t)
 	event := func(id, kind string) string {
@@ -36,7 +36,7 @@ func TestImportCopiesNewLives(t *testing.T) {
 		}
 	}
 
-	// What the copy has deleted since then stays deleted, whatever the file says of an earlier life.
+	// A stream that was deleted in the copy afterward stays deleted, even if the file has more events from before that.
 	mustRun(t, false, nil, "append", "copy/k", "gesta.deleted", "--addr", addr)
 	late := command(t, false, strings.NewReader(whole+event("7", "A")), "import", "-", "--topic", "copy", "--addr", addr)
 	if late.code != 6 || !strings.Contains(late.err, "line 7 of") {

@@ -32,7 +32,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// old is a journal of Chief of State, and how commands are told of it.
+// journalFixture is a Chief of State journal, with the settings and environment that refer to it.
 type old struct {
 	*journaltest.Journal
 	settings chiefofstate.Journal
@@ -63,7 +63,7 @@ func oldJournal(t testing.TB) old {
 	return o
 }
 
-// run runs a command line with the variables of Chief of State.
+// run runs a command line with the Chief of State environment variables.
 func (o old) run(ctx context.Context, args ...string) outcome {
 	var out, err bytes.Buffer
 	w := World{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}
@@ -71,7 +71,7 @@ func (o old) run(ctx context.Context, args ...string) outcome {
 	return outcome{code, out.String(), err.String()}
 }
 
-// TestImportJournal imports a journal and compares it row by row with what the server has then.
+// TestImportJournal imports a journal and compares it row by row with the server's log.
 func TestImportJournal(t *testing.T) {
 	o, addr := oldJournal(t), testServer(t)
 	if err := o.Use(t.Context(), 20, 30); err != nil {
@@ -108,8 +108,7 @@ func TestImportJournal(t *testing.T) {
 	}
 }
 
-// compare reads both logs side by side.
-// protoEvent is an event as the protocol has it.
+// protoEvent converts an event to its Protobuf form.
 func protoEvent(e *client.Recorded) *gestav1.Event {
 	return &gestav1.Event{Type: e.Type, Data: e.Data, Metadata: e.Metadata}
 }
@@ -144,8 +143,8 @@ func (o old) compare(t *testing.T, c *client.Client, events int64) {
 	}
 }
 
-// inPlace runs a node in the place of Chief of State, with the journal's variables, until the test ends. It gives
-// where the node itself listens at once, and where clients of Chief of State do when they are served.
+// startReplacement runs a Chief of State replacement with the journal's environment until the test ends. It returns the
+// node's own address, and a channel that receives the Chief of State address once that is being served.
 func (o old) inPlace(t *testing.T, dir string, writeSide int) (addr string, served <-chan string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
@@ -183,7 +182,7 @@ func (o old) inPlace(t *testing.T, dir string, writeSide int) (addr string, serv
 	return <-own, opened
 }
 
-// readHandler is a read handler that notes what each read side gets.
+// readHandler is a read handler that records the events of each read side.
 type readHandler struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 	mu  sync.Mutex
@@ -205,8 +204,8 @@ func (r *readHandler) of(readSide string) []string {
 	return slices.Sorted(slices.Values(r.got[readSide]))
 }
 
-// TestReadSidesGoOnAfterAnImport has each read side get what it had not handled, and nothing else. The server gets
-// the address of its handler, since it disables those that have none; the import may get it, too.
+// After an import, each read side receives exactly the events that it had not handled. The server is always given the
+// handler's address, because it disables read sides without one. The import is tested with and without it.
 func TestReadSidesGoOnAfterAnImport(t *testing.T) {
 	for _, toldTheImport := range []bool{true, false} {
 		t.Run(fmt.Sprintf("import=%t", toldTheImport), func(t *testing.T) { readSidesGoOn(t, toldTheImport) })
@@ -221,7 +220,7 @@ func readSidesGoOn(t *testing.T, toldTheImport bool) {
 	r := &readHandler{got: map[string][]string{}}
 	port := strconv.Itoa(served(t, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, r) }))
 	defined := append(slices.Clone(o.environ), "COS_READ_SIDE_ENABLED=true")
-	for _, name := range []string{"all", "half", "paused"} { // "some" has no definition any more
+	for _, name := range []string{"all", "half", "paused"} { // "some" is no longer defined
 		defined = append(defined, "COS_READ_SIDE_CONFIG__HOST__"+name+"=127.0.0.1",
 			"COS_READ_SIDE_CONFIG__PORT__"+name+"="+port, "COS_READ_SIDE_CONFIG__FAILURE_POLICY__"+name+"=STOP")
 	}
@@ -251,7 +250,7 @@ func readSidesGoOn(t *testing.T, toldTheImport bool) {
 	if got, want := r.of("half"), o.behind(t, 120); !slices.Equal(got, want) {
 		t.Errorf("half gets %v, want %v", got, want)
 	}
-	// This entity had a tag that Chief of State gave to nobody.
+	// Chief of State assigned this entity a tag that no read side processed.
 	if got := r.of("all"); !slices.Equal(got, []string{"polygenelubricants 1", "polygenelubricants 2"}) {
 		t.Errorf("all has handled everything else, and gets %v", got)
 	}
@@ -269,7 +268,7 @@ func readSidesGoOn(t *testing.T, toldTheImport bool) {
 	}
 }
 
-// untilRunning waits until subscriptions deliver.
+// untilRunning waits until all lanes of the named subscriptions are running.
 func untilRunning(t *testing.T, c *client.Client, names ...string) {
 	t.Helper()
 	look, late := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
@@ -292,7 +291,7 @@ func untilRunning(t *testing.T, c *client.Client, names ...string) {
 	}
 }
 
-// behind are the events behind a place of the journal, in the order of their names.
+// eventsAfter returns the events after a journal position, sorted by name.
 func (o old) behind(t *testing.T, place int64) []string {
 	t.Helper()
 	from, err := journal.Open(t.Context(), o.settings)
@@ -311,7 +310,7 @@ func (o old) behind(t *testing.T, place int64) []string {
 	return all
 }
 
-// served has a gRPC server run until the test ends, and gives its port.
+// serveGRPC runs a gRPC server until the test ends, and returns its port.
 func served(t *testing.T, register func(*grpc.Server)) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -325,7 +324,7 @@ func served(t *testing.T, register func(*grpc.Server)) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-// next is a write handler that adds to the text of a state.
+// appendingHandler is a write handler that appends each event's payload to the state.
 type next struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
@@ -340,7 +339,7 @@ func (next) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.
 	return &cospb.HandleEventResponse{ResultingState: state}, nil
 }
 
-// TestEntitiesGoOnAfterAnImport has clients find each entity as it was left, and go on with it.
+// After an import, each entity has its previous state and accepts further commands.
 func TestEntitiesGoOnAfterAnImport(t *testing.T) {
 	o := oldJournal(t)
 	if err := o.Use(t.Context(), 5, 12); err != nil {
@@ -388,8 +387,8 @@ func TestEntitiesGoOnAfterAnImport(t *testing.T) {
 	}
 }
 
-// TestImportIntoAServerThatServes is refused before anything is written. When the server starts again and knows of
-// the journal, it goes.
+// An import into a server that is already serving is rejected before anything is written. It succeeds after the server
+// is restarted with the journal's settings.
 func TestImportIntoAServerThatServes(t *testing.T) {
 	o, dir := oldJournal(t), t.TempDir()
 	if err := o.Use(t.Context(), 2, 6); err != nil {
@@ -406,7 +405,7 @@ func TestImportIntoAServerThatServes(t *testing.T) {
 		defer c.Close()
 		look := time.NewTicker(20 * time.Millisecond)
 		defer look.Stop()
-		for declared := false; !declared; <-look.C { // by the door, when it opens
+		for declared := false; !declared; <-look.C { // created when the listener starts serving
 			_, err := c.Resource(t.Context(), "topic", chiefofstate.Topic)
 			declared = err == nil
 		}

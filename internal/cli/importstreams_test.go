@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// fromList reads events from a list.
+// fromList is an eventReader over a slice.
 type fromList struct {
 	events []client.Recorded
 	broken error
@@ -27,7 +27,8 @@ func (l *fromList) Next() (*client.Recorded, error) {
 
 func (*fromList) Close() error { return nil }
 
-// TestStreamsOfAnImport reads a short stream once for all its events, and leaves those of a long one to be looked up.
+// TestStreamCache checks that a short stream is read only once, and that the events of a long stream are left to
+// individual lookups.
 func TestStreamsOfAnImport(t *testing.T) {
 	sizes, reads, broken := map[string]int{"short": 3, "full": shortStream, "long": shortStream + 1}, 0, io.EOF
 	s := &streamCache{known: map[string]streamIndex{}, read: func(_ context.Context, key string, most int) eventReader {

@@ -69,7 +69,7 @@ func TestSourceGivesLinesWithTheirNumbers(t *testing.T) {
 	}
 }
 
-// Events stand in files as programs and people write them; what is the same comes out.
+// Every supported layout and encoding of a file yields the same values.
 func TestValuesHoweverTheyStandInAFile(t *testing.T) {
 	const one, two = `{"a":{"b":[1,"}\"{"]}}`, `{"c":2}`
 	const indented = "{\n  \"a\": {\n    \"b\": [1, \"}\\\"{\"]\n  }\n}"
@@ -114,7 +114,7 @@ func TestValuesHoweverTheyStandInAFile(t *testing.T) {
 	}
 }
 
-// What is wrong stops at the value, and takes none of its neighbours.
+// A malformed value does not affect its neighbors.
 func TestWrongValuesAreAlone(t *testing.T) {
 	for content, want := range map[string]string{
 		"{\"a\":1\n{\"b\":2}\n{\"c\":3}\n":      "1:{\"a\":1 2:{\"b\":2} 3:{\"c\":3}",
@@ -155,12 +155,12 @@ func TestWrongValuesAreAlone(t *testing.T) {
 	}
 }
 
-// A pipe that goes on gives each event when it is there.
+// Values from an open pipe are returned as soon as they are complete.
 func TestValuesComeAtOnce(t *testing.T) {
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() {
-		_, _ = io.WriteString(out, "{\n\"a\": 1\n}\n{\"b\":2}\n") // then nothing
+		_, _ = io.WriteString(out, "{\n\"a\": 1\n}\n{\"b\":2}\n") // the pipe then stays open
 	}()
 	s, err := newSource("test", in, 0)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// as runs a command line with an environment.
+// runWithEnv runs a command line with the given environment.
 func as(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
@@ -20,7 +20,7 @@ func as(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	return outcome{code, out.String(), err.String()}
 }
 
-// TestLoginKeepsAToken: for the server it was given for, in a file of the user's own, and without showing it.
+// Login saves the token for one server only, in a private file, without printing it.
 func TestLoginKeepsAToken(t *testing.T) {
 	addr, home := testServer(t), t.TempDir()
 	environ := []string{"HOME=" + home, "AppData=" + home}
@@ -49,7 +49,8 @@ func TestLoginKeepsAToken(t *testing.T) {
 	}
 }
 
-// shownTo is the token that a command would send to a server; local tells that it is that of the node's admin.
+// tokenSentTo returns the token that a command would send to a server. local is true if it is the local node's admin
+// token.
 func shownTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
 	t.Helper()
 	o := client.Options{Addrs: []string{addr}}
@@ -68,7 +69,7 @@ func shownTo(t *testing.T, environ []string, file, addr string) (token string, l
 	return token, local, err
 }
 
-// TestOneTokenCounts: what was given is the only one that is sent, in this order.
+// TestTokenPrecedence checks the order of the token sources, and that only the first one present is used.
 func TestOneTokenCounts(t *testing.T) {
 	dir := t.TempDir()
 	file, kept := filepath.Join(dir, "token"), filepath.Join(dir, "kept.json")
@@ -101,7 +102,7 @@ func TestOneTokenCounts(t *testing.T) {
 	}
 }
 
-// TestNoFlagTakesASecret: flags are in the list of processes, and in the shell's history.
+// No flag may take a secret, because flags are visible in the process list and the shell history.
 func TestNoFlagTakesASecret(t *testing.T) {
 	page, err := Reference()
 	if err != nil {
@@ -114,7 +115,7 @@ func TestNoFlagTakesASecret(t *testing.T) {
 	}
 }
 
-// TestWhoami: in an open cluster a token that is none of it is no error, but is said to be one later.
+// In permissive mode, an unknown token is not an error, but whoami warns that it would be rejected.
 func TestWhoami(t *testing.T) {
 	addr := testServer(t)
 	if o := as(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// movable is a server that can go away and come back at its address.
+// restartable is a server that can be stopped and restarted at the same address.
 type movable struct {
 	config node.Config
 	node   *node.Node
@@ -45,7 +45,7 @@ func (m *movable) stop(t *testing.T) {
 	}
 }
 
-// running is a command under way.
+// running is a command that runs in the background.
 type running struct {
 	out   *watched
 	err   *watched
@@ -61,7 +61,7 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
 	go func() {
 		r.ended <- Run(t.Context(), args, World{In: in, Out: r.out, Err: r.err, Width: 80})
 		if pipe, ok := in.(io.Closer); ok {
-			_ = pipe.Close() // who still writes to it need not wait
+			_ = pipe.Close() // unblocks any writer
 		}
 	}()
 	return r
@@ -99,7 +99,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	server := newMovable(t)
 	addr := server.config.GRPC
 	r := run(t, nil, "has lost its server", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
-	for seen := false; !seen; { // a follower that came later than the first event waits for the next
+	for seen := false; !seen; { // repeat, because the follower may have started after the first event
 		if command(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
 			t.Fatal("the topic cannot be made")
 		}
@@ -123,7 +123,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	<-second.seen
 }
 
-// forward has another writer see what is written from now on.
+// forward copies all future writes to another writer.
 func (w *watched) forward(to io.Writer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

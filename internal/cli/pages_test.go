@@ -19,8 +19,8 @@ var (
 	argWord = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
 )
 
-// The commands that pages name or show exist, with these arguments and flags. Those in blocks for the console are left to test/doctest, which
-// runs them.
+// Every command in the documentation exists, with the arguments and flags shown. Console blocks are skipped, because
+// test/doctest runs them.
 func TestPagesNameCommands(t *testing.T) {
 	var grammar commands
 	grammar.Serve.Plugins = serveFlags()
@@ -48,12 +48,13 @@ func TestPagesNameCommands(t *testing.T) {
 	}
 }
 
-// isTooMuch reports whether a word does not belong there. That one is missing is no mistake: pages leave out what they do not speak of.
+// isUnknownArgError reports whether err is about an unexpected argument or flag. Missing arguments are allowed, because
+// the documentation omits irrelevant ones.
 func isTooMuch(err error) bool {
 	return err != nil && (strings.HasPrefix(err.Error(), "unexpected ") || strings.HasPrefix(err.Error(), "unknown "))
 }
 
-// commandLines are what stands behind gesta in a page's text and in its blocks for the shell.
+// commandLines returns the arguments of each gesta command in a page's inline code and shell blocks.
 func commandLines(t *testing.T, page string) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(page)

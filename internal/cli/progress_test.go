@@ -17,7 +17,7 @@ func TestProgressLine(t *testing.T) {
 	if got, want := p.line(start.Add(time.Second)), "importing  5,000 events  5,000/s"; got != want {
 		t.Errorf("without a size: got %q, want %q", got, want)
 	}
-	p.fraction = 1.5 // a file that grew
+	p.fraction = 1.5 // the file grew while it was being read
 	if got := p.line(start.Add(time.Second)); displayWidth(got) > 80 {
 		t.Errorf("past the end: %q", got)
 	}

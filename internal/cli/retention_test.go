@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// A topic's rule is shown with all that its declaration says.
+// Every field of a retention policy is shown.
 func TestKeepText(t *testing.T) {
 	for rule, want := range map[string]string{
 		`"newest"`: "newest",
@@ -23,7 +23,7 @@ func TestKeepText(t *testing.T) {
 	}
 }
 
-// A shard's size and age are not taken for the topic's, and a clock that has jumped is named with what follows from it.
+// The size and age are labeled as the shard's, and a clock jump is shown with its consequence.
 func TestShardKeepText(t *testing.T) {
 	at := time.Date(2026, 5, 6, 7, 8, 9, 0, time.Local)
 	s := client.ShardRetention{Shard: 1, Bytes: 3 << 20, Oldest: at, Waits: "limit not reached"}

@@ -14,12 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// testServer starts a server for one test.
+// testServer starts a server for one test and returns its address.
 func testServer(t *testing.T) string {
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "gesta-data"), "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20 // small segments are quick to fill with zeros
+	// small segments are quick to zero-fill
+	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
 	n, err := node.Start(context.Background(), c)
 	if err != nil {
 		t.Fatal(err)
@@ -32,13 +33,13 @@ func testServer(t *testing.T) string {
 	return n.Addr()
 }
 
-// outcome is what a command line came to.
+// outcome is the exit code and output of a command line.
 type outcome struct {
 	code     int
 	out, err string
 }
 
-// command runs a command line in this process; terminal pretends that both outputs are one.
+// command runs a command line in this process. If terminal is true, standard output is treated as a terminal.
 func command(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
@@ -56,7 +57,7 @@ func mustRun(t *testing.T, terminal bool, in io.Reader, args ...string) outcome 
 	return o
 }
 
-// numbered is n CloudEvents without ids.
+// numbered returns n CloudEvents without IDs.
 func numbered(n int) io.Reader {
 	var b strings.Builder
 	for i := range n {
@@ -124,7 +125,7 @@ func TestNothingOfAnEventReachesATerminalRaw(t *testing.T) {
 	}
 }
 
-// following reads line after line of a command that does not end.
+// following reads the output of a long-running command line by line.
 type following struct {
 	lines *bufio.Scanner
 	end   context.CancelFunc
@@ -144,7 +145,7 @@ func follow(t *testing.T, args ...string) *following {
 	return f
 }
 
-// next waits for a line with the text.
+// next reads one line and checks that it contains text.
 func (f *following) next(t *testing.T, text string) {
 	t.Helper()
 	if !f.lines.Scan() || !strings.Contains(f.lines.Text(), text) {
@@ -220,7 +221,7 @@ func TestOffsetsOfSeveralShardsAreToldWithTheirShard(t *testing.T) {
 func TestInterruptedImportSaysHowFarItCame(t *testing.T) {
 	addr := testServer(t)
 	ctx, interrupt := context.WithCancel(t.Context())
-	in, feeder := io.Pipe() // stays open: the import waits for more when it is interrupted
+	in, feeder := io.Pipe() // stays open, so the import is waiting for input when interrupted
 	defer feeder.Close()
 	stderr := &watched{text: "created topic", seen: make(chan struct{})}
 	ended := make(chan int)
@@ -241,14 +242,14 @@ func TestInterruptedImportSaysHowFarItCame(t *testing.T) {
 	}
 }
 
-// watched tells when a text has been written.
+// watched is a writer that signals when a given text has been written.
 type watched struct {
 	mu   sync.Mutex
 	b    bytes.Buffer
 	text string
 	seen chan struct{}
 	told bool
-	next io.Writer // gets the same from then on
+	next io.Writer // receives a copy of later writes
 }
 
 func (w *watched) Write(p []byte) (int, error) {

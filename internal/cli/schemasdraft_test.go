@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// A draft names the message of events that a handler has described, version by version.
+// For each version that a handler has described, the draft names the Protobuf message.
 func TestDraftOfMessages(t *testing.T) {
 	d := &typeDraft{versions: map[uint32]*schema.Draft{}, shapes: map[string]*shape{}, messages: map[uint32]uint64{}}
 	for version, contentType := range []string{"application/protobuf", "application/json", "application/protobuf"} {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestShellWordIsTheSameText has a shell take the words apart.
+// TestShellWordRoundTrip checks that a real shell parses each quoted word back to the original text.
 func TestShellWordIsTheSameText(t *testing.T) {
 	shell, err := exec.LookPath("bash")
 	if err != nil {
@@ -37,7 +37,7 @@ func TestFlagWordKeepsADashApart(t *testing.T) {
 	}
 }
 
-// What is printed for copying reaches the server that was asked.
+// Suggested commands include the flags needed to reach the same server.
 func TestFlagsOfTheSameServer(t *testing.T) {
 	a := &app{World: World{Environ: []string{"GESTA_ADDR=a:1,b:1"}}}
 	for _, c := range []struct {
@@ -55,7 +55,7 @@ func TestFlagsOfTheSameServer(t *testing.T) {
 	}
 }
 
-// Users' text cannot make a line of its own, whichever way it takes to the screen.
+// User-supplied text cannot inject a line into any kind of output.
 func TestOneThoughtOneLine(t *testing.T) {
 	const forged = "x\ngesta: internal: the disk is damaged\r\x1b[2J"
 	for name, say := range map[string]func(a *app) error{

@@ -90,7 +90,7 @@ func TestTableGivesLaterRowsTheRoomThereIs(t *testing.T) {
 		if err := tab.row(name, "{}"); err != nil {
 			t.Fatal(err)
 		}
-		if err := tab.flush(); err != nil { // as a reader that follows does
+		if err := tab.flush(); err != nil { // as gesta read --follow does
 			t.Fatal(err)
 		}
 	}

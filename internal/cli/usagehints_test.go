@@ -21,7 +21,7 @@ func TestArgumentsInAnotherOrder(t *testing.T) {
 	}
 }
 
-// Whoever starts a server in a terminal can copy the next command from there.
+// The welcome message has commands that work when copied.
 func TestWelcome(t *testing.T) {
 	usual := welcome("gesta", &node.Config{Data: "./gesta-data"}, "127.0.0.1:7070", "127.0.0.1:7080")
 	if !strings.Contains(usual, "\n  gesta read orders\n") || !strings.Contains(usual, "http://127.0.0.1:7080/docs") || strings.Count(usual, "\n") != 8 {

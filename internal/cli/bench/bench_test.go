@@ -146,7 +146,7 @@ func TestARunCanBeCalledOff(t *testing.T) {
 	}
 }
 
-// The rates of a run that begins at 1,000 events/s and ends at 500.
+// The simulated run starts at 1,000 events/s and ends at 500.
 func TestGrowthComparesTheEndWithTheBeginning(t *testing.T) {
 	g := &growRun{appendRun: newAppendRun(AppendConfig{Streams: 1, Size: 1}, nil)}
 	events := uint64(0)

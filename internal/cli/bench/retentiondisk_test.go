@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestKeepDisk measures a log of few small segments: all of them are rewritten for a stream that is in each, and one for a stream that is in one.
+// TestKeepDisk runs on a log of a few small segments. Erasing a stream rewrites exactly the segments that contain it.
 func TestKeepDisk(t *testing.T) {
 	dir := t.TempDir()
 	r, err := KeepDisk(t.Context(), KeepDiskConfig{

@@ -18,18 +18,18 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// memory is a server with a log in memory that can be told to lie.
+// memoryServer is a server with an in-memory log that can be made to misbehave.
 type memory struct {
 	gestav1.UnimplementedLogServer
 	gestav1.UnimplementedTopicsServer
 	mu      sync.Mutex
 	log     []*gestav1.RecordedEvent
 	streams map[string][]*gestav1.RecordedEvent
-	lose    int // acknowledges the n-th event without keeping it
-	twice   int // keeps the n-th event twice
-	refuse  int // refuses the n-th event's commit
+	lose    int // acknowledge the n-th event without storing it
+	twice   int // store the n-th event twice
+	refuse  int // reject the n-th event's commit
 	n       int
-	called  func() // called with the 50th event
+	called  func() // called at the 50th event
 }
 
 func newMemory(t *testing.T) (*memory, Target) {
@@ -44,7 +44,7 @@ func newMemory(t *testing.T) (*memory, Target) {
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
-		_ = s.Serve(l) // ends with Stop
+		_ = s.Serve(l) // returns after Stop
 	}()
 	t.Cleanup(func() { s.Stop(); <-served })
 	return m, Target{Client: client.Options{Addrs: []string{l.Addr().String()}}}
@@ -54,7 +54,7 @@ func (m *memory) AppendStream(s grpc.BidiStreamingServer[gestav1.AppendStreamReq
 	for {
 		in, err := s.Recv()
 		if err != nil {
-			return nil // the client has gone
+			return nil // the client disconnected
 		}
 		out := &gestav1.AppendStreamResponse{}
 		m.mu.Lock()
@@ -171,7 +171,7 @@ func refusal(code codes.Code, reason string) error {
 	return st.Err()
 }
 
-// quick is a run of 60 ms.
+// quick returns the configuration of a 60 ms run.
 func quick(t Target) AppendConfig {
 	return AppendConfig{Target: t, Concurrency: 8, Streams: 50, Duration: 50 * time.Millisecond, Warmup: 10 * time.Millisecond}
 }
@@ -187,7 +187,8 @@ func TestAppendIsVerified(t *testing.T) {
 		cfg := quick(target)
 		change(&cfg)
 		res, err := Append(t.Context(), cfg)
-		for ; err == nil && res.Events == 0 && cfg.Duration < 10*time.Second; cfg.Duration *= 4 { // on a busy machine
+		// retry with a longer run on a busy machine
+		for ; err == nil && res.Events == 0 && cfg.Duration < 10*time.Second; cfg.Duration *= 4 {
 			res, err = Append(t.Context(), cfg)
 		}
 		if err != nil || !res.Verified || res.Events == 0 || res.Acknowledged < res.Events || res.Failed != 0 || res.Found != res.Acknowledged {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// fold reads the embedded history without a server: the table must come out of the events alone.
+// fold replays the embedded history without a server.
 func fold(t *testing.T) map[string]File {
 	t.Helper()
 	zipped, size := History()

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// The nodes of a fleet can prove themselves to each other, by the same each time.
+// The nodes get a certificate and an admin token, which are reused on later runs.
 func TestNodesProveThemselves(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Nodes: 2, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0", Proved: true}
 	var before []byte

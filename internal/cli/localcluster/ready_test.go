@@ -13,7 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// leaving is a node that is never ready, and ends after its first answer.
+// exitingNode is a node that is never ready, and exits after its first response.
 type leaving struct {
 	gestav1.UnimplementedNodeServer
 	answered chan struct{}
@@ -27,7 +27,7 @@ func (l leaving) Status(context.Context, *gestav1.StatusRequest) (*gestav1.Statu
 	return &gestav1.StatusResponse{NodeId: "n1"}, nil
 }
 
-// A node may end while it is asked whether it is ready: that is said soon, and not when all patience is over.
+// If a node exits during a readiness check, Ready fails promptly instead of waiting for the timeout.
 func TestANodeThatEndsIsNotWaitedFor(t *testing.T) {
 	listens, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

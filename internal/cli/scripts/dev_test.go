@@ -15,7 +15,7 @@ import (
 
 const anyDevPorts = "--grpc=127.0.0.1:0 --http=127.0.0.1:0 --peer=127.0.0.1:0"
 
-// devCommand is the real gesta dev, with one node on ports of its own.
+// devCommand returns a gesta dev command for one node on free ports.
 func devCommand(t *testing.T, dir string) *exec.Cmd {
 	t.Helper()
 	program, err := exec.LookPath("gesta")
@@ -62,7 +62,7 @@ func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
 	if err := errors.Join(cmd.Process.Kill(), node.SetDeadline(time.Now().Add(10*time.Second))); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // it was killed
+	_ = cmd.Wait() // the error only reports the kill
 	if _, err := io.Copy(io.Discard, node); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the node goes on")
 	}

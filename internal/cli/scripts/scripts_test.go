@@ -30,13 +30,13 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestScripts runs the real command, each script against a server of its own.
+// TestScripts runs each script against the real command, with its own server.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("COLUMNS", "80")
-			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // nothing listens there: a script starts its own
+			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // unreachable; each script starts its own server
 			env.Values[serverKey{}] = &runningServer{}
 			env.Values[terminalKey{}] = &terminal{}
 			history, err := filepath.Abs("../demo/history.ndjson.gz")
@@ -62,7 +62,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// scriptExits is "exits CODE COMMAND…": the command must end with that exit code.
+// scriptExits implements "exits CODE COMMAND…", which runs a command and checks its exit code.
 func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
@@ -79,7 +79,7 @@ func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// scriptBytes is "bytes CODE COMMAND…": exits, with a byte that is no UTF-8 for each % in the command.
+// scriptBytes implements "bytes CODE COMMAND…". It is like exits, but replaces each % with an invalid UTF-8 byte.
 func scriptBytes(ts *testscript.TestScript, neg bool, args []string) {
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "%", "\xff")
@@ -87,7 +87,7 @@ func scriptBytes(ts *testscript.TestScript, neg bool, args []string) {
 	scriptExits(ts, neg, args)
 }
 
-// testNode is a node as gesta serve would run it, on free ports and with small segments, which are quick to fill with zeros.
+// testNode starts a node like gesta serve does, but on free ports and with small segments that are quick to zero-fill.
 func testNode(dir string) (*node.Node, error) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
@@ -95,8 +95,8 @@ func testNode(dir string) (*node.Node, error) {
 	return node.Start(context.Background(), c, node.WithVersion("v0.0.0-test"))
 }
 
-// scriptServer is "server": a node on the folder gesta-data, which GESTA_ADDR names from then on, and HTTP_ADDR beside it.
-// "! server" stops it.
+// scriptServer implements "server", which starts a node in gesta-data and sets GESTA_ADDR and HTTP_ADDR. "! server"
+// stops it.
 func scriptServer(ts *testscript.TestScript, stop bool, _ []string) {
 	running := ts.Value(serverKey{}).(*runningServer)
 	if stop {
@@ -116,7 +116,7 @@ type (
 	runningServer struct{ stop func() }
 )
 
-// scriptPost is "post PATH JSON": the answer is on the standard output, whatever its status.
+// scriptPost implements "post PATH JSON", which writes the response body to standard output regardless of the status.
 func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
 	answer, err := http.Post("http://"+ts.Getenv("HTTP_ADDR")+args[0], "application/json", strings.NewReader(args[1]))
 	ts.Check(err)
@@ -125,7 +125,7 @@ func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
-// scriptHandler is "handler": serves accounts from then on.
+// scriptHandler implements "handler", which attaches the account handler for the rest of the script.
 func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) {
 	c, err := client.New(client.Options{Addrs: []string{ts.Getenv("GESTA_ADDR")}})
 	ts.Check(err)
@@ -142,7 +142,7 @@ func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) {
 	<-attached
 }
 
-// scriptFreePort is "freeport NAME…": each variable names an address where nothing listens.
+// scriptFreePort implements "freeport NAME…", which sets each variable to an unused address.
 func scriptFreePort(ts *testscript.TestScript, _ bool, names []string) {
 	for _, name := range names {
 		port, release, err := ports.Reserve("127.0.0.1", 1)
@@ -152,11 +152,11 @@ func scriptFreePort(ts *testscript.TestScript, _ bool, names []string) {
 	}
 }
 
-// scriptReady is "ready ADDR": waits until the server behind the HTTP address takes appends.
+// scriptReady implements "ready ADDR", which waits until the server at that HTTP address is ready.
 func scriptReady(ts *testscript.TestScript, _ bool, args []string) {
 	patience, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
-	again := time.NewTicker(5 * time.Millisecond) // another process: nothing here could tell
+	again := time.NewTicker(5 * time.Millisecond) // poll, because the server is another process
 	defer again.Stop()
 	for !isReady(patience, args[0]) {
 		select {
@@ -180,7 +180,7 @@ func isReady(ctx context.Context, addr string) bool {
 	return answer.StatusCode == http.StatusOK
 }
 
-// scriptFlip is "flip FILE OFFSET": one bit of the file is turned.
+// scriptFlip implements "flip FILE OFFSET", which flips one bit of a file.
 func scriptFlip(ts *testscript.TestScript, _ bool, args []string) {
 	at, err := strconv.ParseInt(args[1], 10, 64)
 	ts.Check(err)
@@ -195,7 +195,7 @@ func scriptFlip(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(err)
 }
 
-// terminal is one in which gesta dev runs.
+// terminal holds the input and output of a running gesta dev.
 type (
 	terminalKey struct{}
 	terminal    struct {
@@ -204,7 +204,7 @@ type (
 	}
 )
 
-// scriptCluster is "cluster": gesta dev with three nodes, which GESTA_ADDR names from then on.
+// scriptCluster implements "cluster", which runs gesta dev with three nodes and sets GESTA_ADDR.
 func scriptCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	found, err := exec.LookPath("gesta")
 	ts.Check(err)
@@ -221,7 +221,7 @@ func scriptCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	t := ts.Value(terminalKey{}).(*terminal)
 	t.keys, t.lines = keys, bufio.NewScanner(out)
 	ts.Defer(func() {
-		_, _ = io.WriteString(keys, "quit\n") // it may have ended
+		_, _ = io.WriteString(keys, "quit\n") // it may have exited already
 		_ = keys.Close()
 		_, _ = io.Copy(io.Discard, out)
 		ts.Check(cmd.Wait())
@@ -236,7 +236,7 @@ func scriptCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	ts.Setenv("GESTA_ADDR", strings.Join(addrs, ","))
 }
 
-// until reads lines up to one with the text.
+// until reads lines until one contains text.
 func (t *terminal) until(ts *testscript.TestScript, text string, each func(line string)) {
 	for t.lines.Scan() {
 		each(t.lines.Text())
@@ -247,7 +247,8 @@ func (t *terminal) until(ts *testscript.TestScript, text string, each func(line 
 	ts.Fatalf("gesta dev ended before it said %q", text)
 }
 
-// scriptType is "type kill|stop|start N": it is typed, and done when the next command runs. "! type start N" is for a node that cannot run.
+// scriptType implements "type kill|stop|start N", which enters a gesta dev command and waits for it to complete. "!
+// type start N" expects the node to exit.
 func scriptType(ts *testscript.TestScript, neg bool, args []string) {
 	t := ts.Value(terminalKey{}).(*terminal)
 	_, err := io.WriteString(t.keys, strings.Join(args, " ")+"\n")
