@@ -125,7 +125,7 @@ func mayFollow(rest []byte) bool {
 // an unterminated value does not consume the rest of the file.
 func (s *lineSource) span() (last, end int, err error) {
 	var b braceScanner
-	size, looked := 0, 0
+	size, checkedSize := 0, 0
 	for ; ; last++ {
 		if last == len(s.ahead) {
 			if err := s.readLine(); errors.Is(err, io.EOF) {
@@ -146,8 +146,8 @@ func (s *lineSource) span() (last, end int, err error) {
 		if b.quoted || s.ahead[last].long || size > maxLine {
 			return last, 0, nil
 		}
-		if size >= 2*looked {
-			if looked = size; !isJSONPrefix(s.joined(last, 0)) {
+		if size >= 2*checkedSize {
+			if checkedSize = size; !isJSONPrefix(s.joined(last, 0)) {
 				return last, 0, nil
 			}
 		}

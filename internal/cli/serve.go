@@ -133,12 +133,12 @@ func (c *serveCmd) loadWithDataDir(a *app, defaults map[string]string, dir strin
 }
 
 // serve runs a server until the command is interrupted.
-func (a *app) serve(config node.Config, log *slog.Logger, more ...node.Option) error {
+func (a *app) serve(config node.Config, log *slog.Logger, extra ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Folder: config.Secrets, Env: os.LookupEnv}
 	with := append(sinkOptions(secrets, dir),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithOrigins(sourceConnectors(secrets)), backedTopicsOption(secrets))
-	with = append(with, more...)
+	with = append(with, extra...)
 	return node.Run(a.ctx, config, append(with, a.Node...)...)
 }

@@ -16,21 +16,21 @@ import (
 )
 
 // authorizer applies the access rules to the gateway's callers.
-type authorizer struct{ judge *authz.Judge }
+type authorizer struct{ rules *authz.Judge }
 
 // Authorize returns an error unless the caller may perform the action on the topic.
 func (a authorizer) Authorize(caller gateway.Caller, action gateway.Action, topic []byte) error {
-	return a.judge.Allow(identityOf(caller), action, topic)
+	return a.rules.Allow(identityOf(caller), action, topic)
 }
 
 // Sees reports whether the caller may perform the action on the topic. It is used to filter responses.
 func (a authorizer) Sees(caller gateway.Caller, action gateway.Action, topic []byte) bool {
-	return a.judge.May(identityOf(caller), action, topic)
+	return a.rules.May(identityOf(caller), action, topic)
 }
 
 // Grant authorizes a long-lived call and returns its grant.
 func (a authorizer) Grant(caller gateway.Caller, action gateway.Action, topic []byte) (*authz.Grant, error) {
-	return a.judge.Grant(identityOf(caller), action, topic)
+	return a.rules.Grant(identityOf(caller), action, topic)
 }
 
 // identityOf returns the caller's authenticated identity. A program that embeds the node acts as the server itself.
@@ -46,7 +46,7 @@ func (n *Node) initAuthn(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
 	n.authn = authn.New(authn.Options{
-		Store: group, Known: n.accessStateKnown, Judge: &n.judge, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
+		Store: group, Known: n.accessStateKnown, Judge: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
 		Others: n.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {
@@ -79,13 +79,13 @@ func (n *Node) accessStateKnown() bool {
 func (n *Node) awaitAccess(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
 	defer cancel()
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
 	for !n.accessStateKnown() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-tick.C:
 		}
 	}
 	n.authn.Update()
@@ -150,8 +150,8 @@ func (n *Node) checkExternalAccess(caller gateway.Caller) error {
 // isTrusted reports whether the caller is an admin. It repeats the gateway's check, because access control may have
 // been enabled since then.
 func (n *Node) isTrusted(caller gateway.Caller) bool {
-	closed, one := n.judge.Policy().Closed, identityOf(caller)
-	if (closed || one != nil && one.Subject != "") && n.judge.Admits(one, authz.Admin, nil) {
+	closed, one := n.authorizer.Policy().Closed, identityOf(caller)
+	if (closed || one != nil && one.Subject != "") && n.authorizer.Admits(one, authz.Admin, nil) {
 		return true
 	}
 	return !closed && n.adminAuth.checkExternal(caller) == nil

@@ -14,7 +14,7 @@
 //   - No non-loopback address is served without TLS unless insecure is set.
 //   - Close drains the node: it rejects new requests, lets in-flight requests finish within the drain timeout,
 //     notifies following readers, and closes the log with a durable marker. A second signal stops the node
-//     immediately, which is no worse than a crash.
+//     immediately, which is as safe as a crash.
 //   - While free disk space is below min_free_disk, appends fail with no_space and reads continue. Appends resume
 //     automatically once space is freed.
 //

@@ -41,7 +41,7 @@ func (n *Node) newHTTPServer() Door {
 	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
 		Settings: n.config.Web.settings(), Memory: n.parts.Memory,
-		Private: func() bool { return n.adminAuth.loopbackOnly && !n.judge.Policy().Closed },
+		Private: func() bool { return n.adminAuth.loopbackOnly && !n.authorizer.Policy().Closed },
 	})
 }
 

@@ -33,7 +33,7 @@ func (c *Config) checkBootstrap(f *cluster.Forming) error {
 
 // warnIfPermissive logs a warning if initial_access requests enforced mode but the existing cluster is permissive.
 func (n *Node) warnIfPermissive() {
-	if p := n.judge.Policy(); n.config.StartsEnforced() && !p.Closed && !p.Unknown {
+	if p := n.authorizer.Policy(); n.config.StartsEnforced() && !p.Closed && !p.Unknown {
 		n.log.Warn("access control is disabled: initial_access applies only to a new cluster; run gesta access enable to enforce it")
 	}
 }

@@ -114,7 +114,7 @@ func TestAnIssuersTokens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	grant, err := n.judge.Grant(caller, authz.Read, []byte("orders"))
+	grant, err := n.authorizer.Grant(caller, authz.Read, []byte("orders"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ type Node struct {
 	parts        *Parts
 	dataDir      *dataDir
 	adminAuth    adminAuth
-	judge        authz.Judge   // evaluates the access rules
+	authorizer   authz.Judge   // evaluates the access rules
 	certificates *certificates // nil without TLS
 	authn        *authn.Server
 	issuers      *oidc.Issuers
@@ -198,7 +198,7 @@ func (n *Node) openGate(o *options) {
 		Histories:  requireImportFeature(group),
 		Forms:      n.engine.schemas,
 		Keep:       n.retentionOf,
-		Authorizer: authorizer{&n.judge}, Authenticator: n.authn,
+		Authorizer: authorizer{&n.authorizer}, Authenticator: n.authn,
 		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, Cluster: n.clusterService(), Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{NodeID: i.Node, ClusterID: i.Cluster, Version: o.version, Started: time.Now()},
 		Entities: &gateway.EntityOptions{

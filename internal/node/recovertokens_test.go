@@ -35,7 +35,7 @@ func TestRecoveryAsksAboutTokens(t *testing.T) {
 		if s := n.engine.host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (said == KeepTokens) {
 			t.Errorf("%v: %+v", said, s)
 		}
-		if err := n.judge.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
+		if err := n.authorizer.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
 			t.Errorf("after a recovery the cluster is open: %v", err)
 		}
 		closeNode(t, n)

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// resourceStore gives the schema registry access to the meta group. It is usable once the host is open, which happens
+// resourceStore adapts the meta group for the schema registry. It is usable once the host is open, which happens
 // before any append.
 type resourceStore struct{ host *cluster.Host }
 
