@@ -30,7 +30,7 @@ const killRounds = 12
 func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	bin := binary(t)
 	data := filepath.Join(t.TempDir(), "data")
@@ -95,7 +95,7 @@ func serve(t *testing.T, bin, data string, more ...string) *server {
 	case at := <-ready:
 		s.addr, s.http = at[0], at[1]
 	case <-s.done:
-		t.Fatalf("the server ended:\n%s", s.log)
+		t.Fatalf("the server exited:\n%s", s.log)
 	case <-time.After(30 * time.Second):
 		t.Fatalf("the server is not ready:\n%s", s.log)
 	}
@@ -124,7 +124,7 @@ func (s *server) end(t *testing.T, signal os.Signal) {
 	select {
 	case <-s.done:
 	case <-time.After(30 * time.Second):
-		t.Fatalf("the server does not end:\n%s", s.log)
+		t.Fatalf("the server did not exit:\n%s", s.log)
 	}
 }
 
@@ -185,10 +185,10 @@ func verify(t *testing.T, addr string, acked map[string]ack) {
 		offset++
 		revisions[e.Key]++
 		if e.Offset != offset || e.Revision != revisions[e.Key] {
-			t.Fatalf("event %s has offset %d and revision %d; %d and %d were due", e.ID, e.Offset, e.Revision, offset, revisions[e.Key])
+			t.Fatalf("event %s has offset %d and revision %d, want %d and %d", e.ID, e.Offset, e.Revision, offset, revisions[e.Key])
 		}
 		if seen[e.ID] {
-			t.Fatalf("event %s is there twice", e.ID)
+			t.Fatalf("event %s is duplicated", e.ID)
 		}
 		seen[e.ID] = true
 		if a, ok := acked[e.ID]; ok && (a.key != e.Key || a.revision != e.Revision || a.offset != e.Offset) {
@@ -201,7 +201,7 @@ func verify(t *testing.T, addr string, acked map[string]ack) {
 		}
 	}
 	if len(acked) < killRounds {
-		t.Fatalf("only %d events were acknowledged: the test tested nothing", len(acked))
+		t.Fatalf("only %d events were acknowledged; too few for a meaningful test", len(acked))
 	}
 	t.Logf("%d rounds: %d acknowledged, %d in the log", killRounds, len(acked), len(seen))
 }

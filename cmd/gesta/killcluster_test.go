@@ -37,7 +37,7 @@ var (
 func TestKilledClusterOfEntities(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	seed := *clusterSeed
 	if seed == 0 {
@@ -63,7 +63,7 @@ func TestKilledClusterOfEntities(t *testing.T) {
 		c.Close()
 	}
 	for i := range w.nodes {
-		w.nodes[i].killing.stopHandler()
+		w.nodes[i].killFixture.stopHandler()
 		w.nodes[i].server.end(t, os.Interrupt)
 	}
 	for i := range w.nodes {
@@ -75,18 +75,18 @@ func TestKilledClusterOfEntities(t *testing.T) {
 
 // killCluster is three servers with one handler each. The embedded killFixture collects the replies.
 type killCluster struct {
-	killing
+	killFixture
 	nodes []killNode
 }
 
 type killNode struct {
-	killing // this node's server and handler
-	more    []string
-	entity  gestav1.EntitiesClient
+	killFixture // this node's server and handler
+	more        []string
+	entity      gestav1.EntitiesClient
 }
 
 func newKillCluster(t *testing.T) *killCluster {
-	w := &killCluster{killing: killing{t: t, bin: binary(t), answers: map[string]answered{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
+	w := &killCluster{killFixture: killFixture{t: t, bin: binary(t), answers: map[string]commandReply{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
 	var members []string
 	for i := range w.nodes {
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, testkit.FreeAddr(t)))
@@ -95,7 +95,7 @@ func newKillCluster(t *testing.T) *killCluster {
 	for i := range w.nodes {
 		n := &w.nodes[i]
 		name, peer, _ := strings.Cut(members[i], "=")
-		n.killing = killing{t: t, bin: w.bin, data: filepath.Join(dir, name), addr: testkit.FreeAddr(t)}
+		n.killFixture = killFixture{t: t, bin: w.bin, data: filepath.Join(dir, name), addr: testkit.FreeAddr(t)}
 		n.more = []string{"--node-id", name, "--peer-listen", peer, "--initial-members", strings.Join(members, ",")}
 		conn, err := grpc.NewClient(n.addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
@@ -156,7 +156,7 @@ func (w *killCluster) load() (stop func()) {
 			}
 		})
 	}
-	group.Go(func() { w.stranger(ctx) })
+	group.Go(func() { w.appendDirectly(ctx) })
 	return func() {
 		cancel()
 		group.Wait()
@@ -172,7 +172,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Duration(200+rng.IntN(3000))*time.Millisecond)
 		r, err := w.nodes[rng.IntN(len(w.nodes))].entity.Execute(ctx, q)
 		cancel()
-		a := answered{key: key, rejected: status.Code(err) == codes.FailedPrecondition, revision: r.GetRevision()}
+		a := commandReply{key: key, rejected: status.Code(err) == codes.FailedPrecondition, revision: r.GetRevision()}
 		if err == nil {
 			err = json.Unmarshal(r.GetReply().GetData(), &a.balance)
 		}
@@ -182,7 +182,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 			w.mu.Unlock()
 			return
 		}
-		w.again++
+		w.retries++
 		w.mu.Unlock()
 		last = err
 		<-time.After(10 * time.Millisecond)
@@ -191,7 +191,7 @@ func (w *killCluster) command(rng *rand.Rand, key, id string, by int) {
 }
 
 // appendDirectly appends to the accounts' streams, bypassing their handler.
-func (w *killCluster) stranger(ctx context.Context) {
+func (w *killCluster) appendDirectly(ctx context.Context) {
 	c, err := client.New(client.Options{Addrs: []string{w.nodes[0].addr, w.nodes[1].addr, w.nodes[2].addr}})
 	if err != nil {
 		w.t.Error(err)

@@ -75,9 +75,9 @@ func serveAccounts(addr string) {
 func TestKilledHandlersAndServers(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
-	w := &killing{t: t, bin: binary(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]answered{}}
+	w := &killFixture{t: t, bin: binary(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]commandReply{}}
 	w.startServer()
 	w.startHandler()
 	stop := w.callers()
@@ -109,14 +109,14 @@ func TestKilledHandlersAndServers(t *testing.T) {
 const entityRounds = 8
 
 // commandReply is the reply that a client received.
-type answered struct {
+type commandReply struct {
 	key      string
 	rejected bool
 	revision uint64
 	balance  int
 }
 
-type killing struct {
+type killFixture struct {
 	t       *testing.T
 	bin     string
 	data    string
@@ -125,17 +125,17 @@ type killing struct {
 	handler *exec.Cmd
 
 	mu      sync.Mutex
-	answers map[string]answered
-	again   int
+	answers map[string]commandReply
+	retries int
 	foreign map[string]bool // IDs of events that were appended directly
 }
 
-func (w *killing) startServer() {
+func (w *killFixture) startServer() {
 	w.t.Helper()
 	w.server = serve(w.t, w.bin, w.data, "--grpc", w.addr)
 }
 
-func (w *killing) startHandler() {
+func (w *killFixture) startHandler() {
 	w.t.Helper()
 	w.handler = exec.Command(os.Args[0])
 	w.handler.Env = append(os.Environ(), handlerAddr+"="+w.addr)
@@ -147,14 +147,14 @@ func (w *killing) startHandler() {
 	w.t.Cleanup(func() { _ = h.Process.Kill() })
 }
 
-func (w *killing) stopHandler() {
+func (w *killFixture) stopHandler() {
 	_ = w.handler.Process.Kill()
 	_ = w.handler.Wait() // the error only reports the kill
 }
 
 // callers sends commands, retrying each until it is answered, until stop is called. Each client sends at least a few,
 // even on a slow machine.
-func (w *killing) callers() (stop func()) {
+func (w *killFixture) callers() (stop func()) {
 	c, err := client.New(client.Options{Addrs: []string{w.addr}})
 	if err != nil {
 		w.t.Fatal(err)
@@ -182,7 +182,7 @@ func (w *killing) callers() (stop func()) {
 }
 
 // send retries one command, with the same ID, until it is answered.
-func (w *killing) send(c *client.Client, key, id string, by int) {
+func (w *killFixture) send(c *client.Client, key, id string, by int) {
 	payload, err := client.PayloadOf(move{By: by})
 	if err != nil {
 		w.t.Error(err)
@@ -192,7 +192,7 @@ func (w *killing) send(c *client.Client, key, id string, by int) {
 		ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Second)
 		o, err := c.Execute(ctx, client.Command{Kind: "accounts", Key: key, Name: "move", ID: id, Payload: payload})
 		cancel()
-		a := answered{key: key, rejected: client.CodeOf(err) == client.CodeRejected, revision: o.Revision}
+		a := commandReply{key: key, rejected: client.CodeOf(err) == client.CodeRejected, revision: o.Revision}
 		if err == nil {
 			err = json.Unmarshal(o.Reply.Data, &a.balance)
 		}
@@ -202,14 +202,14 @@ func (w *killing) send(c *client.Client, key, id string, by int) {
 			w.mu.Unlock()
 			return
 		}
-		w.again++
+		w.retries++
 		w.mu.Unlock()
 	}
 	w.t.Errorf("command %s has no answer after a minute", id)
 }
 
 // verify checks the replies and the states against the log.
-func (w *killing) verify() (states map[string]*folded) {
+func (w *killFixture) verify() (states map[string]*folded) {
 	t := w.t
 	c, err := client.New(client.Options{Addrs: []string{w.addr}})
 	if err != nil {
@@ -222,14 +222,14 @@ func (w *killing) verify() (states map[string]*folded) {
 		if a.rejected {
 			rejected++
 		} else if !a.found(states) {
-			t.Errorf("command %s was answered %+v, which is not in the log", id, a)
+			t.Errorf("command %s got reply %+v, which does not match the log", id, a)
 		}
 	}
 	checkStates(t, c, states)
 	if len(w.answers) < 100 || rejected == 0 {
-		t.Fatalf("only %d commands were answered, %d rejected: the test tested nothing", len(w.answers), rejected)
+		t.Fatalf("only %d commands were answered and %d rejected; too few for a meaningful test", len(w.answers), rejected)
 	}
-	t.Logf("%d commands answered, %d of them rejected, %d tries failed", len(w.answers), rejected, w.again)
+	t.Logf("%d commands answered, %d of them rejected, %d attempts failed", len(w.answers), rejected, w.retries)
 	return states
 }
 
@@ -239,12 +239,12 @@ func checkStates(t *testing.T, c *client.Client, states map[string]*folded) {
 	for key, s := range states {
 		state, revision, err := accounts().State(t.Context(), c, key)
 		if err != nil || state != s.account || revision != uint64(len(s.after)) {
-			t.Errorf("%s is told as %+v at %d (%v), and the log folds to %+v at %d", key, state, revision, err, s.account, len(s.after))
+			t.Errorf("%s: got state %+v at revision %d (%v), want %+v at %d", key, state, revision, err, s.account, len(s.after))
 			continue
 		}
 		at := (revision + 1) / 2
 		if state, _, err = accounts().State(t.Context(), c, key, client.AtRevision(at)); err != nil || state.Balance != s.after[at-1] || state.Moves != int(at) {
-			t.Errorf("%s is told as %+v at %d (%v), where the log folds to %d", key, state, at, err, s.after[at-1])
+			t.Errorf("%s: got state %+v at revision %d (%v), want balance %d", key, state, at, err, s.after[at-1])
 		}
 	}
 }
@@ -255,13 +255,13 @@ type folded struct {
 	after []int
 }
 
-func (a *answered) found(states map[string]*folded) bool {
+func (a *commandReply) found(states map[string]*folded) bool {
 	s := states[a.key]
 	return s != nil && a.revision > 0 && a.revision <= uint64(len(s.after)) && s.after[a.revision-1] == a.balance
 }
 
 // fold reads all accounts, and checks each event against its predecessor.
-func (w *killing) fold(c *client.Client) map[string]*folded {
+func (w *killFixture) fold(c *client.Client) map[string]*folded {
 	t := w.t
 	states, effects := map[string]*folded{}, map[string]bool{}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -292,10 +292,10 @@ func (w *killing) fold(c *client.Client) map[string]*folded {
 		a, known := w.answers[id]
 		switch {
 		case effects[id]:
-			t.Errorf("command %s has two effects", id)
+			t.Errorf("command %s took effect twice", id)
 		case w.foreign[e.ID]:
 		case m.Before != s.Balance:
-			t.Errorf("command %s was decided on a balance of %d where it was %d", id, m.Before, s.Balance)
+			t.Errorf("command %s saw a balance of %d, want %d", id, m.Before, s.Balance)
 		case known && (a.rejected || a.key != e.Key || a.revision != e.Revision):
 			t.Errorf("command %s was answered %+v and is at revision %d", id, a, e.Revision)
 		}

@@ -28,7 +28,7 @@ import (
 func TestKilledImportOfAJournal(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	database, err := servers.StartPostgres("fsync=off")
 	servers.Need(t, err)
@@ -82,16 +82,16 @@ func TestKilledImportOfAJournal(t *testing.T) {
 // untilEvents waits until the entity topic has at least n events.
 func untilEvents(t *testing.T, c *client.Client, n uint64) {
 	t.Helper()
-	look := time.NewTicker(5 * time.Millisecond)
-	defer look.Stop()
-	for patience := time.After(2 * time.Minute); ; {
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for timeout := time.After(2 * time.Minute); ; {
 		if there, err := c.Topic(t.Context(), chiefofstate.Topic); err == nil && there.Events >= n {
 			return
 		}
 		select {
-		case <-look.C:
-		case <-patience:
-			t.Fatalf("%d events have not come", n)
+		case <-tick.C:
+		case <-timeout:
+			t.Fatalf("timed out waiting for %d events", n)
 		}
 	}
 }
@@ -130,6 +130,6 @@ func sameEvents(t *testing.T, from chiefofstate.Journal, c *client.Client) {
 		}
 	}
 	if len(want) > 0 {
-		t.Errorf("of %d entities events are missing", len(want))
+		t.Errorf("events are missing for %d entities", len(want))
 	}
 }

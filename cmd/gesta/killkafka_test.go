@@ -35,7 +35,7 @@ const kafkaRounds = 5
 func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	broker, err := servers.StartKafka()
 	servers.Need(t, err)
@@ -46,7 +46,7 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	for round := range kafkaRounds {
 		s := serve(t, bin, data)
 		if round == 0 {
-			declare(t, bin, s.addr, strings.Replace(clicksSource, "BROKER", broker.Addr, 1))
+			apply(t, bin, s.addr, strings.Replace(clicksSource, "BROKER", broker.Addr, 1))
 		}
 		for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
 			w.transaction(t)
@@ -66,12 +66,12 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	w.transaction(t)
 	want := committed(t, broker.Addr)
 	s := serve(t, bin, data)
-	got := clicksHere(t, s.addr, len(want))
+	got := readClicks(t, s.addr, len(want))
 	if len(want) == 0 || len(got) != len(want) {
 		t.Errorf("%d records in Kafka, %d in the log", len(want), len(got))
 	}
 	if out, err := exec.Command(bin, "sources", "resync", "clicks", "--addr", s.addr).CombinedOutput(); err == nil || !strings.Contains(string(out), "cannot resync a Kafka source") {
-		t.Errorf("to read everything anew gives %v: %s", err, out)
+		t.Errorf("resync returned %v: %s", err, out)
 	}
 	for place, value := range want {
 		if got[place] != value {
@@ -173,7 +173,7 @@ func committed(t *testing.T, addr string) map[string]string {
 }
 
 // readClicks reads n events from the log, and checks that they are unique and in order per key.
-func clicksHere(t *testing.T, addr string, n int) map[string]string {
+func readClicks(t *testing.T, addr string, n int) map[string]string {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
 	if err != nil {
@@ -188,7 +188,7 @@ func clicksHere(t *testing.T, addr string, n int) map[string]string {
 	for len(all) < n {
 		e, err := r.Next()
 		if err != nil {
-			t.Fatalf("%d of %d records have come: %v", len(all), n, err)
+			t.Fatalf("received %d of %d records: %v", len(all), n, err)
 		}
 		partition, offset := e.Metadata["kafka_partition"], 0
 		if _, err := fmt.Sscan(e.Metadata["kafka_offset"], &offset); err != nil {
@@ -198,7 +198,7 @@ func clicksHere(t *testing.T, addr string, n int) map[string]string {
 			t.Fatalf("key %s: offset %d comes after %d", e.Key, offset, before)
 		}
 		if e.Key == "twice" && e.ID != "1" {
-			t.Errorf("an event has the id %s", e.ID)
+			t.Errorf("unexpected event ID %s", e.ID)
 		}
 		newest[e.Key] = offset
 		all[fmt.Sprint(partition, "/", offset)] = string(e.Data)

@@ -28,7 +28,7 @@ mysql: {url: "URL", tables: [orders]}
 func TestMySQLSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	bin := binary(t)
 	for _, kind := range []string{"mysql", "mariadb"} {
@@ -43,7 +43,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 			for round := range sourceRounds {
 				s := serve(t, bin, data)
 				if round == 0 {
-					declare(t, bin, s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
+					apply(t, bin, s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
 				}
 				for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
 					i := testkit.Random.IntN(90)

@@ -32,7 +32,7 @@ const sourceRounds = 6
 func TestSourceOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
 	servers.Need(t, err)
@@ -48,7 +48,7 @@ func TestSourceOfAKilledServer(t *testing.T) {
 	for round := range sourceRounds {
 		s := serve(t, bin, data)
 		if round == 0 {
-			declare(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
+			apply(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
 		}
 		for until := time.Now().Add(time.Duration(50+testkit.Random.IntN(500)) * time.Millisecond); time.Now().Before(until); {
 			change(t, db, "update orders set changes = changes + 1 where id in ($1, $1 + 10)", testkit.Random.IntN(90))

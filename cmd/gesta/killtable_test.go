@@ -56,7 +56,7 @@ type order struct {
 func TestTableOfAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	bin, data, tables := binary(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
 	makeSums(t, filepath.Join(tables, "orders.db"))
@@ -64,10 +64,10 @@ func TestTableOfAKilledServer(t *testing.T) {
 	for round := range killRounds {
 		s := serve(t, bin, data, more...)
 		if round == 0 {
-			declare(t, bin, s.addr, orderTables)
+			apply(t, bin, s.addr, orderTables)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		stop := place(t, ctx, s.addr)
+		stop := placeOrders(t, ctx, s.addr)
 		<-time.After(time.Duration(50+testkit.Random.IntN(400)) * time.Millisecond)
 		s.end(t, os.Kill)
 		cancel()
@@ -96,7 +96,7 @@ func TestTableOfAKilledServer(t *testing.T) {
 		t.Errorf("the tables have %d orders, the log %d", len(got), len(want))
 	}
 	if events < killRounds {
-		t.Errorf("only %d events were written: the test tested nothing", events)
+		t.Errorf("only %d events were written; too few for a meaningful test", events)
 	}
 	t.Logf("%d events", events)
 }
@@ -113,7 +113,7 @@ func makeSums(t *testing.T, file string) {
 	}
 }
 
-func declare(t *testing.T, bin, addr, declarations string) {
+func apply(t *testing.T, bin, addr, declarations string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "tables.yaml")
 	if err := os.WriteFile(file, []byte(declarations), 0o600); err != nil {
@@ -125,7 +125,7 @@ func declare(t *testing.T, bin, addr, declarations string) {
 }
 
 // placeOrders places orders concurrently until ctx is done. The returned function waits for the writers.
-func place(t *testing.T, ctx context.Context, addr string) (done func()) {
+func placeOrders(t *testing.T, ctx context.Context, addr string) (done func()) {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
 	if err != nil {
@@ -170,9 +170,9 @@ func foldOrders(t *testing.T, c *client.Client) map[string]order {
 	}
 }
 
-func readOrders(t *testing.T, folder string) map[string]order {
+func readOrders(t *testing.T, dir string) map[string]order {
 	t.Helper()
-	db, err := (&sqlite.Files{Folder: folder}).Reader("orders.db")
+	db, err := (&sqlite.Files{Folder: dir}).Reader("orders.db")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,13 +21,13 @@ func TestManagedMySQLSource(t *testing.T) {
 			changeMySQL(t, db, "create table orders (id int primary key, changes int)")
 			changeMySQL(t, db, "insert into orders values (1, 1)")
 			s := serve(t, binary(t), filepath.Join(t.TempDir(), "data"))
-			declare(t, binary(t), s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
+			apply(t, binary(t), s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
 			log, err := client.New(client.Options{Addrs: []string{s.addr}})
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = log.Close() })
-			c := &captured{server: s, t: t, bin: binary(t), log: log}
+			c := &sourceFixture{server: s, t: t, bin: binary(t), log: log}
 
 			c.until("Read")
 			changeMySQL(t, db, "insert into orders values (2, 1), (3, 1), (4, 1)")

@@ -29,19 +29,19 @@ to: {sqlite: {file: orders.db, table: history}}
 func TestRebuildOnAKilledServer(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	bin, data, tables := binary(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
 	file := filepath.Join(tables, "orders.db")
 	makeSums(t, file)
 	more := []string{"--sqlite", tables, "--grpc", "127.0.0.1:0"}
 	s := serve(t, bin, data, more...)
-	declare(t, bin, s.addr, orderTables+"---"+orderHistory)
+	apply(t, bin, s.addr, orderTables+"---"+orderHistory)
 	for range 2 {
 		ctx, cancel := context.WithCancel(t.Context())
-		stop := place(t, ctx, s.addr)
+		stop := placeOrders(t, ctx, s.addr)
 		<-time.After(200 * time.Millisecond)
-		spoil(t, file)
+		corruptTables(t, file)
 		for _, name := range []string{"order-table", "order-history"} {
 			begin, end := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			// the rebuild continues on the server
@@ -54,7 +54,7 @@ func TestRebuildOnAKilledServer(t *testing.T) {
 
 		s = serve(t, bin, data, more...)
 		ctx, cancel = context.WithCancel(t.Context())
-		stop = place(t, ctx, s.addr)
+		stop = placeOrders(t, ctx, s.addr)
 		rebuildAll(t, bin, s.addr, "order-table", "order-history")
 		cancel()
 		stop()
@@ -105,7 +105,7 @@ func rebuildAll(t *testing.T, bin, addr string, names ...string) {
 }
 
 // corruptTables modifies the tables as a faulty expression would.
-func spoil(t *testing.T, file string) {
+func corruptTables(t *testing.T, file string) {
 	t.Helper()
 	db := openFile(t, file)
 	defer db.Close()

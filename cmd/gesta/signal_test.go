@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-func TestServerOutlivesTheReaderOfItsLog(t *testing.T) {
+func TestServerSurvivesClosedLogPipe(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("there is no signal that asks a process to stop")
+		t.Skip("requires SIGINT")
 	}
 	cmd := exec.Command(binary(t), "serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0")
 	log, err := cmd.StderrPipe()
@@ -29,6 +29,6 @@ func TestServerOutlivesTheReaderOfItsLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := cmd.Wait(); err != nil {
-		t.Fatalf("the server ended with %v", err)
+		t.Fatalf("the server exited with %v", err)
 	}
 }

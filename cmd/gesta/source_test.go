@@ -15,7 +15,7 @@ import (
 )
 
 // sourceFixture is a server with a source, together with the source's upstream database.
-type captured struct {
+type sourceFixture struct {
 	*server
 	t   *testing.T
 	bin string
@@ -23,7 +23,7 @@ type captured struct {
 	log *client.Client
 }
 
-func capture(t *testing.T) *captured {
+func newSourceFixture(t *testing.T) *sourceFixture {
 	t.Helper()
 	database, err := servers.StartPostgres("wal_level=logical", "fsync=off")
 	servers.Need(t, err)
@@ -37,17 +37,17 @@ func capture(t *testing.T) *captured {
 	change(t, db, "insert into orders values (1, 1)")
 	bin := binary(t)
 	s := serve(t, bin, filepath.Join(t.TempDir(), "data"))
-	declare(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
+	apply(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
 	c, err := client.New(client.Options{Addrs: []string{s.addr}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	return &captured{server: s, t: t, bin: bin, db: db, log: c}
+	return &sourceFixture{server: s, t: t, bin: bin, db: db, log: c}
 }
 
 // run runs a gesta command and returns its output.
-func (c *captured) run(args ...string) string {
+func (c *sourceFixture) run(args ...string) string {
 	c.t.Helper()
 	out, err := exec.Command(c.bin, append(args, "--addr", c.addr)...).CombinedOutput()
 	if err != nil {
@@ -57,7 +57,7 @@ func (c *captured) run(args ...string) string {
 }
 
 // types returns the types of the ingested events, without their "Row" prefix.
-func (c *captured) types() string {
+func (c *sourceFixture) types() string {
 	c.t.Helper()
 	r := c.log.Read(c.t.Context(), client.TopicScope("shop"), client.ReadOptions{})
 	defer r.Close()
@@ -71,15 +71,15 @@ func (c *captured) types() string {
 	}
 }
 
-func (c *captured) until(want string) {
+func (c *sourceFixture) until(want string) {
 	c.t.Helper()
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
-	for patience := time.After(time.Minute); c.types() != want; {
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for timeout := time.After(time.Minute); c.types() != want; {
 		select {
-		case <-look.C:
-		case <-patience:
-			c.t.Fatalf("the log has %s, not %s\n%s", c.types(), want, c.run("sources", "describe", "shop"))
+		case <-tick.C:
+		case <-timeout:
+			c.t.Fatalf("the log has %s, want %s\n%s", c.types(), want, c.run("sources", "describe", "shop"))
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (c *captured) until(want string) {
 // TestManagedSource pauses, resumes, resyncs and deletes a source through the CLI, and checks the log and the database
 // after each step.
 func TestManagedSource(t *testing.T) {
-	c := capture(t)
+	c := newSourceFixture(t)
 	c.until("Read")
 	change(t, c.db, "insert into orders select i, 1 from generate_series(2, 4) i")
 	if got := c.run("sources", "pause", "--drain", "shop"); !strings.Contains(got, "paused shop") {
@@ -112,12 +112,12 @@ func TestManagedSource(t *testing.T) {
 	}
 	left := 0
 	if err := c.db.QueryRow(t.Context(), "select (select count(*) from pg_replication_slots) + (select count(*) from pg_publication)").Scan(&left); err != nil || left > 0 {
-		t.Errorf("%d things are left in the database, %v", left, err)
+		t.Errorf("%d slots or publications remain in the database, %v", left, err)
 	}
 }
 
 // dropSlot pauses the source, drops its replication slot, and inserts an order that the source therefore misses.
-func (c *captured) dropSlot(id int) {
+func (c *sourceFixture) dropSlot(id int) {
 	c.t.Helper()
 	c.run("sources", "pause", "shop")
 	change(c.t, c.db, "select pg_drop_replication_slot(slot_name) from pg_replication_slots")
@@ -127,14 +127,14 @@ func (c *captured) dropSlot(id int) {
 // TestLostSlot drops a source's replication slot. The source must report the gap, and the operator can either resync or
 // confirm that nothing was lost.
 func TestLostSlot(t *testing.T) {
-	c := capture(t)
+	c := newSourceFixture(t)
 	c.until("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "shop")
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
-	for said := ""; !strings.Contains(said, "gesta sources resync shop"); said = c.run("sources", "describe", "shop") {
-		<-look.C
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for output := ""; !strings.Contains(output, "gesta sources resync shop"); output = c.run("sources", "describe", "shop") {
+		<-tick.C
 	}
 	c.run("sources", "resync", "shop")
 	c.until("Read Read Read")
@@ -145,14 +145,14 @@ func TestLostSlot(t *testing.T) {
 	c.dropSlot(4)
 	c.run("sources", "resume", "--accept-history", "shop")
 	for !strings.Contains(c.run("sources", "list"), "streaming") {
-		<-look.C
+		<-tick.C
 	}
 	change(t, c.db, "insert into orders values (5, 1)")
 	c.until("Read Read Read Read Read Read Inserted")
 }
 
 func TestConfirmingExclusionsDoesNotAcceptAGap(t *testing.T) {
-	c := capture(t)
+	c := newSourceFixture(t)
 	c.until("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "--confirm-exclusions", "shop")

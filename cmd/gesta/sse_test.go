@@ -19,9 +19,9 @@ import (
 
 // TestServerSentEventsResumeAfterRestarts follows a shard with Last-Event-ID, like a browser, across graceful restarts
 // and a kill under load. Every event, including every acknowledged one, must arrive exactly once and in order.
-func TestServerSentEventsGoOnOverRestarts(t *testing.T) {
+func TestServerSentEventsResumeAfterRestarts(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("needs a signal that a process cannot catch")
+		t.Skip("requires SIGKILL")
 	}
 	bin := binary(t)
 	data := filepath.Join(t.TempDir(), "data")
@@ -125,7 +125,7 @@ func (f *follower) follow(t *testing.T, s *server, until uint64, signal os.Signa
 	select {
 	case <-s.done:
 	case <-ctx.Done():
-		t.Fatalf("the server does not end:\n%s", s.log)
+		t.Fatalf("the server did not exit:\n%s", s.log)
 	}
 }
 
@@ -152,7 +152,7 @@ func (f *follower) dispatch(t *testing.T, block []string) {
 		t.Fatal(err)
 	}
 	if e.Offset != f.offset+1 {
-		t.Fatalf("after the event at offset %d came the one at %d", f.offset, e.Offset)
+		t.Fatalf("offset %d was followed by offset %d", f.offset, e.Offset)
 	}
 	f.offset = e.Offset
 }

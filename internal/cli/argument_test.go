@@ -125,13 +125,13 @@ func TestKeyFrom(t *testing.T) {
 	}
 }
 
-func TestPlainNumber(t *testing.T) {
+func TestNormalizeNumber(t *testing.T) {
 	for text, want := range map[string]string{
 		"1001": "1001", "1001.0": "1001", "1.001e3": "1001", "10010E-1": "1001", "0.0010": "0.001", "1.5e-3": "0.0015", "-0": "0", "-0.0e9": "0",
 		"-7.50": "-7.5", "12345678901234567890.10": "12345678901234567890.1", "1e400": "1e400", "true": "true", "0": "0", "1e2": "100",
 	} {
 		if got := normalizeNumber(text); got != want {
-			t.Errorf("%s is written %s, want %s", text, got, want)
+			t.Errorf("%s is formatted as %s, want %s", text, got, want)
 		}
 	}
 }

@@ -57,11 +57,11 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 	if s.WriteSide.Host == "" || s.WriteSide.Port == 0 {
 		log.Warn("no write handler is configured, so every command will fail; set COS_WRITE_SIDE_HOST and COS_WRITE_SIDE_PORT")
 	}
-	doors, err := c.nodeOptions(&s, log)
+	addrs, err := c.nodeOptions(&s, log)
 	if err != nil {
 		return err
 	}
-	return a.serve(config, log, doors...)
+	return a.serve(config, log, addrs...)
 }
 
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Chief of

@@ -24,7 +24,7 @@ import (
 )
 
 // awaitListening waits until the log contains the given message. It returns the Chief of State address and Gesta's own.
-func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
+func awaitListening(t *testing.T, log io.Reader, wantText string) (addr, own string) {
 	t.Helper()
 	var all []string
 	served := false
@@ -38,14 +38,14 @@ func listening(t *testing.T, log io.Reader, says string) (addr, own string) {
 		case line.Msg == "ready":
 			own = line.GRPC
 		}
-		served = served || strings.Contains(line.Msg, says)
+		served = served || strings.Contains(line.Msg, wantText)
 		if served && own != "" {
 			go func() { _, _ = io.Copy(io.Discard, log) }()
 			return addr, own
 		}
 		all = append(all, lines.Text())
 	}
-	t.Fatalf("nobody says %q: %v", says, all)
+	t.Fatalf("the log never contained %q: %v", wantText, all)
 	return "", ""
 }
 
@@ -58,23 +58,23 @@ func asChiefOfState(t *testing.T, port int) cospb.ChiefOfStateServiceClient {
 
 // startAsChiefOfState starts a Chief of State replacement and waits for a log message. It also returns Gesta's own gRPC
 // address.
-func startAsChiefOfState(t *testing.T, says string, environ ...string) (cospb.ChiefOfStateServiceClient, string) {
+func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cospb.ChiefOfStateServiceClient, string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	log, said := io.Pipe()
+	log, output := io.Pipe()
 	ended := make(chan int, 1)
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", filepath.Join(t.TempDir(), "data")},
-			World{Out: io.Discard, Err: said, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")})
-		said.Close()
+			World{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")})
+		output.Close()
 	}()
 	t.Cleanup(func() {
 		stop()
 		if code := <-ended; code != 0 {
-			t.Errorf("it ended with %d", code)
+			t.Errorf("exit code %d", code)
 		}
 	})
-	addr, own := listening(t, log, says)
+	addr, own := awaitListening(t, log, wantText)
 	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func startAsChiefOfState(t *testing.T, says string, environ ...string) (cospb.Ch
 
 // While the journal database is unreachable, requests fail with Unavailable, so that clients retry as they do during
 // startup.
-func TestClosedDoorsAreUnavailable(t *testing.T) {
+func TestUnreachableJournalReturnsUnavailable(t *testing.T) {
 	client, _ := startAsChiefOfState(t, "API is not available yet", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
 	_, err := client.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "a"})
 	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "127.0.0.1:1") {
@@ -96,23 +96,23 @@ func TestClosedDoorsAreUnavailable(t *testing.T) {
 func TestAsChiefOfState(t *testing.T) {
 	client := asChiefOfState(t, 1)
 	if _, err := client.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "a"}); status.Code(err) != codes.NotFound {
-		t.Errorf("an entity that is not: %v", err)
+		t.Errorf("nonexistent entity: %v", err)
 	}
 }
 
 // The error for a port that is in use names the variable that sets the port.
-func TestAPortThatIsTaken(t *testing.T) {
+func TestPortInUseNamesVariable(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	var said strings.Builder
+	var output strings.Builder
 	code := Run(t.Context(), []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", t.TempDir()},
-		World{Out: io.Discard, Err: &said, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}})
-	if code == 0 || !strings.Contains(said.String(), "choose another address for COS_PORT") {
-		t.Errorf("%d %s", code, said.String())
+		World{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}})
+	if code == 0 || !strings.Contains(output.String(), "choose another address for COS_PORT") {
+		t.Errorf("%d %s", code, output.String())
 	}
 }
 
@@ -127,7 +127,7 @@ func configured(t *testing.T, environ ...string) (node.Config, error) {
 	return c.settings(&app{ctx: t.Context(), World: World{Environ: environ}}, &s)
 }
 
-func TestNodesOfChiefOfStateFindEachOther(t *testing.T) {
+func TestChiefOfStateDiscoverySettings(t *testing.T) {
 	c, err := configured(t)
 	if err != nil || c.Cluster.PeerListen != "" || !c.Insecure || c.Limits.StateBytes <= 4<<20 || c.LogLevel != "info" {
 		t.Errorf("one node: %+v, %v", c, err)
@@ -138,7 +138,7 @@ func TestNodesOfChiefOfStateFindEachOther(t *testing.T) {
 	}
 	c, err = configured(t, "COS_SERVICE_NAME=localhost")
 	if k := c.Cluster; err != nil || k.Discover != "dns:localhost:7090" || k.Founders != 1 || k.PeerAdvertise == "" {
-		t.Errorf("one node with a name of its own: %+v, %v", c, err)
+		t.Errorf("one node with a resolvable service name: %+v, %v", c, err)
 	}
 	c, err = configured(t, "COS_DEPLOYMENT_MODE=kubernetes", "COS_KUBERNETES_APP_LABEL=bank")
 	if k := c.Cluster; err != nil || k.Discover != "kubernetes:app=bank,port=7090" || k.Founders != 1 {
@@ -146,7 +146,7 @@ func TestNodesOfChiefOfStateFindEachOther(t *testing.T) {
 	}
 	c, err = configured(t, "COS_REPLICA_COUNT=3", "GESTA_PEER_LISTEN=127.0.0.1:0", "GESTA_JOIN=10.0.0.1:7090", "GESTA_LOG_LEVEL=debug", "LOG_LEVEL=ERROR")
 	if k := c.Cluster; err != nil || k.Discover != "" || k.Founders != 0 || c.LogLevel != "debug" {
-		t.Errorf("settings of Gesta's own: %+v, %v", c, err)
+		t.Errorf("explicit Gesta settings: %+v, %v", c, err)
 	}
 	if _, err = configured(t, "COS_DEPLOYMENT_MODE=kubernetes"); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "COS_KUBERNETES_APP_LABEL" {
 		t.Errorf("without a label: %v", err)
@@ -154,25 +154,25 @@ func TestNodesOfChiefOfStateFindEachOther(t *testing.T) {
 }
 
 // largeHandler is a write handler that produces events or states of the maximum size.
-type large struct {
+type largeHandler struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
 // maxPayload leaves room for the envelope in a 4 MiB message.
-const most = 4<<20 - 1<<10
+const maxPayload = 4<<20 - 1<<10
 
-func (large) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
+func (largeHandler) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	event := &anypb.Any{TypeUrl: q.GetCommand().GetTypeUrl()}
 	if event.GetTypeUrl() == "test/LargeEvent" {
-		event.Value = make([]byte, most)
+		event.Value = make([]byte, maxPayload)
 	}
 	return &cospb.HandleCommandResponse{Event: event}, nil
 }
 
-func (large) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
+func (largeHandler) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	state := &anypb.Any{TypeUrl: "test/State"}
 	if q.GetEvent().GetTypeUrl() == "test/LargeState" {
-		state.Value = make([]byte, most)
+		state.Value = make([]byte, maxPayload)
 	}
 	return &cospb.HandleEventResponse{ResultingState: state}, nil
 }
@@ -184,13 +184,13 @@ func TestLargeMessagesPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	handler := grpc.NewServer()
-	cospb.RegisterWriteSideHandlerServiceServer(handler, large{})
+	cospb.RegisterWriteSideHandlerServiceServer(handler, largeHandler{})
 	go func() { _ = handler.Serve(l) }()
 	defer handler.Stop()
 	client := asChiefOfState(t, l.Addr().(*net.TCPAddr).Port)
 	for i, what := range []string{"LargeEvent", "LargeState", "LargeState", "Small", "LargeEvent"} {
 		answer, err := client.ProcessCommand(t.Context(), &cospb.ProcessCommandRequest{EntityId: "a", Command: &anypb.Any{TypeUrl: "test/" + what}})
-		if err != nil || int(answer.GetMeta().GetRevisionNumber()) != i+1 || (what == "LargeState") != (len(answer.GetState().GetValue()) == most) {
+		if err != nil || int(answer.GetMeta().GetRevisionNumber()) != i+1 || (what == "LargeState") != (len(answer.GetState().GetValue()) == maxPayload) {
 			t.Fatalf("%d. %s: revision %d, a state of %d bytes, %v", i+1, what, answer.GetMeta().GetRevisionNumber(), len(answer.GetState().GetValue()), err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-func TestStandingNamesTheShardThatIsTheReason(t *testing.T) {
+func TestClusterSummaryNamesLimitingShard(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
 	s := client.ClusterStatus{Feature: 2, Groups: []client.ClusterGroup{
 		{Shard: 0, Leader: "n1", Voters: three, Tolerates: 1, Settled: true},
@@ -29,7 +29,7 @@ func TestStandingNamesTheShardThatIsTheReason(t *testing.T) {
 	}
 }
 
-func TestADrainThatNobodyCanFollowSaysHowToGoOn(t *testing.T) {
+func TestDrainWithoutSuccessorGivesAdvice(t *testing.T) {
 	s := client.ClusterStatus{
 		Nodes:  []client.ClusterNode{{NodeID: "n1", State: "draining"}, {NodeID: "n2", State: "ready"}, {NodeID: "n3", State: "draining"}},
 		Groups: []client.ClusterGroup{{Shard: 1, Leader: "n3", Voters: []string{"n1", "n2", "n3"}}},

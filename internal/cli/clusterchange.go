@@ -156,8 +156,8 @@ func (c *clusterAddCmd) Run(a *app) error {
 	if !ok || node == "" || addr == "" {
 		return errs.New(errs.Invalid, "invalid node %q: expected ID=HOST:PORT with the node's peer address, for example n4=10.0.0.4:7090", c.Node).With("field", "node")
 	}
-	says := "node " + node + " is registered at " + addr + "; unless it is already waiting to join, start it there with --node-id " + node + " and --join"
-	return a.change(c.remote, c.output, clusterChange{NodeID: node, Done: "expected"}, says,
+	wantText := "node " + node + " is registered at " + addr + "; unless it is already waiting to join, start it there with --node-id " + node + " and --join"
+	return a.change(c.remote, c.output, clusterChange{NodeID: node, Done: "expected"}, wantText,
 		func(s *client.Client) error { return s.AddNode(a.ctx, node, addr) }, nil)
 }
 

@@ -261,11 +261,11 @@ func (d *demoRun) foldStream(ctx context.Context, key string, limit uint64) (dem
 
 func (d *demoRun) busiest() error {
 	paths := demo.Busiest(d.files, 5)
-	most := d.files[paths[0]].Changes
+	limit := d.files[paths[0]].Changes
 	t := newTable(d.Out, d.screenWidth(), column{title: "    most changed files", min: 12}, column{title: "changes", right: true}, column{}, column{title: "lines", right: true})
 	for _, path := range paths {
 		f := d.files[path]
-		err := t.row("    "+path, thousands(uint64(f.Changes)), strings.TrimRight(bar(float64(f.Changes)/float64(most), 20), "░"), thousands(uint64(f.Lines)))
+		err := t.row("    "+path, thousands(uint64(f.Changes)), strings.TrimRight(bar(float64(f.Changes)/float64(limit), 20), "░"), thousands(uint64(f.Lines)))
 		if err != nil {
 			return err
 		}

@@ -212,8 +212,8 @@ func (d *devSession) start(n *localcluster.Node) error {
 	if err := d.fleet.Start(n); err != nil {
 		return err
 	}
-	if most := len(d.fleet.Nodes())/2 + 1; d.running() < most {
-		d.printf("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, most, len(d.fleet.Nodes()))
+	if limit := len(d.fleet.Nodes())/2 + 1; d.running() < limit {
+		d.printf("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, limit, len(d.fleet.Nodes()))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(d.ctx, readyTimeout)

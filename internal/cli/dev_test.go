@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestDevObeys(t *testing.T) {
+func TestDevCommands(t *testing.T) {
 	t.Setenv("GESTA_LIMITS_COMMIT_BYTES", "2MiB")
 	t.Setenv("GESTA_LIMITS_COMMIT_EVENTS", "256")
 	t.Setenv("GESTA_LIMITS_SEGMENT_BYTES", "16MiB")
@@ -55,7 +55,7 @@ func TestDevObeys(t *testing.T) {
 	for _, want := range []string{"1 node is ready", "n1 was killed", "n1 is ready again", "n1 has stopped", "n1 is ready again", `no node "2"`, "n1 is running"} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
-			t.Fatalf("%q is missing where it should be:\n%s", want, &out)
+			t.Fatalf("%q is missing or out of order:\n%s", want, &out)
 		}
 		rest = after
 	}

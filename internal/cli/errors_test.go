@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-func TestExitCodesAreTheTables(t *testing.T) {
+func TestExitCodesMatchErrorTable(t *testing.T) {
 	for _, row := range errs.Table() {
 		for name, err := range map[string]error{
 			"here":   fmt.Errorf("doing it: %w", errs.New(row.Code, "because")),
@@ -25,10 +25,10 @@ func TestExitCodesAreTheTables(t *testing.T) {
 			var out bytes.Buffer
 			a := &app{World: World{Err: &out}, ctx: t.Context()}
 			if got := a.fail(withHint(err, "do that")); got != row.Exit {
-				t.Errorf("%s from %s exits with %d, not %d", row.Code, name, got, row.Exit)
+				t.Errorf("%s from %s exits with %d, want %d", row.Code, name, got, row.Exit)
 			}
 			if want := fmt.Sprintf("gesta: %s: doing it: because\n  do that\n", row.Code); out.String() != want {
-				t.Errorf("%s from %s says %q, not %q", row.Code, name, out.String(), want)
+				t.Errorf("%s from %s printed %q, want %q", row.Code, name, out.String(), want)
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func TestInterruptIsQuiet(t *testing.T) {
 	}
 }
 
-func TestJoinAgo(t *testing.T) {
+func TestJoinRelativeTimes(t *testing.T) {
 	got := joinRelativeTimes([]string{"read", "t", "--from", "-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"})
 	want := []string{"read", "t", "--from=-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"}
 	if !slices.Equal(got, want) {
@@ -94,7 +94,7 @@ func TestEverySettingHasAFlag(t *testing.T) {
 	}
 }
 
-func TestNoFlagIsNoSetting(t *testing.T) {
+func TestOmittedFlagsSetNothing(t *testing.T) {
 	c := serveCmd{Plugins: serveFlags()}
 	if got := c.explicitFlags(); len(got) != 0 {
 		t.Errorf("got %v", got)

@@ -7,7 +7,7 @@ import (
 
 // TestImportCopiesRecreatedStreams exports a stream that was deleted and recreated. It imports the file in one run, a
 // second time, and after an earlier import that ended at the deletion.
-func TestImportCopiesNewLives(t *testing.T) {
+func TestImportCopiesRecreatedStreams(t *testing.T) {
 	addr := testServer(t)
 	event := func(id, kind string) string {
 		return `{"specversion":"1.0","id":"` + id + `","source":"/s","type":"` + kind + `","subject":"k"}` + "\n"
@@ -40,7 +40,7 @@ func TestImportCopiesNewLives(t *testing.T) {
 	mustRun(t, false, nil, "append", "copy/k", "gesta.deleted", "--addr", addr)
 	late := command(t, false, strings.NewReader(whole+event("7", "A")), "import", "-", "--topic", "copy", "--addr", addr)
 	if late.code != 6 || !strings.Contains(late.err, "line 7 of") {
-		t.Errorf("a late event of an earlier life: exit code %d, %s", late.code, late.err)
+		t.Errorf("an event for a deleted stream: exit code %d, %s", late.code, late.err)
 	}
 	if plain := command(t, false, nil, "append", "copy/k", "A", "--addr", addr); plain.code != 6 {
 		t.Errorf("a plain append: exit code %d, %s", plain.code, plain.err)

@@ -72,10 +72,10 @@ func (m *importer) explainForeign(text []byte, err error) error {
 
 // explainCSV suggests a conversion to JSON if the first line looks like a CSV header.
 func (m *importer) explainCSV(text []byte, err error) error {
-	delimiter, most := "", 0
+	delimiter, limit := "", 0
 	for _, d := range []string{",", ";", "\t"} {
-		if n := bytes.Count(text, []byte(d)); n > most {
-			delimiter, most = d, n
+		if n := bytes.Count(text, []byte(d)); n > limit {
+			delimiter, limit = d, n
 		}
 	}
 	if m.source.line > 1 || delimiter == "" || text[0] == '{' {

@@ -33,13 +33,13 @@ import (
 )
 
 // journalFixture is a Chief of State journal, with the settings and environment that refer to it.
-type old struct {
+type journalFixture struct {
 	*journaltest.Journal
 	settings chiefofstate.Journal
 	environ  []string
 }
 
-func oldJournal(t testing.TB) old {
+func newJournalFixture(t testing.TB) journalFixture {
 	t.Helper()
 	server, err := servers.StartPostgres("fsync=off")
 	servers.Need(t, err)
@@ -54,7 +54,7 @@ func oldJournal(t testing.TB) old {
 		t.Fatal(err)
 	}
 	c := db.Config()
-	o := old{Journal: j, environ: []string{"COS_DB_HOST=" + c.Host, "COS_DB_PORT=" + strconv.Itoa(int(c.Port))}}
+	o := journalFixture{Journal: j, environ: []string{"COS_DB_HOST=" + c.Host, "COS_DB_PORT=" + strconv.Itoa(int(c.Port))}}
 	s, _, err := chiefofstate.ParseSettings(o.environ)
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +64,7 @@ func oldJournal(t testing.TB) old {
 }
 
 // run runs a command line with the Chief of State environment variables.
-func (o old) run(ctx context.Context, args ...string) outcome {
+func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 	var out, err bytes.Buffer
 	w := World{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}
 	code := Run(ctx, args, w)
@@ -73,7 +73,7 @@ func (o old) run(ctx context.Context, args ...string) outcome {
 
 // TestImportJournal imports a journal and compares it row by row with the server's log.
 func TestImportJournal(t *testing.T) {
-	o, addr := oldJournal(t), testServer(t)
+	o, addr := newJournalFixture(t), testServer(t)
 	if err := o.Use(t.Context(), 20, 30); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestImportJournal(t *testing.T) {
 	}
 	defer c.Close()
 	if _, err := c.Topic(t.Context(), chiefofstate.Topic); client.CodeOf(err) != client.CodeNotFound {
-		t.Errorf("after a dry run there is a topic: %v", err)
+		t.Errorf("a dry run created the topic: %v", err)
 	}
 	got := o.run(t.Context(), "import-journal", "-o", "json", "--addr", addr)
 	if got.code != 0 {
@@ -113,7 +113,7 @@ func protoEvent(e *client.Recorded) *gestav1.Event {
 	return &gestav1.Event{Type: e.Type, Data: e.Data, Metadata: e.Metadata}
 }
 
-func (o old) compare(t *testing.T, c *client.Client, events int64) {
+func (o journalFixture) compare(t *testing.T, c *client.Client, events int64) {
 	t.Helper()
 	from, err := journal.Open(t.Context(), o.settings)
 	if err != nil {
@@ -131,7 +131,7 @@ func (o old) compare(t *testing.T, c *client.Client, events int64) {
 		n++
 		if e.Key != r.Entity || e.Revision != r.Revision || !e.Time.Equal(r.GetMeta().GetRevisionDate().AsTime()) ||
 			!proto.Equal(record.Any(protoEvent(e)), r.GetEvent()) {
-			t.Fatalf("event %d is %+v, and was %v", n, e, r)
+			t.Fatalf("event %d is %+v, want %v", n, e, r)
 		}
 		return nil
 	})
@@ -145,37 +145,37 @@ func (o old) compare(t *testing.T, c *client.Client, events int64) {
 
 // startReplacement runs a Chief of State replacement with the journal's environment until the test ends. It returns the
 // node's own address, and a channel that receives the Chief of State address once that is being served.
-func (o old) inPlace(t *testing.T, dir string, writeSide int) (addr string, served <-chan string) {
+func (o journalFixture) startReplacement(t *testing.T, dir string, writeSide int) (addr string, served <-chan string) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	log, said := io.Pipe()
+	log, output := io.Pipe()
 	ended := make(chan int, 1)
 	environ := append([]string{"COS_ADDRESS=127.0.0.1", "COS_PORT=0", "COS_WRITE_SIDE_HOST=127.0.0.1",
 		"COS_WRITE_SIDE_PORT=" + strconv.Itoa(writeSide)}, o.environ...)
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0",
 			"--http", "127.0.0.1:0",
-			"--data", dir}, World{Out: io.Discard, Err: said, Environ: environ})
-		said.Close()
+			"--data", dir}, World{Out: io.Discard, Err: output, Environ: environ})
+		output.Close()
 	}()
 	t.Cleanup(func() {
 		stop()
 		if code := <-ended; code != 0 {
-			t.Errorf("it ended with %d", code)
+			t.Errorf("exit code %d", code)
 		}
 	})
-	own, opened, doors := make(chan string, 1), make(chan string, 1), map[string]string{}
+	own, opened, addrs := make(chan string, 1), make(chan string, 1), map[string]string{}
 	go func() {
 		lines := bufio.NewScanner(log)
 		for lines.Scan() {
 			var line struct{ Msg, Door, Addr, GRPC string }
 			switch _ = json.Unmarshal(lines.Bytes(), &line); line.Msg {
 			case "listening":
-				doors[line.Door] = line.Addr
+				addrs[line.Door] = line.Addr
 			case "ready":
 				own <- line.GRPC
 			case "clients of Chief of State are served":
-				opened <- doors["chief-of-state"]
+				opened <- addrs["chief-of-state"]
 			}
 		}
 	}()
@@ -206,31 +206,31 @@ func (r *readHandler) of(readSide string) []string {
 
 // After an import, each read side receives exactly the events that it had not handled. The server is always given the
 // handler's address, because it disables read sides without one. The import is tested with and without it.
-func TestReadSidesGoOnAfterAnImport(t *testing.T) {
-	for _, toldTheImport := range []bool{true, false} {
-		t.Run(fmt.Sprintf("import=%t", toldTheImport), func(t *testing.T) { readSidesGoOn(t, toldTheImport) })
+func TestReadSidesResumeAfterImport(t *testing.T) {
+	for _, importHasDefinitions := range []bool{true, false} {
+		t.Run(fmt.Sprintf("import=%t", importHasDefinitions), func(t *testing.T) { checkReadSidesResume(t, importHasDefinitions) })
 	}
 }
 
-func readSidesGoOn(t *testing.T, toldTheImport bool) {
-	o := oldJournal(t)
+func checkReadSidesResume(t *testing.T, importHasDefinitions bool) {
+	o := newJournalFixture(t)
 	if err := o.Use(t.Context(), 20, 12); err != nil {
 		t.Fatal(err)
 	}
 	r := &readHandler{got: map[string][]string{}}
-	port := strconv.Itoa(served(t, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, r) }))
+	port := strconv.Itoa(serveGRPC(t, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, r) }))
 	defined := append(slices.Clone(o.environ), "COS_READ_SIDE_ENABLED=true")
 	for _, name := range []string{"all", "half", "paused"} { // "some" is no longer defined
 		defined = append(defined, "COS_READ_SIDE_CONFIG__HOST__"+name+"=127.0.0.1",
 			"COS_READ_SIDE_CONFIG__PORT__"+name+"="+port, "COS_READ_SIDE_CONFIG__FAILURE_POLICY__"+name+"=STOP")
 	}
 	server := o
-	if server.environ = defined; toldTheImport {
+	if server.environ = defined; importHasDefinitions {
 		o.environ = defined
 	}
-	addr, opened := server.inPlace(t, t.TempDir(), served(t, func(s *grpc.Server) {
+	addr, opened := server.startReplacement(t, t.TempDir(), serveGRPC(t, func(s *grpc.Server) {
 		cospb.RegisterWriteSideHandlerServiceServer(s,
-			next{})
+			appendingHandler{})
 	}))
 	if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {
 		t.Fatalf("%+v", got)
@@ -247,12 +247,12 @@ func readSidesGoOn(t *testing.T, toldTheImport bool) {
 			t.Fatal(err)
 		}
 	}
-	if got, want := r.of("half"), o.behind(t, 120); !slices.Equal(got, want) {
-		t.Errorf("half gets %v, want %v", got, want)
+	if got, want := r.of("half"), o.eventsAfter(t, 120); !slices.Equal(got, want) {
+		t.Errorf("read side half received %v, want %v", got, want)
 	}
 	// Chief of State assigned this entity a tag that no read side processed.
 	if got := r.of("all"); !slices.Equal(got, []string{"polygenelubricants 1", "polygenelubricants 2"}) {
-		t.Errorf("all has handled everything else, and gets %v", got)
+		t.Errorf("read side all was caught up, but received %v", got)
 	}
 	for name, want := range map[string]string{"all": "running", "half": "running", "paused": "paused",
 		"some": "paused"} {
@@ -271,8 +271,8 @@ func readSidesGoOn(t *testing.T, toldTheImport bool) {
 // untilRunning waits until all lanes of the named subscriptions are running.
 func untilRunning(t *testing.T, c *client.Client, names ...string) {
 	t.Helper()
-	look, late := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
-	defer look.Stop()
+	tick, late := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
+	defer tick.Stop()
 	for _, name := range names {
 		for {
 			lanes, err := c.SubscriptionLanes(t.Context(), name)
@@ -283,16 +283,16 @@ func untilRunning(t *testing.T, c *client.Client, names ...string) {
 				break
 			}
 			select {
-			case <-look.C:
+			case <-tick.C:
 			case <-late:
-				t.Fatalf("%s does not run: %+v", name, lanes)
+				t.Fatalf("%s is not running: %+v", name, lanes)
 			}
 		}
 	}
 }
 
 // eventsAfter returns the events after a journal position, sorted by name.
-func (o old) behind(t *testing.T, place int64) []string {
+func (o journalFixture) eventsAfter(t *testing.T, place int64) []string {
 	t.Helper()
 	from, err := journal.Open(t.Context(), o.settings)
 	if err != nil {
@@ -311,7 +311,7 @@ func (o old) behind(t *testing.T, place int64) []string {
 }
 
 // serveGRPC runs a gRPC server until the test ends, and returns its port.
-func served(t *testing.T, register func(*grpc.Server)) int {
+func serveGRPC(t *testing.T, register func(*grpc.Server)) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -325,29 +325,29 @@ func served(t *testing.T, register func(*grpc.Server)) int {
 }
 
 // appendingHandler is a write handler that appends each event's payload to the state.
-type next struct {
+type appendingHandler struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
-func (next) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
+func (appendingHandler) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
 }
 
-func (next) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
+func (appendingHandler) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	state := &anypb.Any{TypeUrl: q.GetPriorState().GetTypeUrl(), Value: append(q.GetPriorState().GetValue(),
 		q.GetEvent().GetValue()...)}
 	return &cospb.HandleEventResponse{ResultingState: state}, nil
 }
 
 // After an import, each entity has its previous state and accepts further commands.
-func TestEntitiesGoOnAfterAnImport(t *testing.T) {
-	o := oldJournal(t)
+func TestEntitiesContinueAfterImport(t *testing.T) {
+	o := newJournalFixture(t)
 	if err := o.Use(t.Context(), 5, 12); err != nil {
 		t.Fatal(err)
 	}
-	addr, opened := o.inPlace(t, t.TempDir(), served(t, func(s *grpc.Server) {
+	addr, opened := o.startReplacement(t, t.TempDir(), serveGRPC(t, func(s *grpc.Server) {
 		cospb.RegisterWriteSideHandlerServiceServer(s,
-			next{})
+			appendingHandler{})
 	}))
 	if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {
 		t.Fatalf("%+v", got)
@@ -372,7 +372,7 @@ func TestEntitiesGoOnAfterAnImport(t *testing.T) {
 		was, err := c.GetState(t.Context(), &cospb.GetStateRequest{EntityId: id})
 		if err != nil || !proto.Equal(was.GetState(), r.GetResultingState()) || !proto.Equal(was.GetMeta(),
 			r.GetMeta()) {
-			t.Fatalf("%q is %.200v, and was %.200v; %v", id, was, r, err)
+			t.Fatalf("%q is %.200v, want %.200v; %v", id, was, r, err)
 		}
 		is, err := c.ProcessCommand(t.Context(), &cospb.ProcessCommandRequest{EntityId: id,
 			Command: &anypb.Any{TypeUrl: "test/More", Value: []byte("more")}})
@@ -390,22 +390,22 @@ func TestEntitiesGoOnAfterAnImport(t *testing.T) {
 // An import into a server that is already serving is rejected before anything is written. It succeeds after the server
 // is restarted with the journal's settings.
 func TestImportIntoAServerThatServes(t *testing.T) {
-	o, dir := oldJournal(t), t.TempDir()
+	o, dir := newJournalFixture(t), t.TempDir()
 	if err := o.Use(t.Context(), 2, 6); err != nil {
 		t.Fatal(err)
 	}
-	write := served(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, next{}) })
+	write := serveGRPC(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, appendingHandler{}) })
 	t.Run("it serves", func(t *testing.T) {
-		addr, opened := old{}.inPlace(t, dir, write)
+		addr, opened := journalFixture{}.startReplacement(t, dir, write)
 		<-opened
 		c, err := client.New(client.Options{Addrs: []string{addr}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		look := time.NewTicker(20 * time.Millisecond)
-		defer look.Stop()
-		for declared := false; !declared; <-look.C { // created when the listener starts serving
+		tick := time.NewTicker(20 * time.Millisecond)
+		defer tick.Stop()
+		for declared := false; !declared; <-tick.C { // created when the listener starts serving
 			_, err := c.Resource(t.Context(), "topic", chiefofstate.Topic)
 			declared = err == nil
 		}
@@ -413,11 +413,11 @@ func TestImportIntoAServerThatServes(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 		if _, err := c.Topic(t.Context(), journal.Marks); client.CodeOf(err) != client.CodeNotFound {
-			t.Errorf("an import has begun: %v", err)
+			t.Errorf("the import started: %v", err)
 		}
 	})
 	t.Run("it waits", func(t *testing.T) {
-		addr, opened := o.inPlace(t, dir, write)
+		addr, opened := o.startReplacement(t, dir, write)
 		if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {
 			t.Fatalf("%+v", got)
 		}

@@ -12,7 +12,7 @@ import (
 // streamCache caches the events that short streams contained before the import reached them, so that those events need
 // no individual lookups. Events that the import itself writes are covered by the server's deduplication.
 type streamCache struct {
-	read func(ctx context.Context, key string, most int) eventReader
+	read func(ctx context.Context, key string, limit int) eventReader
 
 	mu     sync.Mutex
 	known  map[string]streamIndex

@@ -29,12 +29,12 @@ func (*fromList) Close() error { return nil }
 
 // TestStreamCache checks that a short stream is read only once, and that the events of a long stream are left to
 // individual lookups.
-func TestStreamsOfAnImport(t *testing.T) {
+func TestStreamCache(t *testing.T) {
 	sizes, reads, broken := map[string]int{"short": 3, "full": shortStream, "long": shortStream + 1}, 0, io.EOF
-	s := &streamCache{known: map[string]streamIndex{}, read: func(_ context.Context, key string, most int) eventReader {
+	s := &streamCache{known: map[string]streamIndex{}, read: func(_ context.Context, key string, limit int) eventReader {
 		reads++
 		l := &fromList{broken: broken}
-		for i := range min(sizes[key], most) {
+		for i := range min(sizes[key], limit) {
 			l.events = append(l.events, client.Recorded{Event: client.Event{ID: fmt.Sprint(i + 1), Source: "a"}, Revision: uint64(i) + 1})
 		}
 		return l
@@ -61,6 +61,6 @@ func TestStreamsOfAnImport(t *testing.T) {
 	}
 	s.events, broken = maxCachedEvents, io.EOF
 	if _, _, err := s.find(t.Context(), "other", &client.Event{ID: "1"}); err != nil || len(s.known) != 1 {
-		t.Errorf("%d streams are remembered, %v", len(s.known), err)
+		t.Errorf("%d streams are cached, %v", len(s.known), err)
 	}
 }

@@ -53,7 +53,7 @@ func zipped(t *testing.T, content string) []byte {
 	return b.Bytes()
 }
 
-func TestSourceGivesLinesWithTheirNumbers(t *testing.T) {
+func TestInputLineNumbers(t *testing.T) {
 	got := readSource(t, []byte("\xef\xbb\xbfone\r\n\n  \ntwo\nthree"))
 	want := []struct {
 		n    int
@@ -70,7 +70,7 @@ func TestSourceGivesLinesWithTheirNumbers(t *testing.T) {
 }
 
 // Every supported layout and encoding of a file yields the same values.
-func TestValuesHoweverTheyStandInAFile(t *testing.T) {
+func TestInputLayouts(t *testing.T) {
 	const one, two = `{"a":{"b":[1,"}\"{"]}}`, `{"c":2}`
 	const indented = "{\n  \"a\": {\n    \"b\": [1, \"}\\\"{\"]\n  }\n}"
 	in16 := func(order binary.AppendByteOrder, mark bool, text string) string {
@@ -106,16 +106,16 @@ func TestValuesHoweverTheyStandInAFile(t *testing.T) {
 			t.Errorf("%s: %+v, want lines %v", name, got, c.lines)
 		}
 		if len(got) == 2 && got[0].id == got[1].id {
-			t.Errorf("%s: two events have one id", name)
+			t.Errorf("%s: two events have the same ID", name)
 		}
 		if again := readSource(t, []byte(c.content)); !slices.Equal(got, again) {
-			t.Errorf("%s: a second run gives %+v", name, again)
+			t.Errorf("%s: a second run returned %+v", name, again)
 		}
 	}
 }
 
 // A malformed value does not affect its neighbors.
-func TestWrongValuesAreAlone(t *testing.T) {
+func TestMalformedValuesAreIsolated(t *testing.T) {
 	for content, want := range map[string]string{
 		"{\"a\":1\n{\"b\":2}\n{\"c\":3}\n":      "1:{\"a\":1 2:{\"b\":2} 3:{\"c\":3}",
 		"{\"a\":\n{\"b\":2}\n{\"c\":3}\n":       "1:{\"a\": 2:{\"b\":2} 3:{\"c\":3}",
@@ -138,13 +138,13 @@ func TestWrongValuesAreAlone(t *testing.T) {
 			if errors.Is(err, io.EOF) {
 				break
 			}
-			said := string(text)
-			for _, says := range []string{"error on line 3", "unexpected end of file"} {
-				if err != nil && strings.Contains(err.Error(), says) {
-					said = says
+			output := string(text)
+			for _, wantText := range []string{"error on line 3", "unexpected end of file"} {
+				if err != nil && strings.Contains(err.Error(), wantText) {
+					output = wantText
 				}
 			}
-			got = append(got, fmt.Sprintf("%d:%s", s.line, said))
+			got = append(got, fmt.Sprintf("%d:%s", s.line, output))
 			if len(got) > 9 {
 				break
 			}
@@ -156,7 +156,7 @@ func TestWrongValuesAreAlone(t *testing.T) {
 }
 
 // Values from an open pipe are returned as soon as they are complete.
-func TestValuesComeAtOnce(t *testing.T) {
+func TestPipedValuesAreReturnedImmediately(t *testing.T) {
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() {
@@ -173,7 +173,7 @@ func TestValuesComeAtOnce(t *testing.T) {
 	}
 }
 
-func TestOtherZipsAreNamed(t *testing.T) {
+func TestUnsupportedCompressionHint(t *testing.T) {
 	for magic, program := range map[string]string{"\x28\xb5\x2f\xfd": "zstd", "BZh91AY": "bzip2", "PK\x03\x04": "unzip"} {
 		_, err := newSource("my events", strings.NewReader(magic+"rest"), 0)
 		var h hinted
@@ -189,11 +189,11 @@ func TestOtherZipsAreNamed(t *testing.T) {
 func TestSourceUnzips(t *testing.T) {
 	content := strings.Repeat("{\"a\":1}\n", 100_000)
 	if got := readSource(t, zipped(t, content)); !slices.Equal(got, readSource(t, []byte(content))) {
-		t.Error("a zipped source gives other lines or ids than the plain one")
+		t.Error("compressed and plain input yield different lines or IDs")
 	}
 }
 
-func TestBrokenZipIsTold(t *testing.T) {
+func TestCorruptGzipIsReported(t *testing.T) {
 	whole := zipped(t, strings.Repeat("line\n", 10_000))
 	s, err := newSource("cut.gz", bytes.NewReader(whole[:len(whole)/2]), 0)
 	for err == nil {
@@ -217,16 +217,16 @@ func TestLineIDs(t *testing.T) {
 		t.Error("two equal lines of a file have the same id")
 	}
 	if again := ids("a\na\nb\n"); !slices.Equal(first, again) {
-		t.Error("a second run gives other ids")
+		t.Error("a second run yields different IDs")
 	}
 	if hadEvents := ids("a\na\nb\nc\n"); !slices.Equal(first, hadEvents[:3]) {
 		t.Error("a line added at the end changes the ids before it")
 	}
 	if open := ids("a\na\nb"); !slices.Equal(first, open) {
-		t.Error("the last line end changes the ids")
+		t.Error("the final newline changes the IDs")
 	}
 	if other := ids("x\na\nb\n"); other[1] == first[1] || other[2] == first[2] {
-		t.Error("the same line behind other content has the same id")
+		t.Error("the same line after different content has the same ID")
 	}
 	for _, id := range first {
 		if len(id) > 256 {
@@ -235,7 +235,7 @@ func TestLineIDs(t *testing.T) {
 	}
 }
 
-func TestLongLineIsRefusedAndPassed(t *testing.T) {
+func TestLongLineIsSkipped(t *testing.T) {
 	content := io.MultiReader(strings.NewReader("a\n"), io.LimitReader(xs{}, maxLine+10), strings.NewReader("\nb\n"))
 	s, err := newSource("test", content, 0)
 	if err != nil {
@@ -248,7 +248,7 @@ func TestLongLineIsRefusedAndPassed(t *testing.T) {
 		}
 	}
 	if s.line != 3 {
-		t.Errorf("stands at line %d", s.line)
+		t.Errorf("at line %d", s.line)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // runWithEnv runs a command line with the given environment.
-func as(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
+func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
 	code := Run(t.Context(), args, World{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ})
@@ -21,11 +21,11 @@ func as(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 }
 
 // Login saves the token for one server only, in a private file, without printing it.
-func TestLoginKeepsAToken(t *testing.T) {
+func TestLoginSavesToken(t *testing.T) {
 	addr, home := testServer(t), t.TempDir()
 	environ := []string{"HOME=" + home, "AppData=" + home}
 	file := (&app{World: World{Environ: environ}}).credentialsFile()
-	o := as(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
+	o := runWithEnv(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
 	if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
 		t.Fatal(o)
 	}
@@ -37,12 +37,12 @@ func TestLoginKeepsAToken(t *testing.T) {
 		t.Error(info, err)
 	}
 	for _, bad := range []string{"", " \n", "two words", "-----BEGIN\nKEY-----"} {
-		if o := as(t, environ, strings.NewReader(bad), "login", "--addr", addr); o.code != 2 || strings.Contains(o.err, "KEY") {
+		if o := runWithEnv(t, environ, strings.NewReader(bad), "login", "--addr", addr); o.code != 2 || strings.Contains(o.err, "KEY") {
 			t.Errorf("%q: %+v", bad, o)
 		}
 	}
-	if o := as(t, environ, strings.NewReader("gesta_other"), "login", "--addr", "127.0.0.1:1", "--timeout", "100ms"); o.code == 0 {
-		t.Error("a token was kept for a server that is not there")
+	if o := runWithEnv(t, environ, strings.NewReader("gesta_other"), "login", "--addr", "127.0.0.1:1", "--timeout", "100ms"); o.code == 0 {
+		t.Error("a token was saved for an unreachable server")
 	}
 	if again, err := readCredentials(file); err != nil || len(again.Tokens) != 1 {
 		t.Error(again, err)
@@ -51,7 +51,7 @@ func TestLoginKeepsAToken(t *testing.T) {
 
 // tokenSentTo returns the token that a command would send to a server. local is true if it is the local node's admin
 // token.
-func shownTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
+func tokenSentTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
 	t.Helper()
 	o := client.Options{Addrs: []string{addr}}
 	if err := (&app{World: World{Environ: environ}}).setCredentials(&o, file); err != nil {
@@ -70,7 +70,7 @@ func shownTo(t *testing.T, environ []string, file, addr string) (token string, l
 }
 
 // TestTokenPrecedence checks the order of the token sources, and that only the first one present is used.
-func TestOneTokenCounts(t *testing.T) {
+func TestTokenPrecedence(t *testing.T) {
 	dir := t.TempDir()
 	file, kept := filepath.Join(dir, "token"), filepath.Join(dir, "kept.json")
 	for name, text := range map[string]string{"token": "from-file\n", "admin.token": "from-node\n", "kept.json": `{"tokens":{"a:1":"from-login"}}`, "empty": "\n"} {
@@ -91,12 +91,12 @@ func TestOneTokenCounts(t *testing.T) {
 		{all[1:], "", "b:1", "from-node", true},
 		{all[2:], "", "a:1", "from-node", true},
 	} {
-		if token, local, err := shownTo(t, c.environ, c.file, c.addr); token != c.want || local != c.local || err != nil {
+		if token, local, err := tokenSentTo(t, c.environ, c.file, c.addr); token != c.want || local != c.local || err != nil {
 			t.Errorf("%+v: %q %v %v", c, token, local, err)
 		}
 	}
 	for _, missing := range []string{filepath.Join(dir, "empty"), filepath.Join(dir, "nothing")} {
-		if _, _, err := shownTo(t, all, missing, "a:1"); err == nil {
+		if _, _, err := tokenSentTo(t, all, missing, "a:1"); err == nil {
 			t.Error(missing, "is a token")
 		}
 	}
@@ -110,7 +110,7 @@ func TestNoFlagTakesASecret(t *testing.T) {
 	}
 	for _, name := range []string{"token", "password", "secret", "credential", "api-key"} {
 		if strings.Contains(page, "--"+name+"=") || strings.Contains(page, "--"+name+"`") {
-			t.Errorf("a command takes --%s: let it read a file, the environment or standard input", name)
+			t.Errorf("a command takes --%s; read it from a file, the environment or standard input instead", name)
 		}
 	}
 }
@@ -118,10 +118,10 @@ func TestNoFlagTakesASecret(t *testing.T) {
 // In permissive mode, an unknown token is not an error, but whoami warns that it would be rejected.
 func TestWhoami(t *testing.T) {
 	addr := testServer(t)
-	if o := as(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {
+	if o := runWithEnv(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {
 		t.Error(o)
 	}
-	o := as(t, []string{"GESTA_TOKEN=gesta_marked"}, nil, "whoami", "--addr", addr)
+	o := runWithEnv(t, []string{"GESTA_TOKEN=gesta_marked"}, nil, "whoami", "--addr", addr)
 	if o.code != 0 || !strings.Contains(o.err, "would be rejected") || strings.Contains(o.out+o.err, "marked") {
 		t.Error(o)
 	}

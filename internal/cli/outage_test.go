@@ -13,24 +13,24 @@ import (
 )
 
 // restartable is a server that can be stopped and restarted at the same address.
-type movable struct {
+type restartable struct {
 	config node.Config
 	node   *node.Node
 }
 
-func newMovable(t *testing.T) *movable {
+func newRestartable(t *testing.T) *restartable {
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	m := &movable{config: c}
+	m := &restartable{config: c}
 	m.start(t)
 	m.config.GRPC = m.node.Addr()
 	t.Cleanup(func() { m.stop(t) })
 	return m
 }
 
-func (m *movable) start(t *testing.T) {
+func (m *restartable) start(t *testing.T) {
 	t.Helper()
 	var err error
 	if m.node, err = node.Start(context.Background(), m.config); err != nil {
@@ -38,7 +38,7 @@ func (m *movable) start(t *testing.T) {
 	}
 }
 
-func (m *movable) stop(t *testing.T) {
+func (m *restartable) stop(t *testing.T) {
 	t.Helper()
 	if err := m.node.Close(context.Background()); err != nil {
 		t.Error(err)
@@ -67,8 +67,8 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
 	return r
 }
 
-func TestImportOutlivesItsServer(t *testing.T) {
-	server := newMovable(t)
+func TestImportSurvivesServerRestart(t *testing.T) {
+	server := newRestartable(t)
 	in, feeder := io.Pipe()
 	r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.config.GRPC)
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
@@ -90,18 +90,18 @@ func TestImportOutlivesItsServer(t *testing.T) {
 	if code := <-r.ended; code != 0 || !strings.Contains(r.err.String(), "t: 6 events imported, 0 already present") {
 		t.Errorf("exit code %d: %s", code, r.err)
 	}
-	if said := r.err.String(); strings.Count(said, "gesta: ") != 1 {
-		t.Errorf("one outage has more than one line: %s", said)
+	if output := r.err.String(); strings.Count(output, "gesta: ") != 1 {
+		t.Errorf("one outage has more than one line: %s", output)
 	}
 }
 
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
-	server := newMovable(t)
+	server := newRestartable(t)
 	addr := server.config.GRPC
 	r := run(t, nil, "has lost its server", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
 	for seen := false; !seen; { // repeat, because the follower may have started after the first event
 		if command(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
-			t.Fatal("the topic cannot be made")
+			t.Fatal("failed to create the topic")
 		}
 		select {
 		case <-r.out.seen:
@@ -114,7 +114,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	server.stop(t)
 	<-r.err.seen
 	if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "timed out after 2s (--timeout)") {
-		t.Errorf("the follower with a limit ended with %d: %s", code, limited.err)
+		t.Errorf("the follower with --timeout exited with %d: %s", code, limited.err)
 	}
 	server.start(t)
 	second := &watched{text: "Second", seen: make(chan struct{})}
@@ -130,7 +130,7 @@ func (w *watched) forward(to io.Writer) {
 	w.next = to
 }
 
-func TestCursorStandsBehindWhatWasSearched(t *testing.T) {
+func TestCursorAdvancesPastFilteredEvents(t *testing.T) {
 	addr := testServer(t)
 	mustRun(t, false, numbered(20), "import", "-", "--topic", "t", "--addr", addr)
 	for _, how := range [][]string{{"--type", "None"}, {"--from", "end"}, {"--type", "Counted", "--where", "data.n == 2"}} {
@@ -142,7 +142,7 @@ func TestCursorStandsBehindWhatWasSearched(t *testing.T) {
 	}
 }
 
-func TestPatience(t *testing.T) {
+func TestOutageTimer(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	p := &outageTimer{timeout: time.Nanosecond, cancel: cancel}
 	p.end()
@@ -151,9 +151,9 @@ func TestPatience(t *testing.T) {
 	if err := context.Cause(ctx); err == nil || !strings.Contains(err.Error(), "the reason") {
 		t.Error(err)
 	}
-	var said bytes.Buffer
-	a := &app{World: World{Err: &said}}
+	var output bytes.Buffer
+	a := &app{World: World{Err: &output}}
 	if !(outageLogger{a}).Enabled(ctx, 0) {
-		t.Error("it hears of nothing")
+		t.Error("the outage logger is not enabled")
 	}
 }

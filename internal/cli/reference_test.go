@@ -27,6 +27,6 @@ func TestReferencePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/reference/cli.md is not what the grammar says: run go generate ./internal/cli")
+		t.Error("docs/reference/cli.md is out of date; run go generate ./internal/cli")
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Every field of a retention policy is shown.
-func TestKeepText(t *testing.T) {
+func TestRetentionText(t *testing.T) {
 	for rule, want := range map[string]string{
 		`"newest"`: "newest",
 		`{"age":"30d","bytes":"1GiB","events":1000}`:       "age 30d, bytes 1GiB, events 1000",
@@ -24,7 +24,7 @@ func TestKeepText(t *testing.T) {
 }
 
 // The size and age are labeled as the shard's, and a clock jump is shown with its consequence.
-func TestShardKeepText(t *testing.T) {
+func TestShardRetentionText(t *testing.T) {
 	at := time.Date(2026, 5, 6, 7, 8, 9, 0, time.Local)
 	s := client.ShardRetention{Shard: 1, Bytes: 3 << 20, Oldest: at, Waits: "limit not reached"}
 	if got, want := shardRetentionText(&s), "log size "+bytesText(3<<20)+", oldest event "+timeText(at)+"; further deletion is waiting: limit not reached"; got != want {
@@ -32,7 +32,7 @@ func TestShardKeepText(t *testing.T) {
 	}
 	s.ClockJumped = at
 	if got := shardRetentionText(&s); !strings.Contains(got, "suspended for one day") {
-		t.Errorf("of an older server: %s", got)
+		t.Errorf("older server: %s", got)
 	}
 	s.ClockTrusted = at.Add(8 * time.Hour)
 	if got := shardRetentionText(&s); !strings.Contains(got, "the jump until "+timeText(s.ClockTrusted)) {

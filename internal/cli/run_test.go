@@ -77,18 +77,18 @@ func TestTerminalShowsAPage(t *testing.T) {
 	_, token, found := strings.Cut(first.err, "--from ")
 	token, _, _ = strings.Cut(token, " ")
 	if !found || !strings.HasPrefix(token, "pos:") {
-		t.Fatalf("no way to go on: %q", first.err)
+		t.Fatalf("no continuation hint: %q", first.err)
 	}
 	second := mustRun(t, true, nil, "read", "t", "--addr", addr, "--from", token)
 	if !strings.Contains(second.out, "{\"n\":100}") || strings.Contains(second.out, "{\"n\":99}") {
-		t.Errorf("the second page does not go on where the first ended:\n%.300s", second.out)
+		t.Errorf("the second page does not continue where the first ended:\n%.300s", second.out)
 	}
 	last := mustRun(t, true, nil, "read", "t", "--addr", addr, "--limit", "250")
 	if strings.Count(last.out, "\n") != 251 || last.err != "" {
-		t.Errorf("a limit shows %d lines and says %q", strings.Count(last.out, "\n"), last.err)
+		t.Errorf("with --limit, got %d lines and note %q", strings.Count(last.out, "\n"), last.err)
 	}
 	if all := mustRun(t, false, nil, "read", "t", "--addr", addr); strings.Count(all.out, "\n") != 251 || all.err != "" {
-		t.Errorf("a pipe gets %d lines and %q", strings.Count(all.out, "\n"), all.err)
+		t.Errorf("in a pipe, got %d lines and note %q", strings.Count(all.out, "\n"), all.err)
 	}
 	if streams := mustRun(t, true, nil, "streams", "list", "t", "--addr", addr); strings.Count(streams.out, "\n") != 8 || streams.err != "" {
 		t.Errorf("streams:\n%s%s", streams.out, streams.err)
@@ -110,7 +110,7 @@ func TestImportKeepsTheOrderOfTheFile(t *testing.T) {
 	}
 }
 
-func TestNothingOfAnEventReachesATerminalRaw(t *testing.T) {
+func TestEventDataIsEscapedForTerminals(t *testing.T) {
 	addr := testServer(t)
 	evil := "\x1b[31m\a\r\n\u009b2J\u202e"
 	mustRun(t, false, strings.NewReader(evil), "append", "t/k"+"\u202e", "Red\u0085", "-", "--addr", addr, "--meta", "m=\x1b[0m")
@@ -171,7 +171,7 @@ func TestFollowShowsEachEventAsItComes(t *testing.T) {
 	}
 	f.end()
 	if code := <-f.done; code != 0 {
-		t.Errorf("the interrupted follower ended with %d", code)
+		t.Errorf("the interrupted follower exited with %d", code)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestFollowOfAnEmptyStreamWaits(t *testing.T) {
 	}
 }
 
-func TestOffsetsOfSeveralShardsAreToldWithTheirShard(t *testing.T) {
+func TestMultiShardReadShowsShardColumn(t *testing.T) {
 	addr := testServer(t)
 	mustRun(t, false, nil, "shards", "add", "--addr", addr)
 	mustRun(t, false, nil, "topics", "create", "t", "--partitions", "2", "--addr", addr)
@@ -211,14 +211,14 @@ func TestOffsetsOfSeveralShardsAreToldWithTheirShard(t *testing.T) {
 		keys = append(keys, rest[:2])
 	}
 	if got := strings.Join(keys, " "); got != "k0 k1 k2 k3 k4 k5" {
-		t.Errorf("by time they come as %s", got)
+		t.Errorf("ordered by time, got %s", got)
 	}
 	if out := mustRun(t, true, nil, "read", "t/k1", "--addr", addr).out; strings.Contains(out, "shard") {
 		t.Errorf("a stream is in one shard: %s", out)
 	}
 }
 
-func TestInterruptedImportSaysHowFarItCame(t *testing.T) {
+func TestInterruptedImportReportsProgress(t *testing.T) {
 	addr := testServer(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	in, feeder := io.Pipe() // stays open, so the import is waiting for input when interrupted
@@ -244,12 +244,12 @@ func TestInterruptedImportSaysHowFarItCame(t *testing.T) {
 
 // watched is a writer that signals when a given text has been written.
 type watched struct {
-	mu   sync.Mutex
-	b    bytes.Buffer
-	text string
-	seen chan struct{}
-	told bool
-	next io.Writer // receives a copy of later writes
+	mu       sync.Mutex
+	b        bytes.Buffer
+	text     string
+	seen     chan struct{}
+	signaled bool
+	next     io.Writer // receives a copy of later writes
 }
 
 func (w *watched) Write(p []byte) (int, error) {
@@ -259,8 +259,8 @@ func (w *watched) Write(p []byte) (int, error) {
 	if w.next != nil {
 		_, _ = w.next.Write(p)
 	}
-	if !w.told && strings.Contains(w.b.String(), w.text) {
-		w.told = true
+	if !w.signaled && strings.Contains(w.b.String(), w.text) {
+		w.signaled = true
 		close(w.seen)
 	}
 	return len(p), nil
@@ -281,21 +281,21 @@ func TestOversizeLineStopsBeforeTheRest(t *testing.T) {
 		t.Errorf("exit code %d, %s", o.code, o.err)
 	}
 	if got := mustRun(t, false, nil, "read", "t", "-o", "json", "--addr", addr); strings.Count(got.out, "\n") != 3 {
-		t.Errorf("%d events are recorded, not the 3 before the bad line", strings.Count(got.out, "\n"))
+		t.Errorf("%d events were written, want the 3 before the invalid line", strings.Count(got.out, "\n"))
 	}
 }
 
-func TestServerEndsAtASignalThatCameBeforeItServed(t *testing.T) {
+func TestServerStopsOnSignalDuringStartup(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var stderr bytes.Buffer
 	w := World{Out: io.Discard, Err: &stderr, Width: 80}
 	if code := Run(ctx, []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, w); code != 0 {
-		t.Errorf("it ended with %d and said %s", code, &stderr)
+		t.Errorf("exit code %d, output %s", code, &stderr)
 	}
 }
 
-func TestImportKnowsWhatTheIDWindowForgot(t *testing.T) {
+func TestImportIsIdempotentBeyondDeduplicationWindow(t *testing.T) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes, c.Limits.IDWindowEvents = 2<<20, 256, 16<<20, 1000
@@ -312,7 +312,7 @@ func TestImportKnowsWhatTheIDWindowForgot(t *testing.T) {
 	load("other", numbered(1000))
 
 	if got := load("t", numbered(150)); !strings.Contains(got, "50 events imported, 100 already present") {
-		t.Errorf("a longer file, after the id window: %s", got)
+		t.Errorf("a longer file, after the deduplication window: %s", got)
 	}
 	event := `{"specversion":"1.0","id":"1","source":"s","type":"T","subject":"k1","data":%d}` + "\n"
 	load("t", strings.NewReader(fmt.Sprintf(event, 1)))

@@ -45,10 +45,10 @@ func TestTableFitsTheTerminal(t *testing.T) {
 	}
 }
 
-func TestTableTakesTheDataFirst(t *testing.T) {
+func TestTableShrinksLastColumnFirst(t *testing.T) {
 	got := printed(t, 24, []string{"1", "abcdefgh", strings.Repeat("d", 100)})
 	if !strings.Contains(got, "abcdefgh") || !strings.Contains(got, "dddd…") {
-		t.Errorf("the key was cut before the data:\n%s", got)
+		t.Errorf("the key was truncated before the data:\n%s", got)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestLongTableStreams(t *testing.T) {
 		}
 	}
 	if tab.buffered != nil {
-		t.Errorf("%d rows wait after a page", len(tab.buffered))
+		t.Errorf("%d rows are buffered after a page", len(tab.buffered))
 	}
 	if err := tab.row("a wider one than any before"); err != nil {
 		t.Fatal(err)
@@ -79,11 +79,11 @@ func TestLongTableStreams(t *testing.T) {
 		t.Errorf("%d lines, want %d", n, pageRows+2)
 	}
 	if !strings.HasSuffix(out.String(), "a wider one than any before\n") {
-		t.Error("a row that is wider than the first page was cut, though nothing limits it")
+		t.Error("a row wider than the first page was truncated without a width limit")
 	}
 }
 
-func TestTableGivesLaterRowsTheRoomThereIs(t *testing.T) {
+func TestTableWidensForLaterRows(t *testing.T) {
 	var out bytes.Buffer
 	tab := newTable(&out, 60, column{title: "type", min: 8}, column{title: "data", min: 8})
 	for _, name := range []string{"Paid", "OrderWasCancelledByTheCustomer"} {
@@ -99,7 +99,7 @@ func TestTableGivesLaterRowsTheRoomThereIs(t *testing.T) {
 	}
 }
 
-func TestDataStandsInOneLine(t *testing.T) {
+func TestDataTextIsOneLine(t *testing.T) {
 	for _, e := range []client.Event{
 		{Data: []byte("{\n  \"a\": 1\n}")},
 		{ContentType: "text/json", Data: []byte("\ufeff{\"a\":1}\r\n")},

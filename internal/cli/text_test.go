@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestVisibleEscapesWhatATerminalWouldObey(t *testing.T) {
+func TestVisibleEscapesControlCharacters(t *testing.T) {
 	for given, want := range map[string]string{
 		"plain":              "plain",
 		"日本語 ünï":            "日本語 ünï",
@@ -54,7 +54,7 @@ func FuzzVisibleJSONKeepsTheValue(f *testing.F) {
 		}
 		safe := visibleJSON(line)
 		if err := json.Unmarshal(safe, &after); err != nil {
-			t.Fatalf("%q is no JSON any more: %v", safe, err)
+			t.Fatalf("%q is no longer valid JSON: %v", safe, err)
 		}
 		if before["k"] != after["k"] {
 			t.Errorf("%q became %q", before["k"], after["k"])
@@ -71,7 +71,7 @@ func TestVisibleJSONEscapesC1InsideStrings(t *testing.T) {
 	}
 }
 
-func TestCells(t *testing.T) {
+func TestDisplayWidth(t *testing.T) {
 	for text, want := range map[string]int{"": 0, "abc": 3, "ä": 1, "a\u0308": 1, "日本": 4, "한글": 4, "😀": 2, "ｗｉｄｅ": 8, "…": 1, "─": 1} {
 		if got := displayWidth(text); got != want {
 			t.Errorf("cells(%q) = %d, want %d", text, got, want)
@@ -79,7 +79,7 @@ func TestCells(t *testing.T) {
 	}
 }
 
-func TestCutKeepsTheWidth(t *testing.T) {
+func TestTruncate(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		n    int

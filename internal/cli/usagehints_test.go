@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-func TestArgumentsInAnotherOrder(t *testing.T) {
+func TestCheckArgOrder(t *testing.T) {
 	for _, c := range []struct {
 		first, second string
 		ok            bool

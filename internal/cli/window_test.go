@@ -10,7 +10,7 @@ import (
 
 func TestWindowIsBounded(t *testing.T) {
 	w := newWindow(8)
-	var inside, most atomic.Int32
+	var inside, limit atomic.Int32
 	var all sync.WaitGroup
 	for range 200 {
 		if err := w.enter(t.Context()); err != nil {
@@ -19,7 +19,7 @@ func TestWindowIsBounded(t *testing.T) {
 		all.Go(func() {
 			defer w.leave()
 			n := inside.Add(1)
-			for m := most.Load(); n > m && !most.CompareAndSwap(m, n); m = most.Load() {
+			for m := limit.Load(); n > m && !limit.CompareAndSwap(m, n); m = limit.Load() {
 			}
 			inside.Add(-1)
 		})
@@ -28,8 +28,8 @@ func TestWindowIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	all.Wait()
-	if most.Load() > 8 || w.n != 0 {
-		t.Errorf("up to %d inside, %d left", most.Load(), w.n)
+	if limit.Load() > 8 || w.n != 0 {
+		t.Errorf("up to %d in flight, %d remaining", limit.Load(), w.n)
 	}
 }
 

@@ -22,7 +22,7 @@ func wantCode(t *testing.T, err error, code client.Code) *client.Error {
 }
 
 // nodesWithout returns the nodes that have no replica of a shard.
-func (c *crew) without(shard uint32) (names []string) {
+func (c *testCluster) nodesWithout(shard uint32) (names []string) {
 	for name, n := range c.nodes {
 		if n.engine.host.Local(shard) == nil {
 			names = append(names, name)
@@ -31,7 +31,7 @@ func (c *crew) without(shard uint32) (names []string) {
 	return names
 }
 
-func (c *crew) all() (nodes []*Node) {
+func (c *testCluster) all() (nodes []*Node) {
 	for _, n := range c.nodes {
 		nodes = append(nodes, n)
 	}
@@ -39,9 +39,9 @@ func (c *crew) all() (nodes []*Node) {
 }
 
 // awaitServed waits until every node sees a kind's handlers on the given number of nodes.
-func (c *crew) served(kind string, nodes int) {
+func (c *testCluster) awaitServed(kind string, nodes int) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("%s served at %d nodes, as all know", kind, nodes), func() bool {
+	c.until(fmt.Sprintf("every node sees %s served on %d nodes", kind, nodes), func() bool {
 		for name := range c.nodes {
 			at := map[uint64]bool{}
 			for i := range 64 {
@@ -60,13 +60,13 @@ func (c *crew) served(kind string, nodes int) {
 // TestAttachAnywhere attaches handlers to nodes that have no replica of their kind's shard. They must serve every type
 // of entity request for the whole cluster.
 func TestAttachAnywhere(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3", "n4", "n5")
+	c := newTestCluster(t, "n1", "n2", "n3", "n4", "n5")
 	c.start("n1", "n2", "n3", "n4", "n5")
 	c.leader(1)
 	var bare []string
-	c.until("three replicas", func() bool { bare = c.without(1); return len(bare) == 2 })
+	c.until("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 2 })
 	handler(t, c.nodes[bare[0]])
-	c.served("account", 1)
+	c.awaitServed("account", 1)
 	const entities, rounds = 8, 10 // more than the snapshot interval
 	for round := 1; round <= rounds; round++ {
 		names := []string{"n1", "n2", "n3", "n4", "n5"}
@@ -76,7 +76,7 @@ func TestAttachAnywhere(t *testing.T) {
 	checkEntity(t, anyNode, "a3", rounds)
 
 	handler(t, c.nodes[bare[1]]) // half of the entities move and are reloaded remotely
-	c.served("account", 2)
+	c.awaitServed("account", 2)
 	deposits(t, anyNode, rounds+1, entities)
 	deposits(t, anyNode, rounds+1, entities)
 	for i := range entities {
@@ -87,7 +87,7 @@ func TestAttachAnywhere(t *testing.T) {
 // checkEntity makes every type of request to an account that has received the given number of deposits.
 func checkEntity(t *testing.T, c *client.Client, key string, deposits int) {
 	t.Helper()
-	ctx := within(t)
+	ctx := testContext(t)
 	s, err := c.State(ctx, "account", key)
 	if err != nil || s.Revision != uint64(deposits) || string(s.Data) != fmt.Sprintf(`{"Sum":%d}`, deposits) {
 		t.Fatalf("%s: %+v %s %v", key, s, s.Data, err)
@@ -116,32 +116,32 @@ func checkEntity(t *testing.T, c *client.Client, key string, deposits int) {
 // TestOneServiceInACluster checks that only one service can serve a kind, wherever its handlers attach. Another service
 // is rejected until the first has detached.
 func TestOneServiceInACluster(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	stop := handler(t, c.nodes["n1"])
-	c.served("account", 1)
+	c.awaitServed("account", 1)
 	other := client.Service{Name: "others", Kinds: []client.Kind{account()}}
-	err := clientOf(t, c.nodes["n2"]).Serve(within(t), other)
+	err := clientOf(t, c.nodes["n2"]).Serve(testContext(t), other)
 	if e := wantCode(t, err, client.CodeExists); e.Details["service"] != "accounts" || e.Details["kind"] != "account" {
 		t.Errorf("%+v", e)
 	}
 	handler(t, c.nodes["n3"])() // another instance of the same service can attach and detach
 	stop()
-	c.served("account", 0)
-	serves(t, c.nodes["n2"], other)
+	c.awaitServed("account", 0)
+	attachService(t, c.nodes["n2"], other)
 	deposits(t, clientOf(t, c.nodes["n3"]), 1, 4)
 }
 
-// TestTwoServicesAtOnce attaches two services concurrently to different nodes. The later one must be detached once the
+// TestConcurrentServicesConflict attaches two services concurrently to different nodes. The later one must be detached once the
 // nodes learn of the conflict.
-func TestTwoServicesAtOnce(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestConcurrentServicesConflict(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	ended := make(chan error, 2)
 	taken := make(chan string, 2)
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	defer cancel()
 	for node, name := range map[string]string{"n1": "accounts", "n2": "others"} {
 		s := client.Service{Name: name, Kinds: []client.Kind{account()}, OnAttach: func(string) { taken <- name }}
@@ -153,13 +153,13 @@ func TestTwoServicesAtOnce(t *testing.T) {
 		if e := wantCode(t, err, client.CodeExists); !strings.Contains(e.Message, "accounts") || !strings.Contains(e.Message, "others") {
 			t.Error(err)
 		}
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("two services serve one kind")
 	}
-	c.served("account", 1)
+	c.awaitServed("account", 1)
 	deposits(t, clientOf(t, c.nodes["n3"]), 1, 4)
 	cancel()
 	if err := <-ended; err != nil {
-		t.Errorf("the one that stays: %v", err)
+		t.Errorf("the remaining service: %v", err)
 	}
 }

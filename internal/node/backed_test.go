@@ -20,10 +20,10 @@ import (
 
 // fakeKafka is an in-memory upstream for a Kafka-backed topic. It has a log of records and the epoch of the current
 // Gesta writer.
-type elsewhere struct {
+type fakeKafka struct {
 	topic   string
 	mu      sync.Mutex
-	log     []fact
+	log     []fakeRecord
 	holder  int16
 	more    chan struct{}
 	between func() // called once, before the next transaction is written
@@ -31,35 +31,35 @@ type elsewhere struct {
 }
 
 // fakeRecord is an event or an epoch marker.
-type fact struct {
+type fakeRecord struct {
 	source.Event
 	mark int16
 }
 
-func newElsewhere() *elsewhere { return &elsewhere{topic: "orders", more: make(chan struct{})} }
+func newFakeKafka() *fakeKafka { return &fakeKafka{topic: "orders", more: make(chan struct{})} }
 
-func (s *elsewhere) option() Option {
+func (s *fakeKafka) option() Option {
 	return WithTruths(
 		func(backed.Place, *resource.KafkaTopic) (backed.Truth, error) { return s, nil },
 		func(source.Place, *resource.Source) (source.Origin, error) { return s, nil },
 	)
 }
 
-func (s *elsewhere) put(all ...fact) {
+func (s *fakeKafka) put(all ...fakeRecord) {
 	s.log = append(s.log, all...)
 	close(s.more)
 	s.more = make(chan struct{})
 }
 
 // foreign writes a record as another producer.
-func (s *elsewhere) foreign(key, id string) {
+func (s *fakeKafka) foreign(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.put(fact{Event: source.Event{Topic: s.topic, Key: key, ID: id, Type: "Deposited", Data: []byte(`{"N":0}`)}})
+	s.put(fakeRecord{Event: source.Event{Topic: s.topic, Key: key, ID: id, Type: "Deposited", Data: []byte(`{"N":0}`)}})
 }
 
 // ids returns the key and ID of every event, in log order.
-func (s *elsewhere) ids() (all []string) {
+func (s *fakeKafka) ids() (all []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.log {
@@ -70,21 +70,21 @@ func (s *elsewhere) ids() (all []string) {
 	return all
 }
 
-func (s *elsewhere) Take(context.Context) (backed.Writer, []source.Mark, error) {
+func (s *fakeKafka) Take(context.Context) (backed.Writer, []source.Mark, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holder++
-	s.put(fact{mark: s.holder})
-	return &truthWriter{elsewhere: s, epoch: s.holder}, []source.Mark{{Epoch: s.holder}}, nil
+	s.put(fakeRecord{mark: s.holder})
+	return &fakeKafkaWriter{fakeKafka: s, epoch: s.holder}, []source.Mark{{Epoch: s.holder}}, nil
 }
 
-type truthWriter struct {
-	*elsewhere
+type fakeKafkaWriter struct {
+	*fakeKafka
 	epoch int16
 	over  bool
 }
 
-func (w *truthWriter) Write(all []*event.Commit) error {
+func (w *fakeKafkaWriter) Write(all []*event.Commit) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if between := w.between; between != nil {
@@ -97,47 +97,47 @@ func (w *truthWriter) Write(all []*event.Commit) error {
 		w.over = true
 		return errors.New("somebody else has taken over")
 	}
-	var facts []fact
+	var upstream []fakeRecord
 	for _, c := range all {
 		s := &c.Streams[0]
 		var e eventwire.Event
 		if err := eventwire.DecodeEvent(s.Events[0].Bytes, &e); err != nil {
 			return err
 		}
-		facts = append(facts, fact{Event: source.Event{
+		upstream = append(upstream, fakeRecord{Event: source.Event{
 			Topic: w.topic, Key: string(s.Key), ID: e.ID, Source: e.Source, Type: e.Type, Data: e.Data, ContentType: e.ContentType,
 			Time: e.Time, Metadata: e.Metadata, Tags: e.Tags, SchemaVersion: e.SchemaVersion,
 		}})
 	}
-	if w.put(facts...); w.unsure {
+	if w.put(upstream...); w.unsure {
 		w.unsure, w.over = false, true
 		return backed.ErrUnknown
 	}
 	return nil
 }
 
-func (w *truthWriter) Over() bool { return w.over }
-func (w *truthWriter) Close()     {}
+func (w *fakeKafkaWriter) Over() bool { return w.over }
+func (w *fakeKafkaWriter) Close()     {}
 
-func (s *elsewhere) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
-	var c factsCursor
+func (s *fakeKafka) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
+	var c upstreamCursor
 	if len(at) > 0 {
 		if err := json.Unmarshal(at, &c); err != nil {
 			return nil, err
 		}
 	}
-	return &truthFeed{elsewhere: s, at: c.At}, nil
+	return &fakeKafkaFeed{fakeKafka: s, at: c.At}, nil
 }
 
-func (s *elsewhere) Remove(context.Context, source.Cursor) error { return nil }
+func (s *fakeKafka) Remove(context.Context, source.Cursor) error { return nil }
 
-type truthFeed struct {
-	*elsewhere
+type fakeKafkaFeed struct {
+	*fakeKafka
 	at     int
 	number uint64
 }
 
-func (f *truthFeed) Next(ctx context.Context) (b source.Batch, err error) {
+func (f *fakeKafkaFeed) Next(ctx context.Context) (b source.Batch, err error) {
 	for {
 		f.mu.Lock()
 		more := f.more
@@ -163,9 +163,9 @@ func (f *truthFeed) Next(ctx context.Context) (b source.Batch, err error) {
 	}
 }
 
-func (f *truthFeed) Confirm(uint64)            {}
-func (f *truthFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
-func (f *truthFeed) Close()                    {}
+func (f *fakeKafkaFeed) Confirm(uint64)            {}
+func (f *fakeKafkaFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
+func (f *fakeKafkaFeed) Close()                    {}
 
 const backedTopic = `
 kind: topic
@@ -178,18 +178,18 @@ func happened(id string) []client.Event { return []client.Event{{ID: id, Type: "
 // TestBackedTopic checks that appends to a Kafka-backed topic are validated locally and written upstream, in a single
 // order with the records of other producers.
 func TestBackedTopic(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newElsewhere()
+	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
 	there.foreign("7", "before")
 	n := start(t, conf, there.option())
-	if err := declareSource(t, n, backedTopic); err != nil {
+	if err := applyText(t, n, backedTopic); err != nil {
 		t.Fatal(err)
 	}
 	c := clientOf(t, n)
 	to := func(id string, e client.Expect) (client.Result, error) {
-		return c.Append(within(t), client.Append{Topic: "orders", Key: "7", Events: happened(id), Expect: e})
+		return c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: happened(id), Expect: e})
 	}
 	if _, err := to("a", client.None()); client.CodeOf(err) != client.CodeConflict {
-		t.Errorf("the event that somebody else wrote does not count: %v", err)
+		t.Errorf("another producer's event did not cause a conflict: %v", err)
 	}
 	first, err := to("a", client.Revision(1))
 	if err != nil || first.Streams[0].FirstRevision != 2 || first.Repeated || first.Overtaken {
@@ -206,7 +206,7 @@ func TestBackedTopic(t *testing.T) {
 	if r, err := to("c", client.Revision(4)); err != nil || r.Streams[0].FirstRevision != 5 || r.Overtaken {
 		t.Errorf("%+v, %v", r, err)
 	}
-	if _, err := c.Append(within(t), client.Append{Topic: "orders", Key: "7", Events: append(happened("x"), happened("y")...)}); client.CodeOf(err) != client.CodeInvalid {
+	if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: append(happened("x"), happened("y")...)}); client.CodeOf(err) != client.CodeInvalid {
 		t.Errorf("two events: %v", err)
 	}
 	closeNode(t, n)
@@ -215,20 +215,20 @@ func TestBackedTopic(t *testing.T) {
 	if r, err := to("d", client.Revision(5)); err != nil || r.Streams[0].FirstRevision != 6 {
 		t.Errorf("%+v, %v", r, err)
 	}
-	sameThere(t, c, there, 6)
+	checkMatchesUpstream(t, c, there, 6)
 }
 
 // A topic that already has events cannot become Kafka-backed, and a source cannot write to a Kafka-backed topic.
-func TestWhereTheTruthIsStays(t *testing.T) {
-	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), newElsewhere().option(), facts.sources())
+func TestBackedTopicRestrictions(t *testing.T) {
+	upstream := newFakeUpstream()
+	n := start(t, testConfig(t, t.TempDir()), newFakeKafka().option(), upstream.sources())
 	put(t, dial(t, n), "orders", "7")
 	for name, declared := range map[string]string{
-		"already has events":       backedTopic,
-		"requires a single shard":       strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
-		"is Kafka-backed,": strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
+		"already has events":      backedTopic,
+		"requires a single shard": strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
+		"is Kafka-backed,":        strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
 	} {
-		if err := declareSource(t, n, declared); err == nil || !strings.Contains(err.Error(), name) {
+		if err := applyText(t, n, declared); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -237,9 +237,9 @@ func TestWhereTheTruthIsStays(t *testing.T) {
 // A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
 // resumed.
 func TestBackedTopicsCanBePaused(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newElsewhere()
+	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
 	n := start(t, conf, there.option())
-	if err := declareSource(t, n, backedTopic); err != nil {
+	if err := applyText(t, n, backedTopic); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
@@ -251,19 +251,19 @@ func TestBackedTopicsCanBePaused(t *testing.T) {
 	defer cancel()
 	_, err := c.Append(soon, client.Append{Topic: "orders", Key: "7", Events: happened("a")})
 	if err == nil || !strings.Contains(err.Error(), "is paused") || there.holder != taken || len(there.ids()) != 0 {
-		t.Fatalf("%v; it was taken %d times", err, there.holder-taken)
+		t.Fatalf("%v; the writer epoch advanced %d times", err, there.holder-taken)
 	}
-	if err := c.ResumeSource(within(t), "orders", false); err != nil {
+	if err := c.ResumeSource(testContext(t), "orders", false); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Append(within(t), client.Append{Topic: "orders", Key: "7", Events: happened("a")}); err != nil {
+	if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: happened("a")}); err != nil {
 		t.Error(err)
 	}
-	sameThere(t, c, there, 1)
+	checkMatchesUpstream(t, c, there, 1)
 }
 
 // checkMatchesUpstream checks that the topic and the upstream have the same events.
-func sameThere(t *testing.T, c *client.Client, there *elsewhere, want int) {
+func checkMatchesUpstream(t *testing.T, c *client.Client, there *fakeKafka, want int) {
 	t.Helper()
 	events, _ := readAll(t, c, "orders", 1, client.ReadOptions{})
 	var here []string
@@ -271,19 +271,19 @@ func sameThere(t *testing.T, c *client.Client, there *elsewhere, want int) {
 		here = append(here, e.Key+"/"+e.ID)
 	}
 	if all := there.ids(); fmt.Sprint(here) != fmt.Sprint(all) || len(all) != want {
-		t.Errorf("here are %v, there %v", here, all)
+		t.Errorf("the log has %v, the upstream %v", here, all)
 	}
 }
 
 // Writers race through all nodes while the leader changes. Of those that expect the same revision, exactly one must
 // succeed, and the others' events must not reach the upstream.
-func TestBackedTopicOutlivesTheLeader(t *testing.T) {
-	c, there := newCrew(t, "n1", "n2", "n3"), newElsewhere()
+func TestBackedTopicSurvivesFailover(t *testing.T) {
+	c, there := newTestCluster(t, "n1", "n2", "n3"), newFakeKafka()
 	for name := range c.conf {
 		c.with[name] = there.option()
 	}
 	c.start("n1", "n2", "n3")
-	if err := declareSource(t, c.nodes["n1"], backedTopic); err != nil {
+	if err := applyText(t, c.nodes["n1"], backedTopic); err != nil {
 		t.Fatal(err)
 	}
 	const rounds = 30
@@ -297,7 +297,7 @@ func TestBackedTopicOutlivesTheLeader(t *testing.T) {
 		for _, n := range c.nodes {
 			id, from := fmt.Sprintf("%d-%d", round, i), clientOf(t, n)
 			go func() {
-				r, err := from.Append(within(t), client.Append{Topic: "orders", Key: "7", Events: happened(id), Expect: client.Revision(uint64(round))})
+				r, err := from.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: happened(id), Expect: client.Revision(uint64(round))})
 				if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(round)+1) {
 					err = fmt.Errorf("%+v", r)
 				}
@@ -314,27 +314,27 @@ func TestBackedTopicOutlivesTheLeader(t *testing.T) {
 		}
 	}
 	for _, n := range c.nodes {
-		sameThere(t, clientOf(t, n), there, rounds)
+		checkMatchesUpstream(t, clientOf(t, n), there, rounds)
 		break
 	}
 	if won != rounds {
-		t.Errorf("%d won in %d rounds", won, rounds)
+		t.Errorf("%d appends succeeded in %d rounds", won, rounds)
 	}
 }
 
 // TestBackedEntities checks that a duplicate command gets its original reply, even after a restart, and that a decision
 // followed by an interleaved write stores no snapshot.
 func TestBackedEntities(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newElsewhere()
+	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
 	there.topic = "account"
 	n := start(t, conf, there.option())
-	if err := declareSource(t, n, strings.ReplaceAll(backedTopic, "orders", "account")); err != nil {
+	if err := applyText(t, n, strings.ReplaceAll(backedTopic, "orders", "account")); err != nil {
 		t.Fatal(err)
 	}
 	handler(t, n)
 	c := clientOf(t, n)
 	send := func(amount int, id string) (client.Outcome, error) {
-		return account().Send(within(t), c, "ann", deposit{amount}, id)
+		return account().Send(testContext(t), c, "ann", deposit{amount}, id)
 	}
 	for i := range 5 {
 		if i == 3 {
@@ -356,7 +356,7 @@ func TestBackedEntities(t *testing.T) {
 		}
 	}
 	if _, err := send(2, "c1"); client.CodeOf(err) != client.CodeInvalid {
-		t.Errorf("another command has the id: %v", err)
+		t.Errorf("a different command with the same ID: %v", err)
 	}
 	if all := there.ids(); len(all) != 6 {
 		t.Errorf("there are %v", all)

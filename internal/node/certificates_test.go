@@ -16,7 +16,7 @@ import (
 )
 
 // presentedCert returns the certificate that a listener presents.
-func shown(t *testing.T, addr string) string {
+func presentedCert(t *testing.T, addr string) string {
 	t.Helper()
 	conn, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}})
 	if err != nil {
@@ -43,17 +43,17 @@ func replace(t *testing.T, name, by string) {
 // A certificate that is renewed at run time is presented on both listeners and to peers. An unusable one is ignored and
 // logged once.
 func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
-	var told strings.Builder
+	var logged strings.Builder
 	at := clock.NewManual(time.Now())
 	c := testConfig(t, t.TempDir())
 	c.TLSCert, c.TLSKey = certificate(t)
 	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), c.TLSCert
-	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(&told, &slog.HandlerOptions{Level: slog.LevelError}))))
+	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelError}))))
 	expect := func(what string, same bool, was string) string {
 		t.Helper()
-		now := shown(t, n.Addr())
-		if (now == was) != same || shown(t, n.HTTPAddr()) != now {
-			t.Errorf("%s: the certificate of before is shown: %v", what, now == was)
+		now := presentedCert(t, n.Addr())
+		if (now == was) != same || presentedCert(t, n.HTTPAddr()) != now {
+			t.Errorf("%s: the previous certificate is presented: %v", what, now == was)
 		}
 		return now
 	}
@@ -68,8 +68,8 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	replace(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	second := expect("renewed", false, first)
-	if got := strings.Count(told.String(), "failed to reload"); got != 1 {
-		t.Errorf("told %d times: %s", got, told.String())
+	if got := strings.Count(logged.String(), "failed to reload"); got != 1 {
+		t.Errorf("logged %d times: %s", got, logged.String())
 	}
 
 	s, err := openCertificates(&c, at, slog.New(slog.DiscardHandler))
@@ -83,13 +83,13 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 	replace(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	if now := peers(); string(now.Certificates[0].Certificate[0]) == second || now.RootCAs.Equal(was.RootCAs) || now.ClientCAs.Equal(was.ClientCAs) {
-		t.Error("peers are shown the old certificate, or held to the old authority")
+		t.Error("peers still use the old certificate or the old CA")
 	}
 }
 
 // A peer certificate must be valid for both server and client authentication. One that is not fails the start, and is
 // ignored on reload.
-func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
+func TestPeerCertificateKeyUsage(t *testing.T) {
 	by, c := newAuthority(t), testConfig(t, t.TempDir())
 	c.Cluster.PeerCA = by.file
 	public := &x509.Certificate{DNSNames: []string{"n1.example"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
@@ -102,8 +102,8 @@ func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
 	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	at, told := clock.NewManual(time.Now()), &output{}
-	s, err := openCertificates(&c, at, slog.New(slog.NewTextHandler(told, nil)))
+	at, logged := clock.NewManual(time.Now()), &output{}
+	s, err := openCertificates(&c, at, slog.New(slog.NewTextHandler(logged, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,13 +112,13 @@ func TestNodesNeedCertificatesForBothEnds(t *testing.T) {
 	replace(t, c.Cluster.PeerCert, cert)
 	replace(t, c.Cluster.PeerKey, key)
 	at.Advance(reloadCheckInterval)
-	if now := s.peers()().Certificates[0].Leaf; !now.Equal(was) || !told.has("clientAuth") {
-		t.Error("a certificate is shown that other nodes refuse, or the log does not say why it is not")
+	if now := s.peers()().Certificates[0].Leaf; !now.Equal(was) || !logged.has("clientAuth") {
+		t.Error("an unusable certificate was loaded, or the reason was not logged")
 	}
 }
 
 // Nodes keep trusting each other while a new CA is being rolled out.
-func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
+func TestPreviousCAGracePeriod(t *testing.T) {
 	old, next, c := newAuthority(t), newAuthority(t), testConfig(t, t.TempDir())
 	c.Cluster.PeerListen = "127.0.0.1:0"
 	old.node(&c)
@@ -127,10 +127,10 @@ func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	isTrusted := func(when string, caller *authority, want bool) {
+	checkTrust := func(when string, ca *authority, want bool) {
 		t.Helper()
 		other := Config{}
-		caller.shows(&other, "127.0.0.1")
+		ca.issueFor(&other, "127.0.0.1")
 		pair, err := readPair(other.TLSCert, other.TLSKey)
 		if err != nil {
 			t.Fatal(err)
@@ -140,26 +140,26 @@ func TestTheFormerAuthorityHoldsForAnHour(t *testing.T) {
 			t.Errorf("%s: %v", when, err)
 		}
 	}
-	isTrusted("at first", old, true)
-	isTrusted("at first", next, false)
+	checkTrust("at first", old, true)
+	checkTrust("at first", next, false)
 	replace(t, c.Cluster.PeerCA, next.file)
 	at.Advance(reloadCheckInterval)
-	isTrusted("changed", old, true)
-	isTrusted("changed", next, true)
+	checkTrust("changed", old, true)
+	checkTrust("changed", next, true)
 	cert, key := next.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	replace(t, c.TLSCert, cert)
 	replace(t, c.TLSKey, key)
 	at.Advance(caGracePeriod / 2)
-	isTrusted("after the node's own renewal", old, true)
+	checkTrust("after the node's own renewal", old, true)
 	at.Advance(caGracePeriod / 2)
-	isTrusted("an hour later", old, false)
-	isTrusted("an hour later", next, true)
+	checkTrust("an hour later", old, false)
+	checkTrust("an hour later", next, true)
 }
 
 // An expiring certificate is reported in the log, the cluster status and a metric. An expired one is reported before
 // its consequences.
-func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
-	by, c, told := newAuthority(t), testConfig(t, t.TempDir()), &output{}
+func TestCertificateExpiryWarnings(t *testing.T) {
+	by, c, logged := newAuthority(t), testConfig(t, t.TempDir()), &output{}
 	end := time.Now().Add(100 * 24 * time.Hour).Truncate(time.Second)
 	sign := func() (cert, key string) {
 		return by.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: end})
@@ -167,10 +167,10 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	c.TLSCert, c.TLSKey = sign()
 	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), by.file
 	at := clock.NewManual(time.Now())
-	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(told, nil))))
-	expect := func(when, says string) {
+	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(logged, nil))))
+	expect := func(when, wantText string) {
 		t.Helper()
-		if got := strings.Join(n.localHealth().Reasons, "; "); says == "" && got != "" || !strings.Contains(got, says) {
+		if got := strings.Join(n.localHealth().Reasons, "; "); wantText == "" && got != "" || !strings.Contains(got, wantText) {
 			t.Errorf("%s: %q", when, got)
 		}
 	}
@@ -184,16 +184,16 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 		found = found || f.GetName() == "gesta_certificate_expiry_seconds" && len(f.GetMetric()) == 2 && f.GetMetric()[0].GetGauge().GetValue() == float64(end.Unix())
 	}
 	if !found {
-		t.Error("the metric does not say when the certificate ends")
+		t.Error("the metric does not have the certificate's expiry time")
 	}
 	at.Set(end.Add(-expiryWarningPeriod))
 	expect("a month before", "tls.cert expires at "+end.UTC().Format(time.RFC3339))
 	expect("a month before the authority's end", "the CA in tls.peer_ca")
-	testkit.Eventually(t, "the log has it", func() bool { return told.has("needs renewal") })
+	testkit.Eventually(t, "the warning is logged", func() bool { return logged.has("needs renewal") })
 	at.Set(end)
 	expect("at the end", "expired at")
 	if n.certificates.peerCertExpired() == "" {
-		t.Error("the node does not know why the others refuse it")
+		t.Error("the node does not report why its peers reject it")
 	}
 	end = end.Add(1000 * time.Hour)
 	cert, key := sign()
@@ -201,6 +201,6 @@ func TestCertificatesThatEndAreSpokenOf(t *testing.T) {
 	replace(t, c.TLSKey, key)
 	at.Advance(reloadCheckInterval)
 	if n.certificates.peerCertExpired() != "" {
-		t.Error("a new certificate is not taken")
+		t.Error("the new certificate was not loaded")
 	}
 }

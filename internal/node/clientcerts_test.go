@@ -15,7 +15,7 @@ import (
 
 // A client with a certificate signed by the CA is identified by it, and a client without one can still connect. Both
 // negotiate HTTP/2.
-func TestClientsMayShowCertificates(t *testing.T) {
+func TestOptionalClientCertificates(t *testing.T) {
 	c := DefaultConfig()
 	c.TLSCert, c.TLSKey = certificate(t)
 	own, key := certificate(t)
@@ -51,7 +51,7 @@ func TestClientsMayShowCertificates(t *testing.T) {
 			far, err := net.Dial("tcp", l.Addr().String())
 			if err == nil {
 				config := &tls.Config{ServerName: "127.0.0.1", RootCAs: roots, Certificates: one.shown, NextProtos: []string{"h2"}, MinVersion: tls.VersionTLS12}
-				err = tls.Client(far, config).HandshakeContext(within(t))
+				err = tls.Client(far, config).HandshakeContext(testContext(t))
 			}
 			greeted <- err
 		}()
@@ -60,7 +60,7 @@ func TestClientsMayShowCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		server := tls.Server(near, s.server(one.asks))
-		if err := errors.Join(server.HandshakeContext(within(t)), <-greeted); err != nil {
+		if err := errors.Join(server.HandshakeContext(testContext(t)), <-greeted); err != nil {
 			t.Fatal(err)
 		}
 		state := server.ConnectionState()
@@ -75,6 +75,6 @@ func TestClientsMayShowCertificates(t *testing.T) {
 	}
 	c.TLSCert, c.TLSKey = "", ""
 	if c.checkTLS() == nil {
-		t.Error("certificates of clients without TLS")
+		t.Error("client certificates were accepted without TLS")
 	}
 }

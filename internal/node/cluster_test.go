@@ -25,7 +25,7 @@ import (
 )
 
 // testCluster is a cluster of in-process nodes, each with its own data directory and a fixed peer port.
-type crew struct {
+type testCluster struct {
 	t     *testing.T
 	conf  map[string]Config
 	with  map[string]Option
@@ -34,20 +34,20 @@ type crew struct {
 
 // newTestCluster configures nodes that bootstrap a cluster when started. It marks the test as parallel, because cluster
 // tests mostly wait.
-func newCrew(t *testing.T, names ...string) *crew {
+func newTestCluster(t *testing.T, names ...string) *testCluster {
 	t.Parallel()
-	return anotherCrew(t, names...)
+	return anotherCluster(t, names...)
 }
 
 // anotherCluster is like newTestCluster, for a test that is already parallel.
-func anotherCrew(t *testing.T, names ...string) *crew {
+func anotherCluster(t *testing.T, names ...string) *testCluster {
 	testkit.Slow(t, "starts a cluster")
 	return unstartedCluster(t, names...)
 }
 
 // unstartedCluster configures the nodes of a new cluster. Unlike newTestCluster, it also runs in the quick tier.
-func unstartedCluster(t *testing.T, names ...string) *crew {
-	c := &crew{t: t, conf: map[string]Config{}, with: map[string]Option{}, nodes: map[string]*Node{}}
+func unstartedCluster(t *testing.T, names ...string) *testCluster {
+	c := &testCluster{t: t, conf: map[string]Config{}, with: map[string]Option{}, nodes: map[string]*Node{}}
 	var list []string
 	for _, name := range names {
 		conf := c.config(name)
@@ -62,7 +62,7 @@ func unstartedCluster(t *testing.T, names ...string) *crew {
 }
 
 // config creates and returns the configuration of an additional node.
-func (c *crew) config(name string) Config {
+func (c *testCluster) config(name string) Config {
 	conf := testConfig(c.t, c.t.TempDir())
 	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.FreeAddr(c.t)
 	c.conf[name] = conf
@@ -70,7 +70,7 @@ func (c *crew) config(name string) Config {
 }
 
 // start starts the named nodes concurrently.
-func (c *crew) start(names ...string) {
+func (c *testCluster) start(names ...string) {
 	c.t.Helper()
 	type started struct {
 		name string
@@ -78,7 +78,7 @@ func (c *crew) start(names ...string) {
 		err  error
 	}
 	got := make(chan started)
-	ctx := within(c.t)
+	ctx := testContext(c.t)
 	for _, name := range names {
 		go func() {
 			n, err := Start(ctx, c.conf[name], c.logger(name), c.option(name))
@@ -92,61 +92,61 @@ func (c *crew) start(names ...string) {
 			continue
 		}
 		c.nodes[s.name] = s.node
-		c.t.Cleanup(func() { _ = s.node.Close(gone()) })
+		c.t.Cleanup(func() { _ = s.node.Close(canceledContext()) })
 	}
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
 }
 
-func (c *crew) option(name string) Option {
+func (c *testCluster) option(name string) Option {
 	if o := c.with[name]; o != nil {
 		return o
 	}
 	return func(*options) {}
 }
 
-func (c *crew) logger(name string) Option {
+func (c *testCluster) logger(name string) Option {
 	if os.Getenv("GESTA_TEST_LOG") == "" {
-		return searchedLog()
+		return scannedLog()
 	}
 	return WithLogger(testLogger(c.t, name))
 }
 
 // canceledContext returns a canceled context. A node that is closed with it does not transfer leadership.
-func gone() context.Context {
+func canceledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }
 
 // drop stops a node immediately, without draining it.
-func (c *crew) drop(name string) {
+func (c *testCluster) drop(name string) {
 	c.t.Helper()
-	if err := c.nodes[name].Close(gone()); err != nil {
+	if err := c.nodes[name].Close(canceledContext()); err != nil {
 		c.t.Fatal(err)
 	}
 	delete(c.nodes, name)
 }
 
-func (c *crew) host(name string) *cluster.Host { return c.nodes[name].engine.host }
+func (c *testCluster) host(name string) *cluster.Host { return c.nodes[name].engine.host }
 
 // until waits until ok returns true. On timeout, it fails the test with the description and the cluster's state.
-func (c *crew) until(what string, ok func() bool) {
+func (c *testCluster) until(what string, ok func() bool) {
 	c.t.Helper()
-	end, tick := time.After(patience), time.NewTicker(5*time.Millisecond)
+	end, tick := time.After(testTimeout), time.NewTicker(5*time.Millisecond)
 	defer tick.Stop()
 	for !ok() {
 		select {
 		case <-end:
-			c.t.Fatalf("not within %v: %s\n%s", patience, what, c.describe())
+			c.t.Fatalf("not within %v: %s\n%s", testTimeout, what, c.describe())
 		case <-tick.C:
 		}
 	}
 }
 
 // describe returns each running node's view of its readiness and of the Raft groups.
-func (c *crew) describe() string {
+func (c *testCluster) describe() string {
 	var b strings.Builder
 	for name, n := range c.nodes {
 		ready, why := n.gate.Ready()
@@ -159,9 +159,9 @@ func (c *crew) describe() string {
 }
 
 // leader waits until all running nodes agree on the leader of a shard, and returns it.
-func (c *crew) leader(shard uint32) (name string) {
+func (c *testCluster) leader(shard uint32) (name string) {
 	c.t.Helper()
-	c.until(fmt.Sprintf("a leader of shard %d that all agree on", shard), func() bool {
+	c.until(fmt.Sprintf("all nodes agree on the leader of shard %d", shard), func() bool {
 		name = ""
 		for _, n := range c.nodes {
 			l := n.engine.host.Local(shard)
@@ -180,7 +180,7 @@ func (c *crew) leader(shard uint32) (name string) {
 }
 
 // voters waits until the shard's voters are exactly the named nodes.
-func (c *crew) voters(shard uint32, names ...string) {
+func (c *testCluster) voters(shard uint32, names ...string) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
 		for _, n := range c.nodes {
@@ -203,7 +203,7 @@ func (c *crew) voters(shard uint32, names ...string) {
 	})
 }
 
-func (c *crew) memberOf(n *Node, name string) (uint64, bool) {
+func (c *testCluster) memberOf(n *Node, name string) (uint64, bool) {
 	for _, m := range n.engine.host.Meta().Members() {
 		if m.Node == name {
 			return m.Replica, true
@@ -222,7 +222,7 @@ func contains(ids []uint64, id uint64) bool {
 }
 
 // puts appends n events to a stream through a node, and fails the test on error.
-func (c *crew) puts(name, key string, n int) {
+func (c *testCluster) puts(name, key string, n int) {
 	c.t.Helper()
 	log := dial(c.t, c.nodes[name])
 	for range n {
@@ -231,12 +231,12 @@ func (c *crew) puts(name, key string, n int) {
 }
 
 // heads checks that every node reports the given revision for a stream.
-func (c *crew) heads(key string, revision uint64) {
+func (c *testCluster) heads(key string, revision uint64) {
 	c.t.Helper()
 	for name, n := range c.nodes {
 		var h event.Head
-		c.until(name+" says where orders/"+key+" ends", func() bool { // fails during a leadership transfer
-			head, _, err := n.shard(1).Head(within(c.t), []byte("orders"), []byte(key))
+		c.until(name+" returns the head of orders/"+key+" ends", func() bool { // fails during a leadership transfer
+			head, _, err := n.shard(1).Head(testContext(c.t), []byte("orders"), []byte(key))
 			h = head
 			return err == nil
 		})
@@ -274,19 +274,19 @@ func TestThreeNodes(t *testing.T) {
 		left, other = name, left
 	}
 	c.drop(other)
-	door := c.nodes[left].shard(1)
-	r, err := door.Read(within(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders"), Stale: true})
+	handle := c.nodes[left].shard(1)
+	r, err := handle.Read(testContext(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders"), Stale: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if b, err := r.Next(within(t)); err != nil || len(b.Events) == 0 {
+	if b, err := r.Next(testContext(t)); err != nil || len(b.Events) == 0 {
 		t.Errorf("a stale read without a majority: %d events, %v", len(b.Events), err)
 	}
 	soon, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	if _, err := door.Read(soon, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
-		t.Error("a minority answered a read as if it knew")
+	if _, err := handle.Read(soon, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
+		t.Error("a consistent read succeeded without a quorum")
 	}
 	c.start(other)
 
@@ -299,7 +299,7 @@ func TestThreeNodes(t *testing.T) {
 
 // A fourth node joins and replaces a removed one. The removed node cannot rejoin with its old data directory.
 func TestANodeIsReplaced(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 5)
 
@@ -311,24 +311,24 @@ func TestANodeIsReplaced(t *testing.T) {
 
 	old := c.host("n3").Identity().Replica
 	c.drop("n3")
-	if err := c.host("n2").Remove(within(t), "n3", false); err != nil {
+	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
 		t.Fatal(err)
 	}
-	c.until("n2 hears of it and refuses what the removed node asks for others", func() bool {
+	c.until("n2 rejects connections from the removed node", func() bool {
 		return errs.CodeOf(c.host("n2").Admit("n3", old)) == errs.Unavailable
 	})
 	c.voters(1, "n1", "n2", "n4")
 	c.puts("n4", "a", 1)
 	c.heads("a", 6)
 
-	back, err := Start(within(t), c.conf["n3"])
+	back, err := Start(testContext(t), c.conf["n3"])
 	if err == nil {
 		select {
 		case err = <-back.Failed():
-		case <-time.After(patience):
-			t.Error("a removed node runs on")
+		case <-time.After(testTimeout):
+			t.Error("the removed node is still running")
 		}
-		_ = back.Close(gone())
+		_ = back.Close(canceledContext())
 	}
 	if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(fmt.Sprint(err), "removed") {
 		t.Fatalf("a removed node: %v", err)
@@ -337,7 +337,7 @@ func TestANodeIsReplaced(t *testing.T) {
 
 // A single-node cluster grows to three nodes.
 func TestOneGrowsToThree(t *testing.T) {
-	c := newCrew(t)
+	c := newTestCluster(t)
 	c.config("n1")
 	c.start("n1")
 	c.puts("n1", "a", 5)
@@ -348,8 +348,8 @@ func TestOneGrowsToThree(t *testing.T) {
 		c.start(name)
 		if name == "n2" { // a two-node cluster has one voter
 			for _, shard := range []uint32{0, 1} {
-				c.until(fmt.Sprintf("n2 is refused as the leader of shard %d", shard), func() bool {
-					return errs.CodeOf(c.host("n2").TransferShard(within(t), shard, "n2")) == errs.Conflict
+				c.until(fmt.Sprintf("transferring shard %d to n2 is rejected", shard), func() bool {
+					return errs.CodeOf(c.host("n2").TransferShard(testContext(t), shard, "n2")) == errs.Conflict
 				})
 			}
 		}
@@ -363,13 +363,13 @@ func TestOneGrowsToThree(t *testing.T) {
 
 // A member that is started as a standalone node fails, instead of waiting forever for its peers.
 func TestAMemberNeedsItsPeers(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	c.drop("n3")
 	conf := c.conf["n3"]
 	conf.Cluster.PeerListen, conf.Cluster.Initial = "", ""
-	_, err := Start(within(t), conf)
+	_, err := Start(testContext(t), conf)
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "--peer-listen") || !strings.Contains(err.Error(), "n1, n2") {
 		t.Fatalf("a member without --peer-listen: %v", err)
 	}
@@ -377,13 +377,13 @@ func TestAMemberNeedsItsPeers(t *testing.T) {
 
 // Invalid joins and removals are rejected with the right error codes.
 func TestForeignNodesAreRefused(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 
 	twice := testConfig(t, t.TempDir())
 	twice.Cluster.NodeID, twice.Cluster.PeerListen, twice.Cluster.Join = "n2", testkit.FreeAddr(t), c.conf["n1"].Cluster.PeerListen
-	if _, err := Start(within(t), twice); errs.CodeOf(err) != errs.Exists {
+	if _, err := Start(testContext(t), twice); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second n2: %v", err)
 	}
 	twice.Cluster.NodeID = "n4"
@@ -391,10 +391,10 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	c.start("n4") // in the same directory, which has not joined a cluster yet
 	twice.Cluster.NodeID = "n5"
 	c.drop("n4")
-	if _, err := Start(within(t), twice); errs.CodeOf(err) != errs.Invalid {
+	if _, err := Start(testContext(t), twice); errs.CodeOf(err) != errs.Invalid {
 		t.Errorf("n4 under another name: %v", err)
 	}
-	if err := c.host("n1").Remove(within(t), "n4", false); err != nil {
+	if err := c.host("n1").Remove(testContext(t), "n4", false); err != nil {
 		t.Error(err)
 	}
 
@@ -402,27 +402,27 @@ func TestForeignNodesAreRefused(t *testing.T) {
 	c.drop("n3")
 	conf := c.conf["n3"]
 	conf.Data = t.TempDir()
-	if _, err := Start(within(t), conf); errs.CodeOf(err) != errs.Exists {
-		t.Errorf("n3 with an empty folder: %v", err)
+	if _, err := Start(testContext(t), conf); errs.CodeOf(err) != errs.Exists {
+		t.Errorf("n3 with an empty data directory: %v", err)
 	}
 
 	for _, name := range []string{"n1", "n2"} {
-		if err := c.host("n1").Remove(within(t), name, false); errs.CodeOf(err) != errs.Conflict {
+		if err := c.host("n1").Remove(testContext(t), name, false); errs.CodeOf(err) != errs.Conflict {
 			t.Errorf("removing %s while n3 is down: %v", name, err)
 		}
 	}
-	if err := c.host("n1").Remove(within(t), "nope", false); errs.CodeOf(err) != errs.NotFound {
-		t.Errorf("removing nobody: %v", err)
+	if err := c.host("n1").Remove(testContext(t), "nope", false); errs.CodeOf(err) != errs.NotFound {
+		t.Errorf("removing an unknown node: %v", err)
 	}
 }
 
 // A node transfers leadership before it stops, so appends through the other nodes do not fail.
-func TestDrainingHandsOver(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestDrainTransfersLeadership(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	was := c.leader(1)
-	if err := c.nodes[was].Close(within(t)); err != nil {
+	if err := c.nodes[was].Close(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	delete(c.nodes, was)
@@ -431,7 +431,7 @@ func TestDrainingHandsOver(t *testing.T) {
 		c.puts(name, "a", 1)
 	}
 	if took := time.Since(began); took > 400*time.Millisecond {
-		t.Errorf("appends after a drained stop took %v: an election", took)
+		t.Errorf("appends after a graceful stop took %v, which suggests an election", took)
 	}
 	c.heads("a", 3)
 }
@@ -450,7 +450,7 @@ func (w lineWriter) Write(p []byte) (int, error) {
 
 // A node that is many segments behind catches up by fetching segment files, and then replicates normally.
 func TestFarBehindCatchesUpBySegments(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	for name, conf := range c.conf {
 		conf.Limits.SegmentBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes = 4<<20, 64<<10, 64<<10
 		conf.Limits.EventBytes, conf.Limits.StateBytes, conf.Limits.ReplyBytes = 32<<10, 32<<10, 32<<10
@@ -463,7 +463,7 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 	log := dial(t, c.nodes["n1"])
 	payload := bytes.Repeat([]byte("x"), 30<<10)
 	for i := range 1000 { // about 7 segments
-		if _, err := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "big", Events: []*gestav1.Event{{Type: "Happened", Data: payload}}}}}); err != nil {
+		if _, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "big", Events: []*gestav1.Event{{Type: "Happened", Data: payload}}}}}); err != nil {
 			t.Fatalf("append %d: %v", i, err)
 		}
 	}
@@ -473,7 +473,7 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 		if l == nil {
 			return false
 		}
-		h, _, err := l.Head(within(t), []byte("orders"), []byte("big"))
+		h, _, err := l.Head(testContext(t), []byte("orders"), []byte("big"))
 		return err == nil && h.Revision == 1000
 	})
 	sealed := 0
@@ -483,19 +483,19 @@ func TestFarBehindCatchesUpBySegments(t *testing.T) {
 		}
 	}
 	if sealed < 4 {
-		t.Errorf("n3 has %d sealed segments: the test did not test what it should", sealed)
+		t.Errorf("n3 has %d sealed segments; too few for a meaningful test", sealed)
 	}
 	c.puts("n3", "a", 1)
 	c.heads("a", 2)
 }
 
 // fakeDisk is a file system whose free space the test controls. A value of 0 selects the real free space.
-type scarce struct {
+type fakeDisk struct {
 	vfs.FS
 	free atomic.Uint64
 }
 
-func (s *scarce) Free(dir string) (uint64, error) {
+func (s *fakeDisk) Free(dir string) (uint64, error) {
 	if n := s.free.Load(); n > 0 {
 		return n, nil
 	}
@@ -504,11 +504,11 @@ func (s *scarce) Free(dir string) (uint64, error) {
 
 // A leader with a nearly full disk transfers leadership. Appends are rejected while all disks are nearly full, and
 // resume once space is freed.
-func TestLowDiskHandsOver(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
-	disks := map[string]*scarce{}
+func TestLowDiskTransfersLeadership(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	disks := map[string]*fakeDisk{}
 	for name := range c.conf {
-		disks[name] = &scarce{FS: vfs.OS()}
+		disks[name] = &fakeDisk{FS: vfs.OS()}
 		c.with[name] = WithFS(disks[name])
 	}
 	c.start("n1", "n2", "n3")
@@ -523,24 +523,24 @@ func TestLowDiskHandsOver(t *testing.T) {
 	}
 	log := dial(t, c.nodes["n1"])
 	again := func() error {
-		_, err := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "b", Events: []*gestav1.Event{{Type: "Happened"}}}}})
+		_, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "b", Events: []*gestav1.Event{{Type: "Happened"}}}}})
 		return err
 	}
-	c.until("appends are refused", func() bool { return status.Code(again()) == codes.ResourceExhausted })
+	c.until("appends are rejected", func() bool { return status.Code(again()) == codes.ResourceExhausted })
 	for _, d := range disks {
 		d.free.Store(0)
 	}
-	c.until("appends go on", func() bool { return again() == nil })
+	c.until("appends succeed", func() bool { return again() == nil })
 }
 
 // Any node can report the status of the whole cluster and accept changes to it.
 func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
 	for name := range c.nodes {
-		c.until(name+" hears of all", func() bool {
-			s, err := clusterOf(c.nodes[name]).Status(within(t), &gestav1.ClusterStatusRequest{})
+		c.until(name+" sees all nodes", func() bool {
+			s, err := clusterOf(c.nodes[name]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
 			if err != nil || len(s.Nodes) != 3 {
 				return false
 			}
@@ -558,42 +558,42 @@ func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 			return leaders == 2
 		})
 	}
-	c.until("n2 hears of n1's load", func() bool {
-		n, err := clusterOf(c.nodes["n2"]).GetNode(within(t), &gestav1.GetNodeRequest{NodeId: "n1"})
+	c.until("n2 sees n1's load", func() bool {
+		n, err := clusterOf(c.nodes["n2"]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: "n1"})
 		return err == nil && n.GetNode().GetProcessors() > 0
 	})
 	leader := c.leader(1)
 	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
-	if _, err := clusterOf(c.nodes[other]).Transfer(within(t), &gestav1.ClusterTransferRequest{Shard: 1, NodeId: other}); err != nil {
+	if _, err := clusterOf(c.nodes[other]).Transfer(testContext(t), &gestav1.ClusterTransferRequest{Shard: 1, NodeId: other}); err != nil {
 		t.Fatal(err)
 	}
 	c.until("shard 1 is led by "+other, func() bool { return c.leader(1) == other })
-	if _, err := clusterOf(c.nodes[leader]).Drain(within(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: true}); err != nil {
+	if _, err := clusterOf(c.nodes[leader]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.until(other+" leads nothing", func() bool {
-		list, err := clusterOf(c.nodes[leader]).ListShards(within(t), &gestav1.ListShardsRequest{})
+		list, err := clusterOf(c.nodes[leader]).ListShards(testContext(t), &gestav1.ListShardsRequest{})
 		shards := list.GetShards()
 		return err == nil && len(shards) == 1 && shards[0].Leader != other && shards[0].Leader != "" && len(shards[0].NodeIds) == 3
 	})
 	c.mayNotLead(leader, other, "gesta cluster undrain "+other)
-	if _, err := clusterOf(c.nodes[other]).Drain(within(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: false}); err != nil {
+	if _, err := clusterOf(c.nodes[other]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: false}); err != nil {
 		t.Fatal(err)
 	}
 	gone := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
 	c.drop(gone)
 	c.until(gone+" is silent", func() bool {
-		n, err := clusterOf(c.nodes[other]).GetNode(within(t), &gestav1.GetNodeRequest{NodeId: gone})
+		n, err := clusterOf(c.nodes[other]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
 		return err == nil && n.GetNode().GetState() == gateway.NodeSilent
 	})
 	c.mayNotLead(other, gone, gone+" does not answer")
 }
 
 // mayNotLead checks that transferring the leadership of any group to the named node is rejected.
-func (c *crew) mayNotLead(asked, name, why string) {
+func (c *testCluster) mayNotLead(asked, name, why string) {
 	c.t.Helper()
 	for _, shard := range []uint32{0, 1} {
-		if err := c.host(asked).TransferShard(within(c.t), shard, name); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
+		if err := c.host(asked).TransferShard(testContext(c.t), shard, name); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
 			c.t.Errorf("%s leads shard %d: %v", name, shard, err)
 		}
 	}

@@ -38,7 +38,7 @@ func clientOf(t *testing.T, nodes ...*Node) *client.Client {
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr())
 	}
-	c, err := client.New(client.Options{Addrs: addrs, Timeout: patience})
+	c, err := client.New(client.Options{Addrs: addrs, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,13 +49,13 @@ func clientOf(t *testing.T, nodes ...*Node) *client.Client {
 // handler attaches the account handler to a node until the test ends or stop is called.
 func handler(t *testing.T, n *Node) (stop func()) {
 	t.Helper()
-	return serves(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{account()}})
+	return attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{account()}})
 }
 
 // attachService attaches a service to a node until the test ends or stop is called. It returns once that node has
 // accepted the service. A client that is rejected temporarily moves on to other nodes, in which case attachService
 // retries with a new client.
-func serves(t *testing.T, n *Node, s client.Service) (stop func()) {
+func attachService(t *testing.T, n *Node, s client.Service) (stop func()) {
 	t.Helper()
 	for {
 		taken := make(chan string, 64)
@@ -77,8 +77,8 @@ func serves(t *testing.T, n *Node, s client.Service) (stop func()) {
 				return stop
 			}
 			stop()
-		case <-time.After(patience):
-			t.Fatal("no node has taken the handler")
+		case <-time.After(testTimeout):
+			t.Fatal("no node accepted the handler")
 		}
 	}
 }
@@ -90,7 +90,7 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 	var all sync.WaitGroup
 	for i := range entities {
 		all.Go(func() {
-			o, err := a.Send(within(t), c, fmt.Sprintf("a%d", i), deposit{1}, fmt.Sprintf("round-%d", round))
+			o, err := a.Send(testContext(t), c, fmt.Sprintf("a%d", i), deposit{1}, fmt.Sprintf("round-%d", round))
 			if err != nil {
 				t.Errorf("round %d, a%d: %v", round, i, err)
 			} else if o.Revision != uint64(round) {
@@ -104,7 +104,7 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 // A handler on one node serves the whole cluster. Entities are spread over a second handler, and move back when its
 // node is lost.
 func TestEntitiesOfACluster(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	handler(t, c.nodes["n1"])
@@ -120,7 +120,7 @@ func TestEntitiesOfACluster(t *testing.T) {
 			return here == count
 		}
 	}
-	c.until("all know of the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
+	c.until("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
 	deposits(t, clientOf(t, c.nodes["n2"]), 1, entities)
 	deposits(t, clientOf(t, c.nodes["n3"]), 2, entities)
 
@@ -136,7 +136,7 @@ func TestEntitiesOfACluster(t *testing.T) {
 	for round := 3; round < 6; round++ {
 		deposits(t, clientOf(t, c.nodes["n2"]), round, entities)
 	}
-	state, err := clientOf(t, c.nodes["n2"]).State(within(t), "account", "a7")
+	state, err := clientOf(t, c.nodes["n2"]).State(testContext(t), "account", "a7")
 	if err != nil || state.Revision != 5 {
 		t.Errorf("state of a7: %+v %v", state, err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // hasMetrics reports whether a node's metrics include a line that starts with each of the given prefixes.
-func has(t *testing.T, n *Node, lines ...string) bool {
+func hasMetrics(t *testing.T, n *Node, lines ...string) bool {
 	t.Helper()
 	_, body := get(t, n, "/metrics")
 	for _, line := range lines {
@@ -22,7 +22,7 @@ func has(t *testing.T, n *Node, lines ...string) bool {
 
 // Every node exports its view of the cluster, and leaders also export the lag of their replicas.
 func TestClusterMetrics(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for name := range c.nodes {
 		c.puts(name, "a", 2) // some of these are forwarded
@@ -30,36 +30,36 @@ func TestClusterMetrics(t *testing.T) {
 	leader := c.leader(1)
 	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
 	lost := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
-	c.until("all is told", func() bool {
-		return has(t, c.nodes[leader], `gesta_cluster_nodes{state="ready"} 3`, `gesta_shard_tolerates{shard="0"} 1`, `gesta_shard_tolerates{shard="1"} 1`, `gesta_shard_voters{shard="1"} 3`,
+	c.until("all cluster metrics are exported", func() bool {
+		return hasMetrics(t, c.nodes[leader], `gesta_cluster_nodes{state="ready"} 3`, `gesta_shard_tolerates{shard="0"} 1`, `gesta_shard_tolerates{shard="1"} 1`, `gesta_shard_voters{shard="1"} 3`,
 			`gesta_replica_lag_entries{node="`+other+`",shard="1"} 0`, `gesta_replica_lag_seconds{node="`+lost+`",shard="1"} 0`, `gesta_peer_connected{node="`+other+`"} 1`,
 			`gesta_peer_messages_sent_total{class="log",node="`+other+`"} `, `gesta_peer_clock_offset_seconds{node="`+other+`"} `, "gesta_cluster_feature_level 2")
 	})
-	if !has(t, c.nodes[other], `gesta_forwarded_total{code="ok"} `) && !has(t, c.nodes[lost], `gesta_forwarded_total{code="ok"} `) {
-		t.Error("nobody has sent on an append")
+	if !hasMetrics(t, c.nodes[other], `gesta_forwarded_total{code="ok"} `) && !hasMetrics(t, c.nodes[lost], `gesta_forwarded_total{code="ok"} `) {
+		t.Error("no append was forwarded")
 	}
-	if has(t, c.nodes[other], `gesta_replica_lag_entries{node="`+lost+`",shard="1"} `) {
-		t.Error("a follower tells of the other's lag")
+	if hasMetrics(t, c.nodes[other], `gesta_replica_lag_entries{node="`+lost+`",shard="1"} `) {
+		t.Error("a follower exports another replica's lag")
 	}
 	c.drop(lost)
-	c.until("the loss is told, and grows", func() bool {
+	c.until("the lost node is reported and its lag grows", func() bool {
 		if now := c.leader(1); now != leader { // leadership was rebalanced
 			leader, other = now, leader
 		}
 		c.puts(leader, "a", 1)
 		_, body := get(t, c.nodes[leader], "/metrics")
 		lag := `gesta_replica_lag_seconds{node="` + lost + `",shard="1"} `
-		return has(t, c.nodes[leader], `gesta_cluster_nodes{state="silent"} 1`, `gesta_shard_tolerates{shard="1"} 0`) && strings.Contains(body, lag) && !strings.Contains(body, lag+"0\n")
+		return hasMetrics(t, c.nodes[leader], `gesta_cluster_nodes{state="silent"} 1`, `gesta_shard_tolerates{shard="1"} 0`) && strings.Contains(body, lag) && !strings.Contains(body, lag+"0\n")
 	})
-	stranger := testConfig(t, t.TempDir())
-	stranger.Cluster.NodeID, stranger.Cluster.PeerListen, stranger.Cluster.Join = other, testkit.FreeAddr(t), c.conf[leader].Cluster.PeerListen
-	if _, err := Start(within(t), stranger); errs.CodeOf(err) != errs.Exists {
+	outsider := testConfig(t, t.TempDir())
+	outsider.Cluster.NodeID, outsider.Cluster.PeerListen, outsider.Cluster.Join = other, testkit.FreeAddr(t), c.conf[leader].Cluster.PeerListen
+	if _, err := Start(testContext(t), outsider); errs.CodeOf(err) != errs.Exists {
 		t.Errorf("a second %s: %v", other, err)
 	}
 	c.drop(leader)
-	if !has(t, c.nodes[other], `gesta_elections_total{shard="1"} `) && !has(t, c.nodes[other], `gesta_elections_total{shard="0"} `) {
-		c.until("an election is told", func() bool {
-			return has(t, c.nodes[other], `gesta_cluster_nodes{state="silent"} 2`, `gesta_shard_tolerates{shard="1"} -1`)
+	if !hasMetrics(t, c.nodes[other], `gesta_elections_total{shard="1"} `) && !hasMetrics(t, c.nodes[other], `gesta_elections_total{shard="0"} `) {
+		c.until("the loss of quorum is reported", func() bool {
+			return hasMetrics(t, c.nodes[other], `gesta_cluster_nodes{state="silent"} 2`, `gesta_shard_tolerates{shard="1"} -1`)
 		})
 	}
 }

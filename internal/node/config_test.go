@@ -35,7 +35,7 @@ func TestDefaults(t *testing.T) {
 }
 
 // Every setting survives a round trip through the file, the environment and flags.
-func TestEverySettingGoesRound(t *testing.T) {
+func TestSettingsRoundTrip(t *testing.T) {
 	c := DefaultConfig()
 	c.DiskFloor, c.DrainTimeout, c.Limits.EventBytes, c.LogLevel, c.Insecure = 300<<20, time.Minute, 12345, "debug", true
 	var file strings.Builder
@@ -114,7 +114,7 @@ func TestEmptyFileIsTheDefaults(t *testing.T) {
 }
 
 func TestBadFiles(t *testing.T) {
-	for name, c := range map[string]struct{ text, says string }{
+	for name, c := range map[string]struct{ text, wantText string }{
 		"unknown":          {"data: x\ndrain_timeot: 5s\n", `gesta.yaml:2: unknown setting "drain_timeot"; did you mean drain_timeout?`},
 		"unknown in group": {"limits:\n  event_byte: 5\n", `:2: unknown setting "limits.event_byte"; did you mean limits.event_bytes?`},
 		"nothing near":     {"colour: red\n", `:1: unknown setting "colour"`},
@@ -133,8 +133,8 @@ func TestBadFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err := LoadConfig(Sources{File: path})
-			if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%s: %v\nwant %s", errs.CodeOf(err), err, c.says)
+			if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.wantText) {
+				t.Errorf("%s: %v\nwant %s", errs.CodeOf(err), err, c.wantText)
 			}
 		})
 	}
@@ -144,14 +144,14 @@ func TestBadFiles(t *testing.T) {
 }
 
 func TestBadEnvironmentAndFlags(t *testing.T) {
-	for says, s := range map[string]Sources{
+	for wantText, s := range map[string]Sources{
 		"unknown environment variable GESTA_DTA; did you mean GESTA_DATA?": {Env: []string{"GESTA_DTA=x"}},
 		`environment variable GESTA_INSECURE: "maybe" is neither`:          {Env: []string{"GESTA_INSECURE=maybe"}},
 		"unknown flag --drain-timeot; did you mean drain-timeout?":         {Flags: map[string]string{"drain-timeot": "1s"}},
 		`--limits-shards: "many" is not a non-negative integer`:            {Flags: map[string]string{"limits-shards": "many"}},
 	} {
-		if _, err := LoadConfig(s); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v\nwant %s", err, says)
+		if _, err := LoadConfig(s); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%v\nwant %s", err, wantText)
 		}
 	}
 }
@@ -159,8 +159,8 @@ func TestBadEnvironmentAndFlags(t *testing.T) {
 func TestValidate(t *testing.T) {
 	cert, key := certificate(t)
 	for name, c := range map[string]struct {
-		change func(*Config)
-		says   string // empty if the configuration is valid
+		change   func(*Config)
+		wantText string // empty if the configuration is valid
 	}{
 		"no data":              {func(c *Config) { c.Data = " " }, "data (--data) is empty"},
 		"no port":              {func(c *Config) { c.GRPC = "localhost" }, "expected HOST:PORT"},
@@ -193,11 +193,11 @@ func TestValidate(t *testing.T) {
 			conf := DefaultConfig()
 			c.change(&conf)
 			err := conf.Validate()
-			if c.says == "" && err != nil || c.says != "" && (errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.says)) {
-				t.Errorf("%v, want %q", err, c.says)
+			if c.wantText == "" && err != nil || c.wantText != "" && (errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.wantText)) {
+				t.Errorf("%v, want %q", err, c.wantText)
 			}
-			if c.says != "" && errs.As(err).Details["field"] == "" {
-				t.Errorf("no field is named: %v", err)
+			if c.wantText != "" && errs.As(err).Details["field"] == "" {
+				t.Errorf("the error does not name a field: %v", err)
 			}
 		})
 	}
@@ -211,12 +211,12 @@ func TestSizes(t *testing.T) {
 	}
 	for _, text := range []string{"", "MiB", "-1", "1.5GiB", "9999999999TiB", "1MB", "1 2MiB"} {
 		if got, err := parseSize(text); err == nil {
-			t.Errorf("%q was taken for %d", text, got)
+			t.Errorf("%q was parsed as %d", text, got)
 		}
 	}
 	for _, n := range []int64{0, 1, 1023, 1024, 1 << 20, 3 << 30, 1<<20 + 1} {
 		if got, err := parseSize(sizeText(n)); err != nil || got != n {
-			t.Errorf("%d is written %s and read %d, %v", n, sizeText(n), got, err)
+			t.Errorf("%d is formatted as %s and parsed as %d, %v", n, sizeText(n), got, err)
 		}
 	}
 }
@@ -247,11 +247,11 @@ func TestSettingsAreLoggedAndSecretsAreNot(t *testing.T) {
 		}
 	}
 	if strings.Contains(out.String(), "limits.key_bytes") {
-		t.Error("a limit at its default is shown")
+		t.Error("a limit at its default was logged")
 	}
 	secret := Field{Name: "token", Secret: true, Get: func(*Config) string { return "hush" }}
 	if secret.Effective(&c) != "(hidden)" {
-		t.Error("a secret is shown")
+		t.Error("a secret was not masked")
 	}
 }
 
@@ -261,7 +261,7 @@ func TestMemoryLimit(t *testing.T) {
 		t.Errorf("%d MiB", got>>20)
 	}
 	if c.MemoryLimit = 1 << 30; c.memoryLimit() != 1<<30 {
-		t.Error("the setting does not win")
+		t.Error("the explicit setting did not take precedence")
 	}
 }
 

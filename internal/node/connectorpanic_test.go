@@ -26,11 +26,11 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 	n := start(t, config, options...)
 	c := clientOf(t, n)
 	put(t, dial(t, n), "orders", "a")
-	_, err := applyYAML(within(t), c, text)
+	_, err := applyYAML(testContext(t), c, text)
 	if err == nil || !strings.Contains(err.Error(), "sink bug") || !strings.Contains(err.Error(), "source bug") {
 		t.Fatalf("apply returned %v", err)
 	}
-	if _, err := applyYAML(within(t), c, text, client.Force()); err != nil {
+	if _, err := applyYAML(testContext(t), c, text, client.Force()); err != nil {
 		t.Fatal(err)
 	}
 	for restart := range 2 {

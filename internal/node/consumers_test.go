@@ -17,18 +17,18 @@ import (
 )
 
 // deliveryLog records the events that consumers have processed, including duplicates.
-type book struct {
+type deliveryLog struct {
 	mu   sync.Mutex
 	done []string
 }
 
-func (b *book) note(d *client.Delivery) {
+func (b *deliveryLog) note(d *client.Delivery) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.done = append(b.done, fmt.Sprintf("%s/%d", d.Key, d.Revision))
 }
 
-func (b *book) has(n int) bool {
+func (b *deliveryLog) has(n int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.done) >= n
@@ -54,7 +54,7 @@ func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOp
 func TestConsumersShare(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
-	log, all := dial(t, n), &book{}
+	log, all := dial(t, n), &deliveryLog{}
 	for range 2 {
 		subscribe(t, clientOf(t, n), "mails", client.SubscribeOptions{Concurrency: 4}, func(_ context.Context, d *client.Delivery) error {
 			all.note(d)
@@ -64,17 +64,17 @@ func TestConsumersShare(t *testing.T) {
 	for i := range 200 {
 		put(t, log, "orders", fmt.Sprint("k", i%5))
 	}
-	testkit.Eventually(t, "all events are done", func() bool { return all.has(200) })
+	testkit.Eventually(t, "all events are processed", func() bool { return all.has(200) })
 	for k := range 5 {
 		for r := range 40 {
 			one, next := fmt.Sprintf("k%d/%d", k, r+1), fmt.Sprintf("k%d/%d", k, r+2)
 			if i, j := slices.Index(all.done, one), slices.Index(all.done, next); i < 0 || j >= 0 && j < i {
-				t.Fatalf("%s came as number %d, %s as number %d", one, i, next, j)
+				t.Fatalf("%s was delivered at index %d, %s at index %d", one, i, next, j)
 			}
 		}
 	}
 	if len(all.done) != 200 {
-		t.Errorf("%d events were done, of 200", len(all.done))
+		t.Errorf("%d events were processed, want 200", len(all.done))
 	}
 }
 
@@ -83,7 +83,7 @@ func TestConsumersShare(t *testing.T) {
 func TestVerdicts(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
-	log, c, all, failed := dial(t, n), clientOf(t, n), &book{}, false
+	log, c, all, failed := dial(t, n), clientOf(t, n), &deliveryLog{}, false
 	put(t, log, "orders", "lost")
 	taken := make(chan struct{})
 	leave := subscribe(t, c, "mails", client.SubscribeOptions{}, func(ctx context.Context, d *client.Delivery) error {
@@ -107,13 +107,13 @@ func TestVerdicts(t *testing.T) {
 		all.note(d)
 		return nil
 	})
-	testkit.Eventually(t, "both streams are done", func() bool { return all.has(2) })
+	testkit.Eventually(t, "both streams are processed", func() bool { return all.has(2) })
 	if slices.Sort(all.done); !slices.Equal(all.done, []string{"late/1", "lost/1"}) {
 		t.Error(all.done)
 	}
 	var held []client.HeldStream
-	testkit.Eventually(t, "one of them is held", func() bool {
-		lanes, err := c.SubscriptionLanes(within(t), "mails")
+	testkit.Eventually(t, "one stream is parked", func() bool {
+		lanes, err := c.SubscriptionLanes(testContext(t), "mails")
 		if err == nil && len(lanes) == 1 {
 			held = lanes[0].Held
 		}
@@ -122,12 +122,12 @@ func TestVerdicts(t *testing.T) {
 	if h := held[0]; h.Key != "bad" || h.Revision != 1 || !h.Parked || h.Reason != "no such customer" {
 		t.Errorf("%+v", h)
 	}
-	if _, err := c.DeleteStream(within(t), "orders", "bad", false); err != nil {
+	if _, err := c.DeleteStream(testContext(t), "orders", "bad", false); err != nil {
 		t.Fatal(err)
 	}
-	lanes, err := c.SubscriptionLanes(within(t), "mails")
+	lanes, err := c.SubscriptionLanes(testContext(t), "mails")
 	if err != nil || len(lanes[0].Held) != 1 || !strings.HasPrefix(lanes[0].Held[0].Reason, "the event has been deleted, so a replay starts at revision 3") {
-		t.Errorf("of a stream that was deleted while it is parked: %+v %v", lanes, err)
+		t.Errorf("a stream that was deleted while parked: %+v %v", lanes, err)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestPull(t *testing.T) {
 	put(t, log, "orders", "a")
 	pull := func() string {
 		t.Helper()
-		r, err := all.Pull(within(t), &gestav1.PullRequest{Name: "mails", Max: 5, Wait: durationpb.New(10 * time.Second)})
+		r, err := all.Pull(testContext(t), &gestav1.PullRequest{Name: "mails", Max: 5, Wait: durationpb.New(10 * time.Second)})
 		if err != nil || len(r.GetDeliveries()) != 1 {
 			t.Fatalf("%v %v", r, err)
 		}
@@ -148,7 +148,7 @@ func TestPull(t *testing.T) {
 	}
 	settle := func(attempt string) int {
 		t.Helper()
-		r, err := all.Settle(within(t), &gestav1.SettleRequest{Name: "mails", Verdicts: []*gestav1.Verdict{{Attempt: attempt}}})
+		r, err := all.Settle(testContext(t), &gestav1.SettleRequest{Name: "mails", Verdicts: []*gestav1.Verdict{{Attempt: attempt}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -157,9 +157,9 @@ func TestPull(t *testing.T) {
 	first := pull()
 	second := pull() // redelivered after the ack timeout
 	if first == second || settle(first) != 1 || settle(second) != 0 || settle(second) != 1 {
-		t.Error("a late verdict must say so, and one in time count")
+		t.Error("a late verdict must be reported as late, and a timely one accepted")
 	}
 	if third := pull(); settle(third) != 0 {
-		t.Error("the next event of the stream comes when the one before is done")
+		t.Error("the stream's next event was not delivered and acknowledged")
 	}
 }

@@ -14,12 +14,12 @@ import (
 
 // Consumers connected to any node continue after the shard's leader is lost. No event is lost, and streams keep their
 // order.
-func TestConsumersOutliveTheLeader(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestConsumersSurviveFailover(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	applySubscription(t, c.nodes["n1"], "mails", `{"topic":"orders","from":"start"}`)
 	c.puts("n1", "first", 1)
-	leader, all := c.leader(1), &book{}
+	leader, all := c.leader(1), &deliveryLog{}
 	left := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == leader })
 	for _, name := range []string{leader, left[0]} {
 		subscribe(t, clientOf(t, c.nodes[name], c.nodes[left[1]]), "mails", client.SubscribeOptions{Concurrency: 3}, func(_ context.Context, d *client.Delivery) error {
@@ -30,7 +30,7 @@ func TestConsumersOutliveTheLeader(t *testing.T) {
 	const events = 60
 	for i := range events {
 		if i == events/2 {
-			c.until("some events are done", func() bool { return all.has(5) })
+			c.until("some events are processed", func() bool { return all.has(5) })
 			c.drop(leader)
 		}
 		c.puts(left[0], fmt.Sprint("k", i%3), 1)
@@ -44,7 +44,7 @@ func TestConsumersOutliveTheLeader(t *testing.T) {
 		for r := 1; r <= events/3; r++ {
 			c.until(fmt.Sprintf("k%d/%d is done", k, r), func() bool { return first(k, r) >= 0 })
 			if r > 1 && first(k, r) < first(k, r-1) {
-				t.Errorf("k%d/%d came before the one ahead of it", k, r)
+				t.Errorf("k%d/%d was delivered before its predecessor", k, r)
 			}
 		}
 	}

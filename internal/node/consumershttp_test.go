@@ -44,6 +44,6 @@ func TestPullByHTTP(t *testing.T) {
 		t.Error(late)
 	}
 	if late := post("settle", `{"verdicts":[{"attempt":"`+attempt+`"}]}`); !strings.Contains(late, attempt) {
-		t.Error("a second verdict changes nothing, and is listed:", late)
+		t.Error("a duplicate verdict must be reported as late:", late)
 	}
 }

@@ -44,7 +44,7 @@ func startDatabase(t *testing.T, kind string) *killable {
 }
 
 // sinkName returns the name of the sink connector for this database.
-func (d *killable) receiver() string {
+func (d *killable) sinkName() string {
 	if d.kind == "mariadb" {
 		return "mysql"
 	}
@@ -54,7 +54,7 @@ func (d *killable) receiver() string {
 func (d *killable) open(t *testing.T) *sql.DB {
 	t.Helper()
 	driver, address := "pgx", d.url
-	if d.receiver() == "mysql" {
+	if d.sinkName() == "mysql" {
 		at := strings.NewReplacer("mysql://", "", "@", "@tcp(", "/shop", ")/shop")
 		driver, address = "mysql", at.Replace(d.url)
 	}

@@ -15,26 +15,26 @@ import (
 
 // A topic is deleted through one node while its first event is appended through another. In either order, an
 // acknowledged event must end up in a topic that every node knows.
-func TestDeletionBesideAnAppend(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestTopicDeletionRacesWithAppend(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.until("the level of marks", func() bool { return c.host("n1").Level() == meta.FeatureUnasked })
+	c.until("the feature level is raised", func() bool { return c.host("n1").Level() == meta.FeatureUnasked })
 	deleted, kept := 0, 0
 	for i := range 20 {
 		name := fmt.Sprintf("topic-%d", i)
-		if _, err := topicsOf(c.nodes["n1"]).CreateTopic(within(t), &gestav1.CreateTopicRequest{Name: name}); err != nil {
+		if _, err := topicsOf(c.nodes["n1"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: name}); err != nil {
 			t.Fatal(err)
 		}
 		c.until("n2 knows it", func() bool { _, ok := c.host("n2").Meta().Topic(name); return ok })
 		var both sync.WaitGroup
 		var removed, appended error
 		both.Go(func() {
-			_, removed = topicsOf(c.nodes["n1"]).DeleteTopic(within(t), &gestav1.DeleteTopicRequest{Name: name})
+			_, removed = topicsOf(c.nodes["n1"]).DeleteTopic(testContext(t), &gestav1.DeleteTopicRequest{Name: name})
 		})
 		both.Go(func() {
 			commit := gatewaytest.Commit(event.Expect{}, [2]string{name, "k"})
 			commit.NoCreate = true
-			_, _, appended = c.nodes["n2"].gate.Append(within(t), gateway.Caller{}, commit)
+			_, _, appended = c.nodes["n2"].gate.Append(testContext(t), gateway.Caller{}, commit)
 		})
 		both.Wait()
 		if (removed == nil) == (appended == nil) {

@@ -79,7 +79,7 @@ func compareItems(t *testing.T, c *client.Client) {
 	var want map[string][]int
 	var total int
 	var made []*client.Recorded
-	testkit.Eventually(t, "all items are there", func() bool { // an abandoned append may still be committed
+	testkit.Eventually(t, "all items are derived", func() bool { // an abandoned append may still be committed
 		want, total = itemsOf(t, c)
 		made, _ = readAll(t, c, "large-items", 0, client.ReadOptions{})
 		return len(made) == total
@@ -100,15 +100,15 @@ func compareItems(t *testing.T, c *client.Client) {
 
 // TestDerivedTopicAcrossShards derives a two-shard topic from a three-shard topic, while nodes fail under load.
 func TestDerivedTopicAcrossShards(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 3, 3)
 	all := clientOf(t, c.all()...)
-	if _, err := all.CreateTopic(within(t), "orders", client.Partitioned(3)); err != nil {
+	if _, err := all.CreateTopic(testContext(t), "orders", client.Partitioned(3)); err != nil {
 		t.Fatal(err)
 	}
 	text := "kind: topic\nname: large-items\npartitions: 2\n---" + largeItems
-	if _, _, err := all.Apply(within(t), []client.Declarations{{Name: "items.yaml", Text: []byte(text)}}); err != nil {
+	if _, _, err := all.Apply(testContext(t), []client.Declarations{{Name: "items.yaml", Text: []byte(text)}}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -120,13 +120,13 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 		t.Helper()
 		var before uint64
 		events := func() uint64 {
-			found, err := all.Topic(within(t), "large-items")
+			found, err := all.Topic(testContext(t), "large-items")
 			if err != nil {
 				return 0
 			}
 			return found.Events
 		}
-		testkit.Eventually(t, "the topic is there", func() bool { before = events(); return before > 0 })
+		testkit.Eventually(t, "the topic exists", func() bool { before = events(); return before > 0 })
 		testkit.Eventually(t, "the topic grows", func() bool { return events() > before+50 })
 	}
 	for _, shard := range []uint32{1, 2} {
@@ -141,17 +141,17 @@ func TestDerivedTopicAcrossShards(t *testing.T) {
 	compareItems(t, all)
 	_, shards := readAll(t, all, "large-items", 0, client.ReadOptions{})
 	if slices.Sort(shards); len(slices.Compact(shards)) != 2 {
-		t.Errorf("the derived topic lies on shards %v", shards)
+		t.Errorf("the derived topic is on shards %v", shards)
 	}
 }
 
 // TestDerivedTopicLifecycle previews a derived topic with a dry run, and then creates, changes and deletes it.
-func TestDerivedTopicIsDeclared(t *testing.T) {
+func TestDerivedTopicLifecycle(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
 	apply := func(text string, opts ...client.ApplyOption) []string {
 		t.Helper()
-		effects, _, err := c.Apply(within(t), []client.Declarations{{Name: "items.yaml", Text: []byte(text)}}, opts...)
+		effects, _, err := c.Apply(testContext(t), []client.Declarations{{Name: "items.yaml", Text: []byte(text)}}, opts...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	}
 	order := func(data string) {
 		t.Helper()
-		if _, err := c.Append(within(t), client.Append{Topic: "orders", Key: "1", Events: []client.Event{{Type: "OrderPlaced", Data: []byte(data)}}}); err != nil {
+		if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "1", Events: []client.Event{{Type: "OrderPlaced", Data: []byte(data)}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -175,16 +175,16 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 			return len(got) >= len(want)
 		})
 		if !slices.Equal(got, want) {
-			t.Errorf("there are %v, want %v", got, want)
+			t.Errorf("got %v, want %v", got, want)
 		}
 	}
 	order(`{"items":[{"sku":"a","price":51,"n":1}]}`)
 	if notes := strings.Join(apply(largeItems, client.DryRun()), "\n"); !strings.Contains(notes, `produces 1, such as large-items/a ItemOrdered {"order":"1","n":1}`) {
-		t.Errorf("the trial says %q", notes)
+		t.Errorf("the dry run reported %q", notes)
 	}
 	slip := strings.ReplaceAll(largeItems, "topic: orders", "topic: order")
 	if notes := strings.Join(apply(slip, client.DryRun()), "\n"); !strings.Contains(notes, "topic order does not exist yet; did you mean orders?") {
-		t.Errorf("of a topic that there is not: %q", notes)
+		t.Errorf("nonexistent input topic: %q", notes)
 	}
 	apply(largeItems)
 	order(`{"items":[{"sku":"a","price":"much","n":2}]}`)
@@ -192,10 +192,10 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	change := func(text string) { // later events use the new definition
 		t.Helper()
 		apply(text)
-		if err := c.PauseSource(within(t), "large-items", false); err != nil {
+		if err := c.PauseSource(testContext(t), "large-items", false); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.ResumeSource(within(t), "large-items", false); err != nil {
+		if err := c.ResumeSource(testContext(t), "large-items", false); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -203,13 +203,13 @@ func TestDerivedTopicIsDeclared(t *testing.T) {
 	order(`{"items":[{"sku":"a","price":52,"n":3}]}`)
 	types("ItemOrdered", "gesta.refused", "ItemSold")
 	// A newly added input topic is read from its start, although the source's checkpoint is past it.
-	if _, err := c.Append(within(t), client.Append{Topic: "offers", Key: "1", Events: []client.Event{{Type: "OrderPlaced", Data: []byte(`{"items":[{"sku":"b","price":60,"n":5}]}`)}}}); err != nil {
+	if _, err := c.Append(testContext(t), client.Append{Topic: "offers", Key: "1", Events: []client.Event{{Type: "OrderPlaced", Data: []byte(`{"items":[{"sku":"b","price":60,"n":5}]}`)}}}); err != nil {
 		t.Fatal(err)
 	}
 	order(`{"items":[]}`)
 	apply(strings.NewReplacer("topic: orders", "topics: [orders, offers]", "ItemOrdered", "ItemWanted").Replace(largeItems))
 	types("ItemOrdered", "gesta.refused", "ItemSold", "ItemWanted")
-	if err := c.DeleteResource(within(t), "source", "large-items"); err != nil {
+	if err := c.DeleteResource(testContext(t), "source", "large-items"); err != nil {
 		t.Fatal(err)
 	}
 	order(`{"items":[{"sku":"a","price":53,"n":4}]}`)

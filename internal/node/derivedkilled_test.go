@@ -17,9 +17,9 @@ import (
 // end up with each expected event exactly once, in order.
 func TestDerivedTopicOfAKilledNode(t *testing.T) {
 	testkit.Chaos(t)
-	if dir := os.Getenv(killedFolder); dir != "" {
+	if dir := os.Getenv(killedDir); dir != "" {
 		n := start(t, testConfig(t, dir))
-		if err := declareSource(t, n, largeItems); err != nil {
+		if err := applyText(t, n, largeItems); err != nil {
 			t.Fatal(err)
 		}
 		fmt.Print(appending)
@@ -31,7 +31,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 	dir := t.TempDir()
 	for range 3 {
 		child := exec.Command(os.Args[0], "-test.run=^TestDerivedTopicOfAKilledNode$", "-test.timeout=2m")
-		child.Env = append(os.Environ(), killedFolder+"="+dir)
+		child.Env = append(os.Environ(), killedDir+"="+dir)
 		out, err := child.StdoutPipe()
 		if err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	closeNode(t, start(t, c))
 	c.HTTP = testkit.FreeAddr(t)
-	disk := &scarce{FS: vfs.OS()}
+	disk := &fakeDisk{FS: vfs.OS()}
 	disk.free.Store(1)
 	begin := func(ctx context.Context) (started chan *Node, failed chan error, logged chan string) {
 		started, failed, logged = make(chan *Node, 1), make(chan error, 1), make(chan string, 1)
@@ -50,10 +50,10 @@ func TestStartOnAFullDisk(t *testing.T) {
 		return started, failed, logged
 	}
 
-	ctx, stop := context.WithCancel(within(t))
+	ctx, stop := context.WithCancel(testContext(t))
 	_, failed, logged := begin(ctx)
-	if said := <-logged; !strings.Contains(said, "full") || !strings.Contains(said, c.Data) {
-		t.Fatalf("the log says %q", said)
+	if message := <-logged; !strings.Contains(message, "full") || !strings.Contains(message, c.Data) {
+		t.Fatalf("logged %q", message)
 	}
 	resp, err := http.Get("http://" + c.HTTP + "/ready")
 	if err != nil {
@@ -69,7 +69,7 @@ func TestStartOnAFullDisk(t *testing.T) {
 		t.Fatal("it started")
 	}
 
-	started, failed, logged := begin(within(t))
+	started, failed, logged := begin(testContext(t))
 	<-logged
 	disk.free.Store(1 << 40)
 	select {

@@ -207,7 +207,7 @@ func TestEntitiesByWire(t *testing.T) {
 	entities := gestav1.NewEntitiesClient(conn)
 	execute := func(q *gestav1.ExecuteRequest) *gestav1.ExecuteResponse {
 		t.Helper()
-		r, err := entities.Execute(within(t), q)
+		r, err := entities.Execute(testContext(t), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -221,7 +221,7 @@ func TestEntitiesByWire(t *testing.T) {
 	}
 	refused := func(q *gestav1.ExecuteRequest, want string) map[string]string {
 		t.Helper()
-		_, err := entities.Execute(within(t), q)
+		_, err := entities.Execute(testContext(t), q)
 		code, details := codeOf(t, err)
 		if code != want {
 			t.Fatalf("%s, want %s: %v", code, want, err)
@@ -246,7 +246,7 @@ func TestEntitiesByWire(t *testing.T) {
 	again := plus("a", "c3", 3)
 	again.ReturnState = true
 	if r := execute(again); !r.Repeated || !strings.Contains(string(r.State.GetData()), `"N":6`) || r.State.Revision != 3 {
-		t.Fatalf("a repeat with its state got %v", r)
+		t.Fatalf("a duplicate command with its state returned %v", r)
 	}
 	h.mu.Lock()
 	if h.colds != 2 { // initially, and after the undeclared event
@@ -256,7 +256,7 @@ func TestEntitiesByWire(t *testing.T) {
 	state := func(q *gestav1.StateRequest) string {
 		t.Helper()
 		q.Kind = "counter"
-		r, err := entities.State(within(t), q)
+		r, err := entities.State(testContext(t), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -281,12 +281,12 @@ func TestEntitiesByWire(t *testing.T) {
 		}
 	}
 	check()
-	if _, err := entities.State(within(t), &gestav1.StateRequest{Kind: "counter", Key: "never"}); err == nil {
-		t.Fatal("a state of nothing")
+	if _, err := entities.State(testContext(t), &gestav1.StateRequest{Kind: "counter", Key: "never"}); err == nil {
+		t.Fatal("got a state for a nonexistent entity")
 	}
 	other := counterHello()
 	other.Service = "others"
-	_, err := tryAttach(within(t), conn, other)
+	_, err := tryAttach(testContext(t), conn, other)
 	if code, _ := codeOf(t, err); code != "exists" {
 		t.Fatal(err)
 	}
@@ -296,17 +296,17 @@ func TestEntitiesByWire(t *testing.T) {
 	entities = gestav1.NewEntitiesClient(conn)
 	blind := counterHello()
 	blind.Kinds[0].Events = []*gestav1.EventType{{Name: "added", Versions: []uint32{7}}}
-	_, err = tryAttach(within(t), conn, blind)
+	_, err = tryAttach(testContext(t), conn, blind)
 	if code, d := codeOf(t, err); code != "unsupported" || d["unreadable"] != "added version 0" {
 		t.Fatal(err)
 	}
 	attach(t, conn, counterHello())
 	check()
-	del, err := entities.Delete(within(t), &gestav1.DeleteRequest{Kind: "counter", Key: "a", Id: "d1"})
+	del, err := entities.Delete(testContext(t), &gestav1.DeleteRequest{Kind: "counter", Key: "a", Id: "d1"})
 	if err != nil || del.Revision != 11 {
 		t.Fatal(del, err)
 	}
-	if del, err = entities.Delete(within(t), &gestav1.DeleteRequest{Kind: "counter", Key: "a", Id: "d1"}); err != nil || del.Revision != 11 || !del.Repeated {
+	if del, err = entities.Delete(testContext(t), &gestav1.DeleteRequest{Kind: "counter", Key: "a", Id: "d1"}); err != nil || del.Revision != 11 || !del.Repeated {
 		t.Fatal(del, err)
 	}
 	refused(plus("a", "after", 1), "gone")
@@ -331,7 +331,7 @@ func TestReplayIsChecked(t *testing.T) {
 		h.lies = lies
 		h.mu.Unlock()
 		for i := range 7 { // two of these store a snapshot
-			if _, err := entities.Execute(within(t), plus(key, fmt.Sprint(i), 1)); err != nil {
+			if _, err := entities.Execute(testContext(t), plus(key, fmt.Sprint(i), 1)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -341,10 +341,10 @@ func TestReplayIsChecked(t *testing.T) {
 	}
 	<-h.ended // the server ends the stream after the drain
 	attach(t, conn, hello)
-	if r, err := entities.Execute(within(t), plus("honest", "more", 1)); err != nil || string(r.Reply.Data) != "8" {
+	if r, err := entities.Execute(testContext(t), plus("honest", "more", 1)); err != nil || string(r.Reply.Data) != "8" {
 		t.Fatal(r, err)
 	}
-	_, err := entities.Execute(within(t), plus("liar", "more", 1))
+	_, err := entities.Execute(testContext(t), plus("liar", "more", 1))
 	if code, d := codeOf(t, err); code != "internal" || d["reason"] != "replay" {
 		t.Fatal(err)
 	}
@@ -356,18 +356,18 @@ func TestMalformedCommands(t *testing.T) {
 	handler(t, n)
 	c := clientOf(t, n)
 	for data, field := range map[string]string{`{"N":"many"}`: "data.N", `{`: "data"} {
-		_, err := c.Execute(within(t), client.Command{Kind: "account", Key: "a", Name: "Deposit", Payload: client.Payload{Data: []byte(data)}})
+		_, err := c.Execute(testContext(t), client.Command{Kind: "account", Key: "a", Name: "Deposit", Payload: client.Payload{Data: []byte(data)}})
 		if e := wantCode(t, err, client.CodeInvalid); e.Details["field"] != field {
 			t.Errorf("%s: %+v", data, e)
 		}
 	}
-	_, err := c.Execute(within(t), client.Command{Kind: "account", Key: "a", Name: "Withdraw"})
+	_, err := c.Execute(testContext(t), client.Command{Kind: "account", Key: "a", Name: "Withdraw"})
 	wantCode(t, err, client.CodeInvalid)
 }
 
 // A state query without a handler reports that reason, even if its deadline is shorter than the server's wait for a
 // handler.
-func TestAStateThatNobodyMakes(t *testing.T) {
+func TestStateQueryWithoutHandler(t *testing.T) {
 	c := clientOf(t, start(t, testConfig(t, t.TempDir())))
 	for _, limit := range []time.Duration{2 * time.Second, 600 * time.Millisecond} {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)

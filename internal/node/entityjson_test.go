@@ -109,7 +109,7 @@ func takeNotes(task *gestav1.Task) *gestav1.Result {
 }
 
 // httpJSON sends an HTTP request and returns the status and the decoded JSON response.
-func httpSays(t *testing.T, n *Node, method, path, id, body string) (int, map[string]any) {
+func httpJSON(t *testing.T, n *Node, method, path, id, body string) (int, map[string]any) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTPAddr()+path, strings.NewReader(body))
 	if err != nil {
@@ -128,17 +128,17 @@ func httpSays(t *testing.T, n *Node, method, path, id, body string) (int, map[st
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := map[string]any{}
-	if err := json.Unmarshal(text, &said); err != nil {
+	message := map[string]any{}
+	if err := json.Unmarshal(text, &message); err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	return a.StatusCode, said
+	return a.StatusCode, message
 }
 
 // data returns the JSON payload of a response's reply or state.
-func data(t *testing.T, said map[string]any, what string) any {
+func data(t *testing.T, message map[string]any, what string) any {
 	t.Helper()
-	v, _ := said[what].(map[string]any)
+	v, _ := message[what].(map[string]any)
 	return v["data"]
 }
 
@@ -150,26 +150,26 @@ func TestProtobufEntitiesSpeakJSON(t *testing.T) {
 
 	write := "/v1/entities/note/n-1/commands/write?return_state=true"
 	for _, repeated := range []bool{false, true} {
-		code, said := httpSays(t, n, "POST", write, "w-1", `{"name": "milk", "cancel": true}`)
-		if code != 200 || data(t, said, "reply") != "milk" || said["repeated"] != repeated {
-			t.Fatalf("%d: %v", code, said)
+		code, message := httpJSON(t, n, "POST", write, "w-1", `{"name": "milk", "cancel": true}`)
+		if code != 200 || data(t, message, "reply") != "milk" || message["repeated"] != repeated {
+			t.Fatalf("%d: %v", code, message)
 		}
-		if state, _ := data(t, said, "state").(map[string]any); state["name"] != "milk" || state["cancel"] != true {
-			t.Errorf("the state is %v", said["state"])
+		if state, _ := data(t, message, "state").(map[string]any); state["name"] != "milk" || state["cancel"] != true {
+			t.Errorf("the state is %v", message["state"])
 		}
 	}
-	if code, said := httpSays(t, n, "GET", "/v1/entities/note/n-1/state?revision=1", "", ""); code != 200 || data(t, said, "state").(map[string]any)["name"] != "milk" {
-		t.Errorf("%d: %v", code, said)
+	if code, message := httpJSON(t, n, "GET", "/v1/entities/note/n-1/state?revision=1", "", ""); code != 200 || data(t, message, "state").(map[string]any)["name"] != "milk" {
+		t.Errorf("%d: %v", code, message)
 	}
-	if code, said := httpSays(t, n, "POST", write, "", `{"nmae": "milk"}`); code != 400 || said["field"] != "data.nmae" || !strings.Contains(said["detail"].(string), "gesta.v1.Action") {
-		t.Errorf("%d: %v", code, said)
+	if code, message := httpJSON(t, n, "POST", write, "", `{"nmae": "milk"}`); code != 400 || message["field"] != "data.nmae" || !strings.Contains(message["detail"].(string), "gesta.v1.Action") {
+		t.Errorf("%d: %v", code, message)
 	}
 
 	entities := gestav1.NewEntitiesClient(conn)
 	ask := &gestav1.ExecuteRequest{Kind: "note", Key: "n-1", Command: "write", Payload: &gestav1.Payload{Data: []byte(`{"name":"eggs"}`)}, ReturnState: true}
 	r, err := entities.Execute(t.Context(), ask)
 	if err != nil || r.Reply.GetContentType() != "application/protobuf" || r.State.GetContentType() != "application/protobuf" {
-		t.Errorf("who did not ask for JSON got it: %v, %v", r, err)
+		t.Errorf("got JSON without requesting it: %v, %v", r, err)
 	}
 	ask.AsJson = true
 	if r, err = entities.Execute(t.Context(), ask); err != nil || string(r.Reply.GetData()) != `"eggs"` || !json.Valid(r.State.GetData()) {
@@ -194,13 +194,13 @@ func TestDescriptionsThatDoNotParseAreRefused(t *testing.T) {
 // The event descriptors that a handler provides are available for drafting schemas.
 func TestHandlersDescribeTheirEvents(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	serveNotes(t, within(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
-	metricFactory, err := clientOf(t, n).DescribedEvents(within(t), "note")
-	if err != nil || len(metricFactory) != 1 || metricFactory[0].Type != "written" || metricFactory[0].Message != "gesta.v1.Action" || len(metricFactory[0].Versions) != 1 {
-		t.Fatalf("%+v, %v", metricFactory, err)
+	serveNotes(t, testContext(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
+	described, err := clientOf(t, n).DescribedEvents(testContext(t), "note")
+	if err != nil || len(described) != 1 || described[0].Type != "written" || described[0].Message != "gesta.v1.Action" || len(described[0].Versions) != 1 {
+		t.Fatalf("%+v, %v", described, err)
 	}
-	declareAt(t, n, "kind: schema\nname: written\ntopic: note\ntype: written\nversions:\n  0: {message: gesta.v1.Action, descriptors: "+
-		base64.StdEncoding.EncodeToString(metricFactory[0].Descriptors)+"}\n")
+	applyAt(t, n, "kind: schema\nname: written\ntopic: note\ntype: written\nversions:\n  0: {message: gesta.v1.Action, descriptors: "+
+		base64.StdEncoding.EncodeToString(described[0].Descriptors)+"}\n")
 	if status, body := get(t, n, "/v1/messages/note"); status != http.StatusOK || !strings.Contains(body, "gesta.v1.Action") {
 		t.Errorf("by HTTP: %d %.200s", status, body)
 	}

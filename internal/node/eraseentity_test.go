@@ -14,20 +14,20 @@ func TestEraseAnEventOfAnEntity(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	db, of := clientOf(t, n), stocks("stock", 3)
 	service := client.Service{Name: "stocks", Kinds: []client.Kind{of}}
-	stop := serves(t, n, service)
+	stop := attachService(t, n, service)
 	move := func() {
 		t.Helper()
-		if _, err := of.Send(within(t), db, "a", moves{By: []int{1}}, ""); err != nil {
+		if _, err := of.Send(testContext(t), db, "a", moves{By: []int{1}}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
 	erase := func(revision int) error {
 		t.Helper()
-		e, err := db.Read(within(t), client.StreamScope("stock", "a"), client.ReadOptions{Limit: 1, From: string(rune('0' + revision))}).Next()
+		e, err := db.Read(testContext(t), client.StreamScope("stock", "a"), client.ReadOptions{Limit: 1, From: string(rune('0' + revision))}).Next()
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = db.Erase(within(t), "stock", []string{"a"}, client.EraseOptions{Events: []string{e.ID}})
+		_, err = db.Erase(testContext(t), "stock", []string{"a"}, client.EraseOptions{Events: []string{e.ID}})
 		return err
 	}
 	move()
@@ -35,20 +35,20 @@ func TestEraseAnEventOfAnEntity(t *testing.T) {
 	wantCode(t, erase(1), client.CodeConflict)
 	move()
 	move()
-	testkit.Eventually(t, "the event goes", func() bool { return erase(1) == nil })
+	testkit.Eventually(t, "the event is erased", func() bool { return erase(1) == nil })
 	stop()
 	newer := stocks("stock", 3)
 	newer.StateVersion = 1
 	service.Kinds = []client.Kind{newer}
-	stop = serves(t, n, service)
-	testkit.Eventually(t, "the refusal names the state that is read now", func() bool {
+	stop = attachService(t, n, service)
+	testkit.Eventually(t, "the error names the state version that is now in use", func() bool {
 		err := erase(2)
 		return client.CodeOf(err) == client.CodeConflict && strings.Contains(err.Error(), "stock/1")
 	})
 	stop()
 	service.Kinds = []client.Kind{of}
-	serves(t, n, service)
-	if s, err := db.State(within(t), "stock", "a"); err != nil || string(s.Data) != `{"Sum":4}` {
+	attachService(t, n, service)
+	if s, err := db.State(testContext(t), "stock", "a"); err != nil || string(s.Data) != `{"Sum":4}` {
 		t.Errorf("the entity is %s, %v", s.Data, err)
 	}
 }

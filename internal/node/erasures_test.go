@@ -19,30 +19,30 @@ const annabel = "Annabel-Lee-1849"
 // TestErasedEverywhere erases a stream while one of three nodes is down. The data must be absent from every file of
 // every node after that node returns, and after a corrupt segment is repaired from a peer.
 func TestErasedEverywhere(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	people := clientOf(t, c.nodes["n1"])
 	ann := client.Event{ID: annabel, Type: "Registered", Data: []byte(`{"name":"` + annabel + `"}`), Tags: []string{annabel}, Metadata: map[string]string{"actor": annabel}}
-	if _, err := people.Append(within(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{ann}}); err != nil {
+	if _, err := people.Append(testContext(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{ann}}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := people.Append(within(t), client.Append{Topic: "customers", Key: "c-2", Events: []client.Event{{Type: "Registered"}}}); err != nil {
+	if _, err := people.Append(testContext(t), client.Append{Topic: "customers", Key: "c-2", Events: []client.Event{{Type: "Registered"}}}); err != nil {
 		t.Fatal(err)
 	}
-	c.heldBy(true, "n1", "n2", "n3")
+	c.awaitDataOnDisk(true, "n1", "n2", "n3")
 	c.drop("n3")
-	if _, err := people.Erase(within(t), "customers", []string{"c-1"}, client.EraseOptions{Now: true}); err != nil {
+	if _, err := people.Erase(testContext(t), "customers", []string{"c-1"}, client.EraseOptions{Now: true}); err != nil {
 		t.Fatal(err)
 	}
-	c.heldBy(false, "n1", "n2")
-	c.until("a receipt that names the node that is away, and no other", func() bool {
+	c.awaitDataOnDisk(false, "n1", "n2")
+	c.until("the receipt names only the node that is down", func() bool {
 		e := receipt(t, people)
 		return e.State == "removed" && len(e.Holders) == 1 && e.Holders[0].Name == "n3"
 	})
 
 	c.start("n3")
-	c.until("a receipt that is complete", func() bool { return receipt(t, people).State == "erased" })
-	c.heldBy(false, "n1", "n2", "n3")
+	c.until("the receipt is complete", func() bool { return receipt(t, people).State == "erased" })
+	c.awaitDataOnDisk(false, "n1", "n2", "n3")
 
 	c.drop("n2")
 	segments, err := filepath.Glob(filepath.Join(c.conf["n2"].Data, "shards", "0001", "*.seg"))
@@ -53,13 +53,13 @@ func TestErasedEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start("n2")
-	c.until("a receipt after a repair", func() bool { return receipt(t, people).State == "erased" })
-	c.heldBy(false, "n1", "n2", "n3")
+	c.until("the receipt is complete after the repair", func() bool { return receipt(t, people).State == "erased" })
+	c.awaitDataOnDisk(false, "n1", "n2", "n3")
 }
 
 func receipt(t *testing.T, c *client.Client) (found client.Erasure) {
 	t.Helper()
-	for e, err := range c.Erasures(within(t), "customers", "c-1") {
+	for e, err := range c.Erasures(testContext(t), "customers", "c-1") {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func receipt(t *testing.T, c *client.Client) (found client.Erasure) {
 
 // awaitDataOnDisk waits until the files of every named node contain the personal data or, if held is false, until none
 // do.
-func (c *crew) heldBy(held bool, names ...string) {
+func (c *testCluster) awaitDataOnDisk(held bool, names ...string) {
 	c.t.Helper()
 	var last []string
 	defer func() {
@@ -78,7 +78,7 @@ func (c *crew) heldBy(held bool, names ...string) {
 			c.t.Logf("found in %v", last)
 		}
 	}()
-	c.until("the secret's files", func() bool {
+	c.until("the files have the expected contents", func() bool {
 		last = nil
 		for _, name := range names {
 			found := filesWith(c.t, c.conf[name].Data, annabel)
@@ -115,17 +115,17 @@ func TestErasedInDerivedTopics(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
 	const moves = "kind: source\nname: moves\ntopic: moves\nevents: {topic: customers, types: [Moved], where: data.to != 'Rome'}\n"
-	if _, _, err := c.Apply(within(t), []client.Declarations{{Name: "moves.yaml", Text: []byte(moves)}}); err != nil {
+	if _, _, err := c.Apply(testContext(t), []client.Declarations{{Name: "moves.yaml", Text: []byte(moves)}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, to := range []string{"Lisbon", "Porto"} {
 		moved := client.Event{Type: "Moved", Data: []byte(`{"to":"` + to + `"}`)}
-		if _, err := c.Append(within(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{moved}}); err != nil {
+		if _, err := c.Append(testContext(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{moved}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	revisions := func() (all []uint64) {
-		for e, err := range c.Read(within(t), client.StreamScope("moves", "c-1"), client.ReadOptions{}).All() {
+		for e, err := range c.Read(testContext(t), client.StreamScope("moves", "c-1"), client.ReadOptions{}).All() {
 			if err != nil {
 				return nil // the topic does not exist yet
 			}
@@ -135,18 +135,18 @@ func TestErasedInDerivedTopics(t *testing.T) {
 	}
 	wait := func(what string, ok func() bool) {
 		t.Helper()
-		end, look := time.After(patience), time.NewTicker(20*time.Millisecond)
-		defer look.Stop()
+		end, tick := time.After(testTimeout), time.NewTicker(20*time.Millisecond)
+		defer tick.Stop()
 		for !ok() {
 			select {
-			case <-look.C:
+			case <-tick.C:
 			case <-end:
 				t.Fatalf("%s: %v", what, revisions())
 			}
 		}
 	}
 	wait("the derived events", func() bool { return slices.Equal(revisions(), []uint64{1, 2}) })
-	if _, err := c.Erase(within(t), "customers", []string{"c-1"}, client.EraseOptions{}); err != nil {
+	if _, err := c.Erase(testContext(t), "customers", []string{"c-1"}, client.EraseOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	wait("the derived stream has its tombstone alone", func() bool { return slices.Equal(revisions(), []uint64{3}) })
@@ -160,12 +160,12 @@ func TestErasedInDerivedTopics(t *testing.T) {
 func TestErasedInTables(t *testing.T) {
 	t.Parallel()
 	files := &sqlite.Files{Folder: t.TempDir()}
-	n := start(t, testConfig(t, t.TempDir()), fileReceivers(files))
+	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
 	for _, key := range []string{"c-1", "c-2"} {
 		for _, to := range []string{"Lisbon", "Porto"} {
 			moved := client.Event{Type: "Moved", Data: []byte(`{"to":"` + to + `"}`), Tags: []string{"moves"}}
-			if _, err := c.Append(within(t), client.Append{Topic: "customers", Key: key, Events: []client.Event{moved}}); err != nil {
+			if _, err := c.Append(testContext(t), client.Append{Topic: "customers", Key: key, Events: []client.Event{moved}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -177,7 +177,7 @@ func TestErasedInTables(t *testing.T) {
 	follow := func() {
 		t.Helper()
 		for name := range tables {
-			if err := c.WaitForSubscription(within(t), name, ""); err != nil {
+			if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -186,7 +186,7 @@ func TestErasedInTables(t *testing.T) {
 		applySubscription(t, n, name, `{"topic":"customers",`+spec+`}`)
 	}
 	follow()
-	if _, err := c.Erase(within(t), "customers", []string{"c-1"}, client.EraseOptions{}); err != nil {
+	if _, err := c.Erase(testContext(t), "customers", []string{"c-1"}, client.EraseOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	follow()

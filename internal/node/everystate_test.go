@@ -87,33 +87,33 @@ func (s *states) all() map[string]string {
 }
 
 // stateSink is a sink under test. It rejects the streams with the key "bad" until repair is called.
-type follower struct {
-	with Option
-	to   string
-	mend func(n *Node)
-	run  func(ctx context.Context, n *Node)
-	all  func() map[string]string
+type stateSink struct {
+	with   Option
+	to     string
+	repair func(n *Node)
+	run    func(ctx context.Context, n *Node)
+	all    func() map[string]string
 }
 
 // TestStatesAfterEachEvent delivers multi-event commits to each type of sink. The sink must receive the state after
 // each event and no state after a deletion, also when a parked stream is replayed. This must hold whether the states
 // come from snapshots or from the handler.
 func TestStatesAfterEachEvent(t *testing.T) {
-	for name, open := range map[string]func(t *testing.T) follower{
+	for name, open := range map[string]func(t *testing.T) stateSink{
 		"http": toHTTP, "consumers": toConsumers, "sqlite": toSQLite, "postgres": toPostgres,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := open(t)
 			n := start(t, testConfig(t, t.TempDir()), f.with)
 			applySubscription(t, n, "stocks", f.to)
-			serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
+			attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
 			c, want := clientOf(t, n), map[string]string{}
 			for _, kind := range []string{"carried", "folded"} {
 				for _, key := range []string{"bad", "good", "live"} {
 					moveAll(t, c, kind, key, want)
 				}
 			}
-			ctx, stop := context.WithCancel(within(t))
+			ctx, stop := context.WithCancel(testContext(t))
 			var running sync.WaitGroup
 			if f.run != nil {
 				running.Go(func() { f.run(ctx, n) })
@@ -121,14 +121,14 @@ func TestStatesAfterEachEvent(t *testing.T) {
 			defer running.Wait()
 			defer stop()
 			testkit.Eventually(t, "two streams are parked", func() bool { return len(parked(t, n)) == 2 })
-			f.mend(n)
+			f.repair(n)
 			all := gestav1.NewSubscriptionsClient(n.Connect())
-			testkit.Eventually(t, "none is parked", func() bool {
+			testkit.Eventually(t, "no stream is parked", func() bool {
 				if len(parked(t, n)) > 0 { // a worker with the old definition may have parked it again
-					_, _ = all.ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
+					_, _ = all.ReplaySubscription(testContext(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
 					return false
 				}
-				_, err := all.WaitForSubscription(within(t), &gestav1.WaitForSubscriptionRequest{Name: "stocks"})
+				_, err := all.WaitForSubscription(testContext(t), &gestav1.WaitForSubscriptionRequest{Name: "stocks"})
 				return err == nil
 			})
 			if got := f.all(); !maps.Equal(got, want) {
@@ -143,7 +143,7 @@ func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]s
 	t.Helper()
 	revision, sum := 0, 0
 	for _, m := range []moves{{By: []int{1, 2, 3}}, {By: []int{4}}, {By: []int{5, 6}, End: key != "live"}} {
-		if _, err := stocks(kind, 0).Send(within(t), c, key, m, ""); err != nil {
+		if _, err := stocks(kind, 0).Send(testContext(t), c, key, m, ""); err != nil {
 			t.Fatal(err)
 		}
 		for _, by := range m.By {
@@ -172,9 +172,9 @@ func parked(t *testing.T, n *Node) (held []subscription.Held) {
 const toStates = `{"topics":["carried","folded"],"from":"start","with_state":true,
 	"retry":{"attempts":1,"at_least":"1ms"},"to":%s}`
 
-func toHTTP(t *testing.T) follower {
+func toHTTP(t *testing.T) stateSink {
 	var s states
-	var mended atomic.Bool
+	var repaired atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var m struct {
 			Event struct {
@@ -187,7 +187,7 @@ func toHTTP(t *testing.T) follower {
 		if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
 			t.Error(err)
 		}
-		if m.Event.Subject == "bad" && !mended.Load() {
+		if m.Event.Subject == "bad" && !repaired.Load() {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			return
 		}
@@ -202,26 +202,26 @@ func toHTTP(t *testing.T) follower {
 		o, err := httpsink.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 		return subscription.Receiver{Sink: o}, err
 	}
-	return follower{
-		with: WithReceivers(map[string]subscription.Factory{"http": open}),
-		to:   fmt.Sprintf(toStates, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
-		mend: func(*Node) { mended.Store(true) }, all: s.all,
+	return stateSink{
+		with:   WithReceivers(map[string]subscription.Factory{"http": open}),
+		to:     fmt.Sprintf(toStates, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
+		repair: func(*Node) { repaired.Store(true) }, all: s.all,
 	}
 }
 
-func toConsumers(t *testing.T) follower {
+func toConsumers(t *testing.T) stateSink {
 	var s states
-	var mended atomic.Bool
+	var repaired atomic.Bool
 	take := func(_ context.Context, d *client.Delivery) error {
-		if d.Key == "bad" && !mended.Load() {
+		if d.Key == "bad" && !repaired.Load() {
 			return client.Park("bad")
 		}
 		s.take(t, d)
 		return nil
 	}
-	return follower{
+	return stateSink{
 		with: func(*options) {}, to: fmt.Sprintf(toStates, `{"consumers":{}}`),
-		mend: func(*Node) { mended.Store(true) }, all: s.all,
+		repair: func(*Node) { repaired.Store(true) }, all: s.all,
 		run: func(ctx context.Context, n *Node) {
 			if err := clientOf(t, n).Subscribe(ctx, "stocks", take, client.SubscribeOptions{Concurrency: 4}); err != nil {
 				t.Error(err)
@@ -232,7 +232,7 @@ func toConsumers(t *testing.T) follower {
 
 // toTable returns a table sink with one row per event. The column expression fails for bad streams until it is
 // repaired.
-func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.DB, error)) follower {
+func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.DB, error)) stateSink {
 	declare := func(bad string) string {
 		n := fmt.Sprintf(`key == "bad" ? (%s) : state == null ? "none" : string(int(state.Sum))`, bad)
 		return fmt.Sprintf(toStates, fmt.Sprintf(`{%q:{%s,"table":"states",
@@ -244,7 +244,7 @@ func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.D
 			t.Fatal(err)
 		}
 		defer db.Close()
-		rows, err := db.QueryContext(within(t), "select id, state from states")
+		rows, err := db.QueryContext(testContext(t), "select id, state from states")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -262,24 +262,24 @@ func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.D
 		}
 		return got
 	}
-	mend := func(n *Node) {
+	repair := func(n *Node) {
 		applySubscription(t, n, "stocks", declare(`state == null ? "none" : string(int(state.Sum))`))
 	}
-	return follower{with: with, to: declare(`string(int(key))`), mend: mend, all: all}
+	return stateSink{with: with, to: declare(`string(int(key))`), repair: repair, all: all}
 }
 
-func toSQLite(t *testing.T) follower {
+func toSQLite(t *testing.T) stateSink {
 	files := &sqlite.Files{Folder: t.TempDir()}
 	read := func() (*sql.DB, error) { return files.Reader("x.db") }
-	return toTable(t, "sqlite", `"file":"x.db"`, fileReceivers(files), read)
+	return toTable(t, "sqlite", `"file":"x.db"`, sqliteSinks(files), read)
 }
 
-func toPostgres(t *testing.T) follower {
+func toPostgres(t *testing.T) stateSink {
 	server, err := servers.StartPostgres("fsync=off")
 	servers.Need(t, err)
 	t.Cleanup(server.Stop)
 	read := func() (*sql.DB, error) { return sql.Open("pgx", server.URL) }
-	return toTable(t, "postgres", fmt.Sprintf(`"url":%q`, server.URL), tableReceivers(), read)
+	return toTable(t, "postgres", fmt.Sprintf(`"url":%q`, server.URL), databaseSinks(), read)
 }
 
 // TestLogHasEveryState checks that a consumer receives the state after each event of a commit, even when the handler
@@ -287,11 +287,11 @@ func toPostgres(t *testing.T) follower {
 // release that cannot read them could take over.
 func TestLogHasEveryState(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	stop := serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
+	stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
 	c := clientOf(t, n)
 	moveThree := func(key string) {
 		t.Helper()
-		if _, err := stocks("stock", 1).Send(within(t), c, key, moves{By: []int{1, 2, 3}}, ""); err != nil {
+		if _, err := stocks("stock", 1).Send(testContext(t), c, key, moves{By: []int{1, 2, 3}}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -299,10 +299,10 @@ func TestLogHasEveryState(t *testing.T) {
 	applySubscription(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
 	moveThree("after")
 	if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[0 0 3] [1 2 3]]" {
-		t.Errorf("before and after the declaration, the log has states at %v", got)
+		t.Errorf("before and after the apply, the log has states at %v", got)
 	}
 	stop()
-	ctx, enough := context.WithCancel(within(t))
+	ctx, enough := context.WithCancel(testContext(t))
 	var sums []string
 	err := c.Subscribe(ctx, "stocks", func(_ context.Context, d *client.Delivery) error {
 		if sums = append(sums, string(d.State.Data)); len(sums) == 3 {
@@ -323,7 +323,7 @@ func TestStatesOfOneVersion(t *testing.T) {
 		statesOfOneVersion(t, n, n)
 	})
 	t.Run("of a cluster", func(t *testing.T) {
-		c := newCrew(t, "n1", "n2", "n3")
+		c := newTestCluster(t, "n1", "n2", "n3")
 		c.start("n1", "n2", "n3")
 		handlersAt := "n1" // must not be the leader
 		if c.leader(1) == handlersAt {
@@ -334,11 +334,11 @@ func TestStatesOfOneVersion(t *testing.T) {
 }
 
 func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
-	stop := serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
+	stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
 	c := clientOf(t, n)
 	move := func(by int) {
 		t.Helper()
-		if _, err := stocks("stock", 1).Send(within(t), c, "a", moves{By: []int{by}}, ""); err != nil {
+		if _, err := stocks("stock", 1).Send(testContext(t), c, "a", moves{By: []int{by}}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -359,10 +359,10 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 		Fold:     func(s total, e moved) total { s.Total += e.By; return s },
 		Commands: client.Commands[moves]{"Move": {}}, Events: client.Events[moved]{"Moved": {0: {}}},
 	}
-	serves(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{newer}})
+	attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{newer}})
 	move(3)
 	old := &event.State{Payload: event.Payload{Type: "stock"}}
-	testkit.Eventually(t, "all know the newer version", func() bool {
+	testkit.Eventually(t, "all nodes see the newer version", func() bool {
 		return !slices.ContainsFunc(all, func(n *Node) bool { return !n.isStateOutdated("stock", old) })
 	})
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
@@ -380,7 +380,7 @@ func statesOfOneVersion(t *testing.T, n *Node, all ...*Node) {
 
 // TestProtobufSnapshots checks that Protobuf snapshots are delivered as JSON after the handler that described them has
 // detached.
-func TestCarriedProtobuf(t *testing.T) {
+func TestProtobufSnapshots(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	names := &client.Entity[*apipb.Method, moves, moved]{
 		Kind: "name", SnapshotEvery: 1,
@@ -393,9 +393,9 @@ func TestCarriedProtobuf(t *testing.T) {
 		Commands: client.Commands[moves]{"Move": {}}, Events: client.Events[moved]{"Moved": {0: {}}},
 	}
 	applySubscription(t, n, "names", `{"topic":"name","from":"start","with_state":true}`)
-	stop := serves(t, n, client.Service{Name: "names", Kinds: []client.Kind{names}})
+	stop := attachService(t, n, client.Service{Name: "names", Kinds: []client.Kind{names}})
 	c := clientOf(t, n)
-	if _, err := names.Send(within(t), c, "a", moves{}, ""); err != nil {
+	if _, err := names.Send(testContext(t), c, "a", moves{}, ""); err != nil {
 		t.Fatal(err)
 	}
 	stop()

@@ -20,7 +20,7 @@ import (
 func statesAt(t *testing.T, n *Node, key string, events uint64) (at []uint64) {
 	t.Helper()
 	for revision := uint64(1); revision <= events; revision++ {
-		l, err := n.engine.router.Load(within(t), event.LoadSpec{
+		l, err := n.engine.router.Load(testContext(t), event.LoadSpec{
 			Topic: []byte("stock"), Key: []byte(key), AtMost: revision, Accept: event.States{All: true}, Bytes: 1, Barrier: true,
 		})
 		if err != nil {
@@ -37,15 +37,15 @@ func statesAt(t *testing.T, n *Node, key string, events uint64) (at []uint64) {
 func TestEveryStateInACluster(t *testing.T) {
 	const subscription = `{"topic":"stock","where":"key.startsWith(\"new\")","from":"start","with_state":true}`
 	names := []string{"n1", "n2", "n3"}
-	c := newCrew(t, names...)
+	c := newTestCluster(t, names...)
 	c.with["n3"] = withFeature(meta.FeatureUnasked)
 	c.start(names...)
 	decider := "n1" // not n3, which is restarted
 	if c.leader(1) == decider {
 		decider = "n2"
 	}
-	stop := serves(t, c.nodes[decider], client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
-	c.served("stock", 1)
+	stop := attachService(t, c.nodes[decider], client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
+	c.awaitServed("stock", 1)
 	moves := func(age string, wantAt ...uint64) map[string]string {
 		t.Helper()
 		want := map[string]string{}
@@ -59,13 +59,13 @@ func TestEveryStateInACluster(t *testing.T) {
 		return want
 	}
 	one := resource.Item{Kind: "subscription", Name: "stocks", Spec: json.RawMessage(subscription)}
-	_, _, err := c.host("n1").Meta().Declare(within(t), resource.Application{Items: []resource.Item{one}, Salt: "x"})
+	_, _, err := c.host("n1").Meta().Declare(testContext(t), resource.Application{Items: []resource.Item{one}, Salt: "x"})
 	if errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "n3") {
-		t.Errorf("a declaration beside an older release: %v", err)
+		t.Errorf("an apply while an older release is a member: %v", err)
 	}
 	moves("old", 0, 0, 3, 4, 4, 4, 7)
 
-	if err := c.nodes["n3"].Close(within(t)); err != nil {
+	if err := c.nodes["n3"].Close(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	delete(c.nodes, "n3")
@@ -73,7 +73,7 @@ func TestEveryStateInACluster(t *testing.T) {
 	c.start("n3")
 	c.until("n3 is upgraded", func() bool { return c.host("n1").Meta().Lowest() == meta.Feature })
 	applySubscription(t, c.nodes["n1"], "stocks", subscription)
-	c.until("the decider follows the level", func() bool { return c.host(decider).Level() == meta.FeatureResources })
+	c.until("the handler's node has the new feature level", func() bool { return c.host(decider).Level() == meta.FeatureResources })
 	want := moves("new", 1, 2, 3, 4, 5, 6, 7)
 
 	stop()
@@ -82,7 +82,7 @@ func TestEveryStateInACluster(t *testing.T) {
 		got.take(t, d)
 		return nil
 	})
-	c.until("all have come", func() bool { return len(got.all()) == len(want) })
+	c.until("all events are delivered", func() bool { return len(got.all()) == len(want) })
 	if all := got.all(); !maps.Equal(all, want) {
 		t.Errorf("got  %v\nwant %v", all, want)
 	}

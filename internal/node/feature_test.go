@@ -13,7 +13,7 @@ import (
 // A mixed-version cluster works at the feature level of the older release, and rejects features that it lacks. After
 // the upgrade, the level rises and nodes of the older release can no longer join.
 func TestMixedReleases(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.with["n3"] = withFeature(meta.FeatureCluster)
 	c.start("n1", "n2", "n3")
 	for _, name := range []string{"n1", "n2", "n3"} {
@@ -32,44 +32,44 @@ func TestMixedReleases(t *testing.T) {
 		})
 	}
 	level(meta.FeatureCluster)
-	if _, err := c.host("n1").AddShard(within(t), 3); err != nil {
+	if _, err := c.host("n1").AddShard(testContext(t), 3); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"n1", "n3"} {
-		_, err := topicsOf(c.nodes[name]).CreateTopic(within(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2})
+		_, err := topicsOf(c.nodes[name]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2})
 		if e := errs.As(err); err == nil || e.Code != errs.Unsupported || e.Details["node"] != "n3" || !strings.Contains(e.Message, "level 2") {
-			t.Fatalf("%s: a partitioned topic before n3 can follow it: %v", name, err)
+			t.Fatalf("%s: a partitioned topic before n3 supports it: %v", name, err)
 		}
 	}
-	if _, err := topicsOf(c.nodes["n1"]).CreateTopic(within(t), &gestav1.CreateTopicRequest{Name: "narrow"}); err != nil {
+	if _, err := topicsOf(c.nodes["n1"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "narrow"}); err != nil {
 		t.Errorf("a topic on the first shard: %v", err)
 	}
 
-	if err := c.nodes["n3"].Close(within(t)); err != nil {
+	if err := c.nodes["n3"].Close(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	delete(c.nodes, "n3")
 	delete(c.with, "n3")
 	c.start("n3")
 	level(meta.FeatureUnasked)
-	if _, err := topicsOf(c.nodes["n3"]).CreateTopic(within(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2}); err != nil {
-		t.Errorf("a partitioned topic when all can follow it: %v", err)
+	if _, err := topicsOf(c.nodes["n3"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2}); err != nil {
+		t.Errorf("a partitioned topic after all nodes support it: %v", err)
 	}
 	c.heads("a", 6)
 
 	c.drop("n3")
-	if n, err := Start(within(t), c.conf["n3"], withFeature(meta.FeatureCluster)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "newer") {
-		t.Errorf("n3 goes back to the older release: %v", err)
+	if n, err := Start(testContext(t), c.conf["n3"], withFeature(meta.FeatureCluster)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "newer") {
+		t.Errorf("n3 is downgraded: %v", err)
 		if n != nil {
-			_ = n.Close(gone())
+			_ = n.Close(canceledContext())
 		}
 	}
 	conf := c.config("n4")
 	conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
-	if n, err := Start(within(t), conf, withFeature(meta.FeatureCluster)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "n4") {
+	if n, err := Start(testContext(t), conf, withFeature(meta.FeatureCluster)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "n4") {
 		t.Errorf("n4 joins with the older release: %v", err)
 		if n != nil {
-			_ = n.Close(gone())
+			_ = n.Close(canceledContext())
 		}
 	}
 }

@@ -37,7 +37,7 @@ func vault(hung <-chan struct{}) *client.Entity[padded, deposit, deposited] {
 // Forwarded commands do not block each other, keep their order per entity, and are answered even if the combined
 // responses are large.
 func TestForwardedCommands(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	for name, conf := range c.conf { // use the production limits
 		usual := DefaultConfig().Limits
 		conf.Limits.StateBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes, conf.Limits.SegmentBytes = usual.StateBytes, usual.EntryBytes, 2<<20, 16<<20
@@ -46,9 +46,9 @@ func TestForwardedCommands(t *testing.T) {
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	hung := make(chan struct{})
-	serves(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{vault(hung)}})
-	c.served("vault", 1)
-	stream, err := gestav1.NewEntitiesClient(connect(t, c.nodes["n2"])).ExecuteStream(within(t))
+	attachService(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{vault(hung)}})
+	c.awaitServed("vault", 1)
+	stream, err := gestav1.NewEntitiesClient(connect(t, c.nodes["n2"])).ExecuteStream(testContext(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestForwardedCommands(t *testing.T) {
 
 	f.send(false, f.call("hangs", 0), f.call("goes on", 1))
 	if got := f.answers(1); got["goes on"] == nil {
-		t.Errorf("the command that hangs was answered first: %v", got)
+		t.Errorf("the blocked command was answered first: %v", got)
 	}
 	close(hung)
 	f.answers(1)
@@ -68,7 +68,7 @@ func TestForwardedCommands(t *testing.T) {
 	f.answers(many)
 	for i, revision := range f.revisions["order"] {
 		if revision != uint64(i+1) {
-			t.Fatalf("command %d of an entity became its event %d", i+1, revision)
+			t.Fatalf("command %d of an entity produced revision %d", i+1, revision)
 		}
 	}
 
@@ -99,7 +99,7 @@ func (f *forwarding) call(key string, n int) *gestav1.ExecuteCall {
 	}
 	f.keys, f.places = append(f.keys, key), append(f.places, len(f.revisions[key]))
 	f.revisions[key] = append(f.revisions[key], 0)
-	return &gestav1.ExecuteCall{CallId: uint64(len(f.keys) - 1), Timeout: durationpb.New(patience), Request: &gestav1.ExecuteRequest{
+	return &gestav1.ExecuteCall{CallId: uint64(len(f.keys) - 1), Timeout: durationpb.New(testTimeout), Request: &gestav1.ExecuteRequest{
 		Kind: "vault", Key: key, Command: "Deposit", Payload: &gestav1.Payload{Data: fmt.Appendf(nil, `{"N":%d}`, n)},
 	}}
 }

@@ -41,7 +41,7 @@ type sold struct {
 }
 
 // tillHandler is the handler for tills. It asks for a retry the first time that it sees each "later" command.
-type sells struct {
+type tillHandler struct {
 	hang chan struct{}
 	mu   sync.Mutex
 	late map[string]bool
@@ -49,7 +49,7 @@ type sells struct {
 
 const tooMuch = 300 << 10 // exceeds the reply and state limits
 
-func (d *sells) decide(s till, o order, id string) (events []sold, reply any, end bool, err error) {
+func (d *tillHandler) decide(s till, o order, id string) (events []sold, reply any, end bool, err error) {
 	switch o.What {
 	case "no":
 		return nil, nil, false, client.Reject("sold_out", "none is left").With("n", fmt.Sprint(s.N))
@@ -84,7 +84,7 @@ func fold(s till, e sold) till {
 	return s
 }
 
-func (d *sells) entity() *client.Entity[till, order, sold] {
+func (d *tillHandler) entity() *client.Entity[till, order, sold] {
 	return &client.Entity[till, order, sold]{
 		Kind: "till", StateType: "till", SnapshotEvery: 2, Timeout: 4 * time.Second, Fold: fold,
 		Decide: func(s till, o order, about *client.About) (client.Decision[sold], error) {
@@ -96,7 +96,7 @@ func (d *sells) entity() *client.Entity[till, order, sold] {
 }
 
 // ServeHTTP serves the handler as a webhook, which is stateless between requests.
-func (d *sells) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (d *tillHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		State    *struct{ Data till }
 		Events   []struct{ Data sold }
@@ -153,7 +153,7 @@ func (d *sells) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // handlerTransports returns, for each handler transport, a function that starts a node with the handler attached.
-func ways(d *sells) map[string]func(t *testing.T) *Node {
+func handlerTransports(d *tillHandler) map[string]func(t *testing.T) *Node {
 	serve := func(t *testing.T, run func(ctx context.Context, s client.Service) error) {
 		ctx, stop := context.WithCancel(context.Background())
 		attached, served := make(chan struct{}, 1), make(chan error, 1)
@@ -206,15 +206,15 @@ func ways(d *sells) map[string]func(t *testing.T) *Node {
 }
 
 // Every handler transport gives the same results for the same commands, and contains handler faults in the same way.
-func TestEveryWayToAHandler(t *testing.T) {
+func TestEveryHandlerTransport(t *testing.T) {
 	for _, name := range []string{"attached", "in process", "webhook"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // the test waits for a handler timeout
-			d := &sells{hang: make(chan struct{}), late: map[string]bool{}}
-			n := ways(d)[name](t)
+			d := &tillHandler{hang: make(chan struct{}), late: map[string]bool{}}
+			n := handlerTransports(d)[name](t)
 			release := sync.OnceFunc(func() { close(d.hang) })
 			t.Cleanup(release)
-			w := &wayTest{T: t, client: clientOf(t, n), conn: connect(t, n)}
+			w := &transportTest{T: t, client: clientOf(t, n), conn: connect(t, n)}
 			w.decides()
 			w.refuses()
 			w.contains()
@@ -225,13 +225,13 @@ func TestEveryWayToAHandler(t *testing.T) {
 }
 
 // transportTest runs the checks against one handler transport.
-type wayTest struct {
+type transportTest struct {
 	*testing.T
 	client *client.Client
 	conn   *grpc.ClientConn // for calls that must not be retried
 }
 
-func (t *wayTest) send(key string, o order, with ...func(*client.Command)) (client.Outcome, error) {
+func (t *transportTest) send(key string, o order, with ...func(*client.Command)) (client.Outcome, error) {
 	t.Helper()
 	data, err := json.Marshal(o)
 	if err != nil {
@@ -244,7 +244,7 @@ func (t *wayTest) send(key string, o order, with ...func(*client.Command)) (clie
 	return t.client.Execute(t.Context(), c)
 }
 
-func (t *wayTest) sells(key string, o order, reply string, revision uint64, with ...func(*client.Command)) client.Outcome {
+func (t *transportTest) sells(key string, o order, reply string, revision uint64, with ...func(*client.Command)) client.Outcome {
 	t.Helper()
 	out, err := t.send(key, o, with...)
 	if err != nil || string(out.Reply.Data) != reply || out.Revision != revision {
@@ -254,7 +254,7 @@ func (t *wayTest) sells(key string, o order, reply string, revision uint64, with
 }
 
 // fails sends a command that must fail with the given code.
-func (t *wayTest) fails(key string, o order, code client.Code, with ...func(*client.Command)) *client.Error {
+func (t *transportTest) fails(key string, o order, code client.Code, with ...func(*client.Command)) *client.Error {
 	t.Helper()
 	_, err := t.send(key, o, with...)
 	var e *client.Error
@@ -266,13 +266,13 @@ func (t *wayTest) fails(key string, o order, code client.Code, with ...func(*cli
 
 func named(id string) func(*client.Command) { return func(c *client.Command) { c.ID = id } }
 
-func (t *wayTest) decides() {
+func (t *transportTest) decides() {
 	t.Helper()
 	for i := 1; i <= 5; i++ {
 		t.sells("a", order{By: 2}, fmt.Sprint(2*i), uint64(i), named(fmt.Sprint("c", i)))
 	}
 	if out := t.sells("a", order{By: 2}, "4", 2, named("c2")); !out.Repeated {
-		t.Error("a repeat is not told so")
+		t.Error("a duplicate was not reported as such")
 	}
 	t.sells("a", order{What: "later", By: 1}, "11", 6)
 	t.sells("a", order{What: "look"}, "11", 6)
@@ -289,7 +289,7 @@ func (t *wayTest) decides() {
 	}
 }
 
-func (t *wayTest) refuses() {
+func (t *transportTest) refuses() {
 	t.Helper()
 	if no := t.fails("a", order{What: "no"}, client.CodeRejected); no.Details["rejection_code"] != "sold_out" || no.Details["n"] != "12" || no.Message != "none is left" {
 		t.Errorf("the rejection is %+v", no)
@@ -301,7 +301,7 @@ func (t *wayTest) refuses() {
 }
 
 // contains triggers each handler fault for one entity, and checks that it and another entity keep working.
-func (t *wayTest) contains() {
+func (t *transportTest) contains() {
 	t.Helper()
 	for _, what := range []string{"fail", "panic"} {
 		if e := t.fails("a", order{What: what}, client.CodeInternal); e.Details["reason"] != "handler_failed" {
@@ -315,7 +315,7 @@ func (t *wayTest) contains() {
 }
 
 // hangs blocks a decision indefinitely. Its caller must get a timely error, and other entities must not be blocked.
-func (t *wayTest) hangs(release func()) {
+func (t *transportTest) hangs(release func()) {
 	t.Helper()
 	var other sync.WaitGroup
 	other.Go(func() {
@@ -332,7 +332,7 @@ func (t *wayTest) hangs(release func()) {
 	t.sells("hangs", order{By: 1}, "1", 1) // the late decision was discarded
 }
 
-func (t *wayTest) ends() {
+func (t *transportTest) ends() {
 	t.Helper()
 	t.sells("b", order{What: "end"}, "", 4)
 	t.fails("b", order{By: 1}, client.CodeGone)

@@ -53,24 +53,24 @@ func openProvider(t *testing.T) (name string, sign func(claims jwt.MapClaims) st
 }
 
 // mustApply applies resources as the embedding program.
-func declareAll(t *testing.T, n *Node, text string) {
+func mustApply(t *testing.T, n *Node, text string) {
 	t.Helper()
-	if err := tryDeclare(t, n, text); err != nil {
+	if err := tryApply(t, n, text); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func tryDeclare(t *testing.T, n *Node, text string) error {
+func tryApply(t *testing.T, n *Node, text string) error {
 	t.Helper()
 	resources := gestav1.NewResourcesClient(n.gate.As(gateway.Caller{Local: true, Identity: authz.Server()}))
-	_, err := resources.ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
+	_, err := resources.ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	return err
 }
 
 // enforceAccess enables access control, overriding the safety checks.
-func closeAccess(t *testing.T, n *Node) {
+func enforceAccess(t *testing.T, n *Node) {
 	t.Helper()
-	asAdmin := admin.WithCaller(within(t), gateway.Caller{Local: true, Identity: authz.Server()})
+	asAdmin := admin.WithCaller(testContext(t), gateway.Caller{Local: true, Identity: authz.Server()})
 	if _, err := n.authn.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -78,19 +78,19 @@ func closeAccess(t *testing.T, n *Node) {
 
 // TestOIDCTokens creates an issuer and a rule for one of its groups, enables access control, and tries tokens of
 // members and non-members.
-func TestAnIssuersTokens(t *testing.T) {
+func TestOIDCTokens(t *testing.T) {
 	name, sign := openProvider(t)
 	n := start(t, testConfig(t, t.TempDir()))
 	issuer := fmt.Sprintf("kind: issuer\nname: corp\nissuer: %s\naudiences: [gesta]\n", name)
-	declareAll(t, n, issuer+"groups: claims.groups\n---\nkind: access\nname: sales\nsubjects: [group:corp/sales]\nactions: [read, append]\ntopics: [orders]\n")
+	mustApply(t, n, issuer+"groups: claims.groups\n---\nkind: access\nname: sales\nsubjects: [group:corp/sales]\nactions: [read, append]\ntopics: [orders]\n")
 	wrong := strings.Replace(issuer, name, name+"/", 1)
-	if err := tryDeclare(t, n, wrong); !strings.Contains(fmt.Sprint(err), "set issuer: "+name) || strings.Contains(fmt.Sprint(err), "apply it anyway") {
-		t.Error("an issuer by another name:", err)
+	if err := tryApply(t, n, wrong); !strings.Contains(fmt.Sprint(err), "set issuer: "+name) || strings.Contains(fmt.Sprint(err), "apply it anyway") {
+		t.Error("a mismatched issuer URL:", err)
 	}
-	closeAccess(t, n)
+	enforceAccess(t, n)
 	as := func(claims jwt.MapClaims) *client.Client {
 		t.Helper()
-		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience, Token: sign(claims)})
+		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout, Token: sign(claims)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +98,7 @@ func TestAnIssuersTokens(t *testing.T) {
 		return c
 	}
 	write := func(c *client.Client) error {
-		_, err := c.Append(within(t), client.Append{Topic: "orders", Key: "o-1", Events: []client.Event{{Type: "OrderPlaced"}}})
+		_, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "o-1", Events: []client.Event{{Type: "OrderPlaced"}}})
 		return err
 	}
 	ann, bob := as(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}), as(jwt.MapClaims{"sub": "bob", "groups": []string{"legal"}})
@@ -106,11 +106,11 @@ func TestAnIssuersTokens(t *testing.T) {
 		t.Error(err)
 	}
 	if err := write(bob); !strings.Contains(fmt.Sprint(err), "user:corp/bob is not permitted to append orders") {
-		t.Error("who is in no group with a right:", err)
+		t.Error("a user outside the permitted group:", err)
 	}
 
 	// Changing an issuer ends the open calls that it authenticated.
-	caller, err := n.authn.Identify(within(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
+	caller, err := n.authn.Identify(testContext(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,16 +119,16 @@ func TestAnIssuersTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer grant.Release()
-	declareAll(t, n, issuer)
+	mustApply(t, n, issuer)
 	select {
 	case <-grant.Ended():
-	case <-within(t).Done():
-		t.Fatal("an open call goes on")
+	case <-testContext(t).Done():
+		t.Fatal("the open call did not end")
 	}
 	if errs.CodeOf(grant.Err()) != errs.Unavailable { // so that clients retry
 		t.Error(grant.Err())
 	}
 	if err := write(ann); !strings.Contains(fmt.Sprint(err), "user:corp/ann is not permitted to append orders") {
-		t.Error("a group that nobody asks for counts:", err)
+		t.Error("a group still applies after its claim was removed:", err)
 	}
 }

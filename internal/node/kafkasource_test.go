@@ -130,9 +130,9 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 	if _, _, err := cl.Apply(b.Context(), []client.Declarations{{Name: "clicks", Text: []byte(text)}}); err != nil {
 		b.Fatal(err)
 	}
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
-	for there := uint64(0); there < uint64(b.N); <-look.C {
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for there := uint64(0); there < uint64(b.N); <-tick.C {
 		if t, err := cl.Topic(b.Context(), "clicks"); err == nil {
 			there = t.Events
 		}

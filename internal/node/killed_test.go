@@ -16,17 +16,17 @@ import (
 
 // Environment variables that make the test binary run as a killable node.
 const (
-	killedFolder   = "GESTA_TEST_FOLDER"
-	killedReceiver = "GESTA_TEST_RECEIVER"
-	killedTable    = "GESTA_TEST_DATABASE"
+	killedDir   = "GESTA_TEST_FOLDER"
+	killedSink  = "GESTA_TEST_RECEIVER"
+	killedTable = "GESTA_TEST_DATABASE"
 )
 
 // TestTableOfAKilledNode repeatedly kills a node, and sometimes its sink's database, during appends. The table must end
 // up with each event of the log exactly once.
 func TestTableOfAKilledNode(t *testing.T) {
 	testkit.Chaos(t)
-	if dir := os.Getenv(killedFolder); dir != "" {
-		appendUntilKilled(t, dir, os.Getenv(killedReceiver), os.Getenv(killedTable))
+	if dir := os.Getenv(killedDir); dir != "" {
+		appendUntilKilled(t, dir, os.Getenv(killedSink), os.Getenv(killedTable))
 		return
 	}
 	for _, kind := range []string{"postgres", "mysql", "mariadb"} {
@@ -35,7 +35,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 			for round := range 4 {
 				killAppending(t, db, dir, round%2 == 1)
 			}
-			compareTable(t, start(t, testConfig(t, dir), tableReceivers()), db)
+			compareTable(t, start(t, testConfig(t, dir), databaseSinks()), db)
 		})
 	}
 }
@@ -43,7 +43,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 // killAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
 func killAppending(t *testing.T, db *killable, dir string, both bool) {
 	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=2m")
-	child.Env = append(os.Environ(), killedFolder+"="+dir, killedReceiver+"="+db.receiver(), killedTable+"="+db.url)
+	child.Env = append(os.Environ(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
 	out, err := child.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func killAppending(t *testing.T, db *killable, dir string, both bool) {
 const appending = "appending"
 
 func appendUntilKilled(t *testing.T, dir, receiver, url string) {
-	n := start(t, testConfig(t, dir), tableReceivers())
+	n := start(t, testConfig(t, dir), databaseSinks())
 	applySubscription(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
 	log := dial(t, n)
 	put(t, log, "orders", "first")
@@ -84,7 +84,7 @@ func appendUntilKilled(t *testing.T, dir, receiver, url string) {
 // compareTable checks the table against the log.
 func compareTable(t *testing.T, n *Node, in *killable) {
 	t.Helper()
-	stream, err := dial(t, n).Read(within(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
+	stream, err := dial(t, n).Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
 	if err != nil {
 		t.Fatal(err)
 	}

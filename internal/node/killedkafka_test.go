@@ -32,25 +32,25 @@ to: {kafka: {brokers: ["%[1]s"], topic: plain, partitions: 3, exactly_once: fals
 // are not.
 func TestRecordsOfKilledNodes(t *testing.T) {
 	if config := os.Getenv(killedNode); config != "" {
-		liveUntilKilled(t, config)
+		runUntilKilled(t, config)
 		return
 	}
 	broker, err := servers.StartKafka()
 	servers.Need(t, err)
 	t.Cleanup(broker.Stop)
 	nodes := members(t, "n1", "n2", "n3")
-	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: patience})
+	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.AddShard(within(t), 3); err != nil {
+	if _, err := c.AddShard(testContext(t), 3); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.CreateTopic(within(t), "orders", client.Partitioned(2)); err != nil {
+	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := c.Apply(within(t), []client.Declarations{{Text: fmt.Appendf(nil, toKafka, broker.Addr)}}, client.Force()); err != nil {
+	if _, _, err := c.Apply(testContext(t), []client.Declarations{{Text: fmt.Appendf(nil, toKafka, broker.Addr)}}, client.Force()); err != nil {
 		t.Fatal(err)
 	}
 	stop := appendOrders(t, c)
@@ -68,20 +68,20 @@ func TestRecordsOfKilledNodes(t *testing.T) {
 	}
 	stop()
 	for _, name := range []string{"orders", "plain"} {
-		if err := c.WaitForSubscription(within(t), name, ""); err != nil {
-			lanes, _ := c.SubscriptionLanes(within(t), "")
+		if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
+			lanes, _ := c.SubscriptionLanes(testContext(t), "")
 			t.Fatalf("%v\n%+v", err, lanes)
 		}
 	}
 	_, history := foldOrders(t, c)
 	once, again := recordsOf(t, broker.Addr, "orders")
 	if len(again) > 0 {
-		t.Errorf("%d records of the topic came twice, such as %s", len(again), again[0])
+		t.Errorf("%d records are duplicates, for example %s", len(again), again[0])
 	}
 	compare(t, "the topic in Kafka", once.all(t), history)
 	plain, again := recordsOf(t, broker.Addr, "plain")
 	compare(t, "the topic without transactions", plain.all(t), history)
-	t.Logf("%d events; without transactions %d came again", len(history), len(again))
+	t.Logf("%d events; %d duplicates without transactions", len(history), len(again))
 }
 
 // recordsOf reads the committed records of a three-partition topic, up to markers that it writes at the ends. again
@@ -96,7 +96,7 @@ func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []strin
 	for p := range int32(3) {
 		from[p], marked = kafka.Start, append(marked, kafka.Partition{Topic: topic, Number: p})
 	}
-	p, mark, err := k.Take(within(t), "test-"+topic, marked)
+	p, mark, err := k.Take(testContext(t), "test-"+topic, marked)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,10 +107,10 @@ func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []strin
 	}
 	defer r.Close()
 	all = &inOrder{}
-	for ctx := within(t); len(from) > 0; {
+	for ctx := testContext(t); len(from) > 0; {
 		records, err := r.Next(ctx)
 		if err != nil {
-			t.Fatalf("%v; partitions that are left: %v", err, from)
+			t.Fatalf("%v; remaining partitions: %v", err, from)
 		}
 		for _, one := range records {
 			if one.Attrs.IsControl() {

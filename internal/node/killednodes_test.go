@@ -92,27 +92,27 @@ from: start
 func TestTablesOfKilledNodes(t *testing.T) {
 	testkit.Chaos(t)
 	if config := os.Getenv(killedNode); config != "" {
-		liveUntilKilled(t, config)
+		runUntilKilled(t, config)
 		return
 	}
 	databases := []*killable{startDatabase(t, "postgres"), startDatabase(t, "mysql")}
 	nodes := members(t, "n1", "n2", "n3")
-	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: patience})
+	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.AddShard(within(t), 3); err != nil {
+	if _, err := c.AddShard(testContext(t), 3); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.CreateTopic(within(t), "orders", client.Partitioned(2)); err != nil {
+	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
 	hook, consumers := &inOrder{}, &inOrder{}
 	at := httptest.NewServer(hook)
 	defer at.Close()
 	declared := []client.Declarations{{Text: fmt.Appendf(nil, tables, databases[0].url, at.URL, databases[1].url)}}
-	if _, _, err := c.Apply(within(t), declared); err != nil {
+	if _, _, err := c.Apply(testContext(t), declared); err != nil {
 		t.Fatal(err)
 	}
 	defer consumers.subscribe(t, c)()
@@ -142,8 +142,8 @@ func TestTablesOfKilledNodes(t *testing.T) {
 	}
 	stop()
 	for _, name := range []string{"orders", "history", "mysql-orders", "mysql-history", "file", "hook", "consumers"} {
-		if err := c.WaitForSubscription(within(t), name, ""); err != nil {
-			lanes, _ := c.SubscriptionLanes(within(t), "")
+		if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
+			lanes, _ := c.SubscriptionLanes(testContext(t), "")
 			t.Fatalf("%v\n%+v", err, lanes)
 		}
 	}
@@ -208,10 +208,10 @@ const serving = "serving"
 // ready waits until the node is serving.
 func (m *member) ready(t *testing.T) {
 	t.Helper()
-	said := make([]byte, len(serving))
-	if _, err := io.ReadFull(m.out, said); err != nil || string(said) != serving {
+	message := make([]byte, len(serving))
+	if _, err := io.ReadFull(m.out, message); err != nil || string(message) != serving {
 		rest, _ := io.ReadAll(m.out)
-		t.Fatalf("%s does not serve: %s%s %v", m.Name, said, rest, err)
+		t.Fatalf("%s is not serving: %s%s %v", m.Name, message, rest, err)
 	}
 }
 
@@ -221,7 +221,7 @@ func (m *member) kill() {
 }
 
 // runUntilKilled is the main function of a member's process.
-func liveUntilKilled(t *testing.T, config string) {
+func runUntilKilled(t *testing.T, config string) {
 	var m member
 	if err := json.Unmarshal([]byte(config), &m); err != nil {
 		t.Fatal(err)
@@ -229,7 +229,7 @@ func liveUntilKilled(t *testing.T, config string) {
 	conf := testConfig(t, filepath.Join(m.Folder, "data"))
 	conf.GRPC, conf.Cluster.NodeID, conf.Cluster.PeerListen, conf.Cluster.Initial = m.GRPC, m.Name, m.Peer, m.Initial
 	var o options
-	tableReceivers()(&o)
+	databaseSinks()(&o)
 	files := &sqlite.Files{Folder: m.files()}
 	o.sinks["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		h, err := hook.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
@@ -337,7 +337,7 @@ func (o *inOrder) subscribe(t *testing.T, c *client.Client) (stop func()) {
 func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 	type row struct{ N, Note any }
 	now := map[string]*row{}
-	for e, err := range c.Read(within(t), client.TopicScope("orders"), client.ReadOptions{}).All() {
+	for e, err := range c.Read(testContext(t), client.TopicScope("orders"), client.ReadOptions{}).All() {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -364,7 +364,7 @@ func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 // rowsOf returns the rows of a three-column query, in the format of foldOrders.
 func rowsOf(t *testing.T, db *sql.DB, query string) (all []string) {
 	t.Helper()
-	rows, err := db.QueryContext(within(t), query)
+	rows, err := db.QueryContext(testContext(t), query)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -393,10 +393,10 @@ func compare(t *testing.T, what string, got, want []string) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("%s has %d rows, the log gives %d", what, len(got), len(want))
+		t.Errorf("%s has %d rows, want %d", what, len(got), len(want))
 		for i := range min(len(got), len(want)) {
 			if got[i] != want[i] {
-				t.Fatalf("the first that differs is %s, and should be %s", got[i], want[i])
+				t.Fatalf("first difference: got %s, want %s", got[i], want[i])
 			}
 		}
 	}

@@ -37,10 +37,10 @@ func TestMetricsNameKinds(t *testing.T) {
 		`gesta_commands_total{code="ok",kind="(other)"} 2`, // the kind beyond the limit, twice
 	} {
 		if !strings.Contains(page.Body.String(), want+"\n") {
-			t.Errorf("there is no %s", want)
+			t.Errorf("missing %s", want)
 		}
 	}
 	if n := strings.Count(page.Body.String(), "\ngesta_handler_breakers_open{"); n != maxLabeledKinds+1 {
-		t.Errorf("%d kinds are named", n)
+		t.Errorf("%d kinds have a label", n)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // A node that cannot write its meta log gives up leadership, reports the failure, and keeps serving through the other
 // nodes.
 func TestAMetaGroupThatStops(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	disks := map[string]*faultfs.FS{}
 	for name := range c.conf {
 		disks[name] = faultfs.New(vfs.OS())
@@ -28,26 +28,26 @@ func TestAMetaGroupThatStops(t *testing.T) {
 			metaLeader = other
 		}
 		c.until(metaLeader+" leads the meta group", func() bool {
-			_ = c.host(other).TransferShard(within(t), 0, metaLeader)
+			_ = c.host(other).TransferShard(testContext(t), 0, metaLeader)
 			return c.host(other).Name(c.host(other).Meta().Status().Leader) == metaLeader
 		})
 		disks[broken].Fail(faultfs.Rule{Op: faultfs.SyncData, Path: filepath.Join(c.conf[broken].Data, "meta", "*")})
 		topic := strings.ReplaceAll(leads, " ", "-")
 		// triggers a write, whose outcome is unknown if the meta leader fails
-		_ = c.host(other).DrainNode(within(t), other, false)
+		_ = c.host(other).DrainNode(testContext(t), other, false)
 
-		c.until(broken+" is not ready, and says why", func() bool {
+		c.until(broken+" is not ready and reports why", func() bool {
 			ready, checks := c.nodes[broken].gate.Ready()
 			return !ready && strings.Contains(checks[0].Reason, "the meta group stopped on this node")
 		})
 		c.until("another leads", func() bool { return c.leader(1) != broken })
-		c.until(other+" hears of it", func() bool { return c.hearsStopped(other, broken) })
+		c.until(other+" sees the stopped replica", func() bool { return c.seesStopped(other, broken) })
 		if got := c.nodes[broken].engine.shards.values()[0]; len(got) != 1 || got[0] != 1 {
 			t.Errorf("gesta_shard_stopped of the meta group: %v", got)
 		}
 		put(t, dial(t, c.nodes[broken]), topic, "a")
 		put(t, dial(t, c.nodes[broken]), topic+"-again", "a")
-		if err := c.host(broken).DrainNode(within(t), other, false); err != nil {
+		if err := c.host(broken).DrainNode(testContext(t), other, false); err != nil {
 			t.Errorf("a change through %s: %v", broken, err)
 		}
 

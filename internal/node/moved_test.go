@@ -8,7 +8,7 @@ import (
 )
 
 // moveTo assigns new peer addresses to stopped nodes, and sets their seed addresses.
-func (c *crew) moveTo(seeds func(addrs map[string]string) (initial, join string), names ...string) {
+func (c *testCluster) moveTo(seeds func(addrs map[string]string) (initial, join string), names ...string) {
 	addrs := map[string]string{}
 	for _, name := range names {
 		addrs[name] = testkit.FreeAddr(c.t)
@@ -23,7 +23,7 @@ func (c *crew) moveTo(seeds func(addrs map[string]string) (initial, join string)
 
 // A node registers its new address with a leader, but none can be elected until the moved nodes have found each other.
 func TestMovedNodesFindEachOther(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	all := []string{"n1", "n2", "n3"}
 	c.start(all...)
 	c.puts("n1", "a", 1)
@@ -37,7 +37,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 			revision++
 		}
 		c.heads("a", revision)
-		c.until("every node knows where the others are now", func() bool {
+		c.until("every node has the new addresses", func() bool {
 			for _, n := range c.nodes {
 				for _, m := range n.engine.host.Meta().Members() {
 					if c.nodes[m.Node] != nil && m.Peer != c.conf[m.Node].Cluster.PeerListen {

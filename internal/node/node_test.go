@@ -30,7 +30,7 @@ import (
 
 // testTimeout limits how long a test waits for an expected event. It is generous, to allow for a busy machine; a
 // passing test never waits this long.
-const patience = 2 * time.Minute
+const testTimeout = 2 * time.Minute
 
 // drainTimeout is how long a closing node waits for in-flight requests.
 const drainTimeout = 20 * time.Second
@@ -45,16 +45,16 @@ func testConfig(t *testing.T, dir string) Config {
 	return c
 }
 
-func within(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
 func start(t *testing.T, c Config, with ...Option) *Node {
 	t.Helper()
-	n, err := Start(within(t), c, append([]Option{searchedLog()}, with...)...)
+	n, err := Start(testContext(t), c, append([]Option{scannedLog()}, with...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func start(t *testing.T, c Config, with ...Option) *Node {
 
 func closeNode(t *testing.T, n *Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Errorf("close: %v", err)
@@ -83,7 +83,7 @@ func dial(t *testing.T, n *Node) gestav1.LogClient {
 
 func put(t *testing.T, log gestav1.LogClient, topic, key string) *gestav1.AppendResponse {
 	t.Helper()
-	r, err := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: key, Events: []*gestav1.Event{{Type: "Happened"}}}}})
+	r, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: key, Events: []*gestav1.Event{{Type: "Happened"}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,9 +112,9 @@ func TestContracts(t *testing.T) {
 	gatewaytest.ShardContract(t, n.engine.router)
 }
 
-func TestWhatWasAppendedIsThereAfterARestart(t *testing.T) {
+func TestAppendsSurviveRestart(t *testing.T) {
 	c := testConfig(t, filepath.Join(t.TempDir(), "data"))
-	first, err := Start(within(t), c)
+	first, err := Start(testContext(t), c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,9 +163,9 @@ func TestRefusedStartsLeaveNothingBehind(t *testing.T) {
 	}
 	defer taken.Close()
 	for name, c := range map[string]struct {
-		change func(*Config)
-		code   errs.Code
-		says   string
+		change   func(*Config)
+		code     errs.Code
+		wantText string
 	}{
 		"port in use":     {func(c *Config) { c.GRPC = taken.Addr().String() }, errs.Unavailable, "--grpc"},
 		"http in use":     {func(c *Config) { c.HTTP = taken.Addr().String() }, errs.Unavailable, "--http"},
@@ -176,35 +176,35 @@ func TestRefusedStartsLeaveNothingBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			conf := testConfig(t, filepath.Join(t.TempDir(), "data"))
 			c.change(&conf)
-			_, err := Start(within(t), conf)
-			if errs.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%s: %v, want %s with %s", errs.CodeOf(err), err, c.code, c.says)
+			_, err := Start(testContext(t), conf)
+			if errs.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.wantText) {
+				t.Errorf("%s: %v, want %s with %s", errs.CodeOf(err), err, c.code, c.wantText)
 			}
 			if _, err := os.Stat(conf.Data); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("the folder was made: %v", err)
+				t.Errorf("the directory was created: %v", err)
 			}
 		})
 	}
 }
 
-func TestAFolderInUse(t *testing.T) {
+func TestDataDirInUse(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	start(t, c)
-	_, err := Start(within(t), c)
+	_, err := Start(testContext(t), c)
 	if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), "in use by another process") {
 		t.Fatal(err)
 	}
 }
 
-func TestDrainEndsFollowersAndKeepsReadyHonest(t *testing.T) {
+func TestDrainEndsReadsAndReportsNotReady(t *testing.T) {
 	c := testConfig(t, t.TempDir())
-	n, err := Start(within(t), c)
+	n, err := Start(testContext(t), c)
 	if err != nil {
 		t.Fatal(err)
 	}
 	log := dial(t, n)
 	put(t, log, "orders", "1")
-	s, err := log.Read(within(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}, Follow: true})
+	s, err := log.Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}, Follow: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +233,7 @@ type fullDisk struct {
 
 func (d *fullDisk) Free(string) (uint64, error) { return d.free, d.err }
 
-func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
+func TestMinFreeDiskRejectsAppends(t *testing.T) {
 	disk := &fullDisk{FS: vfs.OS(), free: 1 << 40}
 	var out strings.Builder
 	n := start(t, testConfig(t, t.TempDir()))
@@ -245,7 +245,7 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 		t.Helper()
 		disk.free, disk.err = free, err
 		w.poll()
-		_, failed := log.Append(within(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "T"}}}}})
+		_, failed := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "T"}}}}})
 		if (failed != nil) != refused || refused && !strings.Contains(failed.Error(), "min_free_disk") {
 			t.Fatalf("with %d free: %v", free, failed)
 		}
@@ -264,7 +264,7 @@ func TestBelowTheDiskFloorAppendsAreRefusedUntilThereIsSpace(t *testing.T) {
 
 func TestRunEndsWhenItIsStoppedBeforeItServes(t *testing.T) {
 	c := testConfig(t, t.TempDir())
-	ctx, stop := context.WithCancel(within(t))
+	ctx, stop := context.WithCancel(testContext(t))
 	stop()
 	if err := Run(ctx, c); err != nil {
 		t.Fatal(err)
@@ -272,9 +272,9 @@ func TestRunEndsWhenItIsStoppedBeforeItServes(t *testing.T) {
 	start(t, c) // the directory lock was released
 }
 
-func TestRunStopsAtOnceAtASecondSignal(t *testing.T) {
+func TestRunStopsImmediatelyOnSecondSignal(t *testing.T) {
 	c := testConfig(t, t.TempDir())
-	ctx, stop := context.WithCancel(within(t))
+	ctx, stop := context.WithCancel(testContext(t))
 	hurry, second := context.WithCancel(context.Background())
 	ready := make(chan struct{})
 	result := make(chan error, 1)
@@ -292,7 +292,7 @@ func TestRunStopsAtOnceAtASecondSignal(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("still there")
 	}
 }
@@ -335,7 +335,7 @@ func TestTLSOnBothListeners(t *testing.T) {
 	_ = resp.Body.Close()
 }
 
-func TestListeningToEverybodyIsSaid(t *testing.T) {
+func TestExposedListenerLogsWarning(t *testing.T) {
 	var out strings.Builder
 	c := testConfig(t, t.TempDir())
 	c.GRPC, c.Insecure = "0.0.0.0:0", true

@@ -9,7 +9,7 @@ import (
 )
 
 // copyOf copies a node's data directory, or a part of it, and returns the paths of the original and the copy.
-func (c *crew) copyOf(name, part string) (from, to string) {
+func (c *testCluster) copyOf(name, part string) (from, to string) {
 	c.t.Helper()
 	from, to = filepath.Join(c.conf[name].Data, part), filepath.Join(c.t.TempDir(), "copy")
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
@@ -18,7 +18,7 @@ func (c *crew) copyOf(name, part string) (from, to string) {
 	return from, to
 }
 
-func (c *crew) putBack(from, to string) {
+func (c *testCluster) putBack(from, to string) {
 	c.t.Helper()
 	if err := os.RemoveAll(from); err != nil {
 		c.t.Fatal(err)
@@ -30,14 +30,14 @@ func (c *crew) putBack(from, to string) {
 
 // An older copy of n1's data directory, or of a part of it, is restored while n2, the only node with all events, is
 // down. n3 remembers that n1 has run since the copy was taken, so the cluster waits for n2 and loses nothing.
-func TestAnOlderCopyIsRecognised(t *testing.T) {
+func TestOlderCopyIsDetected(t *testing.T) {
 	for _, part := range []string{".", filepath.Join("shards", "0001"), "meta"} {
 		t.Run(part, func(t *testing.T) {
-			c := newCrew(t, "n1", "n2", "n3")
+			c := newTestCluster(t, "n1", "n2", "n3")
 			c.start("n1", "n2", "n3")
 			c.puts("n1", "a", 1)
 			c.drop("n1")
-			folder, older := c.copyOf("n1", part)
+			dir, older := c.copyOf("n1", part)
 			c.start("n1")
 			c.leader(1)
 			c.puts("n3", "a", 1)
@@ -45,9 +45,9 @@ func TestAnOlderCopyIsRecognised(t *testing.T) {
 			c.puts("n1", "a", 5)
 			c.drop("n1")
 			c.drop("n2")
-			c.putBack(folder, older)
+			c.putBack(dir, older)
 			c.start("n1", "n3")
-			c.until("n1 says that its folder is an older copy", func() bool {
+			c.until("n1 reports that its data directory is an older copy", func() bool {
 				return c.nodes["n1"].reports("older copy")
 			})
 			c.start("n2")
@@ -66,26 +66,26 @@ func TestAnOlderCopyIsRecognised(t *testing.T) {
 
 // If no running node can detect the older copy, the group continues without the events that only n2 has. The divergence
 // is detected when n2 returns: its replica stops and counts toward no quorum.
-func TestTwoHistoriesAreFound(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestDivergedLogsAreDetected(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	c.drop("n1")
-	folder, older := c.copyOf("n1", ".")
+	dir, older := c.copyOf("n1", ".")
 	c.drop("n3")
 	c.start("n1")
 	c.puts("n1", "a", 5)
 	c.drop("n1")
 	c.drop("n2")
-	c.putBack(folder, older)
+	c.putBack(dir, older)
 	c.start("n1", "n3")
 	c.puts("n1", "b", 2)
 	c.start("n2")
-	c.until("n2 says that its log differs", func() bool {
+	c.until("n2 reports that its log has diverged", func() bool {
 		why := c.host("n2").Stopped(1)
 		return why != nil && strings.Contains(why.Error(), "differs")
 	})
-	c.until("n1 and n3 hear of it", func() bool { return c.hearsStopped("n1", "n2") && c.hearsStopped("n3", "n2") })
+	c.until("n1 and n3 see the stopped replica", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
 	c.puts("n3", "b", 1)
 	c.heads("b", 3)
 	c.heads("a", 1)
@@ -104,7 +104,7 @@ func (n *Node) reports(what string) bool {
 // Two processes run with copies of one data directory. The one that is not at the node's registered address is
 // rejected, and the cluster keeps working.
 func TestAClonedNode(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	c.drop("n1")
@@ -123,9 +123,9 @@ func TestAClonedNode(t *testing.T) {
 	}
 	c.heads("a", 11)
 	if ready, why := clone.gate.Ready(); ready {
-		t.Errorf("the clone says that it is ready: %v", why)
+		t.Errorf("the clone is ready: %v", why)
 	}
-	if err := clone.Close(gone()); err != nil {
+	if err := clone.Close(canceledContext()); err != nil {
 		t.Fatal(err)
 	}
 	c.leader(1)

@@ -21,20 +21,20 @@ import (
 )
 
 // enforcedNode is a node in enforced mode, on which tokens a and b have all non-admin permissions that a service needs.
-type guarded struct {
+type enforcedNode struct {
 	*Node
 	t     *testing.T
 	admin context.Context
 }
 
-func newGuarded(t *testing.T, with ...Option) *guarded {
+func newEnforcedNode(t *testing.T, with ...Option) *enforcedNode {
 	t.Helper()
-	g := &guarded{Node: start(t, testConfig(t, t.TempDir()), with...), t: t}
+	g := &enforcedNode{Node: start(t, testConfig(t, t.TempDir()), with...), t: t}
 	g.admin = admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
 	applySubscription(t, g.Node, "mails", `{"topic":"orders","from":"start"}`)
 	rule := resource.Item{Kind: "access", Name: "services", Spec: json.RawMessage(
 		`{"subjects":["token:a","token:b"],"actions":["read","append","execute","serve","consume"],"topics":["*"],"subscriptions":["mails"]}`)}
-	if _, _, err := g.engine.host.Meta().Declare(within(t), resource.Application{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
+	if _, _, err := g.engine.host.Meta().Declare(testContext(t), resource.Application{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := g.authn.CloseAccess(g.admin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
@@ -44,7 +44,7 @@ func newGuarded(t *testing.T, with ...Option) *guarded {
 }
 
 // issue creates a token and returns its secret.
-func (g *guarded) issue(name string) string {
+func (g *enforcedNode) issue(name string) string {
 	g.t.Helper()
 	r, err := g.authn.CreateToken(g.admin, &gestav1.CreateTokenRequest{Name: name})
 	if err != nil {
@@ -53,7 +53,7 @@ func (g *guarded) issue(name string) string {
 	return r.GetSecret()
 }
 
-func (g *guarded) revoke(name string) {
+func (g *enforcedNode) revoke(name string) {
 	g.t.Helper()
 	if _, err := g.authn.RevokeToken(g.admin, &gestav1.RevokeTokenRequest{Name: name}); err != nil {
 		g.t.Fatal(err)
@@ -68,9 +68,9 @@ type service struct {
 	attached, deliveries chan string
 }
 
-func (g *guarded) service(o client.Options) *service {
+func (g *enforcedNode) service(o client.Options) *service {
 	g.t.Helper()
-	o.Addrs, o.Timeout = []string{g.Addr()}, patience
+	o.Addrs, o.Timeout = []string{g.Addr()}, testTimeout
 	c, err := client.New(o)
 	if err != nil {
 		g.t.Fatal(err)
@@ -94,7 +94,7 @@ func (g *guarded) service(o client.Options) *service {
 func (s *service) works(t *testing.T, round int) {
 	t.Helper()
 	key := fmt.Sprint("k", round)
-	if _, err := s.Append(within(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{{Type: "Happened"}}}); err != nil {
+	if _, err := s.Append(testContext(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{{Type: "Happened"}}}); err != nil {
 		t.Fatal(round, err)
 	}
 	if e, err := s.reader.Next(); err != nil || e.Key != key {
@@ -106,18 +106,18 @@ func (s *service) works(t *testing.T, round int) {
 			t.Error(round, got)
 		}
 	case err := <-s.consumed:
-		t.Fatal(round, "the subscriber has ended:", err)
-	case <-within(t).Done():
-		t.Fatal(round, "the subscriber gets nothing")
+		t.Fatal(round, "the consumer exited:", err)
+	case <-testContext(t).Done():
+		t.Fatal(round, "the consumer received nothing")
 	}
-	if _, err := account().Send(within(t), s.Client, "x", deposit{1}, key); err != nil {
+	if _, err := account().Send(testContext(t), s.Client, "x", deposit{1}, key); err != nil {
 		t.Fatal(round, err)
 	}
 }
 
 // After a token is revoked, every type of call continues with the token that is now in the token file.
-func TestServicesOutliveTheirTokens(t *testing.T) {
-	g, file := newGuarded(t), filepath.Join(t.TempDir(), "token")
+func TestServicesSurviveTokenRotation(t *testing.T) {
+	g, file := newEnforcedNode(t), filepath.Join(t.TempDir(), "token")
 	write := func(token string) {
 		t.Helper()
 		if err := errors.Join(os.WriteFile(file+".new", []byte(token), 0o600), os.Rename(file+".new", file)); err != nil {
@@ -147,7 +147,7 @@ func (d drained) Send(f entity.Frame) {
 func (d drained) End(error) {}
 
 // A handler is asked to reattach before its credentials expire, so that no command has to wait for it.
-func TestHandlersAttachAgainInTime(t *testing.T) {
+func TestHandlersReattachBeforeExpiry(t *testing.T) {
 	n, h := start(t, testConfig(t, t.TempDir())), drained{make(chan string, 1)}
 	caller := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Until: time.Now().Add(time.Second)}}
 	hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}
@@ -161,7 +161,7 @@ func TestHandlersAttachAgainInTime(t *testing.T) {
 		if !strings.Contains(reason, "attach again") {
 			t.Error(reason)
 		}
-	case <-within(t).Done():
-		t.Error("it was not asked")
+	case <-testContext(t).Done():
+		t.Error("the handler was not asked to reattach")
 	}
 }

@@ -17,18 +17,18 @@ import (
 )
 
 // extraServer returns the option for an extra listener that serves only the standard gRPC services.
-func ownDoor(addr string) Option {
+func extraServer(addr string) Option {
 	return WithDoor(OwnDoor{Name: "other", Addr: addr, New: func(p *Parts) Door { return rpc.New(p.RPC()) }})
 }
 
-func TestADoorThatTheNodeDoesNotKnow(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()), ownDoor("127.0.0.1:0"))
+func TestExtraServer(t *testing.T) {
+	n := start(t, testConfig(t, t.TempDir()), extraServer("127.0.0.1:0"))
 	conn, err := grpc.NewClient(n.listeners.addr("other"), grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	h, err := healthv1.NewHealthClient(conn).Check(within(t), &healthv1.HealthCheckRequest{})
+	h, err := healthv1.NewHealthClient(conn).Check(testContext(t), &healthv1.HealthCheckRequest{})
 	if err != nil || h.GetStatus() != healthv1.HealthCheckResponse_SERVING {
 		t.Errorf("%v %v", h, err)
 	}
@@ -36,37 +36,37 @@ func TestADoorThatTheNodeDoesNotKnow(t *testing.T) {
 		t.Errorf("its connection is not counted: %d", status)
 	}
 	closeNode(t, n)
-	if _, err := healthv1.NewHealthClient(conn).Check(within(t), &healthv1.HealthCheckRequest{}); err == nil {
-		t.Error("the door outlived its node")
+	if _, err := healthv1.NewHealthClient(conn).Check(testContext(t), &healthv1.HealthCheckRequest{}); err == nil {
+		t.Error("the listener is still open after Close")
 	}
 }
 
 // The address checks also apply to extra listeners, before anything is written.
-func TestWhereSuchADoorMayListen(t *testing.T) {
+func TestExtraServerAddressValidation(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	c := testConfig(t, t.TempDir())
-	for addr, says := range map[string]string{
+	for addr, wantText := range map[string]string{
 		"nowhere": `other is "nowhere"; expected HOST:PORT`, ":7099": "pass --insecure", taken.Addr().String(): "or choose another address for other",
 	} {
-		n, err := Start(within(t), c, ownDoor(addr))
+		n, err := Start(testContext(t), c, extraServer(addr))
 		if err == nil {
 			closeNode(t, n)
 		}
-		if err == nil || !strings.Contains(err.Error(), says) {
+		if err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%s: %v", addr, err)
 		}
 	}
 	c.GRPC = "127.0.0.1:7099"
-	if _, err := Start(within(t), c, ownDoor(c.GRPC)); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "the same as grpc") {
+	if _, err := Start(testContext(t), c, extraServer(c.GRPC)); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "the same as grpc") {
 		t.Error(err)
 	}
 }
 
-func TestWorkersThatTheNodeDoesNotKnow(t *testing.T) {
+func TestExtraWorkers(t *testing.T) {
 	led, left := make(chan uint32, 1), make(chan struct{})
 	n := start(t, testConfig(t, t.TempDir()), WithWorkers(func(g *gateway.Gateway, _ *Parts) func(context.Context, router.Lead) {
 		if ready, checks := g.Ready(); !ready {

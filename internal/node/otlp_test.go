@@ -133,7 +133,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	t.Setenv("OTEL_SERVICE_NAME", "ledger")
 	c := testConfig(t, t.TempDir())
 	c.TraceEvery = 1
-	n, err := Start(within(t), c, WithVersion("v1"))
+	n, err := Start(testContext(t), c, WithVersion("v1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,14 +144,14 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx := client.WithTraceparent(within(t), someTrace)
+	ctx := client.WithTraceparent(testContext(t), someTrace)
 	if _, err := cl.Append(ctx, client.Append{Topic: "orders", Key: "client", Events: []client.Event{{Type: "Placed"}}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := cl.Head(ctx, "orders", "client"); err != nil {
 		t.Fatal(err)
 	}
-	for e, err := range cl.Read(within(t), client.TopicScope("orders"), client.ReadOptions{From: "start"}).All() {
+	for e, err := range cl.Read(testContext(t), client.TopicScope("orders"), client.ReadOptions{From: "start"}).All() {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +177,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 		}
 	}
 	if post, commit := at.of("POST /v1/streams/{topic}/{key}/events", someTraceID), at.of("commit", someTraceID); len(post)*len(commit) != 1 || !bytes.Equal(post[0].GetSpanId(), commit[0].GetParentSpanId()) {
-		t.Error("the commit is no part of the call")
+		t.Error("the commit span is not a child of the request span")
 	}
 	if attribute(at.resource, "service.name") != "ledger" || attribute(at.resource, "service.version") != "v1" || attribute(at.resource, "service.instance.id") != n.ID() {
 		t.Errorf("%v", at.resource)
@@ -188,16 +188,16 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	if m := at.metrics["gesta_append_events_total"].GetSum(); !m.GetIsMonotonic() || m.GetDataPoints()[0].GetAsDouble() != 3 {
 		t.Errorf("%v", m)
 	}
-	for _, name := range describedBy(n, false) {
+	for _, name := range documentedMetrics(n, false) {
 		if at.metrics[name] == nil {
-			t.Errorf("%s is not pushed", name)
+			t.Errorf("%s was not exported", name)
 		}
 	}
 }
 
 func appendHTTP(t *testing.T, n *Node, path string) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(within(t), http.MethodPost, "http://"+n.HTTPAddr()+path, strings.NewReader(`{"events":[{"type":"Placed"}]}`))
+	q, err := http.NewRequestWithContext(testContext(t), http.MethodPost, "http://"+n.HTTPAddr()+path, strings.NewReader(`{"events":[{"type":"Placed"}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +215,7 @@ func appendHTTP(t *testing.T, n *Node, path string) {
 }
 
 // Tracing is disabled unless the OTEL_ variables are set.
-func TestNothingIsTracedUnasked(t *testing.T) {
+func TestTracingIsDisabledByDefault(t *testing.T) {
 	noTelemetry(t)
 	n := start(t, testConfig(t, t.TempDir()))
 	if n.gate.Traces() {
@@ -229,7 +229,7 @@ func TestOtherProtocolsDoNotStopANode(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
 	var out bytes.Buffer
-	n, err := Start(within(t), testConfig(t, t.TempDir()), WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
+	n, err := Start(testContext(t), testConfig(t, t.TempDir()), WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func TestOtherProtocolsDoNotStopANode(t *testing.T) {
 }
 
 // An unreachable collector is logged and does not affect requests.
-func TestWithoutACollectorCallsGoOn(t *testing.T) {
+func TestUnreachableCollector(t *testing.T) {
 	noTelemetry(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -251,7 +251,7 @@ func TestWithoutACollectorCallsGoOn(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+l.Addr().String())
 	t.Setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "200")
 	var out bytes.Buffer
-	n, err := Start(within(t), testConfig(t, t.TempDir()), WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
+	n, err := Start(testContext(t), testConfig(t, t.TempDir()), WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func TestStoredScopedAdminRule(t *testing.T) {
 		scoped = head + "actions: [read, admin]\ntopics: [orders]\n"
 	)
 	n := start(t, testConfig(t, t.TempDir()))
-	c, ctx := clientOf(t, n), within(t)
+	c, ctx := clientOf(t, n), testContext(t)
 	rejected := func(how string, err error) {
 		t.Helper()
 		if client.CodeOf(err) != client.CodeInvalid {

@@ -14,11 +14,11 @@ import (
 )
 
 // addShards adds shards until there are n, and waits until each has a leader.
-func (c *crew) addShards(name string, n, factor int) {
+func (c *testCluster) addShards(name string, n, factor int) {
 	c.t.Helper()
-	c.until("nodes that can take a shard", func() bool { return c.host(name).Meta().Size() >= factor && len(c.host(name).Meta().Shards()) > 0 })
+	c.until("enough nodes have joined", func() bool { return c.host(name).Meta().Size() >= factor && len(c.host(name).Meta().Shards()) > 0 })
 	for len(c.host(name).Meta().Shards()) < n {
-		if _, err := c.host(name).AddShard(within(c.t), factor); err != nil {
+		if _, err := c.host(name).AddShard(testContext(c.t), factor); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -29,7 +29,7 @@ func (c *crew) addShards(name string, n, factor int) {
 
 func appendTo(t *testing.T, c *client.Client, topic, key string, i int) client.Result {
 	t.Helper()
-	r, err := c.Append(within(t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "happened", Data: fmt.Appendf(nil, "%d", i)}}})
+	r, err := c.Append(testContext(t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "happened", Data: fmt.Appendf(nil, "%d", i)}}})
 	if err != nil {
 		t.Fatalf("append to %s/%s: %v", topic, key, err)
 	}
@@ -40,7 +40,7 @@ func appendTo(t *testing.T, c *client.Client, topic, key string, i int) client.R
 func readAll(t *testing.T, c *client.Client, topic string, every int, o client.ReadOptions) (events []*client.Recorded, shards []uint32) {
 	t.Helper()
 	for {
-		r := c.Read(within(t), client.TopicScope(topic), o)
+		r := c.Read(testContext(t), client.TopicScope(topic), o)
 		n := 0
 		for {
 			e, err := r.Next()
@@ -64,12 +64,12 @@ func readAll(t *testing.T, c *client.Client, topic string, every int, o client.R
 // TestPartitions checks that a four-shard topic is read completely, in order within each shard and without duplicates,
 // however often the reader resumes from its position.
 func TestPartitions(t *testing.T) {
-	c := newCrew(t)
+	c := newTestCluster(t)
 	c.config("n1")
 	c.start("n1")
 	c.addShards("n1", 4, 1)
-	log := talk(t, c.nodes["n1"])
-	made, err := log.CreateTopic(within(t), "orders", client.Partitioned(4))
+	log := newClient(t, c.nodes["n1"])
+	made, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4))
 	if err != nil || !slices.Equal(made.Partitions, []uint32{1, 2, 3, 4}) || made.Shard != 1 {
 		t.Fatalf("%+v %v", made, err)
 	}
@@ -82,11 +82,11 @@ func TestPartitions(t *testing.T) {
 			checkWhole(t, log, every, o, keys, each)
 		}
 	}
-	if info, err := log.Topic(within(t), "orders"); err != nil || info.Events != keys*each {
+	if info, err := log.Topic(testContext(t), "orders"); err != nil || info.Events != keys*each {
 		t.Errorf("%+v %v", info, err)
 	}
 	var list []string
-	for s, err := range log.Streams(within(t), "orders", "") {
+	for s, err := range log.Streams(testContext(t), "orders", "") {
 		if err != nil || s.Revision != each {
 			t.Fatalf("%+v %v", s, err)
 		}
@@ -105,11 +105,11 @@ func checkWhole(t *testing.T, log *client.Client, every int, o client.ReadOption
 	last, seen := map[uint32]uint64{}, map[string]int{}
 	for i, e := range events {
 		if want := uint32(partition.Of([]byte(e.Key), 4)) + 1; shards[i] != want {
-			t.Fatalf("%s is of shard %d, want %d", e.Key, shards[i], want)
+			t.Fatalf("%s is on shard %d, want %d", e.Key, shards[i], want)
 		}
 		was, begun := last[shards[i]]
 		if begun && (e.Offset > was) == o.Backwards {
-			t.Fatalf("%+v, every %d: shard %d gives offset %d after %d", o, every, shards[i], e.Offset, was)
+			t.Fatalf("%+v, every %d: shard %d returned offset %d after %d", o, every, shards[i], e.Offset, was)
 		}
 		last[shards[i]] = e.Offset
 		seen[e.Key]++
@@ -124,7 +124,7 @@ func checkWhole(t *testing.T, log *client.Client, every int, o client.ReadOption
 
 func checkRefusals(t *testing.T, log *client.Client) {
 	t.Helper()
-	ctx := within(t)
+	ctx := testContext(t)
 	a, b := "k0", ""
 	for i := 1; b == ""; i++ {
 		if k := fmt.Sprintf("k%d", i); partition.Of([]byte(k), 4) != partition.Of([]byte(a), 4) {
@@ -143,7 +143,7 @@ func checkRefusals(t *testing.T, log *client.Client) {
 		t.Error(err)
 	}
 	if _, err = log.Commit(ctx, []client.Append{{Topic: "orders", Key: "both", Events: event}, {Topic: "invoices", Key: "both", Events: event}}); err != nil {
-		t.Errorf("one key of two topics that lie together: %v", err)
+		t.Errorf("one key in two colocated topics: %v", err)
 	}
 	one := appendTo(t, log, "orders", "both", 0)
 	r := log.Read(ctx, client.TopicScope("orders"), client.ReadOptions{From: "pos:" + one.Position})
@@ -158,7 +158,7 @@ func checkRefusals(t *testing.T, log *client.Client) {
 // checkFollow checks that a following read returns existing and new events, and reports once that it has caught up.
 func checkFollow(t *testing.T, log *client.Client, there int) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	defer cancel()
 	lives := 0
 	r := log.Read(ctx, client.TopicScope("orders"), client.ReadOptions{Follow: true, OnLive: func() {
@@ -174,17 +174,17 @@ func checkFollow(t *testing.T, log *client.Client, there int) {
 		}
 	}
 	if lives != 1 {
-		t.Errorf("told %d times that it has caught up", lives)
+		t.Errorf("OnLive was called %d times", lives)
 	}
 }
 
 // The leaders of four shards are spread over three nodes, and no event is lost when a node fails.
 func TestShardsOfThreeNodes(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 4, 3)
-	log := talk(t, c.nodes["n1"])
-	if _, err := log.CreateTopic(within(t), "orders", client.Partitioned(4)); err != nil {
+	log := newClient(t, c.nodes["n1"])
+	if _, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4)); err != nil {
 		t.Fatal(err)
 	}
 	c.until("leaders on all nodes", func() bool {
@@ -200,13 +200,13 @@ func TestShardsOfThreeNodes(t *testing.T) {
 	lost := c.leader(2)
 	c.drop(lost)
 	for name := range c.nodes {
-		other := talk(t, c.nodes[name])
+		other := newClient(t, c.nodes[name])
 		for i := range 24 {
 			appendTo(t, other, "orders", fmt.Sprintf("k%d", i), i)
 		}
 	}
 	for name := range c.nodes {
-		events, _ := readAll(t, talk(t, c.nodes[name]), "orders", 7, client.ReadOptions{})
+		events, _ := readAll(t, newClient(t, c.nodes[name]), "orders", 7, client.ReadOptions{})
 		if len(events) != 72 {
 			t.Errorf("%s reads %d events, want 72", name, len(events))
 		}
@@ -214,13 +214,13 @@ func TestShardsOfThreeNodes(t *testing.T) {
 }
 
 // TestFilterOnRemoteShard reads with a filter expression through a node that has no replica of the shard.
-func TestConditionElsewhere(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3", "n4")
+func TestFilterOnRemoteShard(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3", "n4")
 	c.start("n1", "n2", "n3", "n4")
 	c.leader(1)
 	var bare []string
-	c.until("three replicas", func() bool { bare = c.without(1); return len(bare) == 1 })
-	log := talk(t, c.nodes[bare[0]])
+	c.until("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 1 })
+	log := newClient(t, c.nodes[bare[0]])
 	for i := range 5 {
 		appendTo(t, log, "orders", "a", i)
 	}
@@ -229,9 +229,9 @@ func TestConditionElsewhere(t *testing.T) {
 	}
 }
 
-func talk(t *testing.T, n *Node) *client.Client {
+func newClient(t *testing.T, n *Node) *client.Client {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience})
+	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ const poison = -99
 
 // attachCrashingHandler attaches a handler that disconnects abruptly when it receives the poison command. If the client
 // attaches to another node, as it does after a temporary rejection, it is replaced.
-func fragile(t *testing.T, n *Node, ended *atomic.Int32) {
+func attachCrashingHandler(t *testing.T, n *Node, ended *atomic.Int32) {
 	t.Helper()
 	c := clientOf(t, n)
 	a := account()
@@ -40,9 +40,9 @@ func fragile(t *testing.T, n *Node, ended *atomic.Int32) {
 	case node := <-taken:
 		if node != n.ID() {
 			_ = c.Close()
-			fragile(t, n, ended)
+			attachCrashingHandler(t, n, ended)
 		}
-	case <-within(t).Done():
+	case <-testContext(t).Done():
 		t.Fatal("the handler does not attach")
 	}
 }
@@ -50,28 +50,28 @@ func fragile(t *testing.T, n *Node, ended *atomic.Int32) {
 // TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. Only two handlers may
 // crash in the whole cluster, and the others must keep serving.
 func TestPoisonAcrossNodes(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	var ended atomic.Int32
 	for _, name := range []string{"n1", "n2", "n3"} {
-		fragile(t, c.nodes[name], &ended)
+		attachCrashingHandler(t, c.nodes[name], &ended)
 	}
-	fragile(t, c.nodes["n3"], &ended)
-	c.served("account", 3)
+	attachCrashingHandler(t, c.nodes["n3"], &ended)
+	c.awaitServed("account", 3)
 	a := account()
 	for i := range 9 {
 		from := clientOf(t, c.nodes[fmt.Sprint("n", i%3+1)])
-		_, err := a.Send(within(t), from, "ann", deposit{poison}, "the-same-id")
+		_, err := a.Send(testContext(t), from, "ann", deposit{poison}, "the-same-id")
 		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
 			t.Errorf("%+v", e)
 		}
-		if _, err := a.Send(within(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
+		if _, err := a.Send(testContext(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
 			t.Errorf("others are not served: %v", err)
 		}
 	}
 	if n := ended.Load(); n != 2 {
-		t.Errorf("%d processes have ended", n)
+		t.Errorf("%d handlers crashed", n)
 	}
 }
 
@@ -91,12 +91,12 @@ func TestPoisonedWebhook(t *testing.T) {
 	config.Webhooks = file
 	c := clientOf(t, start(t, config))
 	for range 5 {
-		_, err := c.Execute(within(t), client.Command{Kind: "account", Key: "ann", Name: "Deposit"})
+		_, err := c.Execute(testContext(t), client.Command{Kind: "account", Key: "ann", Name: "Deposit"})
 		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
 			t.Errorf("%+v", e)
 		}
 	}
 	if n := asked.Load(); n != 2 {
-		t.Errorf("it was asked %d times", n)
+		t.Errorf("the webhook was called %d times", n)
 	}
 }

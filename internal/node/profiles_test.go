@@ -53,13 +53,13 @@ func TestProfileDelta(t *testing.T) {
 	}
 	var texts, sum, samples uint64
 	named, there := map[uint64]bool{}, map[uint64]bool{}
-	each(t, plain, func(number protowire.Number, value []byte) {
+	eachField(t, plain, func(number protowire.Number, value []byte) {
 		switch number {
 		case stringTableField:
 			texts++
 		case 2:
 			samples++
-			each(t, value, func(number protowire.Number, value []byte) {
+			eachField(t, value, func(number protowire.Number, value []byte) {
 				if number == 1 {
 					named[numberOf(value)] = true
 				} else if number == 2 {
@@ -67,7 +67,7 @@ func TestProfileDelta(t *testing.T) {
 				}
 			})
 		case 4:
-			each(t, value, func(number protowire.Number, value []byte) {
+			eachField(t, value, func(number protowire.Number, value []byte) {
 				if number == 1 {
 					there[numberOf(value)] = true
 				}
@@ -79,14 +79,14 @@ func TestProfileDelta(t *testing.T) {
 	}
 	for id := range named {
 		if !there[id] {
-			t.Errorf("the location %d is not there", id)
+			t.Errorf("location %d is missing", id)
 		}
 	}
 }
 
 // eachField calls field for each field of a message, with the contents of length-delimited fields and the encoded value
 // of others.
-func each(t *testing.T, b []byte, field func(protowire.Number, []byte)) {
+func eachField(t *testing.T, b []byte, field func(protowire.Number, []byte)) {
 	t.Helper()
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)

@@ -48,17 +48,17 @@ where: data.cents > 100
 // A Protobuf event is JSON to filters, sinks and readers that ask for JSON, and binary to other readers.
 func TestProtobufIsReadAsJSON(t *testing.T) {
 	files := &sqlite.Files{Folder: t.TempDir()}
-	n := start(t, testConfig(t, t.TempDir()), fileReceivers(files))
+	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
-	if _, err := c.CreateTopic(within(t), "orders"); err != nil {
+	if _, err := c.CreateTopic(testContext(t), "orders"); err != nil {
 		t.Fatal(err)
 	}
-	declareAt(t, n, paidEverywhere)
+	applyAt(t, n, paidEverywhere)
 	for key, e := range map[string]client.Event{
 		"ann": {Type: "Paid", ContentType: "application/json", Data: []byte(`{"buyer": "Ann", "cents": 120}`)},
 		"bob": {Type: "Paid", ContentType: "application/protobuf", Data: []byte("\n\x03Bob\x10\x32")},
 	} {
-		if _, err := c.Append(within(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{e}}); err != nil {
+		if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{e}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -69,7 +69,7 @@ func TestProtobufIsReadAsJSON(t *testing.T) {
 		"application/protobuf " + "\n\x03Bob\x10\x32":    {Where: "data.cents == 50"},
 	} {
 		var got []string
-		for e, err := range c.Read(within(t), client.TopicScope("orders"), o).All() {
+		for e, err := range c.Read(testContext(t), client.TopicScope("orders"), o).All() {
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -92,12 +92,12 @@ func TestProtobufIsReadAsJSON(t *testing.T) {
 	if body, err := io.ReadAll(pulled.Body); err != nil || !strings.Contains(string(body), `"buyer": "Ann"`) {
 		t.Errorf("pulled: %v %s", err, body)
 	}
-	made := c.Read(within(t), client.TopicScope("large"), client.ReadOptions{Follow: true})
+	made := c.Read(testContext(t), client.TopicScope("large"), client.ReadOptions{Follow: true})
 	defer made.Close()
 	if e, err := made.Next(); err != nil || string(e.Data) != "\x08x" || e.ContentType != "application/protobuf" {
 		t.Errorf("derived: %+v, %v", e, err)
 	}
-	if err := c.WaitForSubscription(within(t), "paid-table", ""); err != nil {
+	if err := c.WaitForSubscription(testContext(t), "paid-table", ""); err != nil {
 		t.Fatal(err)
 	}
 	file, err := files.Reader("x.db")

@@ -14,18 +14,18 @@ import (
 )
 
 // A client uses tokens from a real OIDC provider while the provider rotates its signing key. No request may fail.
-func TestAProvidersKeysRotate(t *testing.T) {
+func TestOIDCKeyRotation(t *testing.T) {
 	p, err := servers.StartProvider()
 	servers.Need(t, err)
 	defer p.Stop()
 	n := start(t, testConfig(t, t.TempDir()))
-	declareAll(t, n, "kind: issuer\nname: corp\nissuer: "+p.URL+"\naudiences: [gesta]\ngroups: claims.groups\n"+
+	mustApply(t, n, "kind: issuer\nname: corp\nissuer: "+p.URL+"\naudiences: [gesta]\ngroups: claims.groups\n"+
 		"---\nkind: access\nname: admins\nsubjects: [group:corp/admins]\nactions: [append]\ntopics: [orders]\n")
-	closeAccess(t, n)
+	enforceAccess(t, n)
 	var key atomic.Value // the header of the latest token, which identifies its key
 	work := func() {
 		t.Helper()
-		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: patience, TokenSource: func(ctx context.Context) (string, error) {
+		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout, TokenSource: func(ctx context.Context) (string, error) {
 			token, err := p.Token(ctx)
 			header, _, _ := strings.Cut(token, ".")
 			key.Store(header)
@@ -35,7 +35,7 @@ func TestAProvidersKeysRotate(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		if _, err := c.Append(within(t), client.Append{Topic: "orders", Events: []client.Event{{Type: "OrderPlaced"}}}); err != nil {
+		if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Events: []client.Event{{Type: "OrderPlaced"}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -44,13 +44,13 @@ func TestAProvidersKeysRotate(t *testing.T) {
 	if err := p.Rotate(); err != nil {
 		t.Fatal(err)
 	}
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	for ctx := within(t); key.Load() == first; work() {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for ctx := testContext(t); key.Load() == first; work() {
 		select {
 		case <-ctx.Done():
-			t.Fatal("the provider goes on with its old key")
-		case <-look.C:
+			t.Fatal("the provider still uses its old key")
+		case <-tick.C:
 		}
 	}
 }

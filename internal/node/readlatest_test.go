@@ -23,12 +23,12 @@ versions:
 
 // A read of the latest schema version upcasts old events, also from remote shards, and counts the events that cannot be
 // migrated.
-func TestTheLatestFormIsReadAnywhere(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestUpcastingOnAnyNode(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 4, 1)
-	log := talk(t, c.nodes["n1"])
-	if _, err := log.CreateTopic(within(t), "orders", client.Partitioned(4)); err != nil {
+	log := newClient(t, c.nodes["n1"])
+	if _, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4)); err != nil {
 		t.Fatal(err)
 	}
 	const keys = 12
@@ -37,15 +37,15 @@ func TestTheLatestFormIsReadAnywhere(t *testing.T) {
 		if i == 7 {
 			e.Data = []byte(`{"customer":4111}`)
 		}
-		if _, err := log.Append(within(t), client.Append{Topic: "orders", Key: fmt.Sprint(i), Events: []client.Event{e}}); err != nil {
+		if _, err := log.Append(testContext(t), client.Append{Topic: "orders", Key: fmt.Sprint(i), Events: []client.Event{e}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	declareAt(t, c.nodes["n2"], buyerRenamed)
+	applyAt(t, c.nodes["n2"], buyerRenamed)
 	for name, n := range c.nodes {
 		for _, o := range []client.ReadOptions{{}, {Backwards: true}, {ByTime: true}} {
 			o.Latest, o.Types, o.Where = true, []string{"Placed"}, `type == "Placed" && schema_version == 1 && data.buyer.startsWith("Ann")`
-			r := talk(t, n).Read(within(t), client.TopicScope("orders"), o)
+			r := newClient(t, n).Read(testContext(t), client.TopicScope("orders"), o)
 			found := 0
 			for e, err := range r.All() {
 				if err != nil {
@@ -64,17 +64,17 @@ func TestTheLatestFormIsReadAnywhere(t *testing.T) {
 }
 
 // Every HTTP response format reports unmigrated events.
-func TestTheLatestFormByHTTP(t *testing.T) {
+func TestUpcastingOverHTTP(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	for key, data := range map[string]string{"a": `{"customer":"Ann"}`, "b": `{"customer":4111}`} {
 		e := client.Event{Type: "Created", Data: []byte(data)}
-		if _, err := clientOf(t, n).Append(within(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{e}}); err != nil {
+		if _, err := clientOf(t, n).Append(testContext(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{e}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	declareAt(t, n, buyerRenamed)
+	applyAt(t, n, buyerRenamed)
 	const path = "/v1/topics/orders/events?follow=false&schema="
-	for accept, says := range map[string]string{
+	for accept, wantText := range map[string]string{
 		"application/json":                   `"unmigrated":{"events":1,"first":"schema placed cannot migrate`,
 		"application/cloudevents-batch+json": "",
 		"application/x-ndjson":               "\n" + `{"unmigrated":{"events":1,"first":"schema placed`,
@@ -83,7 +83,7 @@ func TestTheLatestFormByHTTP(t *testing.T) {
 		stored, _ := readAs(t, n, path+"stored", accept)
 		latest, header := readAs(t, n, path+"latest", accept)
 		if !strings.Contains(stored, `"customer":"Ann"`) || strings.Contains(stored, "unmigrated") ||
-			!strings.Contains(latest, `"buyer":"Ann"`) || !strings.Contains(latest, says) {
+			!strings.Contains(latest, `"buyer":"Ann"`) || !strings.Contains(latest, wantText) {
 			t.Errorf("%s:\n%s\n%s", accept, stored, latest)
 		}
 		if page := strings.HasSuffix(accept, "json") && !strings.HasSuffix(accept, "ndjson"); page && header.Get("Gesta-Unmigrated") != "1" {
@@ -94,14 +94,14 @@ func TestTheLatestFormByHTTP(t *testing.T) {
 		t.Errorf("%d %s", status, body)
 	}
 	if _, header := readAs(t, n, "/v1/streams/orders/a/events?schema=latest", "application/json"); header.Get("ETag") != "" {
-		t.Errorf("what schemas change has the stream's ETag: %v", header)
+		t.Errorf("an upcast read has the stream's ETag: %v", header)
 	}
 }
 
 // readAs reads over HTTP with the given Accept header.
 func readAs(t *testing.T, n *Node, path, accept string) (body string, h http.Header) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(within(t), http.MethodGet, "http://"+n.HTTPAddr()+path, nil)
+	q, err := http.NewRequestWithContext(testContext(t), http.MethodGet, "http://"+n.HTTPAddr()+path, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

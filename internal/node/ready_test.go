@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-func (c *crew) isReady(name string) bool {
+func (c *testCluster) isReady(name string) bool {
 	ready, _ := c.nodes[name].gate.Ready()
 	return ready
 }
@@ -20,7 +20,7 @@ func (c *crew) isReady(name string) bool {
 // The first shard is spread over the initial members' zones. A shard without a leader does not make the nodes unready,
 // because that would take the other shards out of service too. The cluster status reports it instead.
 func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3", "n4", "n5")
+	c := newTestCluster(t, "n1", "n2", "n3", "n4", "n5")
 	for i, name := range []string{"n1", "n2", "n3", "n4", "n5"} {
 		conf := c.conf[name]
 		conf.Cluster.Zone = []string{"a", "a", "a", "b", "c"}[i]
@@ -39,13 +39,13 @@ func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 		c.drop(c.host(slices.Collect(maps.Keys(c.nodes))[0]).Name(id))
 	}
 	left := slices.Collect(maps.Keys(c.nodes))
-	c.until("the status tells that shard 1 has no leader", func() bool {
-		s, err := clusterOf(c.nodes[left[0]]).Status(within(t), &gestav1.ClusterStatusRequest{})
-		told := ""
+	c.until("the status reports that shard 1 has no leader", func() bool {
+		s, err := clusterOf(c.nodes[left[0]]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
+		logged := ""
 		for _, n := range s.Nodes {
-			told += strings.Join(n.Reasons, "\n")
+			logged += strings.Join(n.Reasons, "\n")
 		}
-		return err == nil && s.Groups[1].Leader == "" && strings.Contains(told, "shard 1 has no leader")
+		return err == nil && s.Groups[1].Leader == "" && strings.Contains(logged, "shard 1 has no leader")
 	})
 	for _, name := range left {
 		c.until(name+" is ready", func() bool { return c.isReady(name) })
@@ -55,12 +55,12 @@ func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 // A rolling restart stops the next node once the previous one is ready. A ready node must therefore have caught up, or
 // appends would stall.
 func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	for i, name := range []string{"n1", "n2", "n3"} {
 		other := []string{"n2", "n3", "n1"}[i]
 		c.puts(name, "a", 1)
-		if err := c.nodes[name].Close(within(t)); err != nil {
+		if err := c.nodes[name].Close(testContext(t)); err != nil {
 			t.Fatal(err)
 		}
 		delete(c.nodes, name)
@@ -70,12 +70,12 @@ func TestARestartedNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 		disk.Fail(faultfs.Rule{Op: faultfs.Write, Path: filepath.Join(c.conf[name].Data, "shards", "*", "*.seg"), After: 1, Block: func() { <-release }})
 		c.with[name] = WithFS(disk)
 		c.start(name)
-		c.until(name+" follows and lacks something", func() bool {
+		c.until(name+" is a follower and is behind", func() bool {
 			l := c.host(name).Local(1)
-			return l != nil && l.Leader() != 0 && c.host(name).Meta().Refresh(within(t)) == nil
+			return l != nil && l.Leader() != 0 && c.host(name).Meta().Refresh(testContext(t)) == nil
 		})
 		if c.isReady(name) {
-			t.Errorf("%s is ready without what was written while it was away", name)
+			t.Errorf("%s is ready before it has caught up", name)
 		}
 		close(release)
 		c.until(name+" is ready", func() bool { return c.isReady(name) })

@@ -17,7 +17,7 @@ import (
 
 // After two of three nodes are lost permanently, the third continues alone in a new history, and new nodes can join it.
 func TestRecoveryFromALostMajority(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
 	c.heads("a", 3)
@@ -35,14 +35,14 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	c.puts("n3", "a", 4)
 	c.heads("a", 7)
 
-	door := c.nodes["n3"].shard(1)
+	handle := c.nodes["n3"].shard(1)
 	read := func(p position.Position) (int, error) {
-		r, err := door.Read(within(t), event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.AtPosition, Position: p}})
+		r, err := handle.Read(testContext(t), event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.AtPosition, Position: p}})
 		if err != nil {
 			return 0, err
 		}
 		defer r.Close()
-		b, err := r.Next(within(t))
+		b, err := r.Next(testContext(t))
 		return len(b.Events), err
 	}
 	if n, err := read(early); err != nil || n != 4 {
@@ -63,17 +63,17 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 		l := c.host("n4").Local(1)
 		return l != nil && l.Status().LastOffset == 7 && l.Status().History == c.position("n3").History
 	})
-	back, err := Start(within(t), c.conf["n1"])
+	back, err := Start(testContext(t), c.conf["n1"])
 	if err == nil {
-		_ = back.Close(gone())
-		c.until("n1 is not taken in", func() bool { _, member := c.memberOf(c.nodes["n3"], "n1"); return !member })
+		_ = back.Close(canceledContext())
+		c.until("n1 is not admitted", func() bool { _, member := c.memberOf(c.nodes["n3"], "n1"); return !member })
 	}
 }
 
 // position returns the position at the end of shard 1.
-func (c *crew) position(name string) position.Position {
+func (c *testCluster) position(name string) position.Position {
 	c.t.Helper()
-	_, p, err := c.nodes[name].shard(1).Head(within(c.t), []byte("orders"), []byte("a"))
+	_, p, err := c.nodes[name].shard(1).Head(testContext(c.t), []byte("orders"), []byte("a"))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -82,15 +82,15 @@ func (c *crew) position(name string) position.Position {
 
 // Recovery is refused while other nodes are reachable, unless that is explicitly allowed. It then results in two
 // independent clusters.
-func TestRecoveryBesideTheLiving(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestRecoveryWithReachableNodes(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
 	c.heads("a", 3)
 	c.drop("n3")
 	data := c.conf["n3"].Data
 	if _, err := Recover(vfs.OS(), data, Recovery{}); errs.CodeOf(err) != errs.Conflict {
-		t.Fatalf("recovered while others answer: %v", err)
+		t.Fatalf("recovered while other nodes are reachable: %v", err)
 	}
 	c.start("n3") // the failed recovery changed nothing
 	c.puts("n3", "a", 1)
@@ -102,8 +102,8 @@ func TestRecoveryBesideTheLiving(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.start("n1", "n2")
-	if _, err := Start(within(t), c.conf["n3"]); errs.CodeOf(err) != errs.Conflict {
-		t.Fatalf("started after a recovery while others answer: %v", err)
+	if _, err := Start(testContext(t), c.conf["n3"]); errs.CodeOf(err) != errs.Conflict {
+		t.Fatalf("started after a recovery while other nodes are reachable: %v", err)
 	}
 
 	if _, err := Recover(vfs.OS(), data, Recovery{BesideOthers: true}); err != nil {
@@ -114,30 +114,30 @@ func TestRecoveryBesideTheLiving(t *testing.T) {
 	c.puts("n3", "b", 1)
 	old, made := c.host("n1").Identity().Cluster, c.host("n3").Identity().Cluster
 	if old == made || event.FoundedCluster(made) != old {
-		t.Errorf("the recovered node is of cluster %s, the others are of %s", made, old)
+		t.Errorf("the recovered node is in cluster %s, the others in %s", made, old)
 	}
-	if _, _, err := c.nodes["n3"].shard(1).Head(within(t), []byte("orders"), []byte("a")); err != nil {
+	if _, _, err := c.nodes["n3"].shard(1).Head(testContext(t), []byte("orders"), []byte("a")); err != nil {
 		t.Error(err)
 	}
 	for _, name := range []string{"n1", "n2"} {
-		c.until(name+" says that n3 continues its data", func() bool {
-			s, err := gestav1.NewNodeClient(c.nodes[name].gate.As(gateway.Caller{})).Status(within(t), &gestav1.StatusRequest{})
+		c.until(name+" reports that n3 was recovered from its data", func() bool {
+			s, err := gestav1.NewNodeClient(c.nodes[name].gate.As(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
 			return err == nil && !s.Ready && strings.Contains(fmt.Sprint(s.Reasons), "node n3 was split into a new cluster")
 		})
 	}
 	c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].gate.Ready(); return ready })
 	c.drop("n3")
-	c.until("the others keep their cluster", func() bool { return c.host("n1").Remove(within(t), "n3", false) == nil })
+	c.until("the other nodes remove n3", func() bool { return c.host("n1").Remove(testContext(t), "n3", false) == nil })
 	c.until("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].gate.Ready(); return ready })
 	c.start("n3") // an ordinary restart
 	if again := c.host("n3").Identity().Cluster; again != made {
-		t.Errorf("after a restart it is of cluster %s, not %s", again, made)
+		t.Errorf("after a restart the cluster ID is %s, want %s", again, made)
 	}
 }
 
 // A recovered node grows to a three-node cluster, which then tolerates the loss of the recovered node itself.
 func TestRecoveredGrows(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
 	c.heads("a", 3)
@@ -154,7 +154,7 @@ func TestRecoveredGrows(t *testing.T) {
 		c.conf[name] = conf
 		c.start(name)
 	}
-	c.until("all three vote, and the one that voted alone is not needed any more", func() bool {
+	c.until("all three nodes are voters and the joint configuration has ended", func() bool {
 		votes := func(c replica.Conf) bool { return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 }
 		for _, name := range []string{"n3", "n4", "n5"} {
 			l := c.host(name).Local(1)
@@ -172,15 +172,15 @@ func TestRecoveredGrows(t *testing.T) {
 // A recovered node that never had a replica of a shard recreates it empty, and serves it.
 func TestRecoveredWithoutAShard(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4"}
-	c := newCrew(t, names...)
+	c := newTestCluster(t, names...)
 	c.start(names...)
-	c.settles("n1", 1, 1, c.holders("n1", 1)...)
-	left := c.without(1)[0]
+	c.awaitSettled("n1", 1, 1, c.holders("n1", 1)...)
+	left := c.nodesWithout(1)[0]
 	for _, name := range names {
 		c.drop(name)
 	}
 	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
-		t.Fatalf("recovered a folder that lacks a shard: %v", err)
+		t.Fatalf("recovered a directory that lacks a shard: %v", err)
 	}
 	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{WithoutShards: true}); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 
 // The tokens in an older copy may have been revoked since, so recovery requires a token policy. Enforced mode is
 // preserved.
-func TestRecoveryAsksAboutTokens(t *testing.T) {
+func TestRecoveryRequiresTokenPolicy(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	local := admin.WithCaller(t.Context(), serverCaller)
 	n := start(t, c)
@@ -25,18 +25,18 @@ func TestRecoveryAsksAboutTokens(t *testing.T) {
 	}
 	closeNode(t, n)
 	if _, err := Recover(vfs.OS(), c.Data, Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "billing") {
-		t.Fatalf("nobody has said what becomes of the token: %v", err)
+		t.Fatalf("recovery without a token policy: %v", err)
 	}
-	for _, said := range []Tokens{KeepTokens, DropTokens} {
-		if _, err := Recover(vfs.OS(), c.Data, Recovery{Tokens: said}); err != nil {
+	for _, message := range []Tokens{KeepTokens, DropTokens} {
+		if _, err := Recover(vfs.OS(), c.Data, Recovery{Tokens: message}); err != nil {
 			t.Fatal(err)
 		}
 		n = start(t, c)
-		if s := n.engine.host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (said == KeepTokens) {
-			t.Errorf("%v: %+v", said, s)
+		if s := n.engine.host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (message == KeepTokens) {
+			t.Errorf("%v: %+v", message, s)
 		}
 		if err := n.authorizer.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
-			t.Errorf("after a recovery the cluster is open: %v", err)
+			t.Errorf("access control is disabled after a recovery: %v", err)
 		}
 		closeNode(t, n)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // holders returns the voters of a shard, as seen by the node named at.
-func (c *crew) holders(at string, shard uint32) (names []string) {
+func (c *testCluster) holders(at string, shard uint32) (names []string) {
 	c.t.Helper()
 	c.until("the shard is served", func() bool {
 		names = c.group(at, shard).Voters
@@ -20,33 +20,33 @@ func (c *crew) holders(at string, shard uint32) (names []string) {
 
 // Two of a shard's three replicas are lost permanently. Once both nodes are removed with data loss accepted, the shard
 // continues from its last replica and is replicated again.
-func TestAShardGoesOnWithItsLastCopy(t *testing.T) {
+func TestShardContinuesFromLastReplica(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4", "n5"}
-	c := newCrew(t, names...)
+	c := newTestCluster(t, names...)
 	c.start(names...)
 	c.addShards("n1", 2, 3)
-	c.settles("n1", 2, 1, c.holders("n1", 2)...)
+	c.awaitSettled("n1", 2, 1, c.holders("n1", 2)...)
 	holders := c.holders("n1", 2)
 	left, lost := holders[0], holders[1:]
-	log := talk(t, c.nodes[left])
-	if _, err := log.CreateTopic(within(t), "kept", client.OnShards(2)); err != nil {
+	log := newClient(t, c.nodes[left])
+	if _, err := log.CreateTopic(testContext(t), "kept", client.OnShards(2)); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 5 {
 		appendTo(t, log, "kept", "a", i)
 	}
-	c.until("the copy that stays has all of it", func() bool { return c.host(left).Local(2).Status().LastOffset == 5 })
-	if err := c.host(left).Remove(within(t), lost[0], true); errs.CodeOf(err) != errs.Conflict {
-		t.Fatalf("removed, with a loss, a node that answers: %v", err)
+	c.until("the surviving replica has all events", func() bool { return c.host(left).Local(2).Status().LastOffset == 5 })
+	if err := c.host(left).Remove(testContext(t), lost[0], true); errs.CodeOf(err) != errs.Conflict {
+		t.Fatalf("removed a reachable node with data loss: %v", err)
 	}
 	for _, name := range lost {
 		c.drop(name)
 	}
-	if c.host(left).Remove(within(t), lost[0], false) == nil {
-		t.Fatal("removed without a word about the loss")
+	if c.host(left).Remove(testContext(t), lost[0], false) == nil {
+		t.Fatal("removed a node without accepting data loss")
 	}
 	for _, name := range lost {
-		if err := c.host(left).Remove(within(t), name, true); err != nil {
+		if err := c.host(left).Remove(testContext(t), name, true); err != nil {
 			t.Fatalf("remove %s: %v", name, err)
 		}
 	}
@@ -55,15 +55,15 @@ func TestAShardGoesOnWithItsLastCopy(t *testing.T) {
 		t.Errorf("%d events are left, want 6", len(events))
 	}
 	stay := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(lost, name) })
-	c.settles(left, 2, 1, stay...)
+	c.awaitSettled(left, 2, 1, stay...)
 	c.drop(left)
-	rest := talk(t, c.nodes[slices.DeleteFunc(stay, func(name string) bool { return name == left })[0]])
+	rest := newClient(t, c.nodes[slices.DeleteFunc(stay, func(name string) bool { return name == left })[0]])
 	appendTo(t, rest, "kept", "a", 6)
 }
 
 // When a shard's only replica is lost with its node, the shard is recreated empty.
-func TestAShardBeginsAnew(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestLostShardIsRecreatedEmpty(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 2, 1)
 	lost := c.holders("n1", 2)[0]
@@ -72,13 +72,13 @@ func TestAShardBeginsAnew(t *testing.T) {
 	if lost == left {
 		left = "n2"
 	}
-	c.until("its silence is noticed, and it is removed", func() bool { return c.host(left).Remove(within(t), lost, true) == nil })
-	log := talk(t, c.nodes[left])
-	if _, err := log.CreateTopic(within(t), "anew", client.OnShards(2)); err != nil {
+	c.until("the unreachable node is removed", func() bool { return c.host(left).Remove(testContext(t), lost, true) == nil })
+	log := newClient(t, c.nodes[left])
+	if _, err := log.CreateTopic(testContext(t), "anew", client.OnShards(2)); err != nil {
 		t.Fatal(err)
 	}
 	appendTo(t, log, "anew", "a", 1)
 	if events, _ := readAll(t, log, "anew", 10, client.ReadOptions{}); len(events) != 1 {
-		t.Errorf("%d events in a log that began anew, want 1", len(events))
+		t.Errorf("%d events in the recreated shard, want 1", len(events))
 	}
 }

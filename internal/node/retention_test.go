@@ -14,33 +14,33 @@ import (
 )
 
 // retentionFixture is a node with a topic, beats, that is subject to retention, and a table that subscribes to it.
-type keeping struct {
+type retentionFixture struct {
 	t     *testing.T
 	c     Config
 	with  []Option
-	table *ledgerTable
+	table *fakeTable
 	now   *clock.Manual
-	disk  *scarce
+	disk  *fakeDisk
 	n     *Node
 	db    *client.Client
 }
 
-func newKeeping(t *testing.T) *keeping {
-	k := &keeping{t: t, c: testConfig(t, t.TempDir()), table: &ledgerTable{rows: map[string]int{}}, now: clock.NewManual(time.Now().Add(-30 * 24 * time.Hour)), disk: &scarce{FS: vfs.OS()}}
+func newRetentionFixture(t *testing.T) *retentionFixture {
+	k := &retentionFixture{t: t, c: testConfig(t, t.TempDir()), table: &fakeTable{rows: map[string]int{}}, now: clock.NewManual(time.Now().Add(-30 * 24 * time.Hour)), disk: &fakeDisk{FS: vfs.OS()}}
 	k.disk.free.Store(1 << 40)
 	k.with = []Option{k.table.sinks(), WithClock(k.now), WithFS(k.disk)}
 	return k.start()
 }
 
-func (k *keeping) start() *keeping {
+func (k *retentionFixture) start() *retentionFixture {
 	k.n = start(k.t, k.c, k.with...)
 	k.db = clientOf(k.t, k.n)
 	return k
 }
 
-func (k *keeping) declare(text string, opts ...client.ApplyOption) []client.ResourceEffect {
+func (k *retentionFixture) declare(text string, opts ...client.ApplyOption) []client.ResourceEffect {
 	k.t.Helper()
-	effects, _, err := k.db.Apply(within(k.t), []client.Declarations{{Text: []byte(text)}}, opts...)
+	effects, _, err := k.db.Apply(testContext(k.t), []client.Declarations{{Text: []byte(text)}}, opts...)
 	if err != nil {
 		k.t.Fatal(err)
 	}
@@ -48,44 +48,44 @@ func (k *keeping) declare(text string, opts ...client.ApplyOption) []client.Reso
 }
 
 // follow creates the subscription for the table.
-func (k *keeping) follow() { k.followBy("{postgres: {url: postgres://x/y, table: beats}}") }
+func (k *retentionFixture) follow() { k.followBy("{postgres: {url: postgres://x/y, table: beats}}") }
 
-func (k *keeping) followBy(to string) {
+func (k *retentionFixture) followBy(to string) {
 	k.t.Helper()
 	k.declare("kind: subscription\nname: table\ntopic: beats\nfrom: start\nto: " + to + "\n")
 }
 
-func (k *keeping) pause() {
+func (k *retentionFixture) pause() {
 	k.t.Helper()
-	if err := k.db.PauseSubscription(within(k.t), "table"); err != nil {
+	if err := k.db.PauseSubscription(testContext(k.t), "table"); err != nil {
 		k.t.Fatal(err)
 	}
 }
 
-func (k *keeping) resume() {
+func (k *retentionFixture) resume() {
 	k.t.Helper()
-	if err := k.db.ResumeSubscription(within(k.t), "table"); err != nil {
+	if err := k.db.ResumeSubscription(testContext(k.t), "table"); err != nil {
 		k.t.Fatal(err)
 	}
 }
 
 // write appends events of 1,000 bytes, in commits of 50.
-func (k *keeping) write(from, to int) {
+func (k *retentionFixture) write(from, to int) {
 	k.t.Helper()
 	for i := from; i < to; i += 50 {
 		a := client.Append{Topic: "beats", Key: fmt.Sprint(i / 50 % 3)}
 		for j := range 50 {
 			a.Events = append(a.Events, client.Event{ID: fmt.Sprint(i + j), Type: "Beat", Data: make([]byte, 1000)})
 		}
-		if _, err := k.db.Append(within(k.t), a); err != nil {
+		if _, err := k.db.Append(testContext(k.t), a); err != nil {
 			k.t.Fatal(err)
 		}
 	}
 }
 
-func (k *keeping) topic() client.Topic {
+func (k *retentionFixture) topic() client.Topic {
 	k.t.Helper()
-	found, err := k.db.Topic(within(k.t), "beats")
+	found, err := k.db.Topic(testContext(k.t), "beats")
 	if err != nil {
 		k.t.Fatal(err)
 	}
@@ -96,8 +96,8 @@ const fourThousand = "kind: topic\nname: beats\nkeep: {events: 4000}\n"
 
 // TestRetentionByCount checks that retention waits for a paused subscription, and deletes events once they have been
 // delivered. Subscriptions continue after a restart, even if their checkpoints were in the deleted part of the log.
-func TestKeep(t *testing.T) {
-	k := newKeeping(t)
+func TestRetentionByCount(t *testing.T) {
+	k := newRetentionFixture(t)
 	k.write(0, 50)
 	k.follow()
 	k.declare("kind: subscription\nname: quiet\ntopic: others\nfrom: start\nto: {consumers: {}}\n")
@@ -107,33 +107,33 @@ func TestKeep(t *testing.T) {
 	k.write(50, 12_000)
 	k.now.Advance(2 * time.Minute)
 	if notes := fmt.Sprint(k.declare(fourThousand, client.DryRun())[0].Notes); !strings.Contains(notes, "permanently delete") {
-		t.Errorf("a dry run says %s", notes)
+		t.Errorf("the dry run reported %s", notes)
 	}
 	k.declare(fourThousand, client.Immediately())
-	testkit.Eventually(t, "the table is said to hold back events", func() bool {
+	testkit.Eventually(t, "the table is reported as blocking retention", func() bool {
 		is := k.topic().Keep
 		return is != nil && len(is.Shards) == 1 && len(is.Shards[0].Holders) == 1 && is.Shards[0].Holders[0].Name == "table"
 	})
 	if events := k.topic().Events; events != 12_000 {
-		t.Errorf("%d events are left while the table wants them", events)
+		t.Errorf("%d events remain during the retention hold", events)
 	}
 	k.resume()
-	testkit.Eventually(t, "events go that the table has", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "delivered events are deleted", func() bool { return k.topic().Events < 9000 })
 	if events := k.topic().Events; !k.table.has(12_000) || events < 4000 {
 		t.Errorf("%d events are left", events)
 	}
 	closeNode(t, k.n)
 	k.start().write(12_000, 12_050)
-	testkit.Eventually(t, "the table goes on", func() bool { return k.table.has(12_050) })
+	testkit.Eventually(t, "delivery continues", func() bool { return k.table.has(12_050) })
 }
 
 // TestRetentionHoldExpires checks that events are deleted if a subscription has not received them within a week,
 // whether or not it had received any before. The subscription then stops with an explanation, and can be told to
 // continue with the remaining events.
-func TestAwayForTooLong(t *testing.T) {
+func TestRetentionHoldExpires(t *testing.T) {
 	for _, had := range []int{50, 0} {
 		t.Run(fmt.Sprint(had, " events"), func(t *testing.T) {
-			k := newKeeping(t)
+			k := newRetentionFixture(t)
 			k.write(0, 50)
 			if had > 0 {
 				k.follow()
@@ -143,34 +143,34 @@ func TestAwayForTooLong(t *testing.T) {
 				k.table.away.Store(true)
 				k.follow()
 			}
-			k.awayForTooLong(had)
+			k.checkHoldExpires(had)
 		})
 	}
 }
 
 // TestRetentionHoldExpiresForSQLite is the same for a SQLite sink, which does not run on the shard's leader. It is
 // paused before its first event.
-func TestFileAwayForTooLong(t *testing.T) {
-	k := newKeeping(t)
+func TestRetentionHoldExpiresForSQLite(t *testing.T) {
+	k := newRetentionFixture(t)
 	k.write(0, 50)
 	k.table.away.Store(true)
 	k.followBy("{sqlite: {file: x.db, table: beats}}")
 	k.pause()
-	k.awayForTooLong(0)
+	k.checkHoldExpires(0)
 }
 
-func (k *keeping) awayForTooLong(had int) {
+func (k *retentionFixture) checkHoldExpires(had int) {
 	t := k.t
 	k.write(50, 12_000)
 	k.now.Advance(8 * 24 * time.Hour)
 	k.declare(fourThousand, client.Immediately())
-	testkit.Eventually(t, "events go that the table has not had", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "undelivered events are deleted", func() bool { return k.topic().Events < 9000 })
 	closeNode(t, k.n)
 	k.table.away.Store(false)
 	k.start().resume()
 	var lane client.SubscriptionLane
 	stops := func() bool {
-		all, err := k.db.SubscriptionLanes(within(t), "table")
+		all, err := k.db.SubscriptionLanes(testContext(t), "table")
 		if err != nil || len(all) != 1 {
 			return false
 		}
@@ -179,34 +179,34 @@ func (k *keeping) awayForTooLong(had int) {
 	}
 	testkit.Eventually(t, "the subscription stops", stops)
 	k.resume()
-	testkit.Eventually(t, "it stops again, since that brings nothing back", stops)
+	testkit.Eventually(t, "the subscription stops again after a plain resume", stops)
 	if !strings.Contains(lane.Reason, "rebuild") || !strings.Contains(lane.Reason, "--from start") {
 		t.Errorf("it says %q", lane.Reason)
 	}
-	if _, err := k.db.RestartSubscription(within(t), "table", client.SubscriptionRestart{From: "start"}); err != nil {
+	if _, err := k.db.RestartSubscription(testContext(t), "table", client.SubscriptionRestart{From: "start"}); err != nil {
 		t.Fatal(err)
 	}
 	k.resume()
 	left := int(k.topic().Events)
-	testkit.Eventually(t, "it goes on with what is left", func() bool { return k.table.has(had + left) })
+	testkit.Eventually(t, "delivery continues with the remaining events", func() bool { return k.table.has(had + left) })
 }
 
 // TestRetentionOnAFullDisk lowers a retention limit while the disk is full. Events must be deleted, and appends must
 // resume automatically.
-func TestKeepOnAFullDisk(t *testing.T) {
-	k := newKeeping(t)
+func TestRetentionOnAFullDisk(t *testing.T) {
+	k := newRetentionFixture(t)
 	k.write(0, 12_000)
 	k.now.Advance(2 * time.Minute)
 	k.disk.free.Store(1)
 	log := dial(t, k.n)
 	refused := func() bool {
-		_, err := log.Append(within(t), &gestav1.AppendRequest{
+		_, err := log.Append(testContext(t), &gestav1.AppendRequest{
 			Streams: []*gestav1.StreamAppend{{Topic: "beats", Key: "k", Events: []*gestav1.Event{{Type: "Beat"}}}}})
 		return err != nil && strings.Contains(err.Error(), "min_free_disk")
 	}
-	testkit.Eventually(t, "appends are refused", refused)
+	testkit.Eventually(t, "appends are rejected", refused)
 	k.declare(fourThousand, client.Immediately())
-	testkit.Eventually(t, "events go", func() bool { return k.topic().Events < 9000 })
+	testkit.Eventually(t, "events are deleted", func() bool { return k.topic().Events < 9000 })
 	k.disk.free.Store(1 << 40)
-	testkit.Eventually(t, "appends go on", func() bool { return !refused() })
+	testkit.Eventually(t, "appends succeed", func() bool { return !refused() })
 }

@@ -12,17 +12,17 @@ import (
 
 // TestRetentionInACluster writes many times a topic's retention limit while each node in turn is down, including the
 // leader. Every node's log must end up within the limit, start at the same offset, and have the latest events in order.
-func TestBeatsPassThroughACluster(t *testing.T) {
+func TestRetentionInACluster(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
 	// in the past, so that request deadlines do not expire
-	c, now := newCrew(t, names...), clock.NewManual(time.Now().Add(-time.Hour))
+	c, now := newTestCluster(t, names...), clock.NewManual(time.Now().Add(-time.Hour))
 	for _, name := range names {
 		c.with[name] = WithClock(now)
 	}
 	c.start(names...)
 	c.until("the first shard has a leader", func() bool { return c.leader(1) != "" })
 	db := clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"])
-	if _, _, err := db.Apply(within(t), []client.Declarations{{Text: []byte(fourThousand)}}, client.Immediately()); err != nil {
+	if _, _, err := db.Apply(testContext(t), []client.Declarations{{Text: []byte(fourThousand)}}, client.Immediately()); err != nil {
 		t.Fatal(err)
 	}
 	written := 0
@@ -34,7 +34,7 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 				a.Events = append(a.Events, client.Event{ID: fmt.Sprint(written + i + 1), Type: "Beat", Data: make([]byte, 1000)})
 			}
 			var err error
-			if last, err = db.Append(within(t), a); err != nil {
+			if last, err = db.Append(testContext(t), a); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -45,7 +45,7 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 	keeps := func(what string, all []string) {
 		t.Helper()
 		for _, name := range all {
-			c.until(fmt.Sprintf("%s, %s keeps its limit", what, name), func() bool {
+			c.until(fmt.Sprintf("%s, %s is within its limit", what, name), func() bool {
 				replica := c.host(name).Local(1)
 				return replica != nil && replica.Status().LogBytes < most
 			})
@@ -75,7 +75,7 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 			return replica != nil && replica.Status().LastOffset >= last.Streams[0].LastOffset
 		})
 	}
-	c.until("all logs begin alike", func() bool {
+	c.until("all logs start at the same offset", func() bool {
 		var cuts [3]shard.Cut
 		for i, name := range names {
 			if replica := c.host(name).Local(1); replica != nil {
@@ -85,12 +85,12 @@ func TestBeatsPassThroughACluster(t *testing.T) {
 		return cuts[0].Offset > 0 && cuts[0] == cuts[1] && cuts[1] == cuts[2]
 	})
 	revision := uint64(0)
-	for e, err := range db.Read(within(t), client.StreamScope("beats", "pump"), client.ReadOptions{}).All() {
+	for e, err := range db.Read(testContext(t), client.StreamScope("beats", "pump"), client.ReadOptions{}).All() {
 		if err != nil {
 			t.Fatal(err)
 		}
 		if e.ID != fmt.Sprint(e.Revision) || revision > 0 && e.Revision != revision+1 {
-			t.Fatalf("behind revision %d stands event %s at %d", revision, e.ID, e.Revision)
+			t.Fatalf("revision %d is followed by event %s at revision %d", revision, e.ID, e.Revision)
 		}
 		revision = e.Revision
 	}

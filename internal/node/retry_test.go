@@ -10,7 +10,7 @@ import (
 
 // A retry usually has a different trace context. It must still be recognized as a duplicate, by event ID, with an
 // expected revision, and by command ID.
-func TestARetryInAnotherTraceIsARepeat(t *testing.T) {
+func TestRetryInAnotherTraceIsADuplicate(t *testing.T) {
 	log := dial(t, start(t, testConfig(t, t.TempDir())))
 	event := []*gestav1.Event{{Id: "e", Type: "Happened", Metadata: map[string]string{"actor": "me", "z": "1"}}}
 	for name, q := range map[string]*gestav1.AppendRequest{
@@ -20,7 +20,7 @@ func TestARetryInAnotherTraceIsARepeat(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for i, trace := range []string{someTrace, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", ""} {
-				ctx := within(t)
+				ctx := testContext(t)
 				if trace != "" {
 					ctx = metadata.AppendToOutgoingContext(ctx, "traceparent", trace)
 				}

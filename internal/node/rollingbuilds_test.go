@@ -43,12 +43,12 @@ func (b *builds) build(name string) client.Service {
 // TestRollingBuilds replaces one handler build with another under load. Each key must move once, and no command may
 // take effect twice. A build that cannot read the newer events is rejected on every node, with a list of those events.
 func TestRollingBuilds(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.leader(1)
 	b := &builds{last: map[string]string{}, left: map[string]bool{}}
-	oldStop := serves(t, c.nodes["n1"], b.build("old"))
-	c.served("account", 1)
+	oldStop := attachService(t, c.nodes["n1"], b.build("old"))
+	c.awaitServed("account", 1)
 	const entities = 12
 	caller, round := clientOf(t, c.all()...), 0
 	rounds := func(n int) {
@@ -58,18 +58,18 @@ func TestRollingBuilds(t *testing.T) {
 		}
 	}
 	rounds(2)
-	serves(t, c.nodes["n2"], b.build("new"))
-	c.served("account", 2)
+	attachService(t, c.nodes["n2"], b.build("new"))
+	c.awaitServed("account", 2)
 	rounds(3)
 	both := map[string]int{}
 	for _, build := range b.last {
 		both[build]++
 	}
 	if both["old"] == 0 || both["new"] == 0 {
-		t.Errorf("the keys are at %v", both)
+		t.Errorf("keys per build: %v", both)
 	}
 	oldStop()
-	c.served("account", 1)
+	c.awaitServed("account", 1)
 	rounds(2)
 	for key, build := range b.last {
 		if build != "new" {
@@ -77,10 +77,10 @@ func TestRollingBuilds(t *testing.T) {
 		}
 	}
 	if len(b.back) > 0 {
-		t.Errorf("went to and fro: %v", b.back)
+		t.Errorf("keys returned to an earlier build: %v", b.back)
 	}
 	checkEntity(t, caller, "a3", round)
-	refusedBuild(t, c)
+	checkOldBuildRejected(t, c)
 }
 
 // charged is the event that the newer build produces for a deposit.
@@ -100,12 +100,12 @@ func TestBuildsThatDiffer(t *testing.T) {
 		Commands: client.Commands[deposit]{"Deposit": deposit{}, "Charge": deposit{}},
 		Events:   client.Events[any]{"Deposited": {0: deposited{}, 1: charged{}}},
 	}
-	serves(t, n, client.Service{Name: "accounts", Build: "new", Kinds: []client.Kind{newer}})
-	oldStop := serves(t, n, client.Service{Name: "accounts", Build: "old", Kinds: []client.Kind{account()}})
+	attachService(t, n, client.Service{Name: "accounts", Build: "new", Kinds: []client.Kind{newer}})
+	oldStop := attachService(t, n, client.Service{Name: "accounts", Build: "old", Kinds: []client.Kind{account()}})
 	all := func(command string) {
 		for i := range 10 {
 			ask := client.Command{Kind: "account", Key: fmt.Sprint(i), Name: command, Payload: client.Payload{Data: []byte(`{"N":1}`)}}
-			if _, err := c.Execute(within(t), ask); err != nil {
+			if _, err := c.Execute(testContext(t), ask); err != nil {
 				t.Errorf("%s for %d: %v", command, i, err)
 			}
 		}
@@ -118,16 +118,16 @@ func TestBuildsThatDiffer(t *testing.T) {
 
 // checkOldBuildRejected appends an event in a version that only a newer build can read, and checks that every node
 // rejects the old build.
-func refusedBuild(t *testing.T, c *crew) {
+func checkOldBuildRejected(t *testing.T, c *testCluster) {
 	t.Helper()
 	n1 := clientOf(t, c.nodes["n1"])
 	newer := client.Event{Type: "Deposited", SchemaVersion: 7, Data: []byte(`{"N":1}`), Metadata: map[string]string{"causation_id": "a newer build's command"}}
-	if _, err := n1.Append(within(t), client.Append{Topic: "account", Key: "newer", Events: []client.Event{newer}}); err != nil {
+	if _, err := n1.Append(testContext(t), client.Append{Topic: "account", Key: "newer", Events: []client.Event{newer}}); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
 		s := client.Service{Name: "accounts", Build: "too-old", Kinds: []client.Kind{account()}}
-		e := wantCode(t, clientOf(t, c.nodes[fmt.Sprint("n", i+1)]).Serve(within(t), s), client.CodeUnsupported)
+		e := wantCode(t, clientOf(t, c.nodes[fmt.Sprint("n", i+1)]).Serve(testContext(t), s), client.CodeUnsupported)
 		if !strings.Contains(e.Message, "Deposited version 7") || !strings.Contains(e.Details["unreadable"], "Deposited version 7") || strings.Contains(e.Details["unreadable"], "version 0") {
 			t.Errorf("n%d: %+v", i+1, e)
 		}

@@ -6,13 +6,13 @@ import (
 
 // Each node is backed up in turn, as during an upgrade, and later all backups are restored. The cluster must continue
 // from the newest backup, although the nodes' records of each other are inconsistent.
-func TestCopiesOfAllNodes(t *testing.T) {
-	c := newCrew(t, "n1", "n2", "n3")
+func TestRestoreBackupsOfAllNodes(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	copies := map[string][2]string{}
 	for i, name := range []string{"n1", "n2", "n3"} {
-		c.until(name+" has what was acknowledged", func() bool {
+		c.until(name+" has all acknowledged events", func() bool {
 			newest, own := uint64(0), uint64(0)
 			for other, n := range c.nodes {
 				l := n.engine.host.Local(1)
@@ -27,8 +27,8 @@ func TestCopiesOfAllNodes(t *testing.T) {
 			return own == newest
 		})
 		c.drop(name)
-		folder, older := c.copyOf(name, ".")
-		copies[name] = [2]string{folder, older}
+		dir, older := c.copyOf(name, ".")
+		copies[name] = [2]string{dir, older}
 		c.start(name)
 		c.leader(1)
 		c.puts([]string{"n2", "n3", "n1"}[i], "a", 2)

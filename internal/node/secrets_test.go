@@ -43,13 +43,13 @@ func (o *output) has(s string) bool {
 
 // TestSecretsDoNotLeak sends valid and invalid credentials with debug logging, tracing and profiling enabled. The
 // credentials must not appear in responses, logs, traces, metrics, profiles or the data directory.
-func TestSecretsStayInside(t *testing.T) {
+func TestSecretsDoNotLeak(t *testing.T) {
 	noTelemetry(t)
 	at, out := openCollector(t), &output{}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+at.addr)
 	c := testConfig(t, t.TempDir())
 	c.TraceEvery, c.Admin = 1, "127.0.0.1:0"
-	n, err := Start(within(t), c, WithLogger(slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))))
+	n, err := Start(testContext(t), c, WithLogger(slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestSecretsStayInside(t *testing.T) {
 	for header := range secrets {
 		callAll(t, n, header, out)
 	}
-	testkit.Eventually(t, "refusals are logged", func() bool { return out.has(`msg="request denied"`) })
+	testkit.Eventually(t, "denied requests are logged", func() bool { return out.has(`msg="request denied"`) })
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
 		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.adminAuth.token, out)
 	}
@@ -86,10 +86,10 @@ func TestSecretsStayInside(t *testing.T) {
 	if spans == 0 {
 		t.Error("nothing was traced")
 	}
-	keepFolder(t, c.Data, out)
+	collectDataDir(t, c.Data, out)
 	for header, secret := range secrets {
 		if scheme, _, _ := strings.Cut(header, " "); out.has(secret) {
-			t.Errorf("the secret after %.6s… came out: %s", scheme, around(out, secret))
+			t.Errorf("the secret after %.6s… leaked: %s", scheme, around(out, secret))
 		}
 	}
 }
@@ -100,7 +100,7 @@ func callAll(t *testing.T, n *Node, header string, out *output) {
 	for _, path := range []string{"/v1/topics/orders/events", "/v1/topics", "/v1/status", "/v1/resources", "/metrics", "/ready", "/v1/nothing"} {
 		fetch(t, "http://"+n.HTTPAddr()+path, header, out)
 	}
-	ctx := metadata.AppendToOutgoingContext(within(t), "authorization", header)
+	ctx := metadata.AppendToOutgoingContext(testContext(t), "authorization", header)
 	_, err := dial(t, n).Append(ctx, &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "Happened"}}}}})
 	if err != nil {
 		_, _ = io.WriteString(out, err.Error())
@@ -132,9 +132,9 @@ func fetch(t *testing.T, address, header string, out *output) {
 }
 
 // collectDataDir collects the contents of a data directory, except the admin token file.
-func keepFolder(t *testing.T, folder string, out *output) {
+func collectDataDir(t *testing.T, dir string, out *output) {
 	t.Helper()
-	err := filepath.WalkDir(folder, func(name string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || d.Name() == TokenName {
 			return err
 		}

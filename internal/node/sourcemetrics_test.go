@@ -30,7 +30,7 @@ func TestSourceMetrics(t *testing.T) {
 		`gesta_source_events_total{source="(other)"} 0`,
 	} {
 		if !strings.Contains(page.Body.String(), want) {
-			t.Errorf("there is no %s in\n%s", want, page.Body)
+			t.Errorf("missing %s in\n%s", want, page.Body)
 		}
 	}
 }

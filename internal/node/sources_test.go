@@ -15,7 +15,7 @@ import (
 )
 
 // fakeUpstream is an in-memory upstream. It holds its transactions and the number that have been confirmed.
-type ledgerOfFacts struct {
+type fakeUpstream struct {
 	mu        sync.Mutex
 	txs       [][]source.Event
 	forgotten int
@@ -24,9 +24,9 @@ type ledgerOfFacts struct {
 	fail      error
 }
 
-func newFacts() *ledgerOfFacts { return &ledgerOfFacts{more: make(chan struct{})} }
+func newFakeUpstream() *fakeUpstream { return &fakeUpstream{more: make(chan struct{})} }
 
-func (l *ledgerOfFacts) happen(events ...source.Event) {
+func (l *fakeUpstream) happen(events ...source.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.txs = append(l.txs, events)
@@ -34,24 +34,24 @@ func (l *ledgerOfFacts) happen(events ...source.Event) {
 	l.more = make(chan struct{})
 }
 
-func (l *ledgerOfFacts) confirmed() int {
+func (l *fakeUpstream) confirmed() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.forgotten
 }
 
-func (l *ledgerOfFacts) sources() Option {
+func (l *fakeUpstream) sources() Option {
 	return WithOrigins(map[string]source.Factory{"postgres": func(source.Place, *resource.Source) (source.Origin, error) { return l, nil }})
 }
 
-type factsCursor struct {
+type upstreamCursor struct {
 	At int `json:"at"`
 }
 
-func (l *ledgerOfFacts) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
+func (l *fakeUpstream) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var c factsCursor
+	var c upstreamCursor
 	if len(at) > 0 {
 		if err := json.Unmarshal(at, &c); err != nil {
 			return nil, err
@@ -60,10 +60,10 @@ func (l *ledgerOfFacts) Open(_ context.Context, at source.Cursor) (source.Feed, 
 	if c.At < l.forgotten {
 		return nil, &source.Gap{Words: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
 	}
-	return &factsFeed{ledgerOfFacts: l, began: c.At, at: c.At}, l.fail
+	return &upstreamFeed{fakeUpstream: l, began: c.At, at: c.At}, l.fail
 }
 
-func (l *ledgerOfFacts) Remove(context.Context, source.Cursor) error {
+func (l *fakeUpstream) Remove(context.Context, source.Cursor) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail != nil {
@@ -73,12 +73,12 @@ func (l *ledgerOfFacts) Remove(context.Context, source.Cursor) error {
 	return nil
 }
 
-type factsFeed struct {
-	*ledgerOfFacts
+type upstreamFeed struct {
+	*fakeUpstream
 	began, at int
 }
 
-func (f *factsFeed) Next(ctx context.Context) (source.Batch, error) {
+func (f *upstreamFeed) Next(ctx context.Context) (source.Batch, error) {
 	for {
 		f.mu.Lock()
 		more := f.more
@@ -97,17 +97,17 @@ func (f *factsFeed) Next(ctx context.Context) (source.Batch, error) {
 	}
 }
 
-func (f *factsFeed) Confirm(number uint64) {
+func (f *upstreamFeed) Confirm(number uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.forgotten = f.began + int(number)
 }
 
-func (f *factsFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
+func (f *upstreamFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
 
-func (f *factsFeed) Close() {}
+func (f *upstreamFeed) Close() {}
 
-func declareSource(t *testing.T, n *Node, text string) error {
+func applyText(t *testing.T, n *Node, text string) error {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
@@ -126,10 +126,10 @@ postgres: {url: "postgres://x/y", tables: [public.orders]}
 `
 
 // TestIngestion ingests transactions across a restart. Each must become one commit, exactly once and in order.
-func TestFactsComeIn(t *testing.T) {
-	c, facts := testConfig(t, t.TempDir()), newFacts()
-	n := start(t, c, facts.sources())
-	if err := declareSource(t, n, shop); err != nil {
+func TestIngestion(t *testing.T) {
+	c, upstream := testConfig(t, t.TempDir()), newFakeUpstream()
+	n := start(t, c, upstream.sources())
+	if err := applyText(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
 	tx := func(i int) []source.Event {
@@ -140,15 +140,15 @@ func TestFactsComeIn(t *testing.T) {
 	}
 	const each = 300
 	for i := range each {
-		facts.happen(tx(i)...)
+		upstream.happen(tx(i)...)
 	}
-	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == each })
+	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == each })
 	closeNode(t, n)
-	n = start(t, c, facts.sources())
+	n = start(t, c, upstream.sources())
 	for i := range each {
-		facts.happen(tx(each + i)...)
+		upstream.happen(tx(each + i)...)
 	}
-	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2*each })
+	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)
@@ -166,10 +166,10 @@ func TestFactsComeIn(t *testing.T) {
 }
 
 // A change that cannot be stored becomes a gesta.refused event, and the source continues.
-func TestFactsThatAreRefused(t *testing.T) {
-	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), facts.sources())
-	if err := declareSource(t, n, shop); err != nil {
+func TestUnstorableChangesAreRecorded(t *testing.T) {
+	upstream := newFakeUpstream()
+	n := start(t, testConfig(t, t.TempDir()), upstream.sources())
+	if err := applyText(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
 	large := source.Event{Topic: "shop.orders", Key: "1", Type: "RowInserted", Data: make([]byte, n.config.Limits.EventBytes+1)}
@@ -177,9 +177,9 @@ func TestFactsThatAreRefused(t *testing.T) {
 	fine := source.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
 	again := fine
 	again.Data = []byte(`{"another":1}`)
-	facts.happen(large, small, fine)
-	facts.happen(again)
-	testkit.Eventually(t, "all are confirmed", func() bool { return facts.confirmed() == 2 })
+	upstream.happen(large, small, fine)
+	upstream.happen(again)
+	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2 })
 	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)
@@ -196,62 +196,62 @@ func TestFactsThatAreRefused(t *testing.T) {
 }
 
 // A node that starts paused, such as a restored copy, must not take over the original's source.
-func TestCopiesTakeNothing(t *testing.T) {
-	c, facts := testConfig(t, t.TempDir()), newFacts()
-	n := start(t, c, facts.sources())
-	if err := declareSource(t, n, shop); err != nil {
+func TestPausedNodePausesSources(t *testing.T) {
+	c, upstream := testConfig(t, t.TempDir()), newFakeUpstream()
+	n := start(t, c, upstream.sources())
+	if err := applyText(t, n, shop); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
 	c.Paused = true
-	n = start(t, c, facts.sources())
+	n = start(t, c, upstream.sources())
 	if r, _ := n.engine.host.Meta().Resource(resource.KindSource, "shop"); !r.Paused {
 		t.Error("the source is not paused")
 	}
 }
 
 // The preflight check rejects an invalid source, and leaves no topic behind.
-func TestSourceIsTried(t *testing.T) {
-	facts := newFacts()
-	n := start(t, testConfig(t, t.TempDir()), facts.sources())
-	err := declareSource(t, n, strings.ReplaceAll(shop, "public.orders", "a.orders, b.orders"))
+func TestSourcePreflight(t *testing.T) {
+	upstream := newFakeUpstream()
+	n := start(t, testConfig(t, t.TempDir()), upstream.sources())
+	err := applyText(t, n, strings.ReplaceAll(shop, "public.orders", "a.orders, b.orders"))
 	if err == nil || !strings.Contains(err.Error(), "{schema}") {
 		t.Error(err)
 	}
-	err = declareSource(t, n, "{kind: source, name: a, topic: b, events: {topic: c, where: 1 +}}")
+	err = applyText(t, n, "{kind: source, name: a, topic: b, events: {topic: c, where: 1 +}}")
 	if err == nil || !strings.Contains(err.Error(), "events.where") {
 		t.Error(err)
 	}
 	if _, made := n.engine.host.Meta().Topic("b"); made {
-		t.Error("what was refused has left a topic")
+		t.Error("a rejected source left a topic behind")
 	}
 }
 
 // A source continues on the next leader after a failover, and any node can pause and resume it.
-func TestSourceOutlivesTheLeader(t *testing.T) {
-	c, facts := newCrew(t, "n1", "n2", "n3"), newFacts()
+func TestSourceSurvivesFailover(t *testing.T) {
+	c, upstream := newTestCluster(t, "n1", "n2", "n3"), newFakeUpstream()
 	for name := range c.conf {
-		c.with[name] = facts.sources()
+		c.with[name] = upstream.sources()
 	}
 	c.start("n1", "n2", "n3")
-	if err := declareSource(t, c.nodes["n1"], shop); err != nil {
+	if err := applyText(t, c.nodes["n1"], shop); err != nil {
 		t.Fatal(err)
 	}
 	happen := func(n int) {
 		for range n {
-			facts.happen(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(facts.txs))})
+			upstream.happen(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(upstream.txs))})
 		}
 	}
 	const each = 200
 	happen(each)
-	c.until("some have come in", func() bool { return facts.confirmed() > each/4 })
+	c.until("some transactions are ingested", func() bool { return upstream.confirmed() > each/4 })
 	c.drop(c.leader(1))
 	happen(each)
-	c.until("all are confirmed", func() bool { return facts.confirmed() == 2*each })
+	c.until("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
 	var reader *client.Client
 	for _, n := range c.nodes {
 		reader = clientOf(t, n) // one of them is not the leader
-		c.until("the source is at work", func() bool {
+		c.until("the source is running", func() bool {
 			all, err := reader.Sources(t.Context(), "shop")
 			return err == nil && len(all) == 1 && all[0].State == source.Running
 		})
@@ -263,7 +263,7 @@ func TestSourceOutlivesTheLeader(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	c.until("what came in the pauses is confirmed", func() bool { return facts.confirmed() == 2*each+len(c.nodes) })
+	c.until("the transactions from the pauses are confirmed", func() bool { return upstream.confirmed() == 2*each+len(c.nodes) })
 	events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
 	for i, e := range events {
 		if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want {

@@ -43,14 +43,14 @@ func TestSubscriptionMetrics(t *testing.T) {
 		"gesta_sqlite_bytes 4096",
 	} {
 		if !strings.Contains(page.Body.String(), want) {
-			t.Errorf("there is no %s", want)
+			t.Errorf("missing %s", want)
 		}
 	}
 }
 
 // TestLagOfPaused checks that a paused subscription reports its lag, also after a restart.
 func TestLagOfPaused(t *testing.T) {
-	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
+	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
@@ -62,11 +62,11 @@ func TestLagOfPaused(t *testing.T) {
 		}
 		return lanes[0]
 	}
-	testkit.Eventually(t, "the worker knows that", func() bool { return state().Counts.Delivered == 1 })
-	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", true); err != nil {
+	testkit.Eventually(t, "the worker has counted the delivery", func() bool { return state().Counts.Delivered == 1 })
+	if err := n.engine.host.Meta().Pause(testContext(t), "subscription", "", true); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it is paused", func() bool { return state().State == subscription.Paused })
+	testkit.Eventually(t, "the subscription is paused", func() bool { return state().State == subscription.Paused })
 	began := time.Now()
 	put(t, dial(t, n), "others", "a")
 	if s := state(); !s.Oldest.IsZero() {
@@ -75,10 +75,10 @@ func TestLagOfPaused(t *testing.T) {
 	put(t, dial(t, n), "orders", "a")
 	for range 2 {
 		if s := state(); s.Lag() == 0 || s.Oldest.Before(began) {
-			t.Errorf("an event waits since %v: lag %d, %+v", began, s.Lag(), s)
+			t.Errorf("an event is pending since %v: lag %d, %+v", began, s.Lag(), s)
 		}
 		closeNode(t, n)
 		n = start(t, c, table.sinks())
-		testkit.Eventually(t, "it is known", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
+		testkit.Eventually(t, "the lag is reported", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
 	}
 }

@@ -20,14 +20,14 @@ import (
 )
 
 // fakeTable is an in-memory transactional sink.
-type ledgerTable struct {
+type fakeTable struct {
 	mu   sync.Mutex
 	row  subscription.Row
 	rows map[string]int // number of times that each event was applied
 	away atomic.Bool
 }
 
-func (l *ledgerTable) Load(context.Context, subscription.Lane) (subscription.Row, error) {
+func (l *fakeTable) Load(context.Context, subscription.Lane) (subscription.Row, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.away.Load() {
@@ -36,7 +36,7 @@ func (l *ledgerTable) Load(context.Context, subscription.Lane) (subscription.Row
 	return l.row, nil
 }
 
-func (l *ledgerTable) Commit(_ context.Context, _ subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (l *fakeTable) Commit(_ context.Context, _ subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if known.Counter != l.row.Counter || l.row.Paused && len(events) > 0 {
@@ -49,7 +49,7 @@ func (l *ledgerTable) Commit(_ context.Context, _ subscription.Lane, known subsc
 	return nil
 }
 
-func (l *ledgerTable) Pause(_ context.Context, _ subscription.Lane, paused bool) error {
+func (l *fakeTable) Pause(_ context.Context, _ subscription.Lane, paused bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if paused || l.row.Paused {
@@ -58,21 +58,21 @@ func (l *ledgerTable) Pause(_ context.Context, _ subscription.Lane, paused bool)
 	return nil
 }
 
-func (l *ledgerTable) paused() bool {
+func (l *fakeTable) paused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.row.Paused
 }
 
-func (l *ledgerTable) Close() {}
+func (l *fakeTable) Close() {}
 
-func (l *ledgerTable) has(n int) bool {
+func (l *fakeTable) has(n int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.rows) == n
 }
 
-func (l *ledgerTable) sinks() Option {
+func (l *fakeTable) sinks() Option {
 	open := func(*resource.Subscription) (subscription.Receiver, error) {
 		return subscription.Receiver{Ledger: l}, nil
 	}
@@ -83,14 +83,14 @@ func applySubscription(t *testing.T, n *Node, name string, spec string) {
 	t.Helper()
 	one := resource.Item{Kind: "subscription", Name: name, Spec: json.RawMessage(spec)}
 	a := resource.Application{Items: []resource.Item{one}, Salt: "x"}
-	if _, _, err := n.engine.host.Meta().Declare(within(t), a); err != nil {
+	if _, _, err := n.engine.host.Meta().Declare(testContext(t), a); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // TestTableFollowsTheLog checks that each event is applied to a table exactly once, across a restart.
 func TestTableFollowsTheLog(t *testing.T) {
-	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
+	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	log := dial(t, n)
 	put(t, log, "orders", "a")
@@ -113,14 +113,14 @@ func TestTableFollowsTheLog(t *testing.T) {
 	}
 	for e, times := range table.rows {
 		if times != 1 {
-			t.Errorf("event %s had its effect %d times", e, times)
+			t.Errorf("event %s was applied %d times", e, times)
 		}
 	}
 }
 
 // TestCopiesDeliverNothing checks that a node delivers nothing if it starts paused or after a forced recovery.
 func TestCopiesDeliverNothing(t *testing.T) {
-	c, table := testConfig(t, t.TempDir()), &ledgerTable{rows: map[string]int{}}
+	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
 	n := start(t, c, table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
@@ -139,10 +139,10 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	paused(start(t, c, table.sinks()))
 	c.Paused = false
 	n = start(t, c, table.sinks())
-	if err := n.engine.host.Meta().Pause(within(t), "subscription", "", false); err != nil {
+	if err := n.engine.host.Meta().Pause(testContext(t), "subscription", "", false); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it goes on", func() bool { return table.has(2) })
+	testkit.Eventually(t, "delivery continues", func() bool { return table.has(2) })
 	closeNode(t, n)
 	if _, err := Recover(vfs.OS(), c.Data, Recovery{}); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 
 // TestFileOfANode checks that a SQLite sink runs only on the node that stores its file.
 func TestFileOfANode(t *testing.T) {
-	table := &ledgerTable{rows: map[string]int{}}
+	table := &fakeTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "others", `{"topic":"orders","to":{"sqlite":{"file":"x.db","node_id":"elsewhere","table":"orders"}}}`)
 	applySubscription(t, n, "mine", `{"topic":"orders","to":{"sqlite":{"file":"x.db","table":"orders"}}}`)
@@ -168,46 +168,46 @@ func TestFileOfANode(t *testing.T) {
 
 // TestManageSubscriptions waits for, lists, pauses and resumes a subscription through the API.
 func TestManageSubscriptions(t *testing.T) {
-	table := &ledgerTable{rows: map[string]int{}}
+	table := &fakeTable{rows: map[string]int{}}
 	n := start(t, testConfig(t, t.TempDir()), table.sinks())
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	log := dial(t, n)
 	at := put(t, log, "orders", "a").GetPosition()
 	all := gestav1.NewSubscriptionsClient(n.Connect())
 	name := "order-table"
-	if _, err := all.WaitForSubscription(within(t), &gestav1.WaitForSubscriptionRequest{Name: name, Position: at}); err != nil || !table.has(1) {
+	if _, err := all.WaitForSubscription(testContext(t), &gestav1.WaitForSubscriptionRequest{Name: name, Position: at}); err != nil || !table.has(1) {
 		t.Fatal(err)
 	}
-	if _, err := all.PauseSubscription(within(t), &gestav1.PauseSubscriptionRequest{Name: name, Paused: true}); err != nil {
+	if _, err := all.PauseSubscription(testContext(t), &gestav1.PauseSubscriptionRequest{Name: name, Paused: true}); err != nil {
 		t.Fatal(err)
 	}
 	state := func() *gestav1.SubscriptionLane {
-		r, err := all.ListSubscriptions(within(t), &gestav1.ListSubscriptionsRequest{Name: name})
+		r, err := all.ListSubscriptions(testContext(t), &gestav1.ListSubscriptionsRequest{Name: name})
 		if err != nil || len(r.GetLanes()) != 1 {
 			t.Fatalf("%v %v", r, err)
 		}
 		return r.GetLanes()[0]
 	}
-	testkit.Eventually(t, "it is paused", func() bool { return state().GetState() == subscription.Paused })
+	testkit.Eventually(t, "the subscription is paused", func() bool { return state().GetState() == subscription.Paused })
 	if !table.paused() {
-		t.Error("the pause does not stand in the cursor's row")
+		t.Error("the pause is not stored in the checkpoint row")
 	}
 	put(t, log, "orders", "a")
-	if _, err := all.PauseSubscription(within(t), &gestav1.PauseSubscriptionRequest{Name: name}); err != nil {
+	if _, err := all.PauseSubscription(testContext(t), &gestav1.PauseSubscriptionRequest{Name: name}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it has gone on", func() bool { return state().GetLag() == 0 && table.has(2) })
-	r, err := all.RestartSubscription(within(t), &gestav1.RestartSubscriptionRequest{Name: name, DryRun: true})
+	testkit.Eventually(t, "delivery has resumed", func() bool { return state().GetLag() == 0 && table.has(2) })
+	r, err := all.RestartSubscription(testContext(t), &gestav1.RestartSubscriptionRequest{Name: name, DryRun: true})
 	if err != nil || r.GetEvents() < 2 {
 		t.Fatalf("%v %v", r, err)
 	}
-	if _, err := all.RestartSubscription(within(t), &gestav1.RestartSubscriptionRequest{Name: name}); err != nil {
+	if _, err := all.RestartSubscription(testContext(t), &gestav1.RestartSubscriptionRequest{Name: name}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := all.WaitForSubscription(within(t), &gestav1.WaitForSubscriptionRequest{Name: name}); err != nil || table.rows["a/1"] != 2 {
+	if _, err := all.WaitForSubscription(testContext(t), &gestav1.WaitForSubscriptionRequest{Name: name}); err != nil || table.rows["a/1"] != 2 {
 		t.Fatalf("%v %v", err, table.rows)
 	}
-	if _, err := all.ListSubscriptions(within(t), &gestav1.ListSubscriptionsRequest{Name: "other"}); status.Code(err) != codes.NotFound {
+	if _, err := all.ListSubscriptions(testContext(t), &gestav1.ListSubscriptionsRequest{Name: "other"}); status.Code(err) != codes.NotFound {
 		t.Fatal(err)
 	}
 }

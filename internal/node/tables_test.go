@@ -8,7 +8,7 @@ import (
 )
 
 // databaseSinks returns the option that adds the PostgreSQL and MySQL sinks.
-func tableReceivers() Option {
+func databaseSinks() Option {
 	one, other := &postgres.Pools{}, &mysql.Pools{}
 	return WithReceivers(map[string]subscription.Factory{
 		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {

@@ -132,7 +132,7 @@ func TestWebhooksAreChecked(t *testing.T) {
 		c := testConfig(t, t.TempDir())
 		c.Webhooks = path
 		if n, err := Start(t.Context(), c); err == nil {
-			t.Errorf("a node starts with %s", path)
+			t.Errorf("a node started with %s", path)
 			_ = n.Close(t.Context())
 		}
 	}

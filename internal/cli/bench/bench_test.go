@@ -58,7 +58,7 @@ func TestIDsAreUniqueUnorderedAndReadable(t *testing.T) {
 		for seq := range uint64(1000) {
 			id := string(n.append(nil, worker, seq))
 			if seen[id] {
-				t.Fatalf("id %s came twice", id)
+				t.Fatalf("duplicate ID %s", id)
 			}
 			seen[id] = true
 			if id > last {
@@ -69,16 +69,16 @@ func TestIDsAreUniqueUnorderedAndReadable(t *testing.T) {
 				t.Fatalf("id %s of (%d, %d) reads as (%d, %d, %v)", id, worker, seq, w, s, ok)
 			}
 			if _, _, ok := newIDGenerator().decode(id); ok {
-				t.Fatalf("id %s is taken for another run's", id)
+				t.Fatalf("ID %s was accepted by another run", id)
 			}
 		}
 	}
 	if ascending < 7000 || ascending > 9000 {
-		t.Errorf("%d of 16000 ids are above the one before: they are in an order", ascending)
+		t.Errorf("%d of 16000 IDs exceed their predecessor; want no particular order", ascending)
 	}
 	for _, bad := range []string{"", "0123456789abcdefghjkmnpqr", "0123456789abcdefghjkmnpqrI"} {
 		if _, _, ok := n.decode(bad); ok {
-			t.Errorf("%q reads as an id", bad)
+			t.Errorf("%q was decoded as a valid ID", bad)
 		}
 	}
 }
@@ -103,12 +103,12 @@ func TestDisk(t *testing.T) {
 		t.Errorf("%+v", res)
 	}
 	if _, err := Disk(context.Background(), DiskConfig{Dir: dir, FileBytes: 100}); err == nil {
-		t.Error("a file of 100 bytes is taken")
+		t.Error("a file size of 100 bytes was accepted")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := Disk(ctx, DiskConfig{Dir: dir, FileBytes: mib}); err == nil {
-		t.Error("a cancelled probe says nothing")
+		t.Error("a canceled probe returned no error")
 	}
 }
 
@@ -122,7 +122,7 @@ func TestSettingsAreChecked(t *testing.T) {
 		}
 	}
 	if _, err := Load(ctx, LoadConfig{Streams: -1}); err == nil {
-		t.Error("a load of -1 streams is taken")
+		t.Error("a stream count of -1 was accepted")
 	}
 }
 
@@ -133,9 +133,9 @@ func BenchmarkHistogram(b *testing.B) {
 	}
 }
 
-func TestARunCanBeCalledOff(t *testing.T) {
+func TestRunCanBeCanceled(t *testing.T) {
 	for _, inFlight := range []int{1, 4} {
-		m, target := newMemory(t)
+		m, target := newMemoryServer(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		m.called = cancel
 		cfg := quick(target)
@@ -171,6 +171,6 @@ func TestTheLongestPause(t *testing.T) {
 	}
 	r.ends.Store(int64(1800 * time.Millisecond))
 	if got := r.result().PauseMs; got != 500 {
-		t.Errorf("the longest pause is told as %v ms", got)
+		t.Errorf("the longest pause is %v ms", got)
 	}
 }

@@ -26,6 +26,6 @@ func TestKeepDisk(t *testing.T) {
 		t.Errorf("got %+v", one)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("it left %v in the folder: %v", left, err)
+		t.Errorf("left %v in the directory: %v", left, err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // memoryServer is a server with an in-memory log that can be made to misbehave.
-type memory struct {
+type memoryServer struct {
 	gestav1.UnimplementedLogServer
 	gestav1.UnimplementedTopicsServer
 	mu      sync.Mutex
@@ -32,8 +32,8 @@ type memory struct {
 	called  func() // called at the 50th event
 }
 
-func newMemory(t *testing.T) (*memory, Target) {
-	m := &memory{streams: map[string][]*gestav1.RecordedEvent{}}
+func newMemoryServer(t *testing.T) (*memoryServer, Target) {
+	m := &memoryServer{streams: map[string][]*gestav1.RecordedEvent{}}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +50,7 @@ func newMemory(t *testing.T) (*memory, Target) {
 	return m, Target{Client: client.Options{Addrs: []string{l.Addr().String()}}}
 }
 
-func (m *memory) AppendStream(s grpc.BidiStreamingServer[gestav1.AppendStreamRequest, gestav1.AppendStreamResponse]) error {
+func (m *memoryServer) AppendStream(s grpc.BidiStreamingServer[gestav1.AppendStreamRequest, gestav1.AppendStreamResponse]) error {
 	for {
 		in, err := s.Recv()
 		if err != nil {
@@ -68,7 +68,7 @@ func (m *memory) AppendStream(s grpc.BidiStreamingServer[gestav1.AppendStreamReq
 	}
 }
 
-func (m *memory) append(call *gestav1.AppendCall) *gestav1.AppendReply {
+func (m *memoryServer) append(call *gestav1.AppendCall) *gestav1.AppendReply {
 	refuse := func(code string) *gestav1.AppendReply {
 		return &gestav1.AppendReply{CallId: call.GetCallId(), Outcome: &gestav1.AppendReply_Error{Error: &gestav1.Error{Code: code, Message: "no"}}}
 	}
@@ -97,7 +97,7 @@ func (m *memory) append(call *gestav1.AppendCall) *gestav1.AppendReply {
 	return &gestav1.AppendReply{CallId: call.GetCallId(), Outcome: &gestav1.AppendReply_Response{Response: res}}
 }
 
-func (m *memory) keep(st *gestav1.StreamAppend, e *gestav1.Event) {
+func (m *memoryServer) keep(st *gestav1.StreamAppend, e *gestav1.Event) {
 	name := st.GetTopic() + "/" + st.GetKey()
 	rec := &gestav1.RecordedEvent{
 		Event: e, Offset: uint64(len(m.log)) + 1, Revision: uint64(len(m.streams[name])) + 1, Topic: st.GetTopic(), Key: st.GetKey(),
@@ -106,7 +106,7 @@ func (m *memory) keep(st *gestav1.StreamAppend, e *gestav1.Event) {
 	m.streams[name] = append(m.streams[name], rec)
 }
 
-func (m *memory) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gestav1.ReadResponse]) error {
+func (m *memoryServer) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gestav1.ReadResponse]) error {
 	m.mu.Lock()
 	events := m.log
 	if st := r.GetStream(); st != nil {
@@ -135,7 +135,7 @@ func (m *memory) Read(r *gestav1.ReadRequest, s grpc.ServerStreamingServer[gesta
 	return s.Send(out)
 }
 
-func (m *memory) Head(_ context.Context, r *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
+func (m *memoryServer) Head(_ context.Context, r *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return &gestav1.HeadResponse{
@@ -144,11 +144,11 @@ func (m *memory) Head(_ context.Context, r *gestav1.HeadRequest) (*gestav1.HeadR
 	}, nil
 }
 
-func (m *memory) CreateTopic(context.Context, *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
+func (m *memoryServer) CreateTopic(context.Context, *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
 	return nil, refusal(codes.AlreadyExists, "exists")
 }
 
-func (m *memory) GetTopic(_ context.Context, r *gestav1.GetTopicRequest) (*gestav1.GetTopicResponse, error) {
+func (m *memoryServer) GetTopic(_ context.Context, r *gestav1.GetTopicRequest) (*gestav1.GetTopicResponse, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := uint64(0)
@@ -183,7 +183,7 @@ func TestAppendIsVerified(t *testing.T) {
 		"batches":          func(c *AppendConfig) { c.Batch, c.InFlight, c.Concurrency = 20, 4, 2 },
 		"batches expected": func(c *AppendConfig) { c.Batch, c.InFlight, c.Concurrency, c.Expect, c.Streams = 20, 4, 2, true, 3 },
 	} {
-		_, target := newMemory(t)
+		_, target := newMemoryServer(t)
 		cfg := quick(target)
 		change(&cfg)
 		res, err := Append(t.Context(), cfg)
@@ -200,13 +200,13 @@ func TestAppendIsVerified(t *testing.T) {
 	}
 }
 
-func TestALieIsFound(t *testing.T) {
-	for name, lie := range map[string]func(*memory){
-		"a lost event":        func(m *memory) { m.lose = 3 },
-		"an event kept twice": func(m *memory) { m.twice = 3 },
+func TestVerificationDetectsFaults(t *testing.T) {
+	for name, fault := range map[string]func(*memoryServer){
+		"a lost event":        func(m *memoryServer) { m.lose = 3 },
+		"an event kept twice": func(m *memoryServer) { m.twice = 3 },
 	} {
-		m, target := newMemory(t)
-		lie(m)
+		m, target := newMemoryServer(t)
+		fault(m)
 		res, err := Append(t.Context(), quick(target))
 		if err != nil || res.Verified || res.Failed != 0 {
 			t.Errorf("%s: %+v %v", name, res, err)
@@ -216,7 +216,7 @@ func TestALieIsFound(t *testing.T) {
 
 func TestFailuresAreCounted(t *testing.T) {
 	for _, expect := range []bool{false, true} {
-		m, target := newMemory(t)
+		m, target := newMemoryServer(t)
 		m.refuse = 5
 		cfg := quick(target)
 		cfg.Expect = expect
@@ -228,7 +228,7 @@ func TestFailuresAreCounted(t *testing.T) {
 }
 
 func TestRead(t *testing.T) {
-	m, target := newMemory(t)
+	m, target := newMemoryServer(t)
 	if _, err := Read(t.Context(), ReadConfig{Target: target}); client.CodeOf(err) != client.CodeInvalid {
 		t.Errorf("an empty shard: %v", err)
 	}
@@ -246,7 +246,7 @@ func TestRead(t *testing.T) {
 }
 
 func TestLoad(t *testing.T) {
-	m, target := newMemory(t)
+	m, target := newMemoryServer(t)
 	var phases sync.Map
 	target.Progress = func(p Phase, _, _ uint64) { phases.Store(p, true) }
 	cfg := LoadConfig{Target: target, Streams: 600, Events: 3, Size: 10, Duration: 100 * time.Millisecond, Concurrency: 2}
@@ -255,7 +255,7 @@ func TestLoad(t *testing.T) {
 		t.Errorf("%+v %v", res, err)
 	}
 	if _, ok := phases.Load(Filling); !ok {
-		t.Error("the filling was not reported")
+		t.Error("the filling phase was not reported")
 	}
 	if res, err = Load(t.Context(), cfg); err != nil || res.Filled != 0 {
 		t.Errorf("again: %+v %v", res, err)

@@ -73,7 +73,7 @@ func TestCompareFindsEveryKindOfDifference(t *testing.T) {
 
 func TestFoldRefusesOtherData(t *testing.T) {
 	if _, err := (File{}).Fold("FileChanged", []byte("a sentence")); err == nil {
-		t.Error("data that is no JSON was folded")
+		t.Error("invalid JSON was accepted")
 	}
 }
 
@@ -84,6 +84,6 @@ func TestBusiest(t *testing.T) {
 		t.Errorf("busiest: %v", got)
 	}
 	if got := Busiest(files, 9); len(got) != 3 {
-		t.Errorf("more than there are: %v", got)
+		t.Errorf("n exceeds the number of files: %v", got)
 	}
 }

@@ -14,12 +14,12 @@ import (
 )
 
 // exitingNode is a node that is never ready, and exits after its first response.
-type leaving struct {
+type exitingNode struct {
 	gestav1.UnimplementedNodeServer
 	answered chan struct{}
 }
 
-func (l leaving) Status(context.Context, *gestav1.StatusRequest) (*gestav1.StatusResponse, error) {
+func (l exitingNode) Status(context.Context, *gestav1.StatusRequest) (*gestav1.StatusResponse, error) {
 	select {
 	case l.answered <- struct{}{}:
 	default:
@@ -28,14 +28,14 @@ func (l leaving) Status(context.Context, *gestav1.StatusRequest) (*gestav1.Statu
 }
 
 // If a node exits during a readiness check, Ready fails promptly instead of waiting for the timeout.
-func TestANodeThatEndsIsNotWaitedFor(t *testing.T) {
+func TestReadyFailsPromptlyWhenNodeExits(t *testing.T) {
 	listens, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := &Node{ID: "n1", GRPC: listens.Addr().String(), process: &exec.Cmd{}}
 	f := &Fleet{nodes: []*Node{n}}
-	server, service := grpc.NewServer(), leaving{answered: make(chan struct{}, 1)}
+	server, service := grpc.NewServer(), exitingNode{answered: make(chan struct{}, 1)}
 	gestav1.RegisterNodeServer(server, service)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listens) }()
@@ -47,11 +47,11 @@ func TestANodeThatEndsIsNotWaitedFor(t *testing.T) {
 		defer f.mu.Unlock()
 		n.process, n.fault = nil, removed
 	}()
-	const patience = time.Minute
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	const timeout = time.Minute
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	began := time.Now()
-	if err := f.Ready(ctx, n); !errors.Is(err, removed) || time.Since(began) > patience/2 {
+	if err := f.Ready(ctx, n); !errors.Is(err, removed) || time.Since(began) > timeout/2 {
 		t.Errorf("%v after %v", err, time.Since(began))
 	}
 	<-served

@@ -29,7 +29,7 @@ func devCommand(t *testing.T, dir string) *exec.Cmd {
 
 func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux ends processes with the one that started them")
+		t.Skip("only Linux kills child processes when their parent exits")
 	}
 	dir := t.TempDir()
 	cmd := devCommand(t, dir)
@@ -45,12 +45,12 @@ func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	said := bufio.NewReader(out)
-	first, _ := said.ReadString('\n')
+	output := bufio.NewReader(out)
+	first, _ := output.ReadString('\n')
 	_, addr, _ := strings.Cut(first, "gRPC ")
 	addr, _, _ = strings.Cut(addr, ",")
 	for line := first; !strings.Contains(line, "is ready"); {
-		if line, err = said.ReadString('\n'); err != nil {
+		if line, err = output.ReadString('\n'); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -64,6 +64,6 @@ func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
 	}
 	_ = cmd.Wait() // the error only reports the kill
 	if _, err := io.Copy(io.Discard, node); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the node goes on")
+		t.Error("the node is still running")
 	}
 }

@@ -75,7 +75,7 @@ func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 		got = ended.ExitCode()
 	}
 	if got != want {
-		ts.Fatalf("the exit code is %d, not %d", got, want)
+		ts.Fatalf("exit code %d, want %d", got, want)
 	}
 }
 
@@ -154,14 +154,14 @@ func scriptFreePort(ts *testscript.TestScript, _ bool, names []string) {
 
 // scriptReady implements "ready ADDR", which waits until the server at that HTTP address is ready.
 func scriptReady(ts *testscript.TestScript, _ bool, args []string) {
-	patience, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
-	again := time.NewTicker(5 * time.Millisecond) // poll, because the server is another process
-	defer again.Stop()
-	for !isReady(patience, args[0]) {
+	tick := time.NewTicker(5 * time.Millisecond) // poll, because the server is another process
+	defer tick.Stop()
+	for !isReady(ctx, args[0]) {
 		select {
-		case <-again.C:
-		case <-patience.Done():
+		case <-tick.C:
+		case <-ctx.Done():
 			ts.Fatalf("%s is not ready", args[0])
 		}
 	}
@@ -244,7 +244,7 @@ func (t *terminal) until(ts *testscript.TestScript, text string, each func(line 
 			return
 		}
 	}
-	ts.Fatalf("gesta dev ended before it said %q", text)
+	ts.Fatalf("gesta dev exited before printing %q", text)
 }
 
 // scriptType implements "type kill|stop|start N", which enters a gesta dev command and waits for it to complete. "!
@@ -253,9 +253,9 @@ func scriptType(ts *testscript.TestScript, neg bool, args []string) {
 	t := ts.Value(terminalKey{}).(*terminal)
 	_, err := io.WriteString(t.keys, strings.Join(args, " ")+"\n")
 	ts.Check(err)
-	says := map[string]string{"kill": "was killed", "stop": "has stopped", "start": "is ready again"}
+	expected := map[string]string{"kill": "was killed", "stop": "has stopped", "start": "is ready again"}
 	if neg {
-		says["start"] = "ended"
+		expected["start"] = "ended"
 	}
-	t.until(ts, "n"+args[1]+" "+says[args[0]], func(string) {})
+	t.until(ts, "n"+args[1]+" "+expected[args[0]], func(string) {})
 }
