@@ -105,7 +105,8 @@ func (c *Client) EnableAccessControl(ctx context.Context, since time.Duration, f
 	return m.GetSilentNodes(), err
 }
 
-// DisableAccessControl switches the cluster to permissive mode. It returns the nodes that have not confirmed the change.
+// DisableAccessControl switches the cluster to permissive mode. It returns the nodes that have not confirmed the
+// change.
 func (c *Client) DisableAccessControl(ctx context.Context) (silent []string, err error) {
 	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.OpenAccessResponse, error) {
 		return gestav1.NewAccessClient(conn).OpenAccess(ctx, &gestav1.OpenAccessRequest{})

@@ -172,8 +172,8 @@ func (a *attachment) send(o *outbox) {
 	a.conn.send(o)
 }
 
-// sendReady starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the handler
-// rather than the server initiated the drain.
+// sendReady starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the
+// handler rather than the server initiated the drain.
 func (a *attachment) sendReady(own bool) {
 	a.mu.Lock()
 	begun := a.draining

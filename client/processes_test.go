@@ -15,8 +15,8 @@ import (
 // longEnough is a call timeout that only a broken cluster exceeds.
 const longEnough = testkit.Timeout
 
-// testCluster is a cluster of three gesta processes on fixed ports. The client's tests must not import the server, or every
-// program that uses the client would download the server's dependencies.
+// testCluster is a cluster of three gesta processes on fixed ports. The client's tests must not import the server, or
+// every program that uses the client would download the server's dependencies.
 type testCluster struct {
 	t       *testing.T
 	members []string

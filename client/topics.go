@@ -146,7 +146,8 @@ func (c *Client) Topic(ctx context.Context, name string) (Topic, error) {
 	return topicOf(m.GetTopic()), nil
 }
 
-// DeleteTopic deletes a topic that has no events. Errors: CodeNotFound, CodeConflict when it has events, CodeUnknownOutcome.
+// DeleteTopic deletes a topic that has no events. Errors: CodeNotFound, CodeConflict when it has events,
+// CodeUnknownOutcome.
 func (c *Client) DeleteTopic(ctx context.Context, name string) error {
 	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteTopicResponse, error) {
 		return gestav1.NewTopicsClient(conn).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})

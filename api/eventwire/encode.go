@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// AppendEvent appends the canonical encoding of e to dst. It allocates only to grow dst, or for more than 64 metadata entries.
+// AppendEvent appends the canonical encoding of e to dst. It allocates only to grow dst, or for more than 64 metadata
+// entries.
 func AppendEvent(dst []byte, e *Event) []byte {
 	dst = appendString(dst, tagID, e.ID)
 	dst = appendString(dst, tagType, e.Type)

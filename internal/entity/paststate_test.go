@@ -334,7 +334,8 @@ func TestPastStateAfterRetention(t *testing.T) {
 	}
 }
 
-// A result from before the topic was deleted is not a base for the recreated stream, even if the revisions are adjacent.
+// A result from before the topic was deleted is not a base for the recreated stream, even if the revisions are
+// adjacent.
 func TestPastStateOfRecreatedTopic(t *testing.T) {
 	for _, at := range []uint64{24, 25} {
 		m := newPastModel(t, 10, false)
