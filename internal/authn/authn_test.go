@@ -249,7 +249,7 @@ func TestEnableEnforcement(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := s.Judge.Allow(orders, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
-		t.Errorf("enabling enforcement with force: %v", err)
+		t.Errorf("want Unauthenticated in enforced mode, got %v", err)
 	}
 	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Judge.Allow(orders, authz.Read, []byte("orders")) != nil {
 		t.Error("access control is still permissive", err)

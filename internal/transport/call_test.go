@@ -102,7 +102,7 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 	a, b, c := start(t, known, 1, "", cluster("")), start(t, known, 2, "", cluster("c")), start(t, known, 3, "", cluster("d"))
 	b.h.call = func(_ context.Context, from Peer, _ string, _ []byte) ([]byte, error) {
 		if from.Addressed {
-			t.Error("wrong peer for a call by address:")
+			t.Error("a call by address has Addressed set")
 		}
 		return []byte(from.Cluster + "!"), nil
 	}

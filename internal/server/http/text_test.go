@@ -56,7 +56,7 @@ func TestQuotedAttributes(t *testing.T) {
 	}
 }
 
-// JSON bodies are accepted in any file encoding. A body that is meant to be JSON but is invalid is rejected.
+// JSON is accepted with a byte order mark or in UTF-16. A body that is meant to be JSON but is invalid is rejected.
 func TestBodyEncodings(t *testing.T) {
 	in16 := "\xff\xfe{\x00\"\x00a\x00\"\x00:\x001\x00}\x00\r\x00\n\x00"
 	for _, c := range []struct{ contentType, body, want string }{
