@@ -33,7 +33,7 @@ func TestExternalResourcesRequireAdmin(t *testing.T) {
 		"an admin through a proxy":       {adminAuth{loopbackOnly: true}, with(with(near, forwarded), token), true},
 		"with a wrong token":             {adminAuth{}, with(far, wrong), false},
 		"with a wrong token, here":       {adminAuth{loopbackOnly: true}, with(near, wrong), true},
-		"where everybody may":            {adminAuth{insecure: true}, far, true},
+		"insecure mode":                  {adminAuth{insecure: true}, far, true},
 		"the program around the node":    {adminAuth{}, gateway.Caller{Local: true}, true},
 	} {
 		c.a.token = "right"

@@ -95,7 +95,7 @@ func (w *fakeKafkaWriter) Write(all []*event.Commit) error {
 	}
 	if w.epoch != w.holder {
 		w.over = true
-		return errors.New("somebody else has taken over")
+		return errors.New("fenced by a newer writer")
 	}
 	var upstream []fakeRecord
 	for _, c := range all {

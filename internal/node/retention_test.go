@@ -128,7 +128,7 @@ func TestRetentionByCount(t *testing.T) {
 }
 
 // TestRetentionHoldExpires checks that events are deleted if a subscription has not received them within a week,
-// whether or not it had received any before. The subscription then stops with an explanation, and can be told to
+// whether or not it had received any before. The subscription then stops with an explanation, and can be restarted to
 // continue with the remaining events.
 func TestRetentionHoldExpires(t *testing.T) {
 	for _, had := range []int{50, 0} {
