@@ -123,8 +123,9 @@ func TestNewIsDecode(t *testing.T) {
 			t.Fatal(d)
 		}
 	})
-	if made < 10 || refused[errs.Invalid] == 0 || refused[errs.TooLarge] == 0 {
-		t.Errorf("%d made, refused %v: the test compares too little", made, refused)
+	// Under -short, rapid runs too few cases to be sure of every outcome.
+	if !testing.Short() && (made < 10 || refused[errs.Invalid] == 0 || refused[errs.TooLarge] == 0) {
+		t.Errorf("%d accepted, rejected %v: the generated cases do not cover every outcome", made, refused)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // small is a log of a few short segments, as the shard would add them.
@@ -311,6 +312,7 @@ func TestFlippedTable(t *testing.T) {
 // TestCorruptDirectory flips bytes in every file of the index. Either Open starts over, or reads are correct, or a read
 // reports corruption and the next Open starts over.
 func TestCorruptDirectory(t *testing.T) {
+	testkit.Slow(t, "corrupts every file of an index")
 	s := newSmall(2, 150)
 	origin := vfs.NewMem()
 	ix, err := s.open(origin)

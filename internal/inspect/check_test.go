@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
@@ -205,6 +206,7 @@ func newest(names []string) map[string]bool {
 // TestFlips flips bytes throughout the log, the hard states, the meta group and its snapshot. Each must be reported
 // with its file.
 func TestFlips(t *testing.T) {
+	testkit.Slow(t, "corrupts every file of a data directory")
 	disk, dir, _ := simulate(t)
 	names := files(t, disk, ShardDir(dir, ShardsDir, 1), filepath.Join(dir, MetaDir))
 	is := newest(names)

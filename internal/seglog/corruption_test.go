@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
@@ -97,6 +98,7 @@ func reported(t *testing.T, disk *crashfs.FS, path string, out outcome) {
 }
 
 func TestFlipOfEveryByte(t *testing.T) {
+	testkit.Slow(t, "corrupts every byte of a log")
 	t.Parallel()
 	good, list, want, lastBatch := threeKinds(t)
 	for i, s := range list {
@@ -138,6 +140,7 @@ func TestFlipOfEveryByte(t *testing.T) {
 }
 
 func TestFileCutAtEveryLength(t *testing.T) {
+	testkit.Slow(t, "truncates a log at every length")
 	t.Parallel()
 	good, list, want, _ := threeKinds(t)
 	for _, s := range list {

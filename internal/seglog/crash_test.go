@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
@@ -177,6 +178,7 @@ func sealFull(t *testing.T, l *Log) {
 // The power is cut at every write, sync and directory change of the script, with several outcomes each. That covers
 // every boundary between two operations.
 func TestPowerCutAnywhere(t *testing.T) {
+	testkit.Slow(t, "cuts the power at every disk operation")
 	t.Parallel()
 	steps := script()
 	for n := 1; ; n++ {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -22,6 +23,7 @@ func killed(disk *crashfs.FS) *crashfs.FS {
 // A write, sync or rename fails once, the process restarts, and then the power fails. Everything that Open returned
 // after the restart must survive.
 func TestOpenedLogIsDurable(t *testing.T) {
+	testkit.Slow(t, "fails every disk operation")
 	t.Parallel()
 	steps := script()
 	for n := 1; ; n++ {
