@@ -266,7 +266,7 @@ func TestSettings(t *testing.T) {
 		t.Errorf("%+v, %v", s, err)
 	}
 	for environ, says := range map[string]string{
-		"": "KAFKA_TOPIC, KAFKA_BROKERS", "KAFKA_TOPIC=t": "not set: KAFKA_BROKERS", "KAFKA_TOPIC=a/b KAFKA_BROKERS=k": "KAFKA_TOPIC is",
+		"": "KAFKA_TOPIC, KAFKA_BROKERS", "KAFKA_TOPIC=t": "variables: KAFKA_BROKERS", "KAFKA_TOPIC=a/b KAFKA_BROKERS=k": "KAFKA_TOPIC is",
 		"KAFKA_TOPIC=t KAFKA_BROKERS=k:": "invalid address \"k:\"", "KAFKA_TOPIC=t KAFKA_BROKERS=,": "lists no brokers",
 		"KAFKA_TOPIC=t KAFKA_BROKERS=http://k:1": "http", "KAFKA_TOPIC=t KAFKA_BROKERS=k API_PORT=x": "API_PORT",
 	} {
