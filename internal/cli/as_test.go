@@ -38,7 +38,7 @@ func awaitListening(t *testing.T, log io.Reader, wantText string) (addr, own str
 		case line.Msg == "ready":
 			own = line.GRPC
 		}
-		served = served || strings.Contains(line.Msg, wantText)
+		served = served || line.Msg == wantText
 		if served && own != "" {
 			go func() { _, _ = io.Copy(io.Discard, log) }()
 			return addr, own
@@ -86,7 +86,7 @@ func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cosp
 // While the journal database is unreachable, requests fail with Unavailable, so that clients retry as they do during
 // startup.
 func TestUnreachableJournalReturnsUnavailable(t *testing.T) {
-	client, _ := startAsChiefOfState(t, "API is not available yet", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
+	client, _ := startAsChiefOfState(t, "Chief of State API is not available yet", "COS_DB_HOST=127.0.0.1", "COS_DB_PORT=1")
 	_, err := client.GetState(t.Context(), &cospb.GetStateRequest{EntityId: "a"})
 	if status.Code(err) != codes.Unavailable || !strings.Contains(err.Error(), "127.0.0.1:1") {
 		t.Error(err)

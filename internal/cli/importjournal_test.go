@@ -174,7 +174,7 @@ func (o journalFixture) startReplacement(t *testing.T, dir string, writeSide int
 				addrs[line.Door] = line.Addr
 			case "ready":
 				own <- line.GRPC
-			case "clients of Chief of State are served":
+			case "serving Chief of State clients":
 				opened <- addrs["chief-of-state"]
 			}
 		}

@@ -23,7 +23,7 @@ func TestMigrationFromChiefOfState(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	chief, addr := startAsChiefOfState(t, "API is not available yet", o.environ...)
+	chief, addr := startAsChiefOfState(t, "Chief of State API is not available yet", o.environ...)
 	if status := command(t, false, nil, "status", "--addr", addr); status.code != 0 || !strings.Contains(status.out, "no: the database in COS_DB_HOST has a Chief of State journal") {
 		t.Errorf("%+v", status)
 	}

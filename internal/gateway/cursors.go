@@ -119,7 +119,7 @@ func cursorMessage(c Cursor) *gestav1.Cursor {
 func (g *Gateway) checkPosition(ctx context.Context, token string) error {
 	positions, err := position.ParseList(token)
 	if err != nil {
-		return errs.New(errs.Invalid, "invalid position (%w); use one returned by an append or a read", err).With("field", "position")
+		return errs.New(errs.Invalid, "%w; use a position returned by an append or a read", err).With("field", "position")
 	}
 	for _, p := range positions {
 		if err := g.checkShardPosition(ctx, p); err != nil {
