@@ -17,6 +17,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
@@ -172,6 +173,7 @@ func runChanges(o Options) (sure map[string]bool, maybe string, err error) {
 // TestStopsAtEveryOperation fails the n-th and all later disk operations, for every n and across snapshots and trims,
 // and then simulates a power failure. Every acknowledged change must survive, and no other may appear.
 func TestStopsAtEveryOperation(t *testing.T) {
+	testkit.Slow(t, "crashes at every disk operation")
 	for n := 1; ; n++ {
 		disk := crashfs.New(uint64(n))
 		faults := faultfs.New(disk)

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // applied applies a command as if it came from the log.
@@ -29,6 +30,7 @@ func applied(t *testing.T, s *state, c command) (*state, error) {
 // TestStateFitsInAMessage fills the meta group to its limit. The state must always fit in one message, and existing
 // items must still be updatable and deletable.
 func TestStateFitsInAMessage(t *testing.T) {
+	testkit.Slow(t, "fills the metadata to its limit")
 	s := newState()
 	s.Feature = FeatureResources
 	s.Shards = map[uint32]Shard{1: {Number: 1}}
@@ -83,6 +85,7 @@ func TestStateFitsInAMessage(t *testing.T) {
 
 // TestSmallDeclarations checks the limits on the number of resources, each of which costs more than its text.
 func TestSmallDeclarations(t *testing.T) {
+	testkit.Slow(t, "fills the metadata to its limit")
 	a := resource.Application{Items: make([]resource.Item, resource.MostAtOnce+1)}
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	a.Items = a.Items[:2]

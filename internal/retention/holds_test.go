@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestParkedStreamHoldsLaterEvents parks a stream at an event whose hold has expired. The stream's later events are
@@ -58,6 +59,7 @@ func TestNewSubscriptionBlocksSelectedEvents(t *testing.T) {
 // expires, the loss is logged once, however many removals follow, and again only if the reader has caught up in
 // between.
 func TestLaggingReaderBlocksCompaction(t *testing.T) {
+	testkit.Slow(t, "writes and rewrites many segments")
 	x, log := newFixture(t), &bytes.Buffer{}
 	x.w.Logger = slog.New(slog.NewTextHandler(log, nil))
 	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(365 * day)}

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // modelEvent is an event in the model.
@@ -242,6 +243,7 @@ func (m *model) load(s *modelStream, at int) {
 
 // TestModel runs random operations on streams, with restarts in between.
 func TestModel(t *testing.T) {
+	testkit.Slow(t, "runs many random operations")
 	for seed := range uint64(2) {
 		m := &model{fixture: newFixture(t), r: rand.New(rand.NewPCG(seed, 0))}
 		for _, topic := range []string{"newest", "states", "all"} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // newLargeSegmentFixture returns a fixture whose segments are far larger than the data that a test writes.
@@ -56,6 +57,7 @@ func TestDeletionsShareSegments(t *testing.T) {
 // TestErasuresShareSegments erases streams one by one for hours. Each is hidden at once, and the fewer small segments
 // there are, the sooner the files are rewritten.
 func TestErasuresShareSegments(t *testing.T) {
+	testkit.Slow(t, "writes and rewrites many segments")
 	x := newLargeSegmentFixture(t)
 	const streams = 100
 	for i := range streams {

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -134,6 +135,7 @@ func (r *rig) events(topic string) uint64 {
 
 // TestLogStaysUnderItsLimit writes many times the size limit, with restarts in between.
 func TestLogStaysUnderItsLimit(t *testing.T) {
+	testkit.Slow(t, "writes and rewrites many segments")
 	r := newRig(t)
 	r.rules["beats"] = Rule{Bytes: 1 << 20}
 	for i := range 40 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
@@ -56,6 +57,7 @@ func (r *rig) runWorkload(commits []*event.Commit) (acked, tried []string, err e
 // failure. Acknowledged commits must survive in order, others must be complete or absent, and the shard must accept a
 // retry of all of them.
 func TestStopsAtEveryOperation(t *testing.T) {
+	testkit.Slow(t, "crashes at every disk operation")
 	commits := workload()
 	for n := 1; ; n += crashEvery {
 		r := newRig(t)

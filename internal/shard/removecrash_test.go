@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -160,6 +161,7 @@ func (r *rig) removed(name string) {
 // TestRemovalThroughEveryCrash fails the n-th and all later operations of a trim and of compactions, for every n, and
 // then simulates a power failure. The index may be old, current or lost.
 func TestRemovalThroughEveryCrash(t *testing.T) {
+	testkit.Slow(t, "crashes at every disk operation")
 	u := newUnremoved(t)
 	disk, mem := u.m.disk, u.m.mem
 	for n := 1; ; n += crashEvery {

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
@@ -90,6 +91,7 @@ func lastStored(t *testing.T, g *group, m *member) uint64 {
 // TestRepairThroughEveryCrash simulates a power failure at every operation of such a repair. Another repair must always
 // complete it.
 func TestRepairThroughEveryCrash(t *testing.T) {
+	testkit.Slow(t, "crashes at every disk operation")
 	for corrupt, behind := range map[int]bool{0: true, 3: false} {
 		g, m, cause := removedElsewhere(t, corrupt, behind)
 		last, before := lastStored(t, g, m), m.disk

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // replace removes the events superseded by the segments from the given one on, a few segments per removal. It returns
@@ -68,6 +69,7 @@ func (r *rig) kept(keys int) (all [][]uint64) {
 // TestSuperseded compacts by newest event and by snapshot in several rounds, with file rewrites in between. In the
 // scanned segments, each key keeps only its newest event, or its second newest snapshot and everything after it.
 func TestSuperseded(t *testing.T) {
+	testkit.Slow(t, "writes and rewrites many segments")
 	for _, states := range []bool{false, true} {
 		for _, at := range []int{1, 3, 100} {
 			t.Run(fmt.Sprint(states, at), func(t *testing.T) { testSuperseded(t, states, at) })
