@@ -19,7 +19,7 @@ type Client interface {
 	Close()
 }
 
-// Role tells a simulated cluster what a client will be used for.
+// Role describes the purpose of a client to a simulated cluster.
 type Role struct {
 	// ID is a producer's transactional ID.
 	ID string

@@ -88,7 +88,7 @@ func TestRestartReclaimsEvents(t *testing.T) {
 // TestSimulationConsumers checks that no event is lost, that a stream's next event starts only after the previous one
 // is complete, and that late verdicts have no effect.
 func TestSimulationConsumers(t *testing.T) {
-	for n := uint64(1); n <= uint64(*seeds); n++ {
+	for n := uint64(1); n <= uint64(seeds()); n++ {
 		w := newSimulation(t, cmp.Or(*seed, n), false)
 		w.set.Batch, w.set.Strict, w.set.OnError, w.restarted = 1, false, ParkStream, true
 		w.consumers = (&simConsumers{w, map[*simWorker]*attempts{}}).deliver

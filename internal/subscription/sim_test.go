@@ -11,12 +11,15 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seeds = flag.Int("seeds", 400, "number of seeds to run per simulation")
-	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run per simulation (default 400, fewer with -short)")
+	seed      = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
+
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(400)) }
 
 // simulation models a shard's log, a sink, and the workers of an old and a new leader, each of which believes that it
 // is the only one. A seed decides the order of all events: responses are lost or late, workers crash, the sink goes
@@ -455,7 +458,7 @@ func (w *simulation) settle() {
 }
 
 func simulate(t *testing.T, exact bool) {
-	first, last := uint64(1), uint64(*seeds)
+	first, last := uint64(1), uint64(seeds())
 	if *seed != 0 {
 		first, last = *seed, *seed
 	}

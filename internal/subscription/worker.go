@@ -71,7 +71,7 @@ type worker struct {
 	checkingTrim  bool
 }
 
-// Throttle gives appends priority over deliveries.
+// Throttle prioritizes appends over deliveries.
 type Turns interface {
 	// Take waits briefly while appends are queued on the shard. It returns an error if ctx is done.
 	Take(ctx context.Context, shard uint32) error

@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -11,12 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seeds = flag.Int("seeds", 300, "number of seeds to run per simulation")
-	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run per simulation (default 300, fewer with -short)")
+	seed      = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
+
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(300)) }
 
 // copier writes numbers to a topic and its checkpoint in the same transactions, like a sink.
 type copier struct {
@@ -131,7 +135,7 @@ func simulate(t *testing.T, seed uint64, old bool, logf func(string, ...any)) (s
 func TestOnceInOrder(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		t.Run(fmt.Sprint("old ", old), func(t *testing.T) {
-			first, count := uint64(1), *seeds
+			first, count := uint64(1), seeds()
 			var logf func(string, ...any)
 			if *seed != 0 {
 				first, count, logf = *seed, 1, t.Logf

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,12 +15,15 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seeds = flag.Int("seeds", 200, "number of seeds to run per simulation")
-	seed  = flag.Uint64("seed", 0, "run only this seed and log every step")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run per simulation (default 200, fewer with -short)")
+	seed      = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
+
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(200)) }
 
 // inMemory is a simulated cluster in which all topics exist.
 type inMemory struct {
@@ -150,7 +154,7 @@ func TestSimulation(t *testing.T) {
 		want = append(want, value)
 		events = append(events, made(t, uint64(i+1), eventwire.Event{Type: "made", Data: []byte(value)}, "k"))
 	}
-	first, count := uint64(1), *seeds
+	first, count := uint64(1), seeds()
 	if *seed != 0 {
 		first, count = *seed, 1
 	}
