@@ -172,7 +172,7 @@ func foldOrders(t *testing.T, c *client.Client) map[string]order {
 
 func readOrders(t *testing.T, dir string) map[string]order {
 	t.Helper()
-	db, err := (&sqlite.Files{Folder: dir}).Reader("orders.db")
+	db, err := (&sqlite.Files{Dir: dir}).Reader("orders.db")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ type Caller struct {
 type Token = authz.Token
 
 // ReadHeaders sets Token and Forwarded from the request headers. The get function returns the first value of a header.
-func (c *Caller) Evidence(get func(name string) string) {
+func (c *Caller) ReadHeaders(get func(name string) string) {
 	if kind, token, _ := strings.Cut(get("Authorization"), " "); strings.EqualFold(kind, "Bearer") {
 		c.Token = Token(strings.TrimSpace(token))
 	}

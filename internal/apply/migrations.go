@@ -139,7 +139,7 @@ func (s *Server) noteRemovedFields(name string, was, now *resource.EventSchema, 
 				"update these resources", field, strings.Join(readers, ", ")))
 		}
 	}
-	for _, field := range after.Gone(before) {
+	for _, field := range after.RemovedFields(before) {
 		note(field, fieldUsers(s.readers(now, all, false), field))
 	}
 	for _, field := range before.Renamed(after) {

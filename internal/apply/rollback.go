@@ -21,7 +21,7 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 	if err != nil {
 		return nil, err
 	}
-	d, err := resource.Again(r.Kind, r.Name, v.Spec)
+	d, err := resource.FromSpec(r.Kind, r.Name, v.Spec)
 	if err != nil {
 		return nil, err
 	}

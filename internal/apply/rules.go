@@ -32,10 +32,10 @@ func (s *Server) checkAccessRules(ctx context.Context, effects []resource.Effect
 		all, changed = append(all, e.Now), append(changed, e.Now)
 	}
 	noteReaders(resource.Rules(all), effects, answer)
-	if len(changed) == 0 || s.Judge == nil {
+	if len(changed) == 0 || s.CheckRules == nil {
 		return nil
 	}
-	notes, err := s.Judge(admin.CallerOf(ctx), resource.Rules(all), resource.Rules(changed), force)
+	notes, err := s.CheckRules(admin.CallerOf(ctx), resource.Rules(all), resource.Rules(changed), force)
 	for _, a := range answer {
 		if a.GetKind() == resource.KindAccess {
 			a.Notes = append(a.Notes, notes[a.GetName()]...)
@@ -63,7 +63,7 @@ func noteReaders(rules []authz.Rule, effects []resource.Effect, answer []*gestav
 
 // checkAdminLockout rejects deleting a rule or an issuer on which the caller's admin permission depends.
 func (s *Server) checkAdminLockout(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
-	if q.GetKind() != resource.KindAccess && q.GetKind() != resource.KindIssuer || s.Judge == nil {
+	if q.GetKind() != resource.KindAccess && q.GetKind() != resource.KindIssuer || s.CheckRules == nil {
 		return nil
 	}
 	all, _, _ := s.store.Declared(resource.KindAccess)
@@ -78,6 +78,6 @@ func (s *Server) checkAdminLockout(ctx context.Context, q *gestav1.DeleteResourc
 			rules[i].Subjects = slices.DeleteFunc(slices.Clone(rules[i].Subjects), of)
 		}
 	}
-	_, err := s.Judge(admin.CallerOf(ctx), rules, nil, q.GetForce())
+	_, err := s.CheckRules(admin.CallerOf(ctx), rules, nil, q.GetForce())
 	return err
 }

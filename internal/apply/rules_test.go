@@ -24,7 +24,7 @@ func TestLockoutCheckOnDeletion(t *testing.T) {
 	var left []authz.Rule
 	s := New(Options{
 		Store: ruled{spec: `{"subjects":["token:ops","user:corp/ann","group:corp/admins","user:corporate/bob"],"actions":["admin"]}`},
-		Judge: func(_ admin.Caller, rules, _ []authz.Rule, _ bool) (map[string][]string, error) {
+		CheckRules: func(_ admin.Caller, rules, _ []authz.Rule, _ bool) (map[string][]string, error) {
 			left = rules
 			return nil, nil
 		},

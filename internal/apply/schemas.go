@@ -135,7 +135,7 @@ func (s *Server) checkSchemaEdits(
 				Readers: func(field string) []string { return s.readersOf(spec, field, all) }}
 			edit.Was, _ = registry.Compile(d.Name, before)
 			edit.Now, _ = registry.Compile(d.Name, spec)
-			err = edit.Judge(ctx, s.log)
+			err = edit.CheckCompatibility(ctx, s.log)
 		}
 		if errs.CodeOf(err) == errs.Invalid && opts.force && !opts.rollback {
 			first, _, _ := strings.Cut(errs.As(err).Message, "\n")
@@ -156,7 +156,7 @@ func (s *Server) withExisting(all []*resource.Declaration) []*resource.Declarati
 			return d.Kind == r.Kind &&
 				(d.Name == r.Name || d.Was == r.Name)
 		})
-		if d, err := resource.Again(r.Kind, r.Name, r.Version().Spec); err == nil && !replaced {
+		if d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec); err == nil && !replaced {
 			all = append(slices.Clip(all), d)
 		}
 	}

@@ -154,9 +154,9 @@ func (s *Server) widen(
 		answer.Notes = append(answer.Notes, "all input topics changed, so it restarts")
 		item.Anew = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
-	case len(kept) == resource.MostScopes:
+	case len(kept) == resource.MaxScopes:
 		return resource.Problems{d.Problem("topics", "were extended %d times, which is a fixed limit; "+
-			"create the %s under another name, or use a pattern", resource.MostScopes-1, d.Kind)}.Err()
+			"create the %s under another name, or use a pattern", resource.MaxScopes-1, d.Kind)}.Err()
 	}
 	next := resource.Scope{Topics: added}
 	item.Scopes = append(kept, next)

@@ -47,7 +47,7 @@ type Options struct {
 	MayReach func(caller admin.Caller) error
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
 	// rejects rules that would lock out the caller. It may be nil.
-	Judge func(caller admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
+	CheckRules func(caller admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
 	// Try opens a subscription's sink or a source's upstream on this node and checks that it would work. The notes are
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
 	// use, or nil for the current one.

@@ -218,7 +218,7 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 			continue
 		}
 		x.asked++
-		switch result, err := x.Of(&t.scope); {
+		switch result, err := x.Eval(&t.scope); {
 		case err != nil:
 			x.fail(&v, err)
 		case result.Kind == filter.None:

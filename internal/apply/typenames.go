@@ -52,7 +52,7 @@ func (s *Server) checkSchemaDeletion(ctx context.Context, r *resource.Resource) 
 		return nil // written by a newer version
 	}
 	c, _ := registry.Compile(r.Name, spec)
-	if !c.Forms() {
+	if !c.Transforms() {
 		return nil
 	}
 	for _, typ := range append([]string{spec.Type}, spec.Aliases...) {

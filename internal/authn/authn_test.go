@@ -80,7 +80,7 @@ func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
 	}
 	at := clock.NewManual(time.Unix(1000, 0))
 	s := New(Options{
-		Store: m, Known: func() bool { return true }, Judge: &authz.Judge{}, Clock: at, Self: "n1", Issuers: fakeIssuer{}, Logger: slog.New(slog.DiscardHandler),
+		Store: m, Known: func() bool { return true }, Enforcer: &authz.Enforcer{}, Clock: at, Self: "n1", Issuers: fakeIssuer{}, Logger: slog.New(slog.DiscardHandler),
 		Own: func(t authz.Token) string {
 			if t == ownToken {
 				return "admin.token"
@@ -149,18 +149,18 @@ func TestIdentify(t *testing.T) {
 			if open && err != nil || !open && errs.CodeOf(err) != c.code {
 				t.Errorf("%s, open %v: %v", name, open, err)
 			}
-			if err == nil && (caller.Subject != c.subject || (caller.Flaw != nil) != (c.code != "")) {
+			if err == nil && (caller.Subject != c.subject || (caller.AuthErr != nil) != (c.code != "")) {
 				t.Errorf("%s, open %v: %+v", name, open, caller)
 			}
 		}
 	}
-	if all, _ := s.Judge.Refused(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Refusal) bool { return r.Action != "log in" }) {
+	if all, _ := s.Enforcer.Refused(time.Time{}); len(all) == 0 || slices.ContainsFunc(all, func(r authz.Refusal) bool { return r.Action != "log in" }) {
 		t.Error("invalid credentials are listed as", all)
 	}
 	at.Advance(time.Hour)
 	s.tick()
 	caller, err := s.Identify(t.Context(), authz.Credential{Bearer: token})
-	if err != nil || errs.As(s.Judge.Allow(caller, authz.Find, nil)).Details["reason"] != "expired" {
+	if err != nil || errs.As(s.Enforcer.Allow(caller, authz.Find, nil)).Details["reason"] != "expired" {
 		t.Error("an expired token was accepted", caller, err)
 	}
 }
@@ -228,7 +228,7 @@ func TestEnableEnforcement(t *testing.T) {
 	refused("no subject has the admin permission") // neither the token nor the issuer exists
 	create(t, s, "ops", 0)
 	orders, _ := s.Identify(t.Context(), authz.Credential{Addr: "10.0.0.7", Program: "orders"})
-	_ = s.Judge.Allow(orders, authz.Append, []byte("orders"))
+	_ = s.Enforcer.Allow(orders, authz.Append, []byte("orders"))
 	refused("callers would be denied (1)")
 	status, err := s.GetAccess(t.Context(), &gestav1.GetAccessRequest{})
 	if err != nil || status.GetClosed() || len(status.GetRefusals()) != 1 || status.GetRefusals()[0].GetProgram() != "orders" || len(status.GetObstacles()) != 1 {
@@ -248,14 +248,14 @@ func TestEnableEnforcement(t *testing.T) {
 	if err := asks(false); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Judge.Allow(orders, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
+	if err := s.Enforcer.Allow(orders, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
 		t.Errorf("want Unauthenticated in enforced mode, got %v", err)
 	}
-	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Judge.Allow(orders, authz.Read, []byte("orders")) != nil {
+	if _, err := s.OpenAccess(t.Context(), &gestav1.OpenAccessRequest{}); err != nil || s.Enforcer.Allow(orders, authz.Read, []byte("orders")) != nil {
 		t.Error("access control is still permissive", err)
 	}
 	for i := range 1001 { // more than are tracked
-		_ = s.Judge.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
+		_ = s.Enforcer.Allow(authz.Named("token:many"), authz.Read, fmt.Append(nil, "t", i))
 	}
 	m.allow(t, "many", "subjects: [token:many]\nactions: [read]\ntopics: ['*']")
 	refused("than the nodes can track")

@@ -26,7 +26,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	p := s.Judge.Policy()
+	p := s.Enforcer.Policy()
 	r := &gestav1.CheckAccessResponse{Closed: p.Closed}
 	if !s.exists(q.GetSubject()) {
 		r.By = "the token does not exist or has expired"
@@ -39,7 +39,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 
 // WhoAmI returns the caller's identity and permissions.
 func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1.WhoAmIResponse, error) {
-	p := s.Judge.Policy()
+	p := s.Enforcer.Policy()
 	r := &gestav1.WhoAmIResponse{Closed: p.Closed}
 	identity := admin.CallerOf(ctx).Identity
 	if identity == nil {
@@ -47,8 +47,8 @@ func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1
 	}
 	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.By, timestampOrNil(identity.Until)
 	r.Rules, r.Actions = p.RulesOf(identity), p.ActionsOf(identity)
-	if identity.Flaw != nil {
-		r.Problem = identity.Flaw.Error()
+	if identity.AuthErr != nil {
+		r.Problem = identity.AuthErr.Error()
 	}
 	return r, nil
 }

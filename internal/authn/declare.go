@@ -24,8 +24,8 @@ func (s *Server) Declare(caller admin.Caller, rules, declared []authz.Rule, forc
 			return nil, errs.New(errs.Invalid, "%s; %s", o.Message, o.Remedy).With("field", "actions").With("rule", o.Rule)
 		}
 	}
-	now := s.Judge.Policy()
-	next := now.Facts
+	now := s.Enforcer.Policy()
+	next := now.PolicySpec
 	next.Rules = rules
 	if !force && now.Closed && caller.Identity != nil && !authz.NewPolicy(next).Decide(caller.Identity, authz.Admin, nil).Allowed {
 		return nil, errs.New(errs.Conflict, "this change would remove your own admin permission (%s); correct the rules or pass --force. A user who can read a node's data directory always has admin access to that node", caller.Identity)

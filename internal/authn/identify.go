@@ -23,9 +23,9 @@ func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Ident
 	if err == nil {
 		return identity, nil
 	}
-	invalid := &authz.Identity{Flaw: err, Addr: c.Addr, Program: c.Program}
-	if s.Judge.Policy().Closed {
-		_ = s.Judge.Allow(invalid, authz.Enter, nil) // records the denial for logging
+	invalid := &authz.Identity{AuthErr: err, Addr: c.Addr, Program: c.Program}
+	if s.Enforcer.Policy().Closed {
+		_ = s.Enforcer.Allow(invalid, authz.Enter, nil) // records the denial for logging
 		return nil, err
 	}
 	return invalid, nil // permissive mode only records the error
@@ -50,7 +50,7 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 			With("reason", "scheme")
 	}
 	hash := hashOf(c.Bearer)
-	t := s.Judge.Policy().Token(hash)
+	t := s.Enforcer.Policy().Token(hash)
 	if t == nil { // check admin.token only now, because that may read a file
 		if by := s.Own(c.Bearer); by != "" {
 			return &authz.Identity{Subject: "admin", By: by, Admin: true, Addr: c.Addr, Program: c.Program}, nil
@@ -59,11 +59,11 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 			return s.identifyOIDC(ctx, c)
 		}
 	}
-	if t == nil && s.Judge.Policy().Closed { // another node may have just created the token
+	if t == nil && s.Enforcer.Policy().Closed { // another node may have just created the token
 		if err := s.lookup.do(ctx, s.refresh); err != nil {
 			return nil, errs.New(errs.Unavailable, "this node does not know the token and cannot check whether it was just created: %w", err)
 		}
-		t = s.Judge.Policy().Token(hash)
+		t = s.Enforcer.Policy().Token(hash)
 	}
 	if t == nil {
 		return nil, errs.New(errs.Unauthenticated, "unknown token: it was revoked or belongs to another cluster").With("reason", "unknown_token")
@@ -76,7 +76,7 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 // identifyOIDC authenticates a token from an external issuer. In permissive mode, it does not wait for keys to be
 // fetched.
 func (s *Server) identifyOIDC(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
-	identity, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Judge.Policy().Closed)
+	identity, id, err := s.Issuers.Identify(ctx, c.Bearer, s.Enforcer.Policy().Closed)
 	if err != nil {
 		return nil, err
 	}

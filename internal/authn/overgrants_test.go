@@ -50,14 +50,14 @@ func checkRule(t *testing.T, a resource.Access) {
 		action := authz.ParseAction(name)
 		stated := slices.Contains(a.Actions, name) || isAdmin
 		switch {
-		case action.Topical():
+		case action.TopicScoped():
 			stated = stated && !narrow(a.Topics)
 		case action == authz.Consume:
 			stated = stated && !narrow(a.Subscriptions)
 		default:
 			stated = stated && !limited
 		}
-		granted := s.Judge.Admits(authz.Named("cert:a"), action, []byte("other"))
+		granted := s.Enforcer.Admits(authz.Named("cert:a"), action, []byte("other"))
 		if exceeds = exceeds || granted && !stated; stated && !granted {
 			t.Errorf("%s does not grant %s", spec, name)
 		}

@@ -45,9 +45,9 @@ type Answer struct {
 type Options struct {
 	Store Store
 	// Known reports whether this node has loaded the cluster's state.
-	Known func() bool
-	Judge *authz.Judge
-	Clock clock.Clock
+	Known    func() bool
+	Enforcer *authz.Enforcer
+	Clock    clock.Clock
 	// Own returns a description of the authentication method if the token is this node's admin token, and "" otherwise.
 	Own func(authz.Token) string
 	// Issuers authenticates tokens that the cluster did not issue.
@@ -101,7 +101,7 @@ func (s *Server) Run(ctx context.Context) {
 				again = false
 			case <-tick.C:
 				s.tick()
-				again = !s.Judge.Policy().Unknown
+				again = !s.Enforcer.Policy().Unknown
 			}
 		}
 	}
@@ -109,8 +109,8 @@ func (s *Server) Run(ctx context.Context) {
 
 func (s *Server) tick() {
 	s.Issuers.Tick()
-	for _, r := range s.Judge.Tick(s.Clock.Now()) {
-		if s.Judge.Policy().Closed {
+	for _, r := range s.Enforcer.Tick(s.Clock.Now()) {
+		if s.Enforcer.Policy().Closed {
 			s.Refused(r)
 		}
 	}
@@ -123,16 +123,16 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	rules, _, changed := s.Store.Declared(resource.KindAccess)
 	issuers, _, _ := s.Store.Declared(resource.KindIssuer)
 	s.Issuers.Set(issuers)
-	previous := s.Judge.Policy()
-	facts := s.Store.Access().Facts(resource.Rules(rules))
+	previous := s.Enforcer.Policy()
+	facts := s.Store.Access().PolicySpec(resource.Rules(rules))
 	facts.Issuers = resource.IssuerIDs(issuers)
 	p := authz.NewPolicy(facts)
 	if p.Unknown = !s.Known(); p.Same(previous) {
 		return changed
 	}
 	s.logOvergrants(previous.Rules, p.Rules)
-	s.Judge.Tick(s.Clock.Now())
-	if s.Judge.Set(p); p.Closed != previous.Closed {
+	s.Enforcer.Tick(s.Clock.Now())
+	if s.Enforcer.Set(p); p.Closed != previous.Closed {
 		s.Logger.Info("access control mode changed", "closed", p.Closed)
 	}
 	return changed

@@ -64,9 +64,9 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 }
 
 func (s *Server) localReport(since time.Duration) (r report) {
-	r.Refusals, r.Others = s.Judge.Refused(s.Clock.Now().Add(-since))
+	r.Refusals, r.Others = s.Enforcer.Refused(s.Clock.Now().Add(-since))
 	r.Obstacles = s.Obstacles()
-	if up := s.Clock.Now().Sub(s.started); s.Ran && up < since && !s.Judge.Policy().Closed {
+	if up := s.Clock.Now().Sub(s.started); s.Ran && up < since && !s.Enforcer.Policy().Closed {
 		r.Obstacles = append(r.Obstacles, fmt.Sprintf("node %s started %s ago and has no record of earlier denials; wait until all clients have connected again, or shorten --since",
 			s.Self, up.Truncate(time.Second)))
 	}
@@ -127,7 +127,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 	state := s.Store.Access()
 	all, unreachable := s.clusterReport(ctx, q.GetSince().AsDuration())
 	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: timestampOrNil(state.Changed), MoreRefusals: all.Others, SilentNodes: unreachable}
-	r.Warnings = overgrants(s.Judge.Policy().Rules)
+	r.Warnings = overgrants(s.Enforcer.Policy().Rules)
 	for _, one := range all.Refusals {
 		r.Refusals = append(r.Refusals, &gestav1.AccessRefusal{
 			Subject: one.Subject, Address: one.Addr, Program: one.Program, Action: one.Action, Topic: one.Topic, Reason: one.Reason,
@@ -146,7 +146,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 
 // obstacles returns the reasons against enabling enforced mode.
 func (s *Server) obstacles(caller admin.Caller, all *report, unreachable []string) (reasons []string) {
-	p := s.Judge.Policy()
+	p := s.Enforcer.Policy()
 	if n := len(all.Refusals); n > 0 {
 		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since", n))
 	}
@@ -159,7 +159,7 @@ func (s *Server) obstacles(caller admin.Caller, all *report, unreachable []strin
 	if len(unreachable) > 0 {
 		reasons = append(reasons, "unreachable nodes: "+strings.Join(unreachable, ", "))
 	}
-	if caller.Identity != nil && !caller.Local && !s.Judge.Admits(caller.Identity, authz.Admin, nil) {
+	if caller.Identity != nil && !caller.Local && !s.Enforcer.Admits(caller.Identity, authz.Admin, nil) {
 		reasons = append(reasons, "you would lose admin access ("+caller.Identity.String()+"); use an admin token")
 	}
 	return slices.Concat(reasons, all.Unproved, all.Obstacles)
@@ -172,7 +172,7 @@ func (s *Server) exists(subject string) bool {
 		return true
 	}
 	t, known := s.Store.Access().Tokens[name]
-	return known && !t.Over(s.Clock.Now())
+	return known && !t.Expired(s.Clock.Now())
 }
 
 // canAuthenticate reports whether a caller could authenticate as the subject. A token must be valid, and a user's or
@@ -183,7 +183,7 @@ func (s *Server) canAuthenticate(subject string) bool {
 		return s.exists(subject)
 	}
 	issuer, _, _ := strings.Cut(name, "/")
-	return slices.ContainsFunc(s.Judge.Policy().Issuers, func(id string) bool { return strings.HasPrefix(id, "issuer:"+issuer+"@") })
+	return slices.ContainsFunc(s.Enforcer.Policy().Issuers, func(id string) bool { return strings.HasPrefix(id, "issuer:"+issuer+"@") })
 }
 
 // CloseAccess enables enforced mode.
@@ -195,7 +195,7 @@ func (s *Server) CloseAccess(ctx context.Context, q *gestav1.CloseAccessRequest)
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	if !s.Judge.Policy().Closed {
+	if !s.Enforcer.Policy().Closed {
 		all, unreachable := s.clusterReport(ctx, q.GetSince().AsDuration())
 		slices.Sort(all.Unproved)
 		if all.Unproved = slices.Compact(all.Unproved); len(all.Unproved) > 0 {

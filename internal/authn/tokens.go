@@ -46,7 +46,7 @@ func (s *Server) ListTokens(ctx context.Context, _ *gestav1.ListTokensRequest) (
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
 	}
-	p := s.Judge.Policy()
+	p := s.Enforcer.Policy()
 	list := &gestav1.ListTokensResponse{}
 	for i := range p.Tokens {
 		list.Tokens = append(list.Tokens, s.tokenMessage(&p.Tokens[i]))
@@ -72,7 +72,7 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 
 // checkNotLastAdmin prevents the only admin from revoking their own token in enforced mode.
 func (s *Server) checkNotLastAdmin(caller admin.Caller, subject string) error {
-	p := s.Judge.Policy()
+	p := s.Enforcer.Policy()
 	another := func(one string) bool { return one != subject && s.canAuthenticate(one) }
 	if !p.Closed || caller.Identity == nil || caller.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
 		return nil
@@ -88,7 +88,7 @@ func (s *Server) tokenMessage(t *authz.Issued) *gestav1.AccessToken {
 
 // rulesFor lists the rules that name a subject.
 func (s *Server) rulesFor(subject string) (all []string) {
-	for _, r := range s.Judge.Policy().Rules {
+	for _, r := range s.Enforcer.Policy().Rules {
 		if slices.Contains(r.Subjects, subject) {
 			all = append(all, r.Name)
 		}

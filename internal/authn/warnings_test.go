@@ -42,7 +42,7 @@ func TestInvalidTokensDoNotBlockValidOnes(t *testing.T) {
 	if caller, err := s.Identify(t.Context(), authz.Credential{Bearer: right, Addr: "10.0.0.1"}); err != nil || caller.Subject != "token:billing" {
 		t.Error(caller, err)
 	}
-	if all, _ := s.Judge.Refused(time.Time{}); len(all) != 1 {
+	if all, _ := s.Enforcer.Refused(time.Time{}); len(all) != 1 {
 		t.Errorf("%d entries for one caller", len(all))
 	}
 }

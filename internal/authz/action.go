@@ -57,4 +57,4 @@ func (a Action) String() string {
 }
 
 // TopicScoped reports whether rules grant the action for specific topics or entity kinds.
-func (a Action) Topical() bool { return a >= Read && a <= Serve }
+func (a Action) TopicScoped() bool { return a >= Read && a <= Serve }

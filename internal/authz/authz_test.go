@@ -25,9 +25,9 @@ func known(subject string, groups ...string) *Identity {
 }
 
 func TestDecide(t *testing.T) {
-	p := NewPolicy(Facts{Closed: true, Rules: rules, Blocked: []string{"user:corp/bob", "group:corp/left"},
+	p := NewPolicy(PolicySpec{Closed: true, Rules: rules, Blocked: []string{"user:corp/bob", "group:corp/left"},
 		Tokens: []Issued{{ID: "1", Name: "billing", Hash: "h"}}, Issuers: []string{"issuer:corp@7"}})
-	flawed := &Identity{Flaw: errs.New(errs.Unauthenticated, "the token is not known")}
+	flawed := &Identity{AuthErr: errs.New(errs.Unauthenticated, "the token is not known")}
 	for _, c := range []struct {
 		identity *Identity
 		does     Action
@@ -84,8 +84,8 @@ func TestDecide(t *testing.T) {
 
 // A denial names the caller, the action and the topic.
 func TestDenialsNameTheCaller(t *testing.T) {
-	var j Judge
-	j.Set(NewPolicy(Facts{Closed: true}))
+	var j Enforcer
+	j.Set(NewPolicy(PolicySpec{Closed: true}))
 	err := j.Allow(known("token:billing"), Append, []byte("orders"))
 	for _, part := range []string{"token:billing", "append", "orders"} {
 		if !strings.Contains(err.Error(), part) {
@@ -128,7 +128,7 @@ func TestMatches(t *testing.T) {
 
 // Permissive mode denies nothing, but records the would-be denials.
 func TestPermissiveModeRecordsDenials(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	now := time.Unix(1000, 0)
 	j.Tick(now)
 	orders := &Identity{Addr: "10.0.0.7", Program: "orders/1.2"}
@@ -144,19 +144,19 @@ func TestPermissiveModeRecordsDenials(t *testing.T) {
 	if all, _ := j.Refused(now.Add(time.Second)); len(all) != 0 {
 		t.Error("older denials are listed", all)
 	}
-	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "all", Subjects: []string{Anyone}, Actions: []Action{Append}, Topics: []string{"*"}}}}))
+	j.Set(NewPolicy(PolicySpec{Rules: []Rule{{Name: "all", Subjects: []string{Anyone}, Actions: []Action{Append}, Topics: []string{"*"}}}}))
 	if all, _ := j.Refused(now); len(all) != 0 {
 		t.Error("a denial that the rules now allow is listed", all)
 	}
 	j.Tick(now.Add(25 * time.Hour))
-	j.Set(NewPolicy(Facts{}))
+	j.Set(NewPolicy(PolicySpec{}))
 	if all, _ := j.Refused(now); len(all) != 0 {
 		t.Error("yesterday's are listed", all)
 	}
 }
 
 func TestDenialsAreReportedOncePerMinute(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	now := time.Unix(1000, 0)
 	refuse := func(n int) {
 		for range n {
@@ -184,7 +184,7 @@ func TestDenialsAreReportedOncePerMinute(t *testing.T) {
 
 // The number of tracked denials is limited, and the rest are only counted.
 func TestDenialsAreBounded(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	for i := range maxDenials + 10 {
 		_ = j.Allow(known(fmt.Sprint("token:", i)), Read, []byte("x"))
 	}
@@ -203,7 +203,7 @@ func TestDenialsAreBounded(t *testing.T) {
 // Adding rules for the listed callers frees entries for untracked ones, so that all are seen before enforcement is
 // enabled.
 func TestResolvedDenialsAreEvicted(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	now := time.Unix(1000, 0)
 	j.Tick(now)
 	refuse := func(name string, n int) {
@@ -214,7 +214,7 @@ func TestResolvedDenialsAreEvicted(t *testing.T) {
 	refuse("a", maxDenials)
 	refuse("b", 1)
 	j.Tick(now.Add(time.Minute))
-	j.Set(NewPolicy(Facts{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
+	j.Set(NewPolicy(PolicySpec{Rules: []Rule{{Name: "a", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"*"}}}}))
 	j.Tick(now.Add(2 * time.Minute))
 	if all, others := j.Refused(now); len(all) != 0 || others != 1 {
 		t.Error("the count of untracked denials was lost", all, others)
@@ -227,7 +227,7 @@ func TestResolvedDenialsAreEvicted(t *testing.T) {
 
 // Overlong names are truncated before they are recorded.
 func TestLongNamesAreTruncated(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	_ = j.Allow(known("token:a"), Read, []byte(strings.Repeat("x", 1<<20)))
 	if all, _ := j.Refused(time.Time{}); len(all) != 1 || len(all[0].Topic) > 300 {
 		t.Error(len(all))
@@ -236,9 +236,9 @@ func TestLongNamesAreTruncated(t *testing.T) {
 
 // A caller with expired credentials would be denied in enforced mode, regardless of the rules.
 func TestPermissiveModeRecordsExpiredCredentials(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	now := time.Unix(1000, 0)
-	facts := Facts{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
+	facts := PolicySpec{Rules: []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}}
 	j.Tick(now)
 	j.Set(NewPolicy(facts))
 	identity := &Identity{Subject: "token:a", Until: now}
@@ -263,19 +263,19 @@ func TestGrantsEnd(t *testing.T) {
 	read := []Rule{{Name: "r", Subjects: []string{"token:a"}, Actions: []Action{Read}, Topics: []string{"x"}}}
 	now := time.Unix(1000, 0)
 	for name, c := range map[string]struct {
-		end    func(j *Judge)
+		end    func(j *Enforcer)
 		reason string
 	}{
-		"the token is revoked": {func(j *Judge) { j.Set(NewPolicy(Facts{Closed: true, Rules: read})) }, "revoked"},
-		"the rule is removed":  {func(j *Judge) { j.Set(NewPolicy(Facts{Closed: true, Tokens: []Issued{token}})) }, ""},
-		"the caller is blocked": {func(j *Judge) {
-			j.Set(NewPolicy(Facts{Closed: true, Rules: read, Tokens: []Issued{token}, Blocked: []string{"token:a"}}))
+		"the token is revoked": {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read})) }, "revoked"},
+		"the rule is removed":  {func(j *Enforcer) { j.Set(NewPolicy(PolicySpec{Closed: true, Tokens: []Issued{token}})) }, ""},
+		"the caller is blocked": {func(j *Enforcer) {
+			j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read, Tokens: []Issued{token}, Blocked: []string{"token:a"}}))
 		}, "blocked"},
-		"its time is over": {func(j *Judge) { j.Tick(now.Add(time.Minute)) }, "expired"},
+		"its time is over": {func(j *Enforcer) { j.Tick(now.Add(time.Minute)) }, "expired"},
 	} {
-		var j Judge
+		var j Enforcer
 		j.Tick(now)
-		j.Set(NewPolicy(Facts{Closed: true, Rules: read, Tokens: []Issued{token}}))
+		j.Set(NewPolicy(PolicySpec{Closed: true, Rules: read, Tokens: []Issued{token}}))
 		identity := &Identity{Subject: "token:a", TokenID: "1", Until: now.Add(time.Minute)}
 		g, err := j.Grant(identity, Read, []byte("x"))
 		if err != nil {
@@ -303,17 +303,17 @@ func TestGrantsEnd(t *testing.T) {
 
 // After its issuer is modified, a caller must authenticate again, which is not recorded as a denial.
 func TestModifiedIssuerRequiresReauthentication(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	identity := &Identity{Subject: "user:corp/ann", TokenID: "issuer:corp@1"}
 	for _, closed := range []bool{false, true} {
-		j.Set(NewPolicy(Facts{Closed: closed, Issuers: []string{"issuer:corp@2"}}))
+		j.Set(NewPolicy(PolicySpec{Closed: closed, Issuers: []string{"issuer:corp@2"}}))
 		if err := j.Allow(identity, Read, []byte("x")); closed != (errs.CodeOf(err) == errs.Unavailable) {
 			t.Error(closed, err)
 		}
 	}
-	j.Set(NewPolicy(Facts{}))
+	j.Set(NewPolicy(PolicySpec{}))
 	for _, code := range []errs.Code{errs.Unavailable, errs.Unauthenticated} {
-		if err := j.Allow(&Identity{Flaw: errs.New(code, "the keys are missing")}, Read, []byte("x")); err != nil {
+		if err := j.Allow(&Identity{AuthErr: errs.New(code, "the keys are missing")}, Read, []byte("x")); err != nil {
 			t.Error(code, err)
 		}
 		if all, _ := j.Refused(time.Time{}); (len(all) != 0) != (code == errs.Unauthenticated) {
@@ -323,13 +323,13 @@ func TestModifiedIssuerRequiresReauthentication(t *testing.T) {
 }
 
 func TestEnforcementRevokesGrants(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	g, err := j.Grant(nil, Read, []byte("x"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	kept, _ := j.Grant(Server(), Read, nil)
-	j.Set(NewPolicy(Facts{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Closed: true}))
 	if errs.CodeOf(g.Err()) != errs.Unauthenticated || kept.Err() != nil {
 		t.Error(g.Err(), kept.Err())
 	}
@@ -359,8 +359,8 @@ func TestDecisionsAreCached(t *testing.T) {
 	for i := range 100 {
 		many = append(many, Rule{Name: fmt.Sprint(i), Subjects: []string{"token:a"}, Actions: []Action{Append}, Topics: []string{fmt.Sprint("t", i)}})
 	}
-	var j Judge
-	j.Set(NewPolicy(Facts{Closed: true, Rules: many}))
+	var j Enforcer
+	j.Set(NewPolicy(PolicySpec{Closed: true, Rules: many}))
 	identity, topic := known("token:a"), []byte("t99")
 	if n := testing.AllocsPerRun(100, func() {
 		if err := j.Allow(identity, Append, topic); err != nil {
@@ -372,8 +372,8 @@ func TestDecisionsAreCached(t *testing.T) {
 }
 
 func BenchmarkAllow(b *testing.B) {
-	var j Judge
-	j.Set(NewPolicy(Facts{Closed: true, Rules: rules}))
+	var j Enforcer
+	j.Set(NewPolicy(PolicySpec{Closed: true, Rules: rules}))
 	identity, topic := known("token:billing"), []byte("billing-2026")
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {

@@ -4,7 +4,7 @@ import "context"
 
 // WithContext returns a child of ctx that is canceled when the grant is revoked, with the grant's error as its cause.
 // Only the most recently returned context is canceled on revocation. Call cancel when the call ends.
-func (g *Grant) While(ctx context.Context) (context.Context, context.CancelFunc) {
+func (g *Grant) WithContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if g.enforcer != nil {
 		g.enforcer.mu.Lock()

@@ -10,7 +10,7 @@ import (
 
 // NewCredential extracts a caller's credentials from a request's headers, its TLS state (nil for plaintext) and its
 // remote address. The header function returns the first value of a header, or "" if it is absent.
-func Shown(header func(name string) string, tlsState *tls.ConnectionState, addr string) Credential {
+func NewCredential(header func(name string) string, tlsState *tls.ConnectionState, addr string) Credential {
 	c := Credential{Certificate: certificateName(tlsState), Addr: addr, Program: sanitizeProgram(header("User-Agent"))}
 	if host, _, err := net.SplitHostPort(addr); err == nil {
 		c.Addr = host

@@ -26,14 +26,14 @@ func TestCredentialFromHeaders(t *testing.T) {
 		"Token gesta_x":            {Scheme: unknownScheme},
 	} {
 		get := func(name string) string { return map[string]string{"Authorization": header}[name] }
-		if got := Shown(get, nil, ""); got != want {
+		if got := NewCredential(get, nil, ""); got != want {
 			t.Errorf("%q: %q %q", header, string(got.Bearer), got.Scheme)
 		}
 	}
 	get := func(name string) string {
 		return map[string]string{"User-Agent": "a\nb" + strings.Repeat("c", 1000)}[name]
 	}
-	if got := Shown(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > maxProgramLen || !strings.HasPrefix(got.Program, "abc") {
+	if got := NewCredential(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > maxProgramLen || !strings.HasPrefix(got.Program, "abc") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -51,11 +51,11 @@ func TestCredentialFromCertificate(t *testing.T) {
 	} {
 		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{c}}
 		none := func(string) string { return "" }
-		if got := Shown(none, state, ""); got.Certificate != "" {
+		if got := NewCredential(none, state, ""); got.Certificate != "" {
 			t.Error("an unverified certificate yields the name", got.Certificate)
 		}
 		state.VerifiedChains = [][]*x509.Certificate{{c}}
-		if got := Shown(none, state, ""); got.Certificate != want {
+		if got := NewCredential(none, state, ""); got.Certificate != want {
 			t.Error(got.Certificate, "is not", want)
 		}
 	}
@@ -73,20 +73,20 @@ func TestCredentialIsNotPrinted(t *testing.T) {
 
 // Revoking a grant cancels its context with the reason.
 func TestGrantContext(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	g, err := j.Grant(&Identity{Subject: "token:a"}, Read, []byte("orders"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer g.Release()
-	ctx, cancel := g.While(t.Context())
+	ctx, cancel := g.WithContext(t.Context())
 	defer cancel()
-	j.Set(NewPolicy(Facts{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Closed: true}))
 	<-ctx.Done()
 	if context.Cause(ctx) != g.Err() || g.Err() == nil {
 		t.Error(context.Cause(ctx), g.Err())
 	}
-	other, end := new(Grant).While(t.Context())
+	other, end := new(Grant).WithContext(t.Context())
 	if end(); other.Err() == nil {
 		t.Error("the context did not end with the call")
 	}
@@ -94,7 +94,7 @@ func TestGrantContext(t *testing.T) {
 
 // Waiting for a revocation uses no goroutine, because there may be many open calls.
 func TestGrantContextUsesNoGoroutine(t *testing.T) {
-	var j Judge
+	var j Enforcer
 	before := runtime.NumGoroutine()
 	var all []context.Context
 	for range 1000 {
@@ -102,14 +102,14 @@ func TestGrantContextUsesNoGoroutine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, end := g.While(t.Context())
+		ctx, end := g.WithContext(t.Context())
 		defer end()
 		all = append(all, ctx)
 	}
 	if more := runtime.NumGoroutine() - before; more > 100 {
 		t.Errorf("%d goroutines wait", more)
 	}
-	j.Set(NewPolicy(Facts{Closed: true}))
+	j.Set(NewPolicy(PolicySpec{Closed: true}))
 	for _, ctx := range all {
 		if ctx.Err() == nil || errs.CodeOf(context.Cause(ctx)) != errs.Unauthenticated {
 			t.Fatal("the context was not canceled", context.Cause(ctx))

@@ -10,7 +10,7 @@ import (
 )
 
 // Enforcer applies the current policy to callers. The zero value denies nothing. It is safe for concurrent use.
-type Judge struct {
+type Enforcer struct {
 	policy  atomic.Pointer[Policy]
 	now     atomic.Int64
 	refused denialLog
@@ -20,12 +20,12 @@ type Judge struct {
 }
 
 var (
-	permissivePolicy = NewPolicy(Facts{})
+	permissivePolicy = NewPolicy(PolicySpec{})
 	anonymous        = &Identity{}
 )
 
 // Policy returns the current policy.
-func (j *Judge) Policy() *Policy {
+func (j *Enforcer) Policy() *Policy {
 	if p := j.policy.Load(); p != nil {
 		return p
 	}
@@ -33,14 +33,14 @@ func (j *Judge) Policy() *Policy {
 }
 
 // Set installs a new policy and revokes the grants that it does not allow.
-func (j *Judge) Set(p *Policy) {
+func (j *Enforcer) Set(p *Policy) {
 	j.policy.Store(p)
 	j.revokeStaleGrants()
 }
 
 // Tick sets the current time, revokes grants whose credentials have expired, and returns the denials that are due to be
 // reported. Call it about once a second.
-func (j *Judge) Tick(now time.Time) []Refusal {
+func (j *Enforcer) Tick(now time.Time) []Refusal {
 	j.now.Store(now.UnixNano())
 	j.revokeStaleGrants()
 	return j.refused.due(now, j.recheck)
@@ -48,7 +48,7 @@ func (j *Judge) Tick(now time.Time) []Refusal {
 
 // Allow returns an error if the caller may not perform the action in enforced mode. In permissive mode, it only records
 // the would-be denial. A nil identity is anonymous.
-func (j *Judge) Allow(identity *Identity, a Action, target []byte) error {
+func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 	if identity == nil {
 		identity = anonymous
 	}
@@ -92,12 +92,12 @@ func checkBeforePolicy(identity *Identity, a Action) error {
 }
 
 // May reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.
-func (j *Judge) May(identity *Identity, a Action, target []byte) bool {
+func (j *Enforcer) May(identity *Identity, a Action, target []byte) bool {
 	return !j.Policy().Closed || j.Admits(identity, a, target)
 }
 
 // Admits reports whether the rules allow an action, regardless of whether they are enforced.
-func (j *Judge) Admits(identity *Identity, a Action, target []byte) bool {
+func (j *Enforcer) Admits(identity *Identity, a Action, target []byte) bool {
 	if identity == nil {
 		identity = anonymous
 	}
@@ -105,7 +105,7 @@ func (j *Judge) Admits(identity *Identity, a Action, target []byte) bool {
 }
 
 // expired reports whether an identity's credentials have expired.
-func (j *Judge) expired(identity *Identity) bool {
+func (j *Enforcer) expired(identity *Identity) bool {
 	return !identity.Until.IsZero() && identity.Until.UnixNano() <= j.now.Load()
 }
 
@@ -116,7 +116,7 @@ const reasonExpired = "credentials expired"
 const maxNameLen = 255
 
 // recheck returns the reason why a recorded request would still be denied, or "" if it would now be allowed.
-func (j *Judge) recheck(e *denialEntry) string {
+func (j *Enforcer) recheck(e *denialEntry) string {
 	switch d := j.Policy().Decide(e.identity, e.action, []byte(e.target)); {
 	case j.expired(e.identity):
 		return reasonExpired
@@ -129,13 +129,13 @@ func (j *Judge) recheck(e *denialEntry) string {
 
 // Refused returns the actual or would-be denials since a time that the current policy would repeat. The result others
 // counts denials that were not tracked because the table was full.
-func (j *Judge) Refused(since time.Time) (all []Refusal, others uint64) {
+func (j *Enforcer) Refused(since time.Time) (all []Refusal, others uint64) {
 	return j.refused.list(since, j.recheck)
 }
 
 // Grant is the revocable permission of a long-lived call. The zero Grant is never revoked.
 type Grant struct {
-	enforcer *Judge
+	enforcer *Enforcer
 	identity *Identity
 	action   Action
 	target   []byte
@@ -146,7 +146,7 @@ type Grant struct {
 
 // Grant authorizes a long-lived call, or returns the error from Allow. The caller must release the grant when the call
 // ends.
-func (j *Judge) Grant(identity *Identity, a Action, target []byte) (*Grant, error) {
+func (j *Enforcer) Grant(identity *Identity, a Action, target []byte) (*Grant, error) {
 	if identity == nil {
 		identity = anonymous
 	}
@@ -189,7 +189,7 @@ func (g *Grant) Release() {
 }
 
 // revokeStaleGrants revokes the grants that are no longer allowed.
-func (j *Judge) revokeStaleGrants() {
+func (j *Enforcer) revokeStaleGrants() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.Policy().Closed {

@@ -39,7 +39,7 @@ type Identity struct {
 	Server bool
 	// AuthErr is the error from validating the caller's credentials. If it is set, even actions granted to anyone are
 	// denied. An Unavailable error means that validation was not possible, and is not recorded as a denial.
-	Flaw error
+	AuthErr error
 	// Addr and Program are the client's host and User-Agent, for listings and logs.
 	Addr, Program string
 

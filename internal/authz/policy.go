@@ -12,7 +12,7 @@ import (
 )
 
 // PolicySpec holds the inputs of a Policy.
-type Facts struct {
+type PolicySpec struct {
 	// Closed selects enforced mode, in which requests that no rule allows are denied.
 	Closed bool
 	Rules  []Rule
@@ -26,7 +26,7 @@ type Facts struct {
 
 // Policy is an immutable snapshot of the access control configuration.
 type Policy struct {
-	Facts
+	PolicySpec
 	// Unknown is set until this node has loaded the cluster's configuration. Until then, reads and writes cannot be
 	// authorized.
 	Unknown bool
@@ -37,8 +37,8 @@ type Policy struct {
 }
 
 // NewPolicy builds a Policy. The zero PolicySpec is permissive mode without rules.
-func NewPolicy(f Facts) *Policy {
-	p := &Policy{Facts: f, blocked: map[string]bool{}, hashes: map[string]*Issued{}, ids: map[string]bool{}}
+func NewPolicy(f PolicySpec) *Policy {
+	p := &Policy{PolicySpec: f, blocked: map[string]bool{}, hashes: map[string]*Issued{}, ids: map[string]bool{}}
 	for _, subject := range f.Blocked {
 		p.blocked[subject] = true
 	}
@@ -53,7 +53,7 @@ func NewPolicy(f Facts) *Policy {
 
 // Same reports whether two policies have the same configuration.
 func (p *Policy) Same(other *Policy) bool {
-	return p.Unknown == other.Unknown && reflect.DeepEqual(p.Facts, other.Facts)
+	return p.Unknown == other.Unknown && reflect.DeepEqual(p.PolicySpec, other.PolicySpec)
 }
 
 // Token returns the token with the given hash, or nil if there is none.
@@ -164,8 +164,8 @@ func (p *Policy) override(identity *Identity) *Decision {
 	switch {
 	case identity.Server, identity.Admin:
 		return &Decision{Allowed: true, By: identity.By}
-	case identity.Flaw != nil:
-		return &Decision{By: identity.Flaw.Error(), reauthenticate: errs.CodeOf(identity.Flaw) == errs.Unavailable, err: identity.Flaw}
+	case identity.AuthErr != nil:
+		return &Decision{By: identity.AuthErr.Error(), reauthenticate: errs.CodeOf(identity.AuthErr) == errs.Unavailable, err: identity.AuthErr}
 	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !p.ids[identity.TokenID]:
 		return &Decision{By: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
 			"the issuer of the token for %s was modified or deleted; nothing was written: retry to validate the token again", identity.Subject)}
@@ -198,7 +198,7 @@ func errDenied(identity *Identity, a Action, target string) error {
 		operation = "perform admin operations"
 	case target != "":
 		operation += " " + target
-	case a.Topical():
+	case a.TopicScoped():
 		operation += " all topics"
 	}
 	if identity.Subject == "" {

@@ -29,12 +29,12 @@ func (r *Rule) allows(a Action, target []byte) bool {
 	case a == Bookmark:
 		return slices.Contains(r.Actions, Read) && len(r.Topics) > 0
 	case a == Describe:
-		return slices.Contains(r.Actions, Observe) || slices.ContainsFunc(r.Actions, Action.Topical) && covers(r.Topics, target)
+		return slices.Contains(r.Actions, Observe) || slices.ContainsFunc(r.Actions, Action.TopicScoped) && covers(r.Topics, target)
 	case !slices.Contains(r.Actions, a):
 		return false
 	case a == Consume:
 		return covers(r.Subscriptions, target)
-	case a.Topical():
+	case a.TopicScoped():
 		return covers(r.Topics, target)
 	}
 	return true

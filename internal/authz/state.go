@@ -76,7 +76,7 @@ func (s State) Apply(c *Change) (State, error) {
 func (s State) issue(t *Issued, now time.Time) (State, error) {
 	previous, known := s.Tokens[t.Name]
 	switch {
-	case known && !previous.Over(now):
+	case known && !previous.Expired(now):
 		return s, errs.New(errs.Exists, "token %s already exists; revoke it first (`gesta tokens revoke %[1]s`) or choose another name", t.Name).With("token", t.Name)
 	case !known && len(s.Tokens) >= maxTokens:
 		return s, errs.New(errs.TooLarge, "the cluster has %d tokens, which is a fixed limit; revoke unused tokens", maxTokens).With("limit", "tokens")
@@ -104,11 +104,11 @@ func (s State) block(b *Block) (State, error) {
 }
 
 // Expired reports whether the token has expired at the given time.
-func (t *Issued) Over(now time.Time) bool { return !t.Expires.IsZero() && !t.Expires.After(now) }
+func (t *Issued) Expired(now time.Time) bool { return !t.Expires.IsZero() && !t.Expires.After(now) }
 
 // PolicySpec combines the state with the given rules.
-func (s State) Facts(rules []Rule) Facts {
-	f := Facts{Closed: s.Closed, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
+func (s State) PolicySpec(rules []Rule) PolicySpec {
+	f := PolicySpec{Closed: s.Closed, Rules: rules, Blocked: slices.Sorted(maps.Keys(s.Blocked))}
 	for _, name := range slices.Sorted(maps.Keys(s.Tokens)) {
 		f.Tokens = append(f.Tokens, s.Tokens[name])
 	}

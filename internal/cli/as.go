@@ -106,14 +106,14 @@ func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 	}
 	events := opening.New(o)
 	options := []node.Option{
-		node.WithCheck(events.Check), node.WithReceiver("chief_of_state", readside.Open(s.Keepalive)),
-		node.WithDoor(node.OwnDoor{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Door { return probes.New(p.Starting) }}),
+		node.WithCheck(events.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
+		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Server { return probes.New(p.Starting) }}),
 	}
 	add := func(name, setting, addr string, newServer func(*node.Parts) opening.Door) {
 		if addr == "" {
 			return
 		}
-		options = append(options, node.WithDoor(node.OwnDoor{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Door {
+		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Server {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return events.Hold(newServer(&plain))

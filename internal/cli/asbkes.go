@@ -32,7 +32,7 @@ func (c *bkesCmd) Run(a *app) error {
 	log.Warn("serving BKES clients without TLS; anyone who can reach the port can read and write the topic", "grpc", s.Addr, "topic", s.Topic)
 	topic := bkes.New(&s, log)
 	return a.serve(config, log, node.WithCheck(topic.Check),
-		node.WithDoor(node.OwnDoor{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Door {
+		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return topic.Door(plain)

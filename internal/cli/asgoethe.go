@@ -31,12 +31,12 @@ func (c *goetheCmd) Run(a *app) error {
 	log.Warn("serving Goethe clients without TLS; anyone who can reach the port can read and write every topic", "grpc", s.GRPC, "metrics", s.Metrics)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
 	return a.serve(config, log,
-		node.WithDoor(node.OwnDoor{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Door {
+		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return goethe.New(plain, m)
 		}}),
-		node.WithDoor(node.OwnDoor{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Parts) node.Door { return m }}))
+		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Parts) node.Server { return m }}))
 }
 
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Goethe

@@ -13,13 +13,13 @@ import (
 // backedTopicsOption returns the node option that enables Kafka-backed topics.
 func backedTopicsOption(secrets redact.Store) node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
-	write := func(at backed.Place, t *resource.KafkaTopic) (backed.Truth, error) { return writer.New(at, t, text) }
-	read := func(at source.Place, s *resource.Source) (source.Origin, error) {
+	write := func(at backed.Target, t *resource.KafkaTopic) (backed.Backend, error) { return writer.New(at, t, text) }
+	read := func(at source.Environment, s *resource.Source) (source.Connector, error) {
 		source, err := kafka.New(at, s, text)
 		if err != nil {
 			return nil, err
 		}
-		return writer.Read(source, at.Truth, text)
+		return writer.Read(source, at.Backing, text)
 	}
-	return node.WithTruths(write, read)
+	return node.WithBackedTopics(write, read)
 }

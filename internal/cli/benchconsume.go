@@ -11,19 +11,19 @@ type benchConsumeCmd struct {
 	output `embed:""`
 
 	Consumers int `name:"consumers" placeholder:"N" help:"Number of consumers, one connection each (default 8)."`
-	InHand    int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
+	InFlight  int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
 	Streams   int `name:"streams" placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
 	Size      int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
 	Singles   int `name:"singles" placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`
 }
 
 func (c *benchConsumeCmd) Run(a *app) error {
-	if err := notNegative("consumers", c.Consumers, "in-flight", c.InHand, "streams", c.Streams, "size", c.Size, "singles", c.Singles); err != nil {
+	if err := notNegative("consumers", c.Consumers, "in-flight", c.InFlight, "streams", c.Streams, "size", c.Size, "singles", c.Singles); err != nil {
 		return err
 	}
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Consume(a.ctx, bench.ConsumeConfig{
-			Target: t, Consumers: c.Consumers, InHand: c.InHand, Streams: c.Streams, Size: c.Size, Singles: c.Singles,
+			Target: t, Consumers: c.Consumers, InFlight: c.InFlight, Streams: c.Streams, Size: c.Size, Singles: c.Singles,
 		})
 		return r, r.Verified, append([]string{"events/s", perSecond(r.EventsPerSecond)},
 			append(latencies("single events", r.Latency),

@@ -34,7 +34,7 @@ func (c *benchGrowCmd) Run(a *app) error {
 		return err
 	}
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
-		r, err := bench.Grow(a.ctx, bench.GrowConfig{Target: t, Events: c.Events, Streams: c.Streams, Concurrency: c.Concurrency, Size: c.Size, AtMost: c.AtMost})
+		r, err := bench.Grow(a.ctx, bench.GrowConfig{Target: t, Events: c.Events, Streams: c.Streams, Concurrency: c.Concurrency, Size: c.Size, MaxDuration: c.AtMost})
 		return r, r.Verified, append([]string{"events/s", perSecond(r.EventsPerSecond),
 			"after event 100,000", perSecond(r.First) + fmt.Sprintf(" over %.1f s", r.Window),
 			"at the end", perSecond(r.Last) + fmt.Sprintf(" over %.1f s", r.Window)},

@@ -49,7 +49,7 @@ func (c *benchKeepCmd) runEmbedded(a *app) error {
 	var details []string
 	for i, one := range r.Rounds {
 		details = append(details, fmt.Sprintf("round %d", i+1), fmt.Sprintf("%.0f MiB/s rewritten (%.2f × file copy); concurrent appends %s/s (%.2f × baseline), p99 %.2f ms (%.2f × baseline)",
-			one.Rewrite, ratio(one.Rewrite, one.Copy), perSecond(one.Beside), ratio(one.Beside, one.Appends), one.BesideP99, ratio(one.BesideP99, one.AppendsP99)))
+			one.Rewrite, ratio(one.Rewrite, one.Copy), perSecond(one.ConcurrentAppends), ratio(one.ConcurrentAppends, one.Appends), one.ConcurrentP99, ratio(one.ConcurrentP99, one.AppendsP99)))
 	}
 	return a.printBench(c.output, r, r.Verified, append(details,
 		"one erasure", fmt.Sprintf("%d of %s rewritten", r.Touched, count(uint64(r.Segments), "segment")),

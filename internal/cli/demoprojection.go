@@ -37,7 +37,7 @@ func (d *demoRun) project() error {
 		return err
 	}
 	elapsed := time.Since(started)
-	files := &sqlite.Files{Folder: d.tables}
+	files := &sqlite.Files{Dir: d.tables}
 	db, err := files.Reader(demoFile)
 	if err != nil {
 		return err

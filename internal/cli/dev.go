@@ -59,8 +59,8 @@ func (c *devCmd) Run(a *app) error {
 	}
 	d := &devSession{app: a}
 	o := localcluster.Options{
-		Program: a.Program, Args: []string{"--log-format", "text"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, Proved: true,
-		Ended: func(fault error) { d.printf("%v", fault) },
+		Program: a.Program, Args: []string{"--log-format", "text"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, MutualTLS: true,
+		OnExit: func(fault error) { d.printf("%v", fault) },
 	}
 	if c.Logs {
 		o.Log = func(node string) io.Writer { return &prefixWriter{session: d, prefix: node + " | "} }

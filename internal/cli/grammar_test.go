@@ -92,8 +92,8 @@ func TestServeAcceptsFormerSettingFlags(t *testing.T) {
 			t.Fatal(err)
 		}
 		serve := parsed.Selected().Target.Addr().Interface().(*serveCmd)
-		if c, err := serve.load(&app{}, nil); err != nil || c.DiskFloor != 1<<30 {
-			t.Errorf("%s: got %d, %v", flag, c.DiskFloor, err)
+		if c, err := serve.load(&app{}, nil); err != nil || c.MinFreeDisk != 1<<30 {
+			t.Errorf("%s: got %d, %v", flag, c.MinFreeDisk, err)
 		}
 	}
 }

@@ -28,7 +28,7 @@ type importJournalCmd struct {
 	DBSchema  string   `name:"db-schema" placeholder:"NAME" help:"Database schema that contains the journal tables (COS_DB_SCHEMA; default public)."`
 	DBUser    string   `name:"db-user" placeholder:"NAME" help:"Database user (COS_DB_USER; default postgres). Set the password in COS_DB_PASSWORD."`
 	NumShards string   `name:"num-shards" placeholder:"N" help:"Value of COS_NUM_SHARDS to use after the migration (default 9)."`
-	LeaveOut  []string `name:"exclude" former:"leave-out" placeholder:"ENTITY" sep:"none" help:"Entity to exclude from the import. Repeatable."`
+	Exclude   []string `name:"exclude" former:"leave-out" placeholder:"ENTITY" sep:"none" help:"Entity to exclude from the import. Repeatable."`
 	IsStopped bool     `name:"is-stopped" help:"Confirm that Chief of State is stopped, even though the database has sessions that appear to belong to it."`
 	DryRun    bool     `name:"dry-run" help:"Read the journal and report what would be imported, without writing anything."`
 }
@@ -149,7 +149,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err != nil {
 		return err
 	}
-	plan, err := i.from.Plan(ctx, settings.Tags, i.command.LeaveOut, i.step("checking"))
+	plan, err := i.from.Plan(ctx, settings.Tags, i.command.Exclude, i.step("checking"))
 	if errs.CodeOf(err) == errs.Invalid {
 		return withHint(err, "restore the missing journal rows from a backup, or skip these entities with --exclude ENTITY")
 	}

@@ -7,12 +7,12 @@ import (
 )
 
 type recoverCmd struct {
-	Dir    string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
-	Accept bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
-	Beside bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
-	Keep   bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
-	Drop   bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the directory."`
-	Lacks  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
+	Dir                 string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
+	Accept              bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
+	AllowReachableNodes bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
+	Keep                bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
+	Drop                bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the directory."`
+	AllowMissingShards  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
 }
 
 // Help returns the detailed help for gesta recover.
@@ -49,7 +49,7 @@ func (c *recoverCmd) Run(a *app) error {
 	case c.Drop:
 		tokens = node.DropTokens
 	}
-	shards, err := node.Recover(vfs.OS(), c.Dir, node.Recovery{BesideOthers: c.Beside, WithoutShards: c.Lacks, Tokens: tokens})
+	shards, err := node.Recover(vfs.OS(), c.Dir, node.Recovery{AllowReachableNodes: c.AllowReachableNodes, AllowMissingShards: c.AllowMissingShards, Tokens: tokens})
 	if err != nil {
 		return err
 	}

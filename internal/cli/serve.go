@@ -136,9 +136,9 @@ func (c *serveCmd) loadWithDataDir(a *app, defaults map[string]string, dir strin
 func (a *app) serve(config node.Config, log *slog.Logger, extra ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
-	secrets := redact.Store{Folder: config.Secrets, Env: os.LookupEnv}
+	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv}
 	with := append(sinkOptions(secrets, dir),
-		node.WithVersion(a.Version), node.WithLogger(log), node.WithOrigins(sourceConnectors(secrets)), backedTopicsOption(secrets))
+		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
 	with = append(with, extra...)
 	return node.Run(a.ctx, config, append(with, a.Node...)...)
 }

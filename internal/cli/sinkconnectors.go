@@ -19,7 +19,7 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
 	var postgresPools postgres.Pools
 	var mysqlPools mysql.Pools
-	files := sqlite.Files{Folder: dir}
+	files := sqlite.Files{Dir: dir}
 	factories := map[string]subscription.Factory{
 		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
 			url, err := text(s.To.Postgres.URL)
@@ -30,7 +30,7 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			return subscription.Receiver{Ledger: l}, nil
+			return subscription.Receiver{TxSink: l}, nil
 		},
 		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
 			url, err := text(s.To.MySQL.URL)
@@ -41,14 +41,14 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			return subscription.Receiver{Ledger: l}, nil
+			return subscription.Receiver{TxSink: l}, nil
 		},
 		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := files.Open(s)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			return subscription.Receiver{Ledger: l}, nil
+			return subscription.Receiver{TxSink: l}, nil
 		},
 		"kafka": func(s *resource.Subscription) (subscription.Receiver, error) { return kafka.Open(s, text) },
 		"http": func(s *resource.Subscription) (subscription.Receiver, error) {
@@ -60,8 +60,8 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 		},
 	}
 	factories["chief_of_state"] = readside.Open(chiefofstate.Keepalive{})
-	taken := func() node.Taken {
-		return node.Taken{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
+	taken := func() node.SinkUsage {
+		return node.SinkUsage{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
 	}
-	return []node.Option{node.WithReceivers(factories), node.WithTaken(taken)}
+	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken)}
 }

@@ -12,17 +12,17 @@ import (
 // sourceConnectors returns the source connectors, keyed by name.
 func sourceConnectors(secrets redact.Store) map[string]source.Factory {
 	return map[string]source.Factory{
-		"postgres": func(at source.Place, s *resource.Source) (source.Origin, error) {
+		"postgres": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			url, err := secretText(secrets, s.Postgres.URL)
 			if err != nil {
 				return nil, err
 			}
 			return postgres.New(at, s, url)
 		},
-		"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
+		"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			return kafka.New(at, s, func(t resource.Text) (string, error) { return secretText(secrets, t) })
 		},
-		"mysql": func(at source.Place, s *resource.Source) (source.Origin, error) {
+		"mysql": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			url, err := secretText(secrets, s.MySQL.URL)
 			if err != nil {
 				return nil, err

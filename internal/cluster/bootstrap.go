@@ -83,7 +83,7 @@ type waitState struct {
 }
 
 // WaitReason returns the reason why this node has not joined a cluster yet, or "" if it is not waiting.
-func (h *Host) Waits() string {
+func (h *Host) WaitReason() string {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	return h.wait.reason

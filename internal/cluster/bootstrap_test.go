@@ -23,8 +23,8 @@ func TestWaitReasonIsLoggedOnChange(t *testing.T) {
 	} {
 		now.Advance(c.after)
 		h.setWaitReason(c.reason)
-		if got := strings.Count(log.String(), "\n"); got != c.logged || h.Waits() != c.reason {
-			t.Errorf("%d: wait reason %s after %d log lines, want %s and %d", i, h.Waits(), got, c.reason, c.logged)
+		if got := strings.Count(log.String(), "\n"); got != c.logged || h.WaitReason() != c.reason {
+			t.Errorf("%d: wait reason %s after %d log lines, want %s and %d", i, h.WaitReason(), got, c.reason, c.logged)
 		}
 	}
 }

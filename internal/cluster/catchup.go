@@ -105,7 +105,7 @@ func (h *Host) catchUp(number uint32, m shard.Manifest) error {
 			sources = append(sources, peerSource{h.o.Transport, id, number})
 		}
 	}
-	if err := shard.Fetch(h.context, shard.Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: h.catchUpLimiter}); err != nil {
+	if err := shard.Fetch(h.context, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: h.catchUpLimiter}); err != nil {
 		return err
 	}
 	if err := h.closeReplica(number); err != nil {

@@ -13,7 +13,7 @@ func (h *Host) Closed() bool {
 
 // PeerHosts returns the hosts on which the cluster has or expects nodes: those of members, founders, initial members
 // and added nodes.
-func (h *Host) Homes() []string {
+func (h *Host) PeerHosts() []string {
 	var addrs []string
 	if m, err := h.openedMeta(); err == nil {
 		for _, o := range m.Members() {

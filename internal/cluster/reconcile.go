@@ -127,7 +127,7 @@ func (h *Host) others() (ids []uint64) {
 			ids = append(ids, id)
 		}
 	}
-	for _, m := range h.meta.Remains() {
+	for _, m := range h.meta.SalvagedMembers() {
 		if m.Replica != h.id.Replica && !slices.Contains(ids, m.Replica) {
 			ids = append(ids, m.Replica)
 		}
@@ -137,7 +137,7 @@ func (h *Host) others() (ids []uint64) {
 
 // learnSalvagedAddrs recovers peer addresses from the meta group state that was salvaged after corruption.
 func (h *Host) learnSalvagedAddrs() {
-	for _, m := range h.meta.Remains() {
+	for _, m := range h.meta.SalvagedMembers() {
 		if _, known := h.Addr(m.Replica); !known {
 			h.learnAddr(m.Replica, m.Peer)
 		}
@@ -253,7 +253,7 @@ func (h *Host) createFirstShard(ctx context.Context) error {
 // raiseFeatureLevel raises the feature level to the highest one that every member supports and that needs no operator
 // request. It waits for all founders, which are members even before they register.
 func (h *Host) raiseFeatureLevel(ctx context.Context) error {
-	level := min(h.meta.Lowest(), meta.FeatureUnasked)
+	level := min(h.meta.Lowest(), meta.FeatureAutomatic)
 	if level <= h.meta.Feature() || len(h.Absent()) > 0 {
 		return nil
 	}

@@ -63,7 +63,7 @@ func (h *Host) handleRemove(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	// Continue even if the caller stops waiting: the next removal must not be checked until this one is decided.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.Patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.LeaderTimeout)
 	defer cancel()
 	if !ok {
 		return struct{}{}, h.removeAbsentFounder(ctx, founder, places, checked...)

@@ -103,8 +103,8 @@ func (h *Host) handleOffer(_ context.Context, body []byte) (any, error) {
 	return m.Encode(), nil
 }
 
-func (h *Host) scrubOptions(o *shard.Options) shard.Scrubbing {
-	s := shard.Scrubbing{
+func (h *Host) scrubOptions(o *shard.Options) shard.ScrubOptions {
+	s := shard.ScrubOptions{
 		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: h.scrubLimiter, CatchUp: h.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,
 		Repaired: func(first uint64) {
 			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
@@ -131,7 +131,7 @@ func (h *Host) repair(o shard.Options, cause error) (*shard.Shard, error) {
 	if !h.isRepairable(o.Number, cause) {
 		return nil, cause
 	}
-	n, err := shard.Mend(h.context, o.Config, h.scrubOptions(&o), cause)
+	n, err := shard.Repair(h.context, o.Config, h.scrubOptions(&o), cause)
 	if err != nil {
 		return nil, fmt.Errorf("%w; repair from other replicas failed: %w", cause, err)
 	}

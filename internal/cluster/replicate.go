@@ -36,7 +36,7 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 // refreshMeta updates the local metadata, so that a factor just changed through another node is not mistaken for the
 // requested one.
 func refreshMeta(ctx context.Context, m *meta.Meta) error {
-	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
+	ctx, cancel := context.WithTimeout(ctx, meta.LeaderTimeout)
 	defer cancel()
 	return m.Refresh(ctx)
 }

@@ -248,7 +248,7 @@ func (h *Host) retryAtLeader(ctx context.Context, method string, request any) er
 		err := h.callLeader(ctx, method, request)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader:
-			if !outcomeUnknown && time.Since(began) > meta.Patience {
+			if !outcomeUnknown && time.Since(began) > meta.LeaderTimeout {
 				return err
 			}
 		case errs.UnknownOutcome: // the request is safe to repeat

@@ -49,7 +49,7 @@ type Call struct {
 }
 
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
-func (c *Call) Leave() { c.canceled.Store(true) }
+func (c *Call) Cancel() { c.canceled.Store(true) }
 
 // deadlineNanos returns the deadline in Unix nanoseconds, or 0 if there is none.
 func (c *Call) deadlineNanos() int64 {

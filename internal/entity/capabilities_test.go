@@ -48,7 +48,7 @@ func TestFoldsOnce(t *testing.T) {
 		s.att.bindings[0].foldsOnce = true
 		call := s.send("a")
 		s.decided(c.events, c.size)
-		commits := s.core.Take().Commits
+		commits := s.core.Acquire().Commits
 		if got := errs.CodeOf(call.Err); got != c.code || (len(commits) == 1) != (c.code == "") {
 			t.Errorf("%s: %d commits, %v", name, len(commits), call.Err)
 		}
@@ -88,8 +88,8 @@ func TestOneByOne(t *testing.T) {
 func TestCanceledCommand(t *testing.T) {
 	s := newStage(t, &gestav1.EntityKind{})
 	first, second, third := s.send("a"), s.send("a"), s.send("a")
-	first.Leave()
-	second.Leave()
+	first.Cancel()
+	second.Cancel()
 	s.answers(true)
 	s.failed(first, errs.Rejected, "rejection_code", "no")
 	if errs.CodeOf(second.Err) != errs.Unavailable || third.Err != nil {

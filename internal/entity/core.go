@@ -27,7 +27,7 @@ type Config struct {
 	Kept func(kind string) Kept
 	// Redispatch takes over a call whose entity now runs on another node. If it is nil or returns false, the caller
 	// gets the error.
-	Again func(*Call) bool
+	Redispatch func(*Call) bool
 }
 
 // Moved is the "reason" detail of the error for a call that must be sent to another node.
@@ -63,7 +63,7 @@ const (
 	// entityBytes is the estimated size of an entity, excluding its key and state.
 	entityBytes = 640
 	// TickInterval is how often Tick must be called.
-	TickEvery     = 100 * time.Millisecond
+	TickInterval  = 100 * time.Millisecond
 	maxRetryDelay = time.Minute // longest delay that a handler can request
 )
 
@@ -207,8 +207,8 @@ func New(cfg Config) *Core {
 // At sets the current time for the following calls.
 func (c *Core) At(now time.Time) { c.now = now }
 
-// Take returns and clears the pending I/O.
-func (c *Core) Take() Step {
+// Acquire returns and clears the pending I/O.
+func (c *Core) Acquire() Step {
 	c.drainIfIdle()
 	for _, a := range c.dirty {
 		if a.dirty = false; !a.detached {

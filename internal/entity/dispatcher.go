@@ -188,7 +188,7 @@ func (d *Dispatcher) stopErr() error {
 }
 
 func (d *Dispatcher) loop() {
-	tick := time.NewTicker(TickEvery)
+	tick := time.NewTicker(TickInterval)
 	defer tick.Stop()
 	for {
 		ticked := false
@@ -206,9 +206,9 @@ func (d *Dispatcher) loop() {
 		}
 		for in := d.take(); !in.empty(); in = d.take() {
 			d.feed(&in)
-			d.perform(d.core.Take())
+			d.perform(d.core.Acquire())
 		}
-		d.perform(d.core.Take())
+		d.perform(d.core.Acquire())
 	}
 }
 
@@ -274,7 +274,7 @@ func (d *Dispatcher) perform(s Step) {
 
 // redispatch hands off a call whose entity has moved to another node, and reports whether it did.
 func (d *Dispatcher) redispatch(call *Call) bool {
-	return d.cfg.Again != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Again(call)
+	return d.cfg.Redispatch != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Redispatch(call)
 }
 
 // runRead runs f on a pooled reader, or on a new goroutine if the readers' queue is full.
@@ -359,7 +359,7 @@ func (d *Dispatcher) halt() {
 		d.core.Committed(call)
 	}
 	d.core.Halt(cause)
-	s := d.core.Take()
+	s := d.core.Acquire()
 	for _, call := range s.Done {
 		call.Done(call)
 	}

@@ -73,7 +73,7 @@ func (s *stage) command(key, name string) *Call {
 
 func (s *stage) settle() {
 	for {
-		step := s.core.Take()
+		step := s.core.Acquire()
 		if len(step.Loads)+len(step.Confirms)+len(step.Send) == 0 {
 			return
 		}

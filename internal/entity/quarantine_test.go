@@ -166,7 +166,7 @@ func TestRollingRestartLosesNothing(t *testing.T) {
 		s.restart()
 		for range 10 {
 			s.work()
-			s.wait(TickEvery)
+			s.wait(TickInterval)
 		}
 		for _, c := range calls {
 			s.failed(c, errs.Rejected, "rejection_code", "no")

@@ -11,16 +11,16 @@ import (
 
 // MaxFirstRevision is the highest revision at which a stream can start. It leaves room for later revisions to remain
 // exact integers in JSON.
-const MostFirstRevision = 1 << 52
+const MaxFirstRevision = 1 << 52
 
 // beginAt makes an append start its stream at revision first. It does nothing if first is 0.
 func (m *builder) beginAt(s *Append, first uint64) error {
 	switch {
 	case first == 0:
 		return nil
-	case first > MostFirstRevision:
+	case first > MaxFirstRevision:
 		const text = "%d exceeds the maximum of %d"
-		return m.reject("first_revision", invalid(text, first, uint64(MostFirstRevision)))
+		return m.reject("first_revision", invalid(text, first, uint64(MaxFirstRevision)))
 	case !s.Expect.Met(0):
 		const text = "requires existing events, but first_revision starts a new stream; omit one of them"
 		return m.reject("expectation", invalid(text))

@@ -75,7 +75,7 @@ func TestHistoryIsRejected(t *testing.T) {
 		code    errs.Code
 		field   string
 	}{
-		"too high":          {[]*gestav1.StreamAppend{past(MostFirstRevision+1, []string{"A"})}, errs.Invalid, "streams[0].first_revision"},
+		"too high":          {[]*gestav1.StreamAppend{past(MaxFirstRevision+1, []string{"A"})}, errs.Invalid, "streams[0].first_revision"},
 		"with events":       {[]*gestav1.StreamAppend{exists}, errs.Invalid, "streams[0].expectation"},
 		"too few states":    {[]*gestav1.StreamAppend{past(0, []string{"A", "B", "C"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},
 		"too many states":   {[]*gestav1.StreamAppend{past(0, []string{"A"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},

@@ -24,11 +24,11 @@ type note struct {
 }
 
 // HasDecisionData reports whether a single-event commit has a command ID or a snapshot in addition to the event.
-func (c *Commit) LeavesBeside() bool { return len(c.CommandID) > 0 || c.State != nil }
+func (c *Commit) HasDecisionData() bool { return len(c.CommandID) > 0 || c.State != nil }
 
 // DecisionData returns the parts of a single-event commit other than the event.
-func (c *Commit) TakeBeside() *Beside {
-	b := &Beside{CommandID: c.CommandID, State: c.State}
+func (c *Commit) DecisionData() *DecisionData {
+	b := &DecisionData{CommandID: c.CommandID, State: c.State}
 	if len(c.CommandID) > 0 {
 		b.Digest, b.Reply = c.Digest(), c.Reply
 	}
@@ -42,7 +42,7 @@ func (c *Commit) TakeBeside() *Beside {
 }
 
 // NewNote returns the commit that stores the decision data of another commit. id must be unique.
-func NewNote(id string, of *Commit, b *Beside) *Commit {
+func NewNote(id string, of *Commit, b *DecisionData) *Commit {
 	s := &of.Streams[0]
 	n := note{
 		Source: string(SourceOf(s.Events[0].Bytes)), ID: string(s.Events[0].ID), Command: b.CommandID, Digest: b.Digest[:], Reply: b.Reply,
@@ -56,7 +56,7 @@ func NewNote(id string, of *Commit, b *Beside) *Commit {
 func NoteKey(topic, key []byte) string { return string(topic) + "/" + string(key) }
 
 // ReadNote decodes a recorded event created by NewNote and reports whether it belongs to e.
-func ReadNote(recorded []byte, e *Prepared) (b *Beside, belongs bool, err error) {
+func ReadNote(recorded []byte, e *Prepared) (b *DecisionData, belongs bool, err error) {
 	var r eventwire.Recorded
 	var n note
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
@@ -65,7 +65,7 @@ func ReadNote(recorded []byte, e *Prepared) (b *Beside, belongs bool, err error)
 	if err := json.Unmarshal(r.Data, &n); err != nil {
 		return nil, false, errs.New(errs.Corrupt, "cannot decode decision note in stream %s: %w", r.Key, err)
 	}
-	b = &Beside{CommandID: n.Command, Reply: n.Reply, State: n.State, Revision: n.Revision}
+	b = &DecisionData{CommandID: n.Command, Reply: n.Reply, State: n.State, Revision: n.Revision}
 	copy(b.Digest[:], n.Digest)
 	return b, n.ID == string(e.ID) && n.Source == string(SourceOf(e.Bytes)), nil
 }

@@ -81,12 +81,12 @@ type Append struct {
 	FirstRevision uint64
 	Events        []Prepared
 	// Beside holds the decision data for individual events, in event order, if the commit has Stands set.
-	Beside []Beside
+	Beside []DecisionData
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
 // They are stored when the event is read back from Kafka.
-type Beside struct {
+type DecisionData struct {
 	// At is the event's index in its Append.
 	At int
 	// CommandID, Digest and Reply come from the original commit.
@@ -100,7 +100,7 @@ type Beside struct {
 }
 
 // Size returns its approximate size in a log entry.
-func (b *Beside) Size() int {
+func (b *DecisionData) Size() int {
 	n := len(b.CommandID)
 	if b.Reply != nil {
 		n += len(b.Reply.Data)

@@ -23,7 +23,7 @@ func TestClaims(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := x.Of(Claims([]byte(doc))); err != nil || string(got.AppendJSON(nil)) != want {
+		if got, err := x.Eval(Claims([]byte(doc))); err != nil || string(got.AppendJSON(nil)) != want {
 			t.Errorf("%s: %s %v, want %s", expression, got.AppendJSON(nil), err, want)
 		}
 	}

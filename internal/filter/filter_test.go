@@ -329,7 +329,7 @@ func TestSuspended(t *testing.T) {
 	}
 	made := value.root.(*computed)
 	made.program = &suspended{made.program, 2}
-	if got, err := value.Of(scope(t, e, "")); got.Text != "true" || err != nil {
+	if got, err := value.Eval(scope(t, e, "")); got.Text != "true" || err != nil {
 		t.Errorf("%+v %v", got, err)
 	}
 	x.program = &suspended{x.program, 1}

@@ -23,7 +23,7 @@ func TestItems(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.SetItem([]byte(c.item))
-		if got, err := x.Of(s); err != nil || string(got.AppendJSON(nil)) != c.want {
+		if got, err := x.Eval(s); err != nil || string(got.AppendJSON(nil)) != c.want {
 			t.Errorf("%s of %s: %s %v, want %s", c.expression, c.item, got.Text, err, c.want)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // Limits on expressions. They are not configurable, because hand-written expressions stay far below them.
 const (
 	// MaxBytes limits the length of an expression, which is parsed for every page of a read.
-	MostBytes = 4 << 10
+	MaxBytes = 4 << 10
 	// maxNodes limits the size of an expression after macro expansion, and maxNesting its depth. The tree is walked
 	// recursively.
 	maxNodes   = 4_000
@@ -73,7 +73,7 @@ func newLanguage(example string, more ...variable) *Language {
 
 func languageOf(all []variable, member, example string) *Language {
 	options := []cel.EnvOption{
-		cel.ParserExpressionSizeLimit(MostBytes), cel.ParserRecursionLimit(maxNesting), cel.ParserErrorRecoveryLimit(4),
+		cel.ParserExpressionSizeLimit(MaxBytes), cel.ParserRecursionLimit(maxNesting), cel.ParserErrorRecoveryLimit(4),
 		cel.ExpressionNodeLimit(maxNodes), cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true),
 		cel.EnableMacroCallTracking(), // so that a loop inside a list or an object can be compiled on its own
 		cel.ASTValidators(cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
@@ -96,7 +96,7 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 	switch {
 	case strings.TrimSpace(text) == "":
 		return nil, invalid("the expression is empty; omit it to match all events")
-	case len(text) > MostBytes:
+	case len(text) > MaxBytes:
 		return nil, tooLong(text)
 	}
 	checked, err := l.check(text)
@@ -114,10 +114,10 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 }
 
 func tooLong(text string) error {
-	if len(text) <= MostBytes {
+	if len(text) <= MaxBytes {
 		return nil
 	}
-	return errs.New(errs.TooLarge, "the expression has %d bytes; it can have at most %d, which is fixed", len(text), MostBytes).
+	return errs.New(errs.TooLarge, "the expression has %d bytes; it can have at most %d, which is fixed", len(text), MaxBytes).
 		With("field", "where").With("limit", "where_bytes")
 }
 

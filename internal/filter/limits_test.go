@@ -53,7 +53,7 @@ func TestLoopInsideAnObject(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := x.Of(scope(t, withData(`{"n": [1, 2]}`), "")); got.Text != `{"n":[4]}` || err != nil {
+	if got, err := x.Eval(scope(t, withData(`{"n": [1, 2]}`), "")); got.Text != `{"n":[4]}` || err != nil {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
@@ -77,7 +77,7 @@ func TestRepeatedReferencesAreBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := x.Of(scope(t, e, "")); errs.CodeOf(err) != errs.TooLarge || errs.As(err).Details["limit"] != limit {
+		if _, err := x.Eval(scope(t, e, "")); errs.CodeOf(err) != errs.TooLarge || errs.As(err).Details["limit"] != limit {
 			t.Errorf("%.50s: got %v, want the limit %s", text, err, limit)
 		}
 	}
@@ -90,13 +90,13 @@ func TestValuesOfOneEventShareTheStepLimit(t *testing.T) {
 	}
 	s := scope(t, withData(`{"text": "`+strings.Repeat("x", 1<<20)+`"}`), "")
 	for i := 0; i < 1000 && err == nil; i++ {
-		_, err = x.Of(s)
+		_, err = x.Eval(s)
 	}
 	if errs.CodeOf(err) != errs.TooLarge {
 		t.Fatalf("got %v, want too_large", err)
 	}
 	s.Set(s.view, nil)
-	if _, err := x.Of(s); err != nil {
+	if _, err := x.Eval(s); err != nil {
 		t.Errorf("the next event: %v", err)
 	}
 }

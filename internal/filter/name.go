@@ -34,7 +34,7 @@ func (l *Language) Name(field string, parts iter.Seq2[string, string]) (*Name, e
 }
 
 // Eval renders the template. It returns the same errors as Value.Name.
-func (n *Name) Of(s *Scope) (string, error) {
+func (n *Name) Eval(s *Scope) (string, error) {
 	if len(n.pieces) == 1 && n.pieces[0].value == nil {
 		return n.pieces[0].text, nil
 	}
@@ -54,7 +54,7 @@ func (n *Name) Of(s *Scope) (string, error) {
 // Name evaluates an expression that must return a string or a number, and returns the result as text. Any other result,
 // or a missing field, is an invalid error.
 func (x *Value) Name(s *Scope) (string, error) {
-	r, err := x.Of(s)
+	r, err := x.Eval(s)
 	switch {
 	case err != nil:
 		return "", err

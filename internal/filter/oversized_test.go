@@ -25,7 +25,7 @@ func TestOversizedPayloadIsNotNull(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, matchErr := condition.Match(nil, s.view)
-		_, valueErr := value.Of(s)
+		_, valueErr := value.Eval(s)
 		for _, err := range []error{matchErr, valueErr} {
 			if (err == nil) != (limit == "") || err != nil && errs.As(err).Details["limit"] != limit {
 				t.Errorf("%s: got %v, want the limit %q", text, err, limit)

@@ -162,7 +162,7 @@ func (x *Value) Reads(variable string) bool { return x.reads[variable] }
 
 // Eval evaluates the expression. The error names the field. It is invalid if the expression fails, too_large if it
 // exceeds a limit, and internal if the evaluation panics.
-func (x *Value) Of(s *Scope) (Result, error) {
+func (x *Value) Eval(s *Scope) (Result, error) {
 	result, err := x.evaluate(s)
 	if err == nil && s.vars.err != nil {
 		err = errs.New(errs.Corrupt, "the event at offset %d cannot be decoded: %w", s.vars.view.Offset, s.vars.err)
@@ -183,7 +183,7 @@ func (x *Value) evaluate(s *Scope) (result Result, err error) {
 
 // Holds reports whether a condition is true. A condition that reads a missing field is false.
 func (x *Value) Holds(s *Scope) (bool, error) {
-	result, err := x.Of(s)
+	result, err := x.Eval(s)
 	switch {
 	case err != nil:
 		return false, err

@@ -34,7 +34,7 @@ func TestOpaqueState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := x.Of(s); errs.CodeOf(err) != errs.Invalid {
+			if got, err := x.Eval(s); errs.CodeOf(err) != errs.Invalid {
 				t.Errorf("%s of %q: %v %v", text, state, got, err)
 			}
 		}
@@ -77,7 +77,7 @@ func TestValue(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		if got, err := x.Of(s); err != nil || got != want {
+		if got, err := x.Eval(s); err != nil || got != want {
 			t.Errorf("%s: %v %q, want %v %q (%v)", text, got.Kind, got.Text, want.Kind, want.Text, err)
 		}
 	}
@@ -94,7 +94,7 @@ func TestValueWithoutJSON(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := x.Of(s); err != nil || got != want {
+		if got, err := x.Eval(s); err != nil || got != want {
 			t.Errorf("%s: %v, want %v (%v)", text, got, want, err)
 		}
 	}
@@ -108,7 +108,7 @@ func TestValueSkipsRegistryPrefix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := x.Of(scope(t, e, "")); err != nil || got != (Result{Number, "1.50"}) {
+	if got, err := x.Eval(scope(t, e, "")); err != nil || got != (Result{Number, "1.50"}) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
@@ -121,7 +121,7 @@ func TestValueFails(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		if got, err := x.Of(s); errs.CodeOf(err) != errs.Invalid || !strings.HasPrefix(err.Error(), "columns.c: ") {
+		if got, err := x.Eval(s); errs.CodeOf(err) != errs.Invalid || !strings.HasPrefix(err.Error(), "columns.c: ") {
 			t.Errorf("%s: %v %v", text, got, err)
 		}
 	}
@@ -129,7 +129,7 @@ func TestValueFails(t *testing.T) {
 
 func TestValueRefuses(t *testing.T) {
 	for text, want := range map[string]string{
-		" ": "empty", "data.": "line 1", "total": "undeclared", "key +": "line 1", strings.Repeat("x", MostBytes+1): "at most",
+		" ": "empty", "data.": "line 1", "total": "undeclared", "key +": "line 1", strings.Repeat("x", MaxBytes+1): "at most",
 		`{"a": data.x.matches(key)}`: "string literal",
 	} {
 		if _, err := values.Value(text, "columns.c"); err == nil || !strings.HasPrefix(err.Error(), "columns.c: ") || !strings.Contains(err.Error(), want) ||
@@ -180,7 +180,7 @@ func BenchmarkValue(b *testing.B) {
 			view := s.view
 			for b.Loop() {
 				s.Set(view, nil)
-				if _, err := x.Of(s); err != nil {
+				if _, err := x.Eval(s); err != nil {
 					b.Fatal(err)
 				}
 			}

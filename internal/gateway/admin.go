@@ -39,7 +39,7 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	if err := checkRequest(request); err != nil {
 		return nil, err
 	}
-	ctx, end := grant.While(admin.WithCaller(ctx, caller))
+	ctx, end := grant.WithContext(admin.WithCaller(ctx, caller))
 	defer end()
 	response, err := g.admin.Serve(ctx, c, request)
 	if err != nil && grant.Err() != nil {

@@ -18,7 +18,7 @@ const maxDeadlineMargin = 250 * time.Millisecond
 
 // InnerDeadline returns a deadline slightly before the caller's deadline. The margin lets a call that times out report
 // its cause while the caller is still waiting.
-func Ahead(now, until time.Time) time.Time {
+func InnerDeadline(now, until time.Time) time.Time {
 	return until.Add(-max(0, min(until.Sub(now)/8, maxDeadlineMargin)))
 }
 
@@ -123,7 +123,7 @@ func (g *Gateway) append(ctx context.Context, caller Caller, commit *event.Commi
 	done := make(chan struct{})
 	c := &Call{Commit: commit, Done: func(*Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
-		c.Deadline = Ahead(g.clock.Now(), d)
+		c.Deadline = InnerDeadline(g.clock.Now(), d)
 	}
 	g.Submit(ctx, caller, []*Call{c})
 	select {

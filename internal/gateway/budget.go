@@ -64,9 +64,9 @@ func NewReplies(l *limits.Limits) *Budget {
 	return &Budget{setting: "in_flight_bytes", limit: max(l.InFlightBytes, maxConcurrentStates*int64(l.StateBytes))}
 }
 
-// Take reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is admitted
+// Acquire reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is admitted
 // if nothing else is in flight.
-func (b *Budget) Take(n int) error {
+func (b *Budget) Acquire(n int) error {
 	full, _ := b.take(int64(n))
 	if full == nil {
 		return nil
@@ -106,7 +106,7 @@ func (b *Budget) WaitUntil(ctx context.Context, n int, deadline time.Time) error
 	if err := b.Wait(waiting, n); err == nil || ctx.Err() != nil {
 		return err
 	}
-	return b.Take(n)
+	return b.Acquire(n)
 }
 
 // Add accounts for n bytes that are already allocated, even if that exceeds the limit. Later reservations wait until
@@ -141,7 +141,7 @@ func (b *Budget) take(n int64) (full *Budget, freed <-chan struct{}) {
 }
 
 // Release returns n bytes to the budget.
-func (b *Budget) Give(n int) {
+func (b *Budget) Release(n int) {
 	b.mu.Lock()
 	b.used -= int64(n)
 	if b.freed != nil {
@@ -150,7 +150,7 @@ func (b *Budget) Give(n int) {
 	}
 	b.mu.Unlock()
 	if b.shared != nil {
-		b.shared.Give(n)
+		b.shared.Release(n)
 	}
 }
 

@@ -13,24 +13,24 @@ import (
 
 func TestBudgetEnforcesLimit(t *testing.T) {
 	b := newSharedBudget(10)
-	if b.Take(4) != nil || b.Take(6) != nil {
+	if b.Acquire(4) != nil || b.Acquire(6) != nil {
 		t.Fatal("rejected within the limit")
 	}
-	if err := b.Take(1); errs.CodeOf(err) != errs.Busy {
+	if err := b.Acquire(1); errs.CodeOf(err) != errs.Busy {
 		t.Fatal(err)
 	}
-	b.Give(1)
-	if b.Take(1) != nil {
+	b.Release(1)
+	if b.Acquire(1) != nil {
 		t.Fatal("released bytes were not reusable")
 	}
 }
 
 func TestBudgetAdmitsOversizedRequestWhenIdle(t *testing.T) {
 	b := newSharedBudget(10)
-	if b.Take(50) != nil {
+	if b.Acquire(50) != nil {
 		t.Fatal("an empty budget rejected a request")
 	}
-	if b.Take(1) == nil {
+	if b.Acquire(1) == nil {
 		t.Fatal("more bytes were admitted alongside the oversized request")
 	}
 }
@@ -43,7 +43,7 @@ func TestBudgetWaits(t *testing.T) {
 			if err := b.Wait(t.Context(), 7); err != nil {
 				t.Error(err)
 			}
-			b.Give(7)
+			b.Release(7)
 		})
 	}
 	wg.Wait()
@@ -52,7 +52,7 @@ func TestBudgetWaits(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := b.Take(10); err != nil {
+	if err := b.Acquire(10); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.Wait(ctx, 1); !errors.Is(err, context.Canceled) {
@@ -66,10 +66,10 @@ func TestBudgetsShareParent(t *testing.T) {
 	l := limits.Default()
 	m := &Memory{Requests: shared}
 	one, other := NewBudget(&l, m), NewBudget(&l, m)
-	if one.Take(7) != nil {
+	if one.Acquire(7) != nil {
 		t.Fatal("rejected within both limits")
 	}
-	if err := other.Take(7); errs.CodeOf(err) != errs.Busy || errs.As(err).Details["limit"] != "memory_limit" {
+	if err := other.Acquire(7); errs.CodeOf(err) != errs.Busy || errs.As(err).Details["limit"] != "memory_limit" {
 		t.Fatal(err)
 	}
 	if other.Used() != 0 {
@@ -77,7 +77,7 @@ func TestBudgetsShareParent(t *testing.T) {
 	}
 	took := make(chan error, 1)
 	go func() { took <- other.Wait(t.Context(), 7) }()
-	one.Give(7)
+	one.Release(7)
 	if err := <-took; err != nil || shared.Used() != 7 {
 		t.Fatal(err, shared.Used())
 	}

@@ -20,7 +20,7 @@ const (
 	DefaultBuckets = 24
 	defaultSpan    = 24 * time.Hour
 	// MaxBuckets is the maximum number of buckets, which is more than any chart can display.
-	LargestBuckets = 10_000
+	MaxBuckets = 10_000
 )
 
 // Counts returns a histogram of a topic's events over time. The end of the range is rounded up so that all buckets have
@@ -53,8 +53,8 @@ type timeRange struct {
 
 func (g *Gateway) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
-	if buckets > LargestBuckets {
-		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, LargestBuckets).With("field", "buckets")
+	if buckets > MaxBuckets {
+		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, MaxBuckets).With("field", "buckets")
 	}
 	now := g.clock.Now().UTC()
 	if s.to, err = parseTime("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {

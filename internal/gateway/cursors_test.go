@@ -126,7 +126,7 @@ func TestCursorPages(t *testing.T) {
 	if list, more, err := f.ListCursors(anonymous, "", "", 0); err != nil || len(list) != 4 || more {
 		t.Errorf("%v %v %v", list, more, err)
 	}
-	if _, _, err := f.ListCursors(anonymous, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
+	if _, _, err := f.ListCursors(anonymous, "", "", gateway.MaxPageSize+1); errs.CodeOf(err) != errs.TooLarge {
 		t.Error(err)
 	}
 }

@@ -57,7 +57,7 @@ func (g *Gateway) openEntities(o *EntityOptions) {
 		Limits: *g.limits, Logger: o.Logger, Listener: o.Listener, IDs: o.IDs + "c", EveryState: o.EveryState, Kept: o.Kept, Migrations: o.Migrations,
 	}
 	if g.clustered() {
-		c.Elsewhere, c.Again = g.servedRemotely, g.redispatch
+		c.Elsewhere, c.Redispatch = g.servedRemotely, g.redispatch
 	}
 	g.entities = entity.Open(c, g.entityLog, g.clock)
 }
@@ -167,13 +167,13 @@ func (g *Gateway) ExecuteOne(ctx context.Context, caller Caller, c *entity.Call)
 	done := make(chan struct{})
 	c.Done = func(*entity.Call) { close(done) }
 	if d, ok := ctx.Deadline(); ok {
-		c.Deadline = Ahead(g.clock.Now(), d)
+		c.Deadline = InnerDeadline(g.clock.Now(), d)
 	}
 	g.Execute(caller, []*entity.Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
-		c.Leave()
+		c.Cancel()
 		return entity.Outcome{}, errs.New(errs.UnknownOutcome, "outcome of the command is unknown; retry with the same ID: %w", ctx.Err())
 	}
 	if c.Err != nil || !c.ReturnState || c.Outcome.State != nil {
@@ -191,7 +191,7 @@ func (g *Gateway) CompleteState(ctx context.Context, c *entity.Call) error {
 	if c.Outcome.Revision == 0 {
 		return nil
 	}
-	s, err := g.fold(ctx, &Question{Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.JSON})
+	s, err := g.fold(ctx, &StateQuery{Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.JSON})
 	if errs.CodeOf(err) == errs.Gone {
 		return nil
 	}
@@ -229,7 +229,7 @@ func (g *Gateway) StateInJSON(kind string, s *event.State) (*event.State, bool) 
 }
 
 // StateQuery selects an entity's state after the event at Revision or, if Revision is 0, at the point At.
-type Question struct {
+type StateQuery struct {
 	Kind, Key string
 	Revision  uint64
 	At        event.Point
@@ -238,7 +238,7 @@ type Question struct {
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.
-func (g *Gateway) State(ctx context.Context, caller Caller, q *Question) (o entity.Outcome, err error) {
+func (g *Gateway) State(ctx context.Context, caller Caller, q *StateQuery) (o entity.Outcome, err error) {
 	if g.entities == nil {
 		return o, errNoEntities()
 	}
@@ -286,7 +286,7 @@ func (g *Gateway) checkNames(kind, key string) error {
 
 // fold asks the entity's owner for the state at q.Revision, or the latest state if that is 0. If the entity moves in
 // the meantime, fold retries on the new owner.
-func (g *Gateway) fold(ctx context.Context, q *Question) (o entity.Outcome, err error) {
+func (g *Gateway) fold(ctx context.Context, q *StateQuery) (o entity.Outcome, err error) {
 	for {
 		if local, node := g.owner(q.Kind, q.Key); local {
 			o, err = g.foldLocal(ctx, q)
@@ -304,11 +304,11 @@ func (g *Gateway) fold(ctx context.Context, q *Question) (o entity.Outcome, err 
 	}
 }
 
-func (g *Gateway) foldLocal(ctx context.Context, q *Question) (entity.Outcome, error) {
+func (g *Gateway) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
 	done, now := make(chan struct{}), g.clock.Now()
 	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
-		c.Deadline = Ahead(now, d)
+		c.Deadline = InnerDeadline(now, d)
 	}
 	if q.Revision > 0 {
 		g.entities.Fold(c, q.Revision)

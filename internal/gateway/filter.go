@@ -24,7 +24,7 @@ type Filter struct {
 
 // ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags or
 // where; servers replace it with their own parameter name.
-func (g *Gateway) Narrow(spec *event.ReadSpec, f Filter) (err error) {
+func (g *Gateway) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	if spec.Types, err = filterValues("types", f.Types, maxFilterTypes); err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func TestWhereFilterKeepsSourceText(t *testing.T) {
 	topics := gatewaytest.NewTopics("a")
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, s), Topics: topics, Limits: &l})
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")}
-	if err := g.Narrow(&spec, gateway.Filter{Where: "revision > 1"}); err != nil {
+	if err := g.ApplyFilter(&spec, gateway.Filter{Where: "revision > 1"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := g.Read(t.Context(), anonymous, 1, spec)
@@ -48,12 +48,12 @@ func TestWhereFilterKeepsSourceText(t *testing.T) {
 func TestApplyFilter(t *testing.T) {
 	f := open(t, gateway.Options{})
 	var spec event.ReadSpec
-	err := f.Narrow(&spec, gateway.Filter{Types: []string{"A", "B"}, KeyPrefix: "k", Tags: []string{"x"}, Where: `revision > 1`})
+	err := f.ApplyFilter(&spec, gateway.Filter{Types: []string{"A", "B"}, KeyPrefix: "k", Tags: []string{"x"}, Where: `revision > 1`})
 	if err != nil || len(spec.Types) != 2 || string(spec.KeyPrefix) != "k" || len(spec.Tags) != 1 || spec.Where == nil {
 		t.Fatalf("%+v %v", spec, err)
 	}
 	spec = event.ReadSpec{}
-	if err := f.Narrow(&spec, gateway.Filter{}); err != nil || spec.Types != nil || spec.Tags != nil || spec.KeyPrefix != nil || spec.Where != nil {
+	if err := f.ApplyFilter(&spec, gateway.Filter{}); err != nil || spec.Types != nil || spec.Tags != nil || spec.KeyPrefix != nil || spec.Where != nil {
 		t.Fatalf("nothing became %+v, %v", spec, err)
 	}
 	for field, c := range map[string]struct {
@@ -65,7 +65,7 @@ func TestApplyFilter(t *testing.T) {
 		"key_prefix": {gateway.Filter{KeyPrefix: "\xff"}, errs.Invalid},
 		"where":      {gateway.Filter{Where: strings.Repeat(" ", 5000) + "true"}, errs.TooLarge},
 	} {
-		if err := f.Narrow(&spec, c.filter); errs.CodeOf(err) != c.code || errs.As(err).Details["field"] != field {
+		if err := f.ApplyFilter(&spec, c.filter); errs.CodeOf(err) != c.code || errs.As(err).Details["field"] != field {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
@@ -79,7 +79,7 @@ func TestWhereFilterStopsOnCancel(t *testing.T) {
 		t.Fatal(err)
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("a")}
-	if err := f.Narrow(&spec, gateway.Filter{Where: "false"}); err != nil {
+	if err := f.ApplyFilter(&spec, gateway.Filter{Where: "false"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := f.Read(t.Context(), anonymous, 1, spec)

@@ -129,7 +129,7 @@ func (g *Gateway) servedByAnother(h *entity.Hello) error {
 }
 
 // EvictConflictingHandlers disconnects local handlers for kinds that belong to a different service in the cluster.
-func (g *Gateway) KeepServices() {
+func (g *Gateway) EvictConflictingHandlers() {
 	if g.entities == nil || !g.clustered() {
 		return
 	}
@@ -269,7 +269,7 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(resp
 	g.executeLocal([]*entity.Call{c})
 }
 
-func (g *Gateway) remoteState(ctx context.Context, node uint64, query *Question) (entity.Outcome, error) {
+func (g *Gateway) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
 	q, r := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}, &gestav1.StateResponse{}
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
@@ -289,7 +289,7 @@ func (g *Gateway) servePeerState(ctx context.Context, body []byte) (*gestav1.Sta
 	if err := proto.Unmarshal(body, q); err != nil {
 		return nil, errs.New(errs.Invalid, "cannot decode forwarded state request: %w", err)
 	}
-	o, err := g.foldLocal(ctx, &Question{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
+	o, err := g.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
 	if err != nil {
 		return nil, err
 	}

@@ -173,7 +173,7 @@ func TestDeadlines(t *testing.T) {
 func TestInnerDeadline(t *testing.T) {
 	now := time.Unix(100, 0)
 	for wait, want := range map[time.Duration]time.Duration{10 * time.Second: 9750 * time.Millisecond, 800 * time.Millisecond: 700 * time.Millisecond, -time.Second: -time.Second} {
-		if got := gateway.Ahead(now, now.Add(wait)).Sub(now); got != want {
+		if got := gateway.InnerDeadline(now, now.Add(wait)).Sub(now); got != want {
 			t.Errorf("%v: %v, want %v", wait, got, want)
 		}
 	}
@@ -318,7 +318,7 @@ func TestTopics(t *testing.T) {
 	if list, more, err := f.ListTopics(anonymous, "t", "t0", 1); err != nil || len(list) != 1 || list[0].Name != "t1" || !more {
 		t.Fatal(list, more, err)
 	}
-	if _, _, err := f.ListTopics(anonymous, "", "", gateway.LargestPage+1); errs.CodeOf(err) != errs.TooLarge {
+	if _, _, err := f.ListTopics(anonymous, "", "", gateway.MaxPageSize+1); errs.CodeOf(err) != errs.TooLarge {
 		t.Fatal(err)
 	}
 	if _, err := f.DescribeTopic(anonymous, "t9"); errs.CodeOf(err) != errs.NotFound {

@@ -41,7 +41,7 @@ func (r *grantedReader) contextFor(ctx context.Context) context.Context {
 			r.cancel()
 		}
 		r.lastCtx = ctx
-		r.grantCtx, r.cancel = r.grant.While(ctx)
+		r.grantCtx, r.cancel = r.grant.WithContext(ctx)
 	}
 	return r.grantCtx
 }
@@ -72,7 +72,7 @@ func (g *Gateway) watchGrants(ctx context.Context, caller Caller, grants []*auth
 	for _, k := range grants {
 		defer k.Release()
 		var end context.CancelFunc
-		grantCtx, end = k.While(grantCtx)
+		grantCtx, end = k.WithContext(grantCtx)
 		defer end()
 	}
 	if until := caller.Identity.Until; !until.IsZero() {

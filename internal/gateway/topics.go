@@ -16,8 +16,8 @@ import (
 
 // Default and maximum page sizes for list calls.
 const (
-	DefaultPage = 1_000
-	LargestPage = 10_000
+	DefaultPageSize = 1_000
+	MaxPageSize     = 10_000
 )
 
 // topicsServer implements the Topics service.
@@ -150,9 +150,9 @@ func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsReque
 func pageSize(limit uint32) (int, error) {
 	switch {
 	case limit == 0:
-		return DefaultPage, nil
-	case limit > LargestPage:
-		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", limit, LargestPage).With("field", "limit")
+		return DefaultPageSize, nil
+	case limit > MaxPageSize:
+		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", limit, MaxPageSize).With("field", "limit")
 	}
 	return int(limit), nil
 }

@@ -9,18 +9,18 @@ import (
 
 // HeaderArena allocates the headers of many records from shared buffers, to avoid one allocation per header. Headers
 // that have been written are never modified.
-type Room struct {
+type HeaderArena struct {
 	headers []kgo.RecordHeader
 	bytes   []byte
 }
 
 // NewHeaderArena returns an arena sized for the given number of records. It grows as needed.
-func NewRoom(records int) *Room {
-	return &Room{make([]kgo.RecordHeader, 0, 16*records), make([]byte, 0, 384*records)}
+func NewHeaderArena(records int) *HeaderArena {
+	return &HeaderArena{make([]kgo.RecordHeader, 0, 16*records), make([]byte, 0, 384*records)}
 }
 
 // Headers appends the event's CloudEvents attributes as headers.
-func (arena *Room) Headers(r *eventwire.Recorded) error {
+func (arena *HeaderArena) Headers(r *eventwire.Recorded) error {
 	var err error
 	arena.bytes, err = cloudevents.EachAttribute(arena.bytes, r, func(name string, value []byte) {
 		arena.headers = append(arena.headers, kgo.RecordHeader{Key: headerOf(name), Value: value})
@@ -29,17 +29,19 @@ func (arena *Room) Headers(r *eventwire.Recorded) error {
 }
 
 // Attribute appends one additional attribute.
-func (arena *Room) Attribute(name, value string) {
+func (arena *HeaderArena) Attribute(name, value string) {
 	begin := len(arena.bytes)
 	arena.bytes = append(arena.bytes, value...)
 	arena.Append(kgo.RecordHeader{Key: headerOf(name), Value: arena.bytes[begin:len(arena.bytes):len(arena.bytes)]})
 }
 
 // Append appends headers unchanged.
-func (arena *Room) Append(all ...kgo.RecordHeader) { arena.headers = append(arena.headers, all...) }
+func (arena *HeaderArena) Append(all ...kgo.RecordHeader) {
+	arena.headers = append(arena.headers, all...)
+}
 
-// Take returns the headers that were appended since the last call.
-func (arena *Room) Take() []kgo.RecordHeader {
+// Acquire returns the headers that were appended since the last call.
+func (arena *HeaderArena) Acquire() []kgo.RecordHeader {
 	all := arena.headers[:len(arena.headers):len(arena.headers)]
 	arena.headers = arena.headers[len(arena.headers):]
 	return all

@@ -27,7 +27,7 @@ type Role struct {
 	Lost func()
 	// Topic is the topic that a reader consumes, and From holds the starting position of each partition.
 	Topic string
-	From  map[int32]Place
+	From  map[int32]Position
 }
 
 // Simulated returns a Cluster without brokers, for tests. connect supplies the clients of its Producers and Readers.

@@ -41,7 +41,7 @@ func TestBoundedDecompression(t *testing.T) {
 			write(p, value)
 		}
 	}
-	r, err := c.Read(topic, map[int32]Place{0: Start, 1: Start, 2: Start})
+	r, err := c.Read(topic, map[int32]Position{0: Start, 1: Start, 2: Start})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ const (
 
 // DetectPartitioner infers from a topic's recent records which partitioner its producers use. If no record has a key,
 // it returns "java".
-func (c *Cluster) Places(ctx context.Context, topic string, partitions int) (string, error) {
+func (c *Cluster) DetectPartitioner(ctx context.Context, topic string, partitions int) (string, error) {
 	records, err := c.newest(ctx, topic)
 	if err != nil || partitions < 2 {
 		return "java", err
@@ -105,11 +105,11 @@ func (c *Cluster) newest(ctx context.Context, topic string) (all []*kgo.Record, 
 	if err != nil {
 		return nil, err
 	}
-	from, left := map[int32]Place{}, map[int32]int64{}
+	from, left := map[int32]Position{}, map[int32]int64{}
 	ends.Each(func(end kadm.ListedOffset) {
 		first, _ := starts.Lookup(topic, end.Partition)
 		if end.Err == nil && end.Offset > first.Offset {
-			from[end.Partition] = Place{Offset: max(first.Offset, end.Offset-sampleSize), Epoch: -1}
+			from[end.Partition] = Position{Offset: max(first.Offset, end.Offset-sampleSize), Epoch: -1}
 			left[end.Partition] = end.Offset
 		}
 	})

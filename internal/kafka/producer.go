@@ -54,7 +54,7 @@ func (m Mark) Is(r *kgo.Record) bool {
 type Producer struct {
 	// MaxSendBytes limits the size of the records that are sent together. If it is 0, a whole transaction is sent at
 	// once.
-	AtOnce int
+	MaxSendBytes int
 
 	client  Client
 	id      string
@@ -100,9 +100,9 @@ func (p *Producer) end(how kgo.TransactionEndTry) error {
 	return err
 }
 
-// Take acquires a transactional ID, which fences its previous owner and aborts any open transaction. It writes a marker
+// Acquire acquires a transactional ID, which fences its previous owner and aborts any open transaction. It writes a marker
 // to each of the given partitions. Closing the Producer leaves the ID to the next owner.
-func (c *Cluster) Take(ctx context.Context, id string, marked []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
+func (c *Cluster) Acquire(ctx context.Context, id string, marked []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
 	return c.take(ctx, id, marked, false, options)
 }
 
@@ -294,7 +294,7 @@ func (p *Producer) produce(records []*kgo.Record) error {
 	for len(records) > 0 {
 		n, size := 1, sizeOf(records[0])
 		for ; n < len(records); n++ {
-			if size += sizeOf(records[n]); p.AtOnce > 0 && size > p.AtOnce {
+			if size += sizeOf(records[n]); p.MaxSendBytes > 0 && size > p.MaxSendBytes {
 				break
 			}
 		}
@@ -332,8 +332,8 @@ func commitRejected(err error) bool {
 		!errors.Is(err, kerr.InvalidTxnState) && !errors.Is(err, kerr.InvalidProducerEpoch) && !errors.Is(err, kerr.ProducerFenced)
 }
 
-// Over reports whether the Producer is unusable, so that a new one must acquire the ID.
-func (p *Producer) Over() bool { return p.over }
+// Expired reports whether the Producer is unusable, so that a new one must acquire the ID.
+func (p *Producer) Expired() bool { return p.over }
 
 // Close closes the Producer's connections.
 func (p *Producer) Close() { p.client.Close() }

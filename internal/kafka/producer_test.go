@@ -23,7 +23,7 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 	if _, err := kadm.NewClient(client).CreateTopic(ctx, 2, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
-	reader, err := c.Read("t", map[int32]Place{0: Start, 1: Start})
+	reader, err := c.Read("t", map[int32]Position{0: Start, 1: Start})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 	one := func(p *Producer, value string) error {
 		return p.Commit([]*kgo.Record{{Topic: "t", Key: []byte("k"), Value: []byte(value)}})
 	}
-	first, _, err := c.Take(ctx, "id", parts)
+	first, _, err := c.Acquire(ctx, "id", parts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +42,13 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	second, mark, err := c.Take(ctx, "id", parts)
+	second, mark, err := c.Acquire(ctx, "id", parts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer second.Close()
-	if err := one(first, "late"); err == nil || !first.Over() {
-		t.Errorf("commit by a fenced producer: %v, over: %v", err, first.Over())
+	if err := one(first, "late"); err == nil || !first.Expired() {
+		t.Errorf("commit by a fenced producer: %v, over: %v", err, first.Expired())
 	}
 	if err := one(second, "c"); err != nil {
 		t.Error(err)

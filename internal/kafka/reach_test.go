@@ -107,7 +107,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 	if err := c.Reach(ctx); err != nil {
 		t.Errorf("broker with a valid advertised address: %v", err)
 	}
-	if _, _, err := c.Take(ctx, "id", nil); err == nil {
+	if _, _, err := c.Acquire(ctx, "id", nil); err == nil {
 		t.Error("acquired an ID from a broker without transactions")
 	}
 	c = announce(t, closed.Addr().String())

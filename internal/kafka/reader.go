@@ -14,13 +14,13 @@ import (
 
 // Position is the point at which to resume reading a partition. Epoch is the leader epoch of the preceding record, or
 // -1 if it is unknown.
-type Place struct {
+type Position struct {
 	Offset int64
 	Epoch  int32
 }
 
 // Start is the position of a partition's earliest record.
-var Start = Place{Offset: -2, Epoch: -1}
+var Start = Position{Offset: -2, Epoch: -1}
 
 // Missing is the error for unread records that no longer exist, because of retention or an unclean leader election.
 type Missing struct {
@@ -62,7 +62,7 @@ type Reader struct {
 }
 
 // Read returns a Reader that consumes the given partitions from their positions.
-func (c *Cluster) Read(topic string, from map[int32]Place, options ...kgo.Opt) (*Reader, error) {
+func (c *Cluster) Read(topic string, from map[int32]Position, options ...kgo.Opt) (*Reader, error) {
 	at, next := map[int32]kgo.Offset{}, map[int32]int64{}
 	for partition, p := range from {
 		at[partition] = kgo.NewOffset().At(p.Offset)

@@ -45,8 +45,8 @@ func TestReaderNeverJumps(t *testing.T) {
 	}
 	write(6)
 	forget(4)
-	for _, at := range []Place{{0, -1}, {3, -1}, {3, 0}, {9, -1}, {9, 0}} {
-		r, err := c.Read(topic, map[int32]Place{0: at})
+	for _, at := range []Position{{0, -1}, {3, -1}, {3, 0}, {9, -1}, {9, 0}} {
+		r, err := c.Read(topic, map[int32]Position{0: at})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +59,7 @@ func TestReaderNeverJumps(t *testing.T) {
 	}
 
 	// Retention overtakes a slow reader that has already read some records.
-	r, err := c.Read(topic, map[int32]Place{0: {4, -1}})
+	r, err := c.Read(topic, map[int32]Position{0: {4, -1}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func HasBeen(origin, place string) bool { return slices.Contains(strings.Fields(
 
 // Headers appends the event's CloudEvents attributes to dst.
 func Headers(dst []kgo.RecordHeader, r *eventwire.Recorded) ([]kgo.RecordHeader, error) {
-	arena := Room{headers: dst}
+	arena := HeaderArena{headers: dst}
 	err := arena.Headers(r)
 	return arena.headers, err
 }

@@ -85,7 +85,7 @@ func takeWithRetry(t *testing.T, c *Cluster, parts []Partition, options ...kgo.O
 // committedUpTo returns the committed values before a marker.
 func committedUpTo(t *testing.T, c *Cluster, topic string, mark Mark) (values []string) {
 	t.Helper()
-	r, err := c.Read(topic, map[int32]Place{0: Start})
+	r, err := c.Read(topic, map[int32]Position{0: Start})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -121,7 +121,7 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 }
 
 // TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
-func (m *Meta) Laid() (topics map[string][]uint32, changed <-chan struct{}) {
+func (m *Meta) TopicShards() (topics map[string][]uint32, changed <-chan struct{}) {
 	m.mu.Lock()
 	changed = m.topicsChanged
 	m.mu.Unlock()

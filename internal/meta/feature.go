@@ -22,14 +22,14 @@ const (
 	// snapshot after each event, and streams that start above revision 1.
 	FeatureResources = 3
 	// FeatureKafkaBacked adds Kafka-backed topics.
-	FeatureTruths = 4
+	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
 	// Feature is the highest level that this release supports.
 	Feature = FeatureRemovals
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
-	FeatureUnasked = FeatureLayouts
+	FeatureAutomatic = FeatureLayouts
 )
 
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
@@ -39,8 +39,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
 		return FeatureRemovals, "deleting a topic with its events"
-	case c.Declare != nil && c.Declare.Truths():
-		return FeatureTruths, "a Kafka-backed topic"
+	case c.Declare != nil && c.Declare.HasKafkaBacked():
+		return FeatureKafkaBacked, "a Kafka-backed topic"
 	case c.Declare != nil, c.Withdraw != nil, c.Pause != nil:
 		return FeatureResources, "applying resources"
 	case c.Access != nil:
@@ -79,7 +79,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 					With("node", o.Node)
 			}
 		}
-		if level > FeatureUnasked && len(m.Members()) > 0 && (m.o.Complete == nil || m.o.Complete()) {
+		if level > FeatureAutomatic && len(m.Members()) > 0 && (m.o.Complete == nil || m.o.Complete()) {
 			if err := m.Raise(ctx, level); err != nil {
 				return err
 			}

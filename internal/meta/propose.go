@@ -29,7 +29,7 @@ type outcome struct {
 func (c *proposal) end(index uint64, err error) { c.done <- outcome{index, err} }
 
 // LeaderTimeout is how long a change waits for a leader. It is longer than an election takes.
-const Patience = 5 * time.Second
+const LeaderTimeout = 5 * time.Second
 
 // retryInterval is the delay before a follower looks for the leader again.
 const retryInterval = 50 * time.Millisecond
@@ -112,7 +112,7 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 			}
 			return nil
 		}
-		if errs.CodeOf(err) != errs.NoLeader || m.o.Forward == nil || time.Since(began) > Patience {
+		if errs.CodeOf(err) != errs.NoLeader || m.o.Forward == nil || time.Since(began) > LeaderTimeout {
 			return err
 		}
 		select {
@@ -130,7 +130,7 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 func (m *Meta) Propose(ctx context.Context, payload []byte) (uint64, error) {
 	ch := &proposal{payload: payload, done: make(chan outcome, 1)}
 	m.post(func(in *inbox) { in.changes = append(in.changes, ch) })
-	late := time.NewTimer(Patience)
+	late := time.NewTimer(LeaderTimeout)
 	defer late.Stop()
 	for {
 		select {

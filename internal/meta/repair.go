@@ -87,7 +87,7 @@ func quarantine(o seglog.Options) error {
 
 // SalvagedMembers returns the members that can be read from the quarantined files, until the state has arrived from the
 // other members. Their old addresses are this node's best guess at whom to contact.
-func (m *Meta) Remains() []Member {
+func (m *Meta) SalvagedMembers() []Member {
 	if !m.repairing.Load() {
 		return nil
 	}

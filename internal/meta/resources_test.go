@@ -83,7 +83,7 @@ func TestDeclareIsAtomic(t *testing.T) {
 		{resource.Application{Items: []resource.Item{subscription("new", `{}`)}, Expect: &two}, errs.Conflict},
 		{resource.Application{Items: []resource.Item{subscription("new", `{}`)}, Expect: &none}, errs.Conflict},
 		{resource.Application{Items: []resource.Item{subscription("new", `{}`), {Kind: "topic", Name: "t", Spec: json.RawMessage(`{"shards":[9]}`)}}}, errs.NotFound},
-		{resource.Application{Items: []resource.Item{subscription("new", `"`+strings.Repeat("x", resource.MostAtOnceBytes)+`"`)}}, errs.TooLarge},
+		{resource.Application{Items: []resource.Item{subscription("new", `"`+strings.Repeat("x", resource.MaxApplyBytes)+`"`)}}, errs.TooLarge},
 	} {
 		_, _, err := m.Declare(t.Context(), c.a)
 		wantCode(t, err, c.code)

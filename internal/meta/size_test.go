@@ -86,15 +86,15 @@ func TestStateFitsInAMessage(t *testing.T) {
 // TestSmallDeclarations checks the limits on the number of resources, each of which costs more than its text.
 func TestSmallDeclarations(t *testing.T) {
 	testkit.Slow(t, "fills the metadata to its limit")
-	a := resource.Application{Items: make([]resource.Item, resource.MostAtOnce+1)}
+	a := resource.Application{Items: make([]resource.Item, resource.MaxApplyResources+1)}
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	a.Items = a.Items[:2]
-	a.Items[1].From = strings.Repeat("p", resource.MostAtOnceBytes+1)
+	a.Items[1].From = strings.Repeat("p", resource.MaxApplyBytes+1)
 	wantCode(t, a.CheckSize(), errs.TooLarge)
 	s := newState()
-	for i := 0; i <= maxResources; i += resource.MostAtOnce {
+	for i := 0; i <= maxResources; i += resource.MaxApplyResources {
 		a := resource.Application{}
-		for n := range resource.MostAtOnce {
+		for n := range resource.MaxApplyResources {
 			a.Items = append(a.Items, subscription(fmt.Sprint(i+n), `{}`))
 		}
 		if _, err := s.declare(&a); i < maxResources && err != nil {

@@ -50,7 +50,7 @@ func (s *state) checkSourceCycles(a *resource.Application) error {
 	if !slices.ContainsFunc(a.Items, func(d resource.Item) bool { return d.Kind == resource.KindSource }) {
 		return nil
 	}
-	var all resource.Circles
+	var all resource.CycleDetector
 	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
 		r := s.Resources[at]
 		if r.Kind != resource.KindSource {

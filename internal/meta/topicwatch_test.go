@@ -11,7 +11,7 @@ import (
 func TestTopicShards(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
-	_, changed := m.Laid()
+	_, changed := m.TopicShards()
 	closed := func() bool {
 		select {
 		case <-changed:
@@ -26,7 +26,7 @@ func TestTopicShards(t *testing.T) {
 	if _, err := m.EnsureTopic(t.Context(), "orders", Layout{}); err != nil || !closed() {
 		t.Fatalf("creating a topic did not wake the watchers (%v)", err)
 	}
-	topics, changed := m.Laid()
+	topics, changed := m.TopicShards()
 	if !slices.Equal(topics["orders"], []uint32{firstShard}) {
 		t.Fatalf("topics are %v", topics)
 	}
@@ -34,7 +34,7 @@ func TestTopicShards(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-changed
-	if topics, _ = m.Laid(); len(topics) != 0 {
+	if topics, _ = m.TopicShards(); len(topics) != 0 {
 		t.Fatalf("topics are %v", topics)
 	}
 }

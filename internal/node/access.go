@@ -16,7 +16,7 @@ import (
 )
 
 // authorizer applies the access rules to the gateway's callers.
-type authorizer struct{ rules *authz.Judge }
+type authorizer struct{ rules *authz.Enforcer }
 
 // Authorize returns an error unless the caller may perform the action on the topic.
 func (a authorizer) Authorize(caller gateway.Caller, action gateway.Action, topic []byte) error {
@@ -46,7 +46,7 @@ func (n *Node) initAuthn(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
 	n.authn = authn.New(authn.Options{
-		Store: group, Known: n.accessStateKnown, Judge: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
+		Store: group, Known: n.accessStateKnown, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
 		Others: n.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {
@@ -77,7 +77,7 @@ func (n *Node) accessStateKnown() bool {
 // awaitAccess waits, for a limited time, until a joining node has received the access-control state. After a timeout,
 // startup continues and the node denies reads and writes until the state arrives.
 func (n *Node) awaitAccess(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, meta.Patience)
+	ctx, cancel := context.WithTimeout(ctx, meta.LeaderTimeout)
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -93,7 +93,7 @@ func (n *Node) awaitAccess(ctx context.Context) {
 
 // enforcementWarnings lists the problems that enabling access control would cause on this node.
 func (n *Node) enforcementWarnings(o *options) (all []string) {
-	if n.config.DoorCaller == "" {
+	if n.config.CompatSubject == "" {
 		for _, d := range o.extraServers {
 			all = append(all, "clients of the "+d.Name+" listener on node "+n.ID()+" usually send no credentials and would be denied; assign them a subject with the compat_subject setting")
 		}

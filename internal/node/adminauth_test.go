@@ -120,7 +120,7 @@ func TestTrustedCallers(t *testing.T) {
 		for _, closed := range []bool{false, true} {
 			n := &Node{adminAuth: adminAuth{loopbackOnly: true}}
 			n.authorizer.Tick(now)
-			n.authorizer.Set(authz.NewPolicy(authz.Facts{Closed: closed, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
+			n.authorizer.Set(authz.NewPolicy(authz.PolicySpec{Closed: closed, Rules: []authz.Rule{{Name: "admins", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Admin}}}}))
 			if got := n.isTrusted(c.caller); got != (closed && c.closed || !closed && c.open) {
 				t.Errorf("%s, closed %v: %v", name, closed, got)
 			}

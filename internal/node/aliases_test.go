@@ -62,8 +62,8 @@ func TestRenamedSettingsAcceptBothNames(t *testing.T) {
 
 func TestRenamedSettingsFollowSourcePrecedence(t *testing.T) {
 	c, err := LoadConfig(Sources{Env: []string{"GESTA_MIN_FREE_DISK=1GiB"}, Flags: map[string]string{"disk-floor": "2GiB"}})
-	if err != nil || c.DiskFloor != 2<<30 {
-		t.Errorf("got %d, %v; want the flag's value", c.DiskFloor, err)
+	if err != nil || c.MinFreeDisk != 2<<30 {
+		t.Errorf("got %d, %v; want the flag's value", c.MinFreeDisk, err)
 	}
 }
 

@@ -39,9 +39,9 @@ type fakeRecord struct {
 func newFakeKafka() *fakeKafka { return &fakeKafka{topic: "orders", more: make(chan struct{})} }
 
 func (s *fakeKafka) option() Option {
-	return WithTruths(
-		func(backed.Place, *resource.KafkaTopic) (backed.Truth, error) { return s, nil },
-		func(source.Place, *resource.Source) (source.Origin, error) { return s, nil },
+	return WithBackedTopics(
+		func(backed.Target, *resource.KafkaTopic) (backed.Backend, error) { return s, nil },
+		func(source.Environment, *resource.Source) (source.Connector, error) { return s, nil },
 	)
 }
 
@@ -70,7 +70,7 @@ func (s *fakeKafka) ids() (all []string) {
 	return all
 }
 
-func (s *fakeKafka) Take(context.Context) (backed.Writer, []source.Mark, error) {
+func (s *fakeKafka) Acquire(context.Context) (backed.Writer, []source.Mark, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holder++
@@ -116,8 +116,8 @@ func (w *fakeKafkaWriter) Write(all []*event.Commit) error {
 	return nil
 }
 
-func (w *fakeKafkaWriter) Over() bool { return w.over }
-func (w *fakeKafkaWriter) Close()     {}
+func (w *fakeKafkaWriter) Expired() bool { return w.over }
+func (w *fakeKafkaWriter) Close()        {}
 
 func (s *fakeKafka) Open(_ context.Context, at source.Cursor) (source.Feed, error) {
 	var c upstreamCursor
@@ -147,10 +147,10 @@ func (f *fakeKafkaFeed) Next(ctx context.Context) (b source.Batch, err error) {
 			} else {
 				b.Events = append(b.Events, one.Event)
 			}
-			b.Moved = fmt.Appendf(nil, `{"at":%d}`, f.at+1)
+			b.Patch = fmt.Appendf(nil, `{"at":%d}`, f.at+1)
 		}
 		f.mu.Unlock()
-		if b.Moved != nil {
+		if b.Patch != nil {
 			f.number++
 			b.Number = f.number
 			return b, nil

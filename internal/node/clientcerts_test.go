@@ -64,7 +64,7 @@ func TestOptionalClientCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		state := server.ConnectionState()
-		if name := authz.Shown(func(string) string { return "" }, &state, "").Certificate; (name != "") != one.known {
+		if name := authz.NewCredential(func(string) string { return "" }, &state, "").Certificate; (name != "") != one.known {
 			t.Errorf("asked %v: %q", one.asks, name)
 		}
 		if one.asks && state.NegotiatedProtocol != "h2" {

@@ -8,20 +8,20 @@ import (
 // compatIdentity returns the identity assigned to clients that send no credentials to a compatibility listener, or nil
 // if none is configured.
 func (c *Config) compatIdentity() *authz.Identity {
-	if c.DoorCaller == "" {
+	if c.CompatSubject == "" {
 		return nil
 	}
-	caller := authz.Named(c.DoorCaller)
+	caller := authz.Named(c.CompatSubject)
 	caller.By = "the compat_subject setting"
 	return caller
 }
 
 func (c *Config) checkCompatSubject() error {
-	if c.DoorCaller == "" {
+	if c.CompatSubject == "" {
 		return nil
 	}
-	if wrong := resource.CheckSubject(c.DoorCaller); wrong != "" {
-		return invalidSetting("compat_subject", "is %.80q, %s", c.DoorCaller, wrong)
+	if wrong := resource.CheckSubject(c.CompatSubject); wrong != "" {
+		return invalidSetting("compat_subject", "is %.80q, %s", c.CompatSubject, wrong)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ type Config struct {
 	GRPC         string        // HOST:PORT of the gRPC listener; port 0 selects a free port
 	HTTP         string        // HOST:PORT of the HTTP listener; port 0 selects a free port
 	DrainTimeout time.Duration // how long shutdown waits for in-flight requests
-	DiskFloor    int64         // minimum free bytes on the data volume
+	MinFreeDisk  int64         // minimum free bytes on the data volume
 	MemoryLimit  int64         // soft memory limit in bytes; 0 derives it from the cache sizes
 	Insecure     bool          // allows non-loopback listeners without TLS
 	Paused       bool          // pauses all subscriptions and sources before they start
@@ -32,13 +32,13 @@ type Config struct {
 	AdminTokenFile string
 	// CompatSubject is the subject assigned to clients that send no credentials to a compatibility listener. If it is
 	// empty, such clients are anonymous.
-	DoorCaller string
-	Secrets    string // optional directory of secrets for external systems
-	SQLite     string // directory of SQLite sink files; defaults to one in the data directory
-	Webhooks   string // optional JSON file that lists webhook handlers
-	Web        HTTPConfig
-	Cluster    ClusterConfig
-	Limits     limits.Limits
+	CompatSubject string
+	Secrets       string // optional directory of secrets for external systems
+	SQLite        string // directory of SQLite sink files; defaults to one in the data directory
+	Webhooks      string // optional JSON file that lists webhook handlers
+	Web           HTTPConfig
+	Cluster       ClusterConfig
+	Limits        limits.Limits
 }
 
 // DefaultConfig returns a Config with every setting at its default.

@@ -26,7 +26,7 @@ func TestDefaults(t *testing.T) {
 	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	if c.Data != "./gesta-data" || c.GRPC != "127.0.0.1:7070" || c.HTTP != "127.0.0.1:7080" || c.DrainTimeout != 15*time.Second || c.DiskFloor != 256<<20 {
+	if c.Data != "./gesta-data" || c.GRPC != "127.0.0.1:7070" || c.HTTP != "127.0.0.1:7080" || c.DrainTimeout != 15*time.Second || c.MinFreeDisk != 256<<20 {
 		t.Fatalf("%+v", c)
 	}
 	if c.Limits.EventBytes != 1<<20 || c.Limits.IDWindow != 24*time.Hour {
@@ -37,7 +37,7 @@ func TestDefaults(t *testing.T) {
 // Every setting survives a round trip through the file, the environment and flags.
 func TestSettingsRoundTrip(t *testing.T) {
 	c := DefaultConfig()
-	c.DiskFloor, c.DrainTimeout, c.Limits.EventBytes, c.LogLevel, c.Insecure = 300<<20, time.Minute, 12345, "debug", true
+	c.MinFreeDisk, c.DrainTimeout, c.Limits.EventBytes, c.LogLevel, c.Insecure = 300<<20, time.Minute, 12345, "debug", true
 	var file strings.Builder
 	env, flags := []string{}, map[string]string{}
 	group := ""
@@ -167,7 +167,7 @@ func TestValidate(t *testing.T) {
 		"large port":           {func(c *Config) { c.HTTP = "localhost:70700" }, "port must be"},
 		"same port":            {func(c *Config) { c.HTTP = c.GRPC }, "its own port"},
 		"free ports":           {func(c *Config) { c.GRPC, c.HTTP = "127.0.0.1:0", "127.0.0.1:0" }, ""},
-		"small floor":          {func(c *Config) { c.DiskFloor = 1 }, "min_free_disk (--min-free-disk) is 1; it must be at least 64MiB"},
+		"small floor":          {func(c *Config) { c.MinFreeDisk = 1 }, "min_free_disk (--min-free-disk) is 1; it must be at least 64MiB"},
 		"small memory":         {func(c *Config) { c.MemoryLimit = 1 }, "memory_limit"},
 		"long drain":           {func(c *Config) { c.DrainTimeout = 2 * time.Hour }, "drain_timeout"},
 		"format":               {func(c *Config) { c.LogFormat = "xml" }, "log.format"},

@@ -16,11 +16,11 @@ func TestNodeSurvivesPanickingConnectors(t *testing.T) {
 	const text = "kind: subscription\nname: hook\ntopic: orders\nto: {http: {url: 'http://mail.example'}}\n---\n" +
 		"kind: source\nname: shop\ntopic: items\npostgres: {url: 'postgres://db.example/shop', tables: [items]}\n"
 	config, options := testConfig(t, t.TempDir()), []Option{
-		WithReceivers(map[string]subscription.Factory{
+		WithSinks(map[string]subscription.Factory{
 			"http": func(*resource.Subscription) (subscription.Receiver, error) { panic("sink bug") },
 		}),
-		WithOrigins(map[string]source.Factory{
-			"postgres": func(source.Place, *resource.Source) (source.Origin, error) { panic("source bug") },
+		WithSources(map[string]source.Factory{
+			"postgres": func(source.Environment, *resource.Source) (source.Connector, error) { panic("source bug") },
 		}),
 	}
 	n := start(t, config, options...)

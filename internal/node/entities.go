@@ -21,7 +21,7 @@ import (
 // newCommandIDPrefix returns a random prefix for the IDs assigned to commands that arrive without one.
 func newCommandIDPrefix() string { return strings.ToLower(rand.Text()[:13]) }
 
-func (n *Node) newGRPCServer() Door {
+func (n *Node) newGRPCServer() Server {
 	p := n.parts
 	n.grpc = grpcserver.New(grpcserver.Options{
 		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery), Attach: n.attach,
@@ -80,7 +80,7 @@ func (n *Node) entityListener() *entity.Listener {
 	if count := l.Attached; n.engine.peers != nil {
 		l.Attached = func(handlers int) {
 			count(handlers)
-			n.engine.peers.transport.Tell()
+			n.engine.peers.transport.BroadcastHealth()
 		}
 	}
 	return l

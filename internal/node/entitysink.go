@@ -30,7 +30,7 @@ func (n *Node) stateAfter(
 			return s, nil
 		}
 	}
-	o, err := n.gate.State(ctx, subscriptionCaller, &gateway.Question{Kind: kind, Key: key, Revision: revision, JSON: true})
+	o, err := n.gate.State(ctx, subscriptionCaller, &gateway.StateQuery{Kind: kind, Key: key, Revision: revision, JSON: true})
 	return o.State, err
 }
 

@@ -159,7 +159,7 @@ func TestErasedInDerivedTopics(t *testing.T) {
 // subscriptions' filters would reject a tombstone.
 func TestErasedInTables(t *testing.T) {
 	t.Parallel()
-	files := &sqlite.Files{Folder: t.TempDir()}
+	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
 	for _, key := range []string{"c-1", "c-2"} {

@@ -203,7 +203,7 @@ func toHTTP(t *testing.T) stateSink {
 		return subscription.Receiver{Sink: o}, err
 	}
 	return stateSink{
-		with:   WithReceivers(map[string]subscription.Factory{"http": open}),
+		with:   WithSinks(map[string]subscription.Factory{"http": open}),
 		to:     fmt.Sprintf(toStates, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
 		repair: func(*Node) { repaired.Store(true) }, all: s.all,
 	}
@@ -269,7 +269,7 @@ func toTable(t *testing.T, kind, target string, with Option, read func() (*sql.D
 }
 
 func toSQLite(t *testing.T) stateSink {
-	files := &sqlite.Files{Folder: t.TempDir()}
+	files := &sqlite.Files{Dir: t.TempDir()}
 	read := func() (*sql.DB, error) { return files.Reader("x.db") }
 	return toTable(t, "sqlite", `"file":"x.db"`, sqliteSinks(files), read)
 }

@@ -38,7 +38,7 @@ func TestEveryStateInACluster(t *testing.T) {
 	const subscription = `{"topic":"stock","where":"key.startsWith(\"new\")","from":"start","with_state":true}`
 	names := []string{"n1", "n2", "n3"}
 	c := newTestCluster(t, names...)
-	c.with["n3"] = withFeature(meta.FeatureUnasked)
+	c.with["n3"] = withFeature(meta.FeatureAutomatic)
 	c.start(names...)
 	decider := "n1" // not n3, which is restarted
 	if c.leader(1) == decider {

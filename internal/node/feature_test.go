@@ -51,7 +51,7 @@ func TestMixedReleases(t *testing.T) {
 	delete(c.nodes, "n3")
 	delete(c.with, "n3")
 	c.start("n3")
-	level(meta.FeatureUnasked)
+	level(meta.FeatureAutomatic)
 	if _, err := topicsOf(c.nodes["n3"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2}); err != nil {
 		t.Errorf("a partitioned topic after all nodes support it: %v", err)
 	}

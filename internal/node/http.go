@@ -19,7 +19,7 @@ const (
 type HTTPConfig struct {
 	HeaderTimeout time.Duration // for reading a request's headers
 	BodyTimeout   time.Duration // for reading a request's body
-	AnswerTimeout time.Duration // for producing and writing a response, or each chunk of a stream
+	WriteTimeout  time.Duration // for producing and writing a response, or each chunk of a stream
 	IdleTimeout   time.Duration // between requests
 	Heartbeat     time.Duration // interval for server-sent events
 	CORSOrigins   string        // comma-separated
@@ -32,12 +32,12 @@ type HTTPConfig struct {
 
 func (h HTTPConfig) settings() httpserver.Settings {
 	return httpserver.Settings{
-		HeaderTimeout: h.HeaderTimeout, ReadTimeout: h.BodyTimeout, WriteTimeout: h.AnswerTimeout, IdleTimeout: h.IdleTimeout,
+		HeaderTimeout: h.HeaderTimeout, ReadTimeout: h.BodyTimeout, WriteTimeout: h.WriteTimeout, IdleTimeout: h.IdleTimeout,
 		Heartbeat: h.Heartbeat, CORSOrigins: splitList(h.CORSOrigins), Hosts: splitList(strings.ToLower(h.Hosts)), MetricsPrivate: h.MetricsPrivate,
 	}
 }
 
-func (n *Node) newHTTPServer() Door {
+func (n *Node) newHTTPServer() Server {
 	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
 		Settings: n.config.Web.settings(), Memory: n.parts.Memory,
@@ -59,7 +59,7 @@ func httpTimeouts() []Field {
 		return duration(Field{Name: name, Default: otherwise.String(), Range: httpTimeoutRange, Help: help, Reason: reason}, at)
 	}
 	write := one("http_write_timeout", d.WriteTimeout, "timeout for producing and writing an HTTP response. For a streaming response, it applies to each chunk",
-		"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.AnswerTimeout })
+		"an append can wait up to 10 s for its result", func(c *Config) *time.Duration { return &c.Web.WriteTimeout })
 	write.Former = "http_answer_timeout"
 	return []Field{
 		one("http_header_timeout", d.HeaderTimeout, "timeout for reading the headers of an HTTP request", "",

@@ -44,8 +44,8 @@ func TestKafkaRoundTrip(t *testing.T) {
 	defer broker.Stop()
 	plain := func(t resource.Text) (string, error) { return t.Value, nil }
 	n := start(t, testConfig(t, t.TempDir()),
-		WithReceiver("kafka", func(s *resource.Subscription) (subscription.Receiver, error) { return sink.Open(s, plain) }),
-		WithOrigins(map[string]source.Factory{"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
+		WithSink("kafka", func(s *resource.Subscription) (subscription.Receiver, error) { return sink.Open(s, plain) }),
+		WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			return kafkasource.New(at, s, plain)
 		}}))
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: time.Minute})

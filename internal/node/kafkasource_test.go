@@ -113,7 +113,7 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 	c := DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = b.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	c.TuneMemory()
-	n, err := Start(b.Context(), c, WithOrigins(map[string]source.Factory{"kafka": func(at source.Place, s *resource.Source) (source.Origin, error) {
+	n, err := Start(b.Context(), c, WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 		return kafka.New(at, s, nil)
 	}}))
 	if err != nil {

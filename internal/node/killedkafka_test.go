@@ -92,11 +92,11 @@ func recordsOf(t *testing.T, address, topic string) (all *inOrder, again []strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	from, marked := map[int32]kafka.Place{}, []kafka.Partition{}
+	from, marked := map[int32]kafka.Position{}, []kafka.Partition{}
 	for p := range int32(3) {
 		from[p], marked = kafka.Start, append(marked, kafka.Partition{Topic: topic, Number: p})
 	}
-	p, mark, err := k.Take(testContext(t), "test-"+topic, marked)
+	p, mark, err := k.Acquire(testContext(t), "test-"+topic, marked)
 	if err != nil {
 		t.Fatal(err)
 	}

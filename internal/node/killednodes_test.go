@@ -153,7 +153,7 @@ func TestTablesOfKilledNodes(t *testing.T) {
 		compare(t, "the table in "+d.kind, rowsOf(t, db, "select id, n, note from orders"), rows)
 		compare(t, "the history in "+d.kind, rowsOf(t, db, "select h.key, revision, data from history h"), history)
 	}
-	file, err := (&sqlite.Files{Folder: nodes[2].files()}).Reader("x.db")
+	file, err := (&sqlite.Files{Dir: nodes[2].files()}).Reader("x.db")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func runUntilKilled(t *testing.T, config string) {
 	conf.GRPC, conf.Cluster.NodeID, conf.Cluster.PeerListen, conf.Cluster.Initial = m.GRPC, m.Name, m.Peer, m.Initial
 	var o options
 	databaseSinks()(&o)
-	files := &sqlite.Files{Folder: m.files()}
+	files := &sqlite.Files{Dir: m.files()}
 	o.sinks["http"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		h, err := hook.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 		return subscription.Receiver{Sink: h}, err
@@ -240,9 +240,9 @@ func runUntilKilled(t *testing.T, config string) {
 	}
 	o.sinks["sqlite"] = func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
-		return subscription.Receiver{Ledger: l}, err
+		return subscription.Receiver{TxSink: l}, err
 	}
-	start(t, conf, WithReceivers(o.sinks))
+	start(t, conf, WithSinks(o.sinks))
 	fmt.Print(serving)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Server serves one protocol on one of a node's listeners.
-type Door interface {
+type Server interface {
 	// Serve serves requests on l until Close is called, and then closes l. Until Open is called, it responds with the
 	// reason why the node is not ready.
 	Serve(l net.Listener) error
@@ -39,7 +39,7 @@ type listenerSpec struct {
 	name         string // used in log messages
 	setting      string // the setting that holds the address
 	stage        stage
-	newServer    func(*Node) Door
+	newServer    func(*Node) Server
 	abortMessage string // logged if requests are aborted at shutdown; may be empty
 }
 
@@ -79,7 +79,7 @@ func (c *Config) clientAddresses() []address {
 type listener struct {
 	address
 	net.Listener
-	server Door // nil until the listener's stage begins
+	server Server // nil until the listener's stage begins
 }
 
 type listeners []*listener

@@ -33,8 +33,8 @@ type Node struct {
 	parts        *Parts
 	dataDir      *dataDir
 	adminAuth    adminAuth
-	authorizer   authz.Judge   // evaluates the access rules
-	certificates *certificates // nil without TLS
+	authorizer   authz.Enforcer // evaluates the access rules
+	certificates *certificates  // nil without TLS
 	authn        *authn.Server
 	issuers      *oidc.Issuers
 	engine       *engine
@@ -46,7 +46,7 @@ type Node struct {
 
 	listeners     listeners
 	clients       *connLimiter // shared by all client-facing listeners
-	grpc          *grpcserver.Door
+	grpc          *grpcserver.Server
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
@@ -210,7 +210,7 @@ func (n *Node) openGate(o *options) {
 		},
 	})
 	n.serveAccess()
-	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.DiskFloor), gate: n.gate, log: n.log}
+	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.MinFreeDisk), gate: n.gate, log: n.log}
 	if n.engine.peers != nil {
 		n.disk.low = n.engine.host.LowDisk
 		n.engine.peers.health.Store(n.localHealth)
@@ -232,7 +232,7 @@ func (n *Node) localHealth() cluster.Health {
 			h.Reasons = append(h.Reasons, c.Reason)
 		}
 	}
-	n.gate.KeepServices()
+	n.gate.EvictConflictingHandlers()
 	for _, s := range n.gate.EntityStats().Serving {
 		h.Serving = append(h.Serving, cluster.Serving(s))
 	}

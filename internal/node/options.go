@@ -33,12 +33,12 @@ type options struct {
 	network      Network
 	shard        func(*shard.Options)
 	retention    func(*retention.Options)
-	extraServers []OwnDoor
+	extraServers []ExtraServer
 	workers      []Workers
 	checks       []func() gateway.Check
 	// sinks holds the sink connectors for subscriptions.
 	sinks     map[string]subscription.Factory
-	sinkUsage func() Taken
+	sinkUsage func() SinkUsage
 	// sources holds the source connectors.
 	sources map[string]source.Factory
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.
@@ -54,7 +54,7 @@ func newOptions(with []Option) *options {
 	o := &options{
 		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: osNetwork{},
 		feature: cluster.Feature, shard: func(*shard.Options) {},
-		retention: func(*retention.Options) {}, sinkUsage: func() Taken { return Taken{} }, onListen: func(*Node) {},
+		retention: func(*retention.Options) {}, sinkUsage: func() SinkUsage { return SinkUsage{} }, onListen: func(*Node) {},
 	}
 	for _, set := range with {
 		set(o)
@@ -113,16 +113,16 @@ func (p *Parts) RPC() rpc.Options {
 }
 
 // ExtraServer describes an additional listener for clients that use another protocol.
-type OwnDoor struct {
+type ExtraServer struct {
 	Name string // used in logs and errors
 	Addr string // HOST:PORT; port 0 selects a free port
-	New  func(*Parts) Door
+	New  func(*Parts) Server
 	// Setting is the name of the setting that controls the address, for use in errors. It defaults to Name.
 	Setting string
 }
 
 // WithServer adds a client-facing listener. It is subject to the same address and TLS checks as gRPC and HTTP.
-func WithDoor(d OwnDoor) Option {
+func WithServer(d ExtraServer) Option {
 	return func(o *options) { o.extraServers = append(o.extraServers, d) }
 }
 
@@ -142,7 +142,7 @@ func WithCheck(check func() gateway.Check) Option {
 func (o *options) addresses() (all []address) {
 	for _, d := range o.extraServers {
 		e := listenerSpec{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: stageClients, abortMessage: "canceled in-flight " + d.Name + " requests"}
-		e.newServer = func(n *Node) Door { return d.New(n.parts) }
+		e.newServer = func(n *Node) Server { return d.New(n.parts) }
 		all = append(all, address{e, d.Addr})
 	}
 	return all

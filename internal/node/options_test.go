@@ -18,7 +18,7 @@ import (
 
 // extraServer returns the option for an extra listener that serves only the standard gRPC services.
 func extraServer(addr string) Option {
-	return WithDoor(OwnDoor{Name: "other", Addr: addr, New: func(p *Parts) Door { return rpc.New(p.RPC()) }})
+	return WithServer(ExtraServer{Name: "other", Addr: addr, New: func(p *Parts) Server { return rpc.New(p.RPC()) }})
 }
 
 func TestExtraServer(t *testing.T) {

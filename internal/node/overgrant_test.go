@@ -56,7 +56,7 @@ func TestStoredScopedAdminRule(t *testing.T) {
 	if w := warnings(); len(w) != 1 || w[0].Rule != "team" || w[0].Remedy == "" {
 		t.Errorf("warnings: %+v", w)
 	}
-	if !n.authn.Judge.Admits(authz.Named("cert:team"), authz.Admin, nil) {
+	if !n.authn.Enforcer.Admits(authz.Named("cert:team"), authz.Admin, nil) {
 		t.Error("the stored rule no longer grants admin")
 	}
 	if notes, err := applyYAML(ctx, c, scoped+"---\nkind: topic\nname: unrelated\n"); err != nil || !strings.Contains(notes, "admin") {

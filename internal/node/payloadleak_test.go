@@ -40,7 +40,7 @@ events: {topic: orders, schema: stored, data: '{"card": int(data.card)}'}
 // No error, log line or metric reveals the payload of an invalid event.
 func TestPayloadsDoNotLeak(t *testing.T) {
 	message := &output{}
-	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(&sqlite.Files{Folder: t.TempDir()}),
+	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(&sqlite.Files{Dir: t.TempDir()}),
 		WithLogger(slog.New(slog.NewTextHandler(message, &slog.HandlerOptions{Level: slog.LevelDebug}))))
 	c := clientOf(t, n)
 	add := func(data string) error {

@@ -50,7 +50,7 @@ func (p *peerAuth) check(ctx context.Context, state *tls.ConnectionState) error 
 // matchesMember reports whether a certificate is valid for the host of a known or discovered node.
 func (p *peerAuth) matchesMember(ctx context.Context, leaf *x509.Certificate) bool {
 	holds := func(host string) bool { return leaf.VerifyHostname(host) == nil }
-	return slices.ContainsFunc(p.host.Homes(), holds) || slices.ContainsFunc(p.discovered(ctx), holds)
+	return slices.ContainsFunc(p.host.PeerHosts(), holds) || slices.ContainsFunc(p.discovered(ctx), holds)
 }
 
 // discovered returns the hosts found through the join or discover setting. The result is cached briefly.

@@ -84,7 +84,7 @@ func (a *healthSource) load() cluster.Health {
 // peerServer is the Server for the peer listener.
 type peerServer struct{ *peers }
 
-func (n *Node) newPeerServer() Door {
+func (n *Node) newPeerServer() Server {
 	n.engine.peers.host, n.engine.peers.auth.host = n.engine.host, n.engine.host
 	return peerServer{n.engine.peers}
 }
@@ -207,7 +207,7 @@ func (p *peers) where(text string) (event.Predicate, error) {
 		return nil, errStarting
 	}
 	var spec event.ReadSpec
-	err := gate.Narrow(&spec, gateway.Filter{Where: text})
+	err := gate.ApplyFilter(&spec, gateway.Filter{Where: text})
 	return spec.Where, err
 }
 

@@ -20,7 +20,7 @@ import (
 func TestPreflightRunsOnEveryNode(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	for name := range c.conf {
-		c.with[name] = WithReceivers(map[string]subscription.Factory{
+		c.with[name] = WithSinks(map[string]subscription.Factory{
 			"http": func(*resource.Subscription) (subscription.Receiver, error) {
 				if name == "n2" {
 					return subscription.Receiver{}, errs.New(errs.NotFound, "the secret mail is not on this node")
@@ -111,7 +111,7 @@ func TestWiderScope(t *testing.T) {
 	open := func(*resource.Subscription) (subscription.Receiver, error) {
 		return subscription.Receiver{Sink: &list}, nil
 	}
-	n := start(t, testConfig(t, t.TempDir()), WithReceivers(map[string]subscription.Factory{"http": open, "sqlite": open}))
+	n := start(t, testConfig(t, t.TempDir()), WithSinks(map[string]subscription.Factory{"http": open, "sqlite": open}))
 	server, log := clientOf(t, n), dial(t, n)
 	declare := func(scope, to string) client.ResourceEffect {
 		t.Helper()

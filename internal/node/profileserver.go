@@ -53,7 +53,7 @@ type profileServer struct {
 	gate   atomic.Pointer[gateway.Gateway] // authorizes requests; nil during startup
 }
 
-func (n *Node) newAdminServer() Door {
+func (n *Node) newAdminServer() Server {
 	d := &profileServer{}
 	// There is no write timeout, because the client chooses how long a profile takes.
 	d.server = &http.Server{Handler: rejectHostNames(d.requireAdmin(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
@@ -105,7 +105,7 @@ func (d *profileServer) requireAdmin(next http.Handler) http.Handler {
 }
 
 func authorizeProfile(gate *gateway.Gateway, r *http.Request) error {
-	caller, err := gate.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	caller, err := gate.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ where: data.cents > 100
 
 // A Protobuf event is JSON to filters, sinks and readers that ask for JSON, and binary to other readers.
 func TestProtobufIsReadAsJSON(t *testing.T) {
-	files := &sqlite.Files{Folder: t.TempDir()}
+	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
 	if _, err := c.CreateTopic(testContext(t), "orders"); err != nil {

@@ -28,7 +28,7 @@ func (r *readiness) Ready() (bool, []gateway.Check) {
 		why = *w
 	}
 	if h := r.host.Load(); h != nil {
-		why = h.Waits()
+		why = h.WaitReason()
 		if cut := r.certificates.peerCertExpired(); cut != "" {
 			why = strings.TrimSuffix(cut+"; "+why, "; ")
 		}

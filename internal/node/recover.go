@@ -43,9 +43,9 @@ type dialer func(ctx context.Context, addr string) (net.Conn, error)
 type Recovery struct {
 	// AllowReachableNodes permits recovery while other nodes of the cluster are reachable, which results in two
 	// clusters.
-	BesideOthers bool
+	AllowReachableNodes bool
 	// AllowMissingShards permits recovery from a directory that lacks some shards. They are recreated empty.
-	WithoutShards bool
+	AllowMissingShards bool
 	// Tokens selects whether the stored tokens remain valid. It must be set if there are any.
 	Tokens Tokens
 }
@@ -76,12 +76,12 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, f.close()) }()
-	if !how.BesideOthers {
+	if !how.AllowReachableNodes {
 		if err := f.checkPeersUnreachable(osNetwork{}.Dial); err != nil {
 			return nil, err
 		}
 	}
-	if !how.WithoutShards {
+	if !how.AllowMissingShards {
 		if err := f.checkAllShardsPresent(); err != nil {
 			return nil, err
 		}
@@ -174,7 +174,7 @@ func (f *dataDir) checkTokenPolicy(policy Tokens) error {
 
 func (f *dataDir) writeRecoveryMarker(how *Recovery) error {
 	text := "The next start of this node ends a forced recovery.\n"
-	if how.BesideOthers {
+	if how.AllowReachableNodes {
 		text = markerAllowReachable
 	}
 	if how.Tokens == DropTokens {

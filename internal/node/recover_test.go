@@ -106,7 +106,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		t.Fatalf("started after a recovery while other nodes are reachable: %v", err)
 	}
 
-	if _, err := Recover(vfs.OS(), data, Recovery{BesideOthers: true}); err != nil {
+	if _, err := Recover(vfs.OS(), data, Recovery{AllowReachableNodes: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n3")
@@ -182,7 +182,7 @@ func TestRecoveredWithoutAShard(t *testing.T) {
 	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
 		t.Fatalf("recovered a directory that lacks a shard: %v", err)
 	}
-	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{WithoutShards: true}); err != nil {
+	if _, err := Recover(vfs.OS(), c.conf[left].Data, Recovery{AllowMissingShards: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.start(left)

@@ -21,7 +21,7 @@ import (
 // serveResources registers the API for applying resources.
 func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map[string]source.Factory, backedReader source.Factory) {
 	server := declaration.New(declaration.Options{
-		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.checkExternalAccess, Judge: n.authn.Declare,
+		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.checkExternalAccess, CheckRules: n.authn.Declare,
 		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}, n},
 		Try: func(ctx context.Context, r *resource.Resource, by event.Reading) (_ []string, err error) {
 			defer func() { errs.LogPanic(n.log.With(r.Kind, r.Name), err) }()
@@ -129,8 +129,8 @@ func checkSink(ctx context.Context, open subscription.Factory, s *resource.Subsc
 		return nil, err
 	}
 	var receiver interface{ Close() } = r.Sink
-	if r.Ledger != nil {
-		receiver = r.Ledger
+	if r.TxSink != nil {
+		receiver = r.TxSink
 	}
 	defer receiver.Close()
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
@@ -164,7 +164,7 @@ func (l applyLog) Shards() []uint32 { return l.shards.Shards() }
 // Topics yields the name and event count of each topic.
 func (l applyLog) Topics(yield func(string, uint64) bool) {
 	topics := gestav1.NewTopicsClient(l.gate.As(serverCaller))
-	for q, more := (&gestav1.ListTopicsRequest{Limit: gateway.LargestPage}), true; more; {
+	for q, more := (&gestav1.ListTopicsRequest{Limit: gateway.MaxPageSize}), true; more; {
 		page, err := topics.ListTopics(context.Background(), q)
 		if err != nil {
 			return

@@ -14,10 +14,10 @@ import (
 // Every example resource can be applied, and applied again without changes, even while the external systems are
 // unreachable.
 func TestExamplesOfResources(t *testing.T) {
-	away := func(source.Place, *resource.Source) (source.Origin, error) {
+	away := func(source.Environment, *resource.Source) (source.Connector, error) {
 		return nil, errs.New(errs.Unavailable, "the database does not answer")
 	}
-	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]source.Factory{"postgres": away, "mysql": away, "kafka": away}), WithTruths(nil, away))
+	n := start(t, testConfig(t, t.TempDir()), WithSources(map[string]source.Factory{"postgres": away, "mysql": away, "kafka": away}), WithBackedTopics(nil, away))
 	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
 	if err != nil {
 		t.Fatal(err)

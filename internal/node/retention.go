@@ -84,7 +84,7 @@ func (k *retentionRules) refresh() {
 		return
 	}
 	all, _, declared := k.meta.Declared("")
-	topics, laid := k.meta.Laid()
+	topics, laid := k.meta.TopicShards()
 	k.resourcesChanged, k.layoutChanged = declared, laid
 	k.byShard, k.ids = map[uint32]map[string]retention.Rule{}, map[string]bool{}
 	for i := range all {
@@ -131,7 +131,7 @@ func (k *retentionRules) isOrphaned(cursor string) bool {
 // carryCursor appends a source's or subscription's checkpoint to the log again, so that it survives retention.
 func carryCursor(ctx context.Context, log retention.Log, key string) error {
 	if strings.HasSuffix(key, source.CursorSuffix) {
-		return source.Carry(ctx, log, key)
+		return source.RewriteCheckpoint(ctx, log, key)
 	}
 	return subscription.Carry(ctx, log, key)
 }

@@ -18,12 +18,12 @@ import (
 )
 
 // WithSources sets the available source connectors, keyed by their names in a source resource.
-func WithOrigins(all map[string]source.Factory) Option {
+func WithSources(all map[string]source.Factory) Option {
 	return func(o *options) { o.sources = maps.Clone(all) }
 }
 
 // WithBackedTopics enables Kafka-backed topics. Appends go to Kafka through write, and are ingested through read.
-func WithTruths(write backed.Factory, read source.Factory) Option {
+func WithBackedTopics(write backed.Factory, read source.Factory) Option {
 	return func(o *options) { o.backedWriter, o.backedReader = write, read }
 }
 
@@ -31,9 +31,9 @@ func WithTruths(write backed.Factory, read source.Factory) Option {
 func (n *Node) startSources(o *options) {
 	n.sources = source.NewSources(source.Options{
 		Declared: n.engine.host.Meta().Declared, Factories: o.sources, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
-		Truth: o.backedReader, Witness: n.engine.backed.Witness,
+		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer,
 		Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) }, Logger: n.log.With("part", "capture"),
-		Fits: n.engine.schemas.Fits, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
+		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
 	})
 	n.metrics.sourceMetrics(n.sources.Status)
 	server := source.NewServer(n.sources, n.engine.host.Meta(), func(ctx context.Context, method string, body []byte) []source.Answer {
@@ -114,9 +114,9 @@ func (n *Node) checkUpstream(ctx context.Context, open source.Factory, r *resour
 	if by == nil {
 		by = n.reading()
 	}
-	origin, err := open(source.Place{
-		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Truth: backing,
-		Fits: n.engine.schemas.Fits, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: by,
+	origin, err := open(source.Environment{
+		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Backing: backing,
+		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: by,
 	}, s)
 	if err != nil {
 		return nil, err

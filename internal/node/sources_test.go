@@ -41,7 +41,7 @@ func (l *fakeUpstream) confirmed() int {
 }
 
 func (l *fakeUpstream) sources() Option {
-	return WithOrigins(map[string]source.Factory{"postgres": func(source.Place, *resource.Source) (source.Origin, error) { return l, nil }})
+	return WithSources(map[string]source.Factory{"postgres": func(source.Environment, *resource.Source) (source.Connector, error) { return l, nil }})
 }
 
 type upstreamCursor struct {
@@ -58,7 +58,7 @@ func (l *fakeUpstream) Open(_ context.Context, at source.Cursor) (source.Feed, e
 		}
 	}
 	if c.At < l.forgotten {
-		return nil, &source.Gap{Words: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
+		return nil, &source.Gap{Message: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
 	}
 	return &upstreamFeed{fakeUpstream: l, began: c.At, at: c.At}, l.fail
 }
@@ -84,7 +84,7 @@ func (f *upstreamFeed) Next(ctx context.Context) (source.Batch, error) {
 		more := f.more
 		if f.at < len(f.txs) {
 			f.at++
-			b := source.Batch{Number: uint64(f.at - f.began), Events: f.txs[f.at-1], Moved: fmt.Appendf(nil, `{"at":%d}`, f.at)}
+			b := source.Batch{Number: uint64(f.at - f.began), Events: f.txs[f.at-1], Patch: fmt.Appendf(nil, `{"at":%d}`, f.at)}
 			f.mu.Unlock()
 			return b, nil
 		}

@@ -12,9 +12,9 @@ import (
 
 // A source can list the streams that it has written in its shard, with their latest event types, up to a given offset.
 func TestSourceListsWrittenStreams(t *testing.T) {
-	upstream, places := newFakeUpstream(), make(chan source.Place, 9)
-	n := start(t, testConfig(t, t.TempDir()), WithOrigins(map[string]source.Factory{
-		"postgres": func(at source.Place, _ *resource.Source) (source.Origin, error) {
+	upstream, places := newFakeUpstream(), make(chan source.Environment, 9)
+	n := start(t, testConfig(t, t.TempDir()), WithSources(map[string]source.Factory{
+		"postgres": func(at source.Environment, _ *resource.Source) (source.Connector, error) {
 			if at.Written != nil { // nil during the preflight check
 				places <- at
 			}

@@ -12,9 +12,9 @@ import (
 
 // sqliteSinks returns the option that adds the SQLite sink.
 func sqliteSinks(files *sqlite.Files) Option {
-	return WithReceivers(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+	return WithSinks(map[string]subscription.Factory{"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
 		l, err := files.Open(s)
-		return subscription.Receiver{Ledger: l}, err
+		return subscription.Receiver{TxSink: l}, err
 	}})
 }
 
@@ -24,7 +24,7 @@ func TestSQLiteSinkInACluster(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	dirs := map[string]*sqlite.Files{}
 	for name := range c.conf {
-		dirs[name] = &sqlite.Files{Folder: t.TempDir()}
+		dirs[name] = &sqlite.Files{Dir: t.TempDir()}
 		c.with[name] = sqliteSinks(dirs[name])
 	}
 	c.start("n1", "n2", "n3")

@@ -44,7 +44,7 @@ var subscriptionStates = []string{subscription.Running, subscription.Starting, s
 
 func subscriptionValues(s *subscription.Summary, now time.Time) []float64 {
 	values := []float64{float64(s.Lag), age(s.Oldest, now), age(s.Undelivered, now), float64(s.Parked)}
-	for _, n := range []uint64{s.Delivered, s.Attempts, s.Failures, s.Skipped, s.Unanswered} {
+	for _, n := range []uint64{s.Delivered, s.Attempts, s.Failures, s.Skipped, s.FilterErrors} {
 		values = append(values, float64(n))
 	}
 	return values
@@ -84,7 +84,7 @@ var sinkUsageDocs = []metricDoc{
 		Help: "Size in bytes of the SQLite sinks' database files, including their write-ahead logs."},
 }
 
-func (m *metrics) sinkUsageMetrics(usage func() Taken) {
+func (m *metrics) sinkUsageMetrics(usage func() SinkUsage) {
 	m.group(sinkUsageDocs, func(emit func(int, float64, ...string)) {
 		now := usage()
 		emit(0, float64(now.Connections))

@@ -17,10 +17,10 @@ func TestSubscriptionMetrics(t *testing.T) {
 	m.subscriptionMetrics(func(context.Context, int) []*subscription.Summary {
 		return []*subscription.Summary{{Subscription: subscription.Others}, {
 			Subscription: "mails", States: map[string]int{subscription.Stopped: 1, subscription.Running: 2}, Lag: 7, Parked: 3,
-			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, Unanswered: 6,
+			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, FilterErrors: 6,
 		}}
 	})
-	m.sinkUsageMetrics(func() Taken { return Taken{Connections: 3, MySQLConnections: 2, FileBytes: 4096} })
+	m.sinkUsageMetrics(func() SinkUsage { return SinkUsage{Connections: 3, MySQLConnections: 2, FileBytes: 4096} })
 	page := httptest.NewRecorder()
 	m.handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range []string{

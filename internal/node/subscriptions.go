@@ -12,12 +12,12 @@ import (
 )
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
-func WithReceivers(all map[string]subscription.Factory) Option {
+func WithSinks(all map[string]subscription.Factory) Option {
 	return func(o *options) { o.sinks = all }
 }
 
 // WithSink adds one sink connector, replacing any earlier one with the same name.
-func WithReceiver(name string, open subscription.Factory) Option {
+func WithSink(name string, open subscription.Factory) Option {
 	return func(o *options) {
 		all := map[string]subscription.Factory{name: open}
 		for other, factory := range o.sinks {
@@ -30,7 +30,7 @@ func WithReceiver(name string, open subscription.Factory) Option {
 }
 
 // SinkUsage describes the database connections and disk space that sinks use.
-type Taken struct {
+type SinkUsage struct {
 	// Connections counts open PostgreSQL connections, and MySQLConnections those to MySQL and MariaDB.
 	Connections, MySQLConnections int
 	// FileBytes is the total size of the SQLite files and their write-ahead logs.
@@ -38,22 +38,22 @@ type Taken struct {
 }
 
 // WithSinkUsage sets the function that supplies the sink resource metrics.
-func WithTaken(taken func() Taken) Option { return func(o *options) { o.sinkUsage = taken } }
+func WithSinkUsage(taken func() SinkUsage) Option { return func(o *options) { o.sinkUsage = taken } }
 
 // busyBytes is the amount of queued append data above which a shard is busy, and delivery yields to appends.
 const busyBytes = 1 << 20
 
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
-func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage func() Taken) {
+func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage func() SinkUsage) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
 		Mine:     n.ownsFiles,
-		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().Laid, Factories: sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
+		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
-		Beside: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:  n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
+		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
+		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(usage)

@@ -74,9 +74,9 @@ func (l *fakeTable) has(n int) bool {
 
 func (l *fakeTable) sinks() Option {
 	open := func(*resource.Subscription) (subscription.Receiver, error) {
-		return subscription.Receiver{Ledger: l}, nil
+		return subscription.Receiver{TxSink: l}, nil
 	}
-	return WithReceivers(map[string]subscription.Factory{"postgres": open, "sqlite": open})
+	return WithSinks(map[string]subscription.Factory{"postgres": open, "sqlite": open})
 }
 
 func applySubscription(t *testing.T, n *Node, name string, spec string) {

@@ -10,14 +10,14 @@ import (
 // databaseSinks returns the option that adds the PostgreSQL and MySQL sinks.
 func databaseSinks() Option {
 	one, other := &postgres.Pools{}, &mysql.Pools{}
-	return WithReceivers(map[string]subscription.Factory{
+	return WithSinks(map[string]subscription.Factory{
 		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := one.Open(s, s.To.Postgres.URL.Value)
-			return subscription.Receiver{Ledger: l}, err
+			return subscription.Receiver{TxSink: l}, err
 		},
 		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
 			l, err := other.Open(s, s.To.MySQL.URL.Value)
-			return subscription.Receiver{Ledger: l}, err
+			return subscription.Receiver{TxSink: l}, err
 		},
 	})
 }

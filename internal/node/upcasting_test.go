@@ -107,7 +107,7 @@ func sumsOf(t *testing.T, files *sqlite.Files, table string) (rows string) {
 
 // After an event type and its field are renamed, every reader sees both old and new events under the new names.
 func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
-	files := &sqlite.Files{Folder: t.TempDir()}
+	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
 	older := olderAccount()
@@ -200,7 +200,7 @@ func TestOldEventsAreReadByTheirNewNames(t *testing.T) {
 // An event that cannot be migrated blocks only its own stream. Once the migration is fixed, the next attempt migrates
 // it again.
 func TestFixedMigrationIsRetried(t *testing.T) {
-	files := &sqlite.Files{Folder: t.TempDir()}
+	files := &sqlite.Files{Dir: t.TempDir()}
 	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
 	c := clientOf(t, n)
 	paysIn(t, c, "ann", "PaidIn", 0, `{"sum":"five"}`)

@@ -77,8 +77,8 @@ func checkAddress(name, addr string) error {
 
 func (c *Config) checkSizes() error {
 	switch {
-	case c.DiskFloor < minFreeDiskLowerBound:
-		return invalidSetting("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.DiskFloor), sizeText(minFreeDiskLowerBound))
+	case c.MinFreeDisk < minFreeDiskLowerBound:
+		return invalidSetting("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.MinFreeDisk), sizeText(minFreeDiskLowerBound))
 	case c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit:
 		return invalidSetting("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(minMemoryLimit))
 	case c.DrainTimeout < 0 || c.DrainTimeout > maxDrainTimeout:

@@ -16,7 +16,7 @@ import (
 const mask = "***"
 
 // Redactor removes a fixed set of secrets from text.
-type Words struct {
+type Redactor struct {
 	// texts are redacted wherever they occur, longest first.
 	texts []string
 	// names are redacted only as whole words, so that the user "shop" does not match "shopping".
@@ -25,7 +25,7 @@ type Words struct {
 
 // Of returns a Redactor for the given secrets. It redacts each secret as a whole and, for URLs, its components, in
 // literal, percent-encoded and decoded form.
-func Of(secrets ...string) (w Words) {
+func Of(secrets ...string) (w Redactor) {
 	for _, s := range secrets {
 		w.add(s)
 		for _, part := range Passwords(s) {
@@ -40,7 +40,7 @@ func Of(secrets ...string) (w Words) {
 	return w
 }
 
-func (w *Words) add(text string) {
+func (w *Redactor) add(text string) {
 	for _, form := range []string{text, decoded(text), url.QueryEscape(text), url.PathEscape(text), url.UserPassword("", text).String()[1:]} {
 		if form != "" {
 			w.texts = append(w.texts, form)
@@ -93,7 +93,7 @@ func names(s string) (parts []string) {
 }
 
 // Redact returns text with all secrets masked.
-func (w Words) Cut(text string) string {
+func (w Redactor) Redact(text string) string {
 	for _, word := range w.texts {
 		text = strings.ReplaceAll(text, word, mask)
 	}

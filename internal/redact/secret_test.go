@@ -26,7 +26,7 @@ func TestAddresses(t *testing.T) {
 		if err == nil {
 			continue
 		}
-		got := Of(c).Cut(err.Error() + " pa%ss@word pa%25ss%40word password=pa%ss@word user=ada host=db.internal")
+		got := Of(c).Redact(err.Error() + " pa%ss@word pa%25ss%40word password=pa%ss@word user=ada host=db.internal")
 		for _, word := range []string{"ss@word", "ss%40word", "%25ss", "ada", "internal"} {
 			if strings.Contains(got, word) {
 				t.Errorf("%s: %s is in %s", c, word, got)
@@ -44,7 +44,7 @@ func TestOtherTextIsKept(t *testing.T) {
 		"lookup db: no such host":          "lookup ***: no such host",
 		"db":                               "***",
 	} {
-		if got := w.Cut(text); got != want {
+		if got := w.Redact(text); got != want {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
 	}

@@ -17,8 +17,8 @@ const maxSecretBytes = 64 << 10
 
 // Store reads a node's secrets from files in a directory or from environment variables.
 type Store struct {
-	Folder string                           // empty if no directory is configured
-	Env    func(name string) (string, bool) // like os.LookupEnv
+	Dir string                           // empty if no directory is configured
+	Env func(name string) (string, bool) // like os.LookupEnv
 }
 
 // Variable returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
@@ -29,8 +29,8 @@ func Variable(name string) string {
 // Get returns the current value of a secret, without a trailing newline. The name must consist of a-z, 0-9 and dashes.
 // If the secret does not exist, the NotFound error explains where to put it.
 func (s Store) Get(name string) (string, error) {
-	if s.Folder != "" {
-		text, err := os.ReadFile(filepath.Join(s.Folder, name))
+	if s.Dir != "" {
+		text, err := os.ReadFile(filepath.Join(s.Dir, name))
 		switch {
 		case err == nil:
 			return s.clean(name, text)
@@ -42,8 +42,8 @@ func (s Store) Get(name string) (string, error) {
 		return s.clean(name, []byte(value))
 	}
 	place := "set the environment variable " + Variable(name) + " and restart the node, or configure a secrets directory with the secrets setting"
-	if s.Folder != "" {
-		place = "write it to the file " + filepath.Join(s.Folder, name)
+	if s.Dir != "" {
+		place = "write it to the file " + filepath.Join(s.Dir, name)
 	}
 	return "", errs.New(errs.NotFound, "secret %s not found on this node; %s", name, place).With("secret", name)
 }

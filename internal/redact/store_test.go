@@ -17,7 +17,7 @@ func TestStore(t *testing.T) {
 		}
 	}
 	variables := map[string]string{"GESTA_SECRET_MAIL_TOKEN": "Bearer x", "GESTA_SECRET_BOTH": "variable"}
-	s := Store{Folder: dir, Env: func(name string) (string, bool) { v, ok := variables[name]; return v, ok }}
+	s := Store{Dir: dir, Env: func(name string) (string, bool) { v, ok := variables[name]; return v, ok }}
 	for name, want := range map[string]string{"orders-db": "postgres://a:b@c/d", "marked": "key", "mail-token": "Bearer x", "both": "file"} {
 		if got, err := s.Get(name); err != nil || got != want {
 			t.Errorf("%s is %q, %v", name, got, err)
@@ -28,7 +28,7 @@ func TestStore(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	s.Folder = ""
+	s.Dir = ""
 	if _, err := s.Get("orders-db"); err == nil || !strings.Contains(err.Error(), "GESTA_SECRET_ORDERS_DB") {
 		t.Error(err)
 	}

@@ -38,7 +38,7 @@ func (a *Access) check(refuse refuseFunc) {
 		refuse("actions", "is empty; valid actions are %s", strings.Join(authz.Actions(), ", "))
 	}
 	r := a.Rule("")
-	topical := slices.ContainsFunc(r.Actions, authz.Action.Topical)
+	topical := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
 	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
 	case topical && len(a.Topics) == 0:

@@ -8,14 +8,14 @@ import (
 
 // AppliedVersions tracks the latest resource version that each worker has applied. The zero value is ready to use, and
 // it is safe for concurrent use.
-type Uptake struct {
+type AppliedVersions struct {
 	mu sync.Mutex
 	by map[*uint64]bool // each worker's latest applied version
 }
 
 // Begin registers a worker that has not applied any version yet. The worker calls took once it runs a version and no
 // earlier one, and calls end to unregister.
-func (u *Uptake) Begin() (took func(change uint64), end func()) {
+func (u *AppliedVersions) Begin() (took func(change uint64), end func()) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.by == nil {
@@ -39,7 +39,7 @@ func (u *Uptake) Begin() (took func(change uint64), end func()) {
 const pollInterval = 5 * time.Millisecond
 
 // Wait blocks until all workers have applied the given version or ctx is done.
-func (u *Uptake) Wait(ctx context.Context, change uint64) {
+func (u *AppliedVersions) Wait(ctx context.Context, change uint64) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for !u.allApplied(change) {
@@ -51,7 +51,7 @@ func (u *Uptake) Wait(ctx context.Context, change uint64) {
 	}
 }
 
-func (u *Uptake) allApplied(change uint64) bool {
+func (u *AppliedVersions) allApplied(change uint64) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for newest := range u.by {

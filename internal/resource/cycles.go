@@ -8,14 +8,14 @@ import (
 )
 
 // CycleDetector finds cycles among derived topics.
-type Circles struct {
+type CycleDetector struct {
 	names   []string // the sources of derived topics, in insertion order
 	sources map[string]*Source
 	readers map[string][]string // cache of the sources that read each topic
 }
 
 // Add adds a source. It ignores external sources, which cannot be part of a cycle.
-func (c *Circles) Add(name string, s *Source) {
+func (c *CycleDetector) Add(name string, s *Source) {
 	if s.Events == nil {
 		return
 	}
@@ -27,7 +27,7 @@ func (c *Circles) Add(name string, s *Source) {
 
 // readersOf returns the sources that read a topic. The result is cached, because every path would otherwise scan all
 // sources.
-func (c *Circles) readersOf(topic string) []string {
+func (c *CycleDetector) readersOf(topic string) []string {
 	all, known := c.readers[topic]
 	if !known {
 		for _, name := range c.names {
@@ -41,7 +41,7 @@ func (c *Circles) readersOf(topic string) []string {
 }
 
 // Check returns an error if a source's output leads back to its input, directly or through other sources and patterns.
-func (c *Circles) Check(name string) error {
+func (c *CycleDetector) Check(name string) error {
 	first := c.sources[name]
 	if first == nil {
 		return nil
@@ -61,7 +61,7 @@ func (c *Circles) Check(name string) error {
 }
 
 // findCycle extends a path of sources depth-first until it leads back to first. Sources in seen are dead ends.
-func (c *Circles) findCycle(first *Source, path []string, seen map[string]bool) []string {
+func (c *CycleDetector) findCycle(first *Source, path []string, seen map[string]bool) []string {
 	topic := c.sources[path[len(path)-1]].Topic
 	if first.Events.Reads(topic) {
 		return path

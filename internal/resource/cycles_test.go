@@ -6,7 +6,7 @@ import (
 )
 
 func TestCycles(t *testing.T) {
-	var c Circles
+	var c CycleDetector
 	for _, s := range []struct{ name, from, to string }{
 		{"one", "a", "b"}, {"two", "b", "c"}, {"three", "c", "d-1"}, {"back", "d-*", "a"},
 		{"aside", "d-*", "e"}, {"self", "self-*", "self-all"}, {"twin", "f", "g"}, {"twin back", "g", "f"}, {"into", "a", "g"},

@@ -21,7 +21,7 @@ import (
 )
 
 // MaxBytes limits the size of a resource, because every node holds all resources in memory.
-const MostBytes = 64 << 10
+const MaxBytes = 64 << 10
 
 // File is a text that contains resources. Name is optional and is used in error messages.
 type File struct {
@@ -220,8 +220,8 @@ func (r *reader) take(d *Declaration) {
 	if err := CheckName(d.Kind, d.Name); err != nil {
 		refuse("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
-	if len(d.Spec) > MostBytes {
-		refuse("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MostBytes)
+	if len(d.Spec) > MaxBytes {
+		refuse("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
 	}
 	if d.Was == d.Name {
 		refuse("was", "equals name; specify the previous name of the %s, or omit it", d.Kind)
@@ -326,7 +326,7 @@ func (k *kind) declare(members map[string]any) (*Declaration, error) {
 }
 
 // FromSpec builds a Declaration from a spec that was validated earlier.
-func Again(kind, name string, spec []byte) (*Declaration, error) {
+func FromSpec(kind, name string, spec []byte) (*Declaration, error) {
 	b, err := Parse(kind, spec)
 	return &Declaration{Kind: kind, Name: name, Spec: spec, Body: b}, err
 }

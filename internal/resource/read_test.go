@@ -182,7 +182,7 @@ func TestReadRefuses(t *testing.T) {
 		{"kind: topic\nname: \xff", "save or send it as UTF-8"},
 		{"a: &a [*a]", "kind is missing"},
 		{"kind: topic\nname: a\nshards: &a [*a]", "shards"},
-		{begin + "types: [" + strings.Repeat("a, ", MostBytes/4) + "a]", "it can have at most 65536"},
+		{begin + "types: [" + strings.Repeat("a, ", MaxBytes/4) + "a]", "it can have at most 65536"},
 	} {
 		found, err := Read(File{"f.yaml", []byte(c.text)})
 		if err == nil || errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), c.want) {

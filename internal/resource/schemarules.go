@@ -127,9 +127,9 @@ func (d *Declaration) With(body any) (*Declaration, error) {
 	if full.Body, err = Parse(d.Kind, spec); err != nil {
 		return nil, err
 	}
-	if len(spec) > MostBytes {
+	if len(spec) > MaxBytes {
 		return nil, Problems{d.Problem("",
-			"has %d bytes including referenced files; it can have at most %d, which is a fixed limit", len(spec), MostBytes)}.Err()
+			"has %d bytes including referenced files; it can have at most %d, which is a fixed limit", len(spec), MaxBytes)}.Err()
 	}
 	return &full, nil
 }

@@ -17,7 +17,7 @@ type Scope struct {
 }
 
 // MaxScopes limits how often topics can be added to a subscription, because each scope reads the log separately.
-const MostScopes = 32
+const MaxScopes = 32
 
 // ScopeOf returns the index of the scope that a topic belongs to, or -1.
 func ScopeOf(all []Scope, topic string) int {

@@ -5,16 +5,16 @@ import "github.com/gesta-db/gesta/internal/errs"
 // The limits on an Application. It is a single entry in the meta group's log, and blocks the group while it is
 // validated.
 const (
-	MostAtOnceBytes = 1 << 20
-	MostAtOnce      = 1000
+	MaxApplyBytes     = 1 << 20
+	MaxApplyResources = 1000
 	// maxTextBytes limits the total size of the files in one apply, including comments.
 	maxTextBytes = 4 << 20
 )
 
 // CheckSize returns an error if the application exceeds a limit.
 func (a *Application) CheckSize() error {
-	if n := len(a.Items); n > MostAtOnce {
-		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MostAtOnce).
+	if n := len(a.Items); n > MaxApplyResources {
+		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MaxApplyResources).
 			With("limit", "apply_resources")
 	}
 	size, places := 0, 0
@@ -26,12 +26,12 @@ func (a *Application) CheckSize() error {
 			places += len(scope.From)
 		}
 	}
-	if size > MostAtOnceBytes {
-		return errs.New(errs.TooLarge, "the resources have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", size, MostAtOnceBytes).
+	if size > MaxApplyBytes {
+		return errs.New(errs.TooLarge, "the resources have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", size, MaxApplyBytes).
 			With("limit", "apply_bytes")
 	}
-	if places > MostAtOnceBytes {
-		return errs.New(errs.TooLarge, "the starting positions of the subscriptions have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", places, MostAtOnceBytes).
+	if places > MaxApplyBytes {
+		return errs.New(errs.TooLarge, "the starting positions of the subscriptions have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", places, MaxApplyBytes).
 			With("limit", "apply_bytes")
 	}
 	return nil

@@ -88,7 +88,9 @@ type Application struct {
 }
 
 // HasKafkaBacked reports whether the application contains a Kafka-backed topic.
-func (a *Application) Truths() bool { return a.anyTopic(func(t *Topic) bool { return t.Kafka != nil }) }
+func (a *Application) HasKafkaBacked() bool {
+	return a.anyTopic(func(t *Topic) bool { return t.Kafka != nil })
+}
 
 // Removes reports whether the application contains a topic with a retention policy.
 func (a *Application) Removes() bool { return a.anyTopic(func(t *Topic) bool { return t.Keep != nil }) }

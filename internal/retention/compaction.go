@@ -31,7 +31,7 @@ type compactor struct {
 type scanState struct {
 	segment uint64
 	rule    Rule
-	mode    *shard.Replacing
+	mode    *shard.CompactionMode
 }
 
 // sameCompaction reports whether two policies supersede the same events.
@@ -143,7 +143,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 	if !e.Sealed {
 		return nil
 	}
-	due := map[string]*shard.Replacing{}
+	due := map[string]*shard.CompactionMode{}
 	has := false
 	err := c.topicsIn(e, func(topic string, events uint64) {
 		r := rules[topic]
@@ -157,7 +157,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 	if err != nil || !has {
 		return err
 	}
-	err = c.Shard.Replaced(ctx, e.Segment, func(topic, key []byte) *shard.Replacing {
+	err = c.Shard.SelectSuperseded(ctx, e.Segment, func(topic, key []byte) *shard.CompactionMode {
 		if mode := due[string(topic)]; mode != &systemReplacing {
 			return mode
 		}
@@ -181,7 +181,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 
 // due returns the compaction mode with which to scan a segment for a topic. It returns nil if the segment is too new,
 // is still needed by a reader, or was already scanned.
-func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting laggingReaders) *shard.Replacing {
+func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting laggingReaders) *shard.CompactionMode {
 	at, known := c.scanned[topic]
 	if !known {
 		at.mode = r.mode()
@@ -197,14 +197,14 @@ func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting lagging
 }
 
 // mode translates the policy into the shard's compaction mode.
-func (r *Rule) mode() *shard.Replacing {
+func (r *Rule) mode() *shard.CompactionMode {
 	switch {
 	case r == &systemRule:
 		return &systemReplacing
 	case r.Newest:
-		return &shard.Replacing{Newest: true}
+		return &shard.CompactionMode{Newest: true}
 	}
-	return &shard.Replacing{States: event.States{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
+	return &shard.CompactionMode{States: event.States{Type: r.State.Type, Versions: []uint32{r.State.Version}}, Spares: r.Spares}
 }
 
 // remove deletes the selected events, unless a reader now needs them.

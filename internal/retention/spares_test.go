@@ -55,10 +55,10 @@ func TestManySparesAreNotRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mode := &shard.Replacing{States: event.States{Type: "order", Versions: []uint32{3}}, Spares: spares}
+	mode := &shard.CompactionMode{States: event.States{Type: "order", Versions: []uint32{3}}, Spares: spares}
 	var found shard.Selection
 	before := disk.read.Load()
-	if err := x.s.Replaced(t.Context(), all[len(all)-2].Segment, func(_, _ []byte) *shard.Replacing { return mode }, &found); err != nil {
+	if err := x.s.SelectSuperseded(t.Context(), all[len(all)-2].Segment, func(_, _ []byte) *shard.CompactionMode { return mode }, &found); err != nil {
 		t.Fatal(err)
 	}
 	if n := found.Len(); n != states-spares-1 {

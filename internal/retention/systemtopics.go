@@ -13,18 +13,18 @@ import (
 // systemRule is the policy of the system topics. systemReplacing is a sentinel that defers the choice to systemStreams.
 var (
 	systemRule      = Rule{Newest: true}
-	systemReplacing shard.Replacing
+	systemReplacing shard.CompactionMode
 )
 
 // systemStreams holds the compaction modes of system streams.
-type systemStreams struct{ cursor, newest shard.Replacing }
+type systemStreams struct{ cursor, newest shard.CompactionMode }
 
 func newSystemStreams() systemStreams {
-	return systemStreams{shard.Replacing{States: event.States{All: true}}, shard.Replacing{Newest: true}}
+	return systemStreams{shard.CompactionMode{States: event.States{All: true}}, shard.CompactionMode{Newest: true}}
 }
 
 // modeFor returns the compaction mode of a system stream. A cursor's key has two parts.
-func (o *systemStreams) modeFor(topic, key []byte) *shard.Replacing {
+func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {
 		return &o.cursor
 	}

@@ -51,11 +51,11 @@ type documents struct {
 
 // BreakingChanges lists the differences that make next reject data that s accepts. A new optional field is not
 // reported, although existing data could have a field of that name; the caller checks stored events for that.
-func (s *JSON) Breaks(next *JSON) []Change { return compareJSON(s, next, false) }
+func (s *JSON) BreakingChanges(next *JSON) []Change { return compareJSON(s, next, false) }
 
 // ForwardBreakingChanges lists the differences that make next accept data that a reader who knows only s does not
 // expect.
-func (s *JSON) Surprises(next *JSON) []Change { return compareJSON(next, s, true) }
+func (s *JSON) ForwardBreakingChanges(next *JSON) []Change { return compareJSON(next, s, true) }
 
 // Fields returns the top-level properties that the schema declares.
 func (s *JSON) Fields() []string {

@@ -37,7 +37,7 @@ func TestBreakingChanges(t *testing.T) {
 		edit(`"type": "object"`, `"type": "object", "not": {}`):                     "data | not none | not {}",
 	} {
 		got := ""
-		for _, c := range parsed(t, was).Breaks(parsed(t, now)) {
+		for _, c := range parsed(t, was).BreakingChanges(parsed(t, now)) {
 			got = c.Field + " | " + c.Was + " | " + c.Now
 			break
 		}
@@ -45,12 +45,12 @@ func TestBreakingChanges(t *testing.T) {
 			t.Errorf("%s\n got %s\nwant %s", now, got, want)
 		}
 	}
-	if c := parsed(t, was).Surprises(parsed(t, edit(`"paid"`, `"paid", "sent"`))); len(c) != 1 ||
+	if c := parsed(t, was).ForwardBreakingChanges(parsed(t, edit(`"paid"`, `"paid", "sent"`))); len(c) != 1 ||
 		c[0].Field != "data.state" {
 		t.Errorf("forward compatibility of a new value: %v", c)
 	}
 	tree := `{"properties": {"children": {"items": {"$ref": "#"}}, "n": {"type": "string"}}}`
-	if c := parsed(t, tree).Breaks(parsed(t, strings.Replace(tree, `"string"`, `"null"`, 1))); len(c) != 1 ||
+	if c := parsed(t, tree).BreakingChanges(parsed(t, strings.Replace(tree, `"string"`, `"null"`, 1))); len(c) != 1 ||
 		c[0].Field != "data.n" {
 		t.Errorf("in a tree: %v", c)
 	}
@@ -107,7 +107,7 @@ func TestCompatibleEditAcceptsOldData(t *testing.T) {
 		mutate(t, edited, names)
 		next, _ := json.Marshal(edited)
 		now, problem := ParseJSON(next, nil)
-		if len(problem) > 0 || len(was.Breaks(now)) > 0 {
+		if len(problem) > 0 || len(was.BreakingChanges(now)) > 0 {
 			return
 		}
 		doc, _ := json.Marshal(anyValue(2).Draw(t, "data"))
@@ -188,7 +188,7 @@ func TestBreakingChangesInMessages(t *testing.T) {
 		"message A { repeated string a = 1; B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; }":               "data.a",
 	} {
 		got := ""
-		if c := was.Breaks(form(text)); len(c) > 0 {
+		if c := was.BreakingChanges(form(text)); len(c) > 0 {
 			got = c[0].Field
 		}
 		if got != want {

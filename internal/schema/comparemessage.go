@@ -9,10 +9,14 @@ import (
 
 // BreakingChanges lists the differences that make next decode existing data differently. Fields and messages may be
 // renamed, because names are not encoded.
-func (m *Message) Breaks(next *Message) []Change { return compareMessages(m.kind, next.kind, false) }
+func (m *Message) BreakingChanges(next *Message) []Change {
+	return compareMessages(m.kind, next.kind, false)
+}
 
 // ForwardBreakingChanges lists the values that next allows and that a reader who knows only m does not expect.
-func (m *Message) Surprises(next *Message) []Change { return compareMessages(next.kind, m.kind, true) }
+func (m *Message) ForwardBreakingChanges(next *Message) []Change {
+	return compareMessages(next.kind, m.kind, true)
+}
 
 func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Change {
 	c := messageComparison{seen: map[messagePair]bool{}, values: values, meter: meter{maxCompareSteps}}

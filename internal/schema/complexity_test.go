@@ -116,14 +116,14 @@ func TestComparisonsAreBounded(t *testing.T) {
 		return parsed(t, `{"$defs": {`+each(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`)+
 			`"x": {}}, "properties": {"a": {"$ref": "#/$defs/d0"}}}`)
 	}
-	if got := ring(300).Breaks(ring(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
+	if got := ring(300).BreakingChanges(ring(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
 		t.Errorf("JSON rings of different lengths: %d changes", len(got))
 	}
-	if got := ring(300).Breaks(ring(300)); got != nil {
+	if got := ring(300).BreakingChanges(ring(300)); got != nil {
 		t.Errorf("equal JSON rings: %v", got)
 	}
 	messages := func(n int) *Message { return mustCompile(t, each(n, "message M{i} { M{next} next = 1; }")) }
-	if got := messages(300).Breaks(messages(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
+	if got := messages(300).BreakingChanges(messages(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
 		t.Errorf("Protobuf rings of different lengths: %d changes", len(got))
 	}
 	diamonds := func(last string) *Message {

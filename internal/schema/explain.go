@@ -49,8 +49,8 @@ func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError)
 }
 
 // explain converts the first error, by location, that the library found in a schema document.
-func explain(e *jsonschema.ValidationError) *Misfit {
-	var first *Misfit
+func explain(e *jsonschema.ValidationError) *Violation {
+	var first *Violation
 	for _, leaf := range leaves(e) {
 		m := newViolation(locate(leaf.InstanceLocation), leaf.ErrorKind)
 		if first == nil || m.Error() < first.Error() {
@@ -72,18 +72,18 @@ func locate(tokens []string) (path string) {
 	return path
 }
 
-func newViolation(path string, k jsonschema.ErrorKind) *Misfit {
+func newViolation(path string, k jsonschema.ErrorKind) *Violation {
 	switch k := k.(type) {
 	case *kind.Required:
-		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is missing"}
+		return &Violation{Field: memberPath(path, k.Missing[0]), Rule: "is missing"}
 	case *kind.Dependency:
-		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
+		return &Violation{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.DependentRequired:
-		return &Misfit{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
+		return &Violation{Field: memberPath(path, k.Missing[0]), Rule: "is required by the presence of " + k.Prop}
 	case *kind.AdditionalProperties:
-		return &Misfit{Field: memberPath(path, slices.Min(k.Properties)), Rule: "is not a field in the schema"}
+		return &Violation{Field: memberPath(path, slices.Min(k.Properties)), Rule: "is not a field in the schema"}
 	}
-	return &Misfit{Field: path, Rule: rule(k)}
+	return &Violation{Field: path, Rule: rule(k)}
 }
 
 // rule describes the constraint that a value violates. It reveals at most the value's type.

@@ -40,14 +40,14 @@ var formats = []string{
 
 // ParseJSON compiles a JSON Schema. refs holds the documents that it references, by name; nothing is ever loaded from a
 // file or URL. Keywords that would have no effect are reported as problems too, in a deterministic order.
-func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, problems []Misfit) {
+func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, problems []Violation) {
 	if err := errs.Guard(func() error { s, problems = parseJSON(text, refs); return nil }); err != nil {
-		return nil, []Misfit{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
+		return nil, []Violation{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
 	}
 	return s, problems
 }
 
-func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
+func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
 	c.UseLoader(noLoader{})
@@ -60,7 +60,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 		}
 		doc, problem := document(path, body)
 		if problem != nil {
-			return nil, []Misfit{*problem}
+			return nil, []Violation{*problem}
 		}
 		if name == itself {
 			s.doc = doc
@@ -70,7 +70,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 		all.draft = draftOf(doc)
 		all.schema(path, doc)
 		if err := c.AddResource(addressOf(name), doc); err != nil {
-			return nil, []Misfit{{Field: path, Rule: "is not a valid document name"}}
+			return nil, []Violation{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
 	if len(all.problems) > 0 {
@@ -78,11 +78,11 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Misfit) {
 	}
 	compiled, err := c.Compile(addressOf(itself))
 	if err != nil {
-		return nil, []Misfit{all.explain(err)}
+		return nil, []Violation{all.explain(err)}
 	}
 	s.graph = newGraph(compiled)
 	if m := s.findCycle(); m != nil {
-		return nil, []Misfit{*m}
+		return nil, []Violation{*m}
 	}
 	s.table = s.quickOf()
 	return s, nil
@@ -103,30 +103,30 @@ func addressOf(name string) string {
 	return base + (&url.URL{Path: strings.TrimPrefix(name, "./")}).EscapedPath()
 }
 
-func document(path string, text []byte) (any, *Misfit) {
+func document(path string, text []byte) (any, *Violation) {
 	if i := longNumber(text); i >= 0 {
-		return nil, &Misfit{Field: path, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",
+		return nil, &Violation{Field: path, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",
 			maxDigits)}
 	}
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
 	if err != nil {
-		return nil, &Misfit{Field: path, Rule: "is not valid JSON: " + err.Error()}
+		return nil, &Violation{Field: path, Rule: "is not valid JSON: " + err.Error()}
 	}
 	return doc, nil
 }
 
 // findCycle reports a reference cycle that does not descend into the data.
-func (s *JSON) findCycle() *Misfit {
+func (s *JSON) findCycle() *Violation {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
 		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
-			return &Misfit{Rule: "has a reference cycle that does not descend into the data"}
+			return &Violation{Rule: "has a reference cycle that does not descend into the data"}
 		}
 	}
 	return nil
 }
 
 // explain converts a compile error of the library into a Violation that locates it in the schema.
-func (r *linter) explain(err error) Misfit {
+func (r *linter) explain(err error) Violation {
 	var (
 		shape *jsonschema.SchemaValidationError
 		regex *jsonschema.InvalidRegexError
@@ -142,18 +142,18 @@ func (r *linter) explain(err error) Misfit {
 		}
 		return *m
 	case errors.As(err, &regex):
-		return Misfit{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + re2Hint}
+		return Violation{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + re2Hint}
 	case errors.As(err, &load):
-		return Misfit{Field: r.pathOf(load.URL),
+		return Violation{Field: r.pathOf(load.URL),
 			Rule: "has an unresolved reference; the server does not load files or URLs, but `gesta apply` uploads files referenced by relative path"}
 	}
 	text := err.Error()
 	for _, ref := range r.refs {
 		if _, fragment, _ := strings.Cut(ref.to, "#"); fragment != "" && strings.Contains(text, fragment) {
-			return Misfit{Field: ref.path, Rule: "refers to a location that does not exist"}
+			return Violation{Field: ref.path, Rule: "refers to a location that does not exist"}
 		}
 	}
-	return Misfit{Rule: strings.ReplaceAll(text, base, "")}
+	return Violation{Rule: strings.ReplaceAll(text, base, "")}
 }
 
 // re2Hint explains the supported pattern syntax.
@@ -186,8 +186,8 @@ func pathAt(address string) (path string) {
 
 // Check validates data and returns the violation, or nil if it is valid. The data may have a byte-order mark or be in
 // UTF-16.
-func (s *JSON) Check(data []byte) *Misfit {
-	return Guard(func() *Misfit {
+func (s *JSON) Check(data []byte) *Violation {
+	return Guard(func() *Violation {
 		if s.table.certainlyValid(data) {
 			return nil
 		}
@@ -196,18 +196,18 @@ func (s *JSON) Check(data []byte) *Misfit {
 }
 
 // validateFully decodes the data and runs the full validator.
-func (s *JSON) validateFully(data []byte) *Misfit {
+func (s *JSON) validateFully(data []byte) *Violation {
 	if err := cost.CheckJSON(data, cost.MaxPayload, ""); err != nil {
 		return overLimit(err)
 	}
 	if i := longNumber(data); i >= 0 {
-		return &Misfit{Field: pathAfter(data[:i]),
+		return &Violation{Field: pathAfter(data[:i]),
 			Rule: fmt.Sprintf("is a number whose length or exponent exceeds %d digits, which is not supported",
 				maxDigits)}
 	}
 	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
-		return &Misfit{Field: root, Rule: "is not valid JSON"}
+		return &Violation{Field: root, Rule: "is not valid JSON"}
 	}
 	return s.graph.check(v, len(data))
 }

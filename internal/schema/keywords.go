@@ -72,15 +72,15 @@ func draftOf(doc any) int {
 type linter struct {
 	draft    int
 	formats  []string
-	problems []Misfit
+	problems []Violation
 	refs     []reference
 }
 
 // reference is a $ref and its path in the schema.
 type reference struct{ path, to string }
 
-func (r *linter) refuse(path, format string, args ...any) *Misfit {
-	r.problems = append(r.problems, Misfit{Field: path, Rule: fmt.Sprintf(format, args...)})
+func (r *linter) refuse(path, format string, args ...any) *Violation {
+	r.problems = append(r.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
 	return &r.problems[len(r.problems)-1]
 }
 

@@ -111,11 +111,11 @@ const maxMessageDepth = 1000
 
 // Check validates encoded data and returns the violation, or nil if it is valid. Unknown fields are allowed, because a
 // later version may define them.
-func (m *Message) Check(data []byte) *Misfit {
-	return Guard(func() *Misfit { return m.validate(data) })
+func (m *Message) Check(data []byte) *Violation {
+	return Guard(func() *Violation { return m.validate(data) })
 }
 
-func (m *Message) validate(data []byte) *Misfit {
+func (m *Message) validate(data []byte) *Violation {
 	if problem := m.check(data, maxMessageDepth); problem != nil {
 		problem.Field = strings.TrimSuffix(root+"."+problem.Field, ".")
 		return problem
@@ -130,12 +130,12 @@ func (m *Message) validate(data []byte) *Misfit {
 	}
 	whole := dynamicpb.NewMessage(m.kind)
 	if err := proto.Unmarshal(data, whole); err != nil {
-		return &Misfit{Field: root, Rule: "lacks a field that " + m.name + " requires"}
+		return &Violation{Field: root, Rule: "lacks a field that " + m.name + " requires"}
 	}
 	return nil
 }
 
-var errTruncated = &Misfit{Rule: "is not a valid Protobuf message: a field is truncated"}
+var errTruncated = &Violation{Rule: "is not a valid Protobuf message: a field is truncated"}
 
 // Unknown returns the encoded top-level fields of data that the message does not define.
 func (m *Message) Unknown(data []byte) (fields []byte) {
@@ -152,9 +152,9 @@ func (m *Message) Unknown(data []byte) (fields []byte) {
 	return fields
 }
 
-func (l *layout) check(b []byte, deep int) *Misfit {
+func (l *layout) check(b []byte, deep int) *Violation {
 	if deep == 0 {
-		return &Misfit{Rule: fmt.Sprintf("has more than %d levels of nested messages", maxMessageDepth)}
+		return &Violation{Rule: fmt.Sprintf("has more than %d levels of nested messages", maxMessageDepth)}
 	}
 	for len(b) > 0 {
 		number, wire, n := protowire.ConsumeTag(b)
@@ -177,15 +177,15 @@ func (l *layout) check(b []byte, deep int) *Misfit {
 	return nil
 }
 
-func truncated() *Misfit { m := *errTruncated; return &m }
+func truncated() *Violation { m := *errTruncated; return &m }
 
-func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, deep int) *Misfit {
+func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, deep int) *Violation {
 	switch {
 	case s.packed && wire == protowire.BytesType:
 		value, _ = protowire.ConsumeBytes(value)
 		return s.checkPacked(value)
 	case wire != s.wire:
-		return &Misfit{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
+		return &Violation{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
 	case wire == protowire.StartGroupType:
 		value, _ = protowire.ConsumeGroup(number, value)
 		return s.in.check(value, deep-1)
@@ -197,17 +197,17 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 		return s.in.check(value, deep-1)
 	}
 	if s.text && !utf8.Valid(value) {
-		return &Misfit{Rule: "is not valid UTF-8"}
+		return &Violation{Rule: "is not valid UTF-8"}
 	}
 	return nil
 }
 
 // checkPacked checks that no value of a packed field is truncated.
-func (s *slot) checkPacked(b []byte) *Misfit {
+func (s *slot) checkPacked(b []byte) *Violation {
 	for len(b) > 0 {
 		n := protowire.ConsumeFieldValue(1, s.wire, b)
 		if n < 0 {
-			return &Misfit{Rule: "has a truncated packed value"}
+			return &Violation{Rule: "has a truncated packed value"}
 		}
 		b = b[n:]
 	}

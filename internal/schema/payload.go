@@ -89,7 +89,7 @@ func asNumber(v any) any {
 }
 
 // FromJSON converts JSON to an encoded message, or returns the violation that prevents it.
-func (m *Message) FromJSON(text []byte) (data []byte, problem *Misfit) {
+func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 	data, _, err := m.set.Encode(m.name, text)
 	if err == nil {
 		return data, nil
@@ -99,9 +99,9 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Misfit) {
 	case errs.TooLarge:
 		return nil, overLimit(err)
 	case errs.Internal:
-		return nil, &Misfit{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
+		return nil, &Violation{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
 	}
-	problem = &Misfit{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
+	problem = &Violation{Field: e.Details["field"], Rule: "has a value that is invalid for " + m.name + ""}
 	if strings.Contains(e.Message, "unknown field") { // the library's message may quote values, so it is not passed on
 		problem.Rule = "is not a field of " + m.name
 		problem.Known = m.Fields()

@@ -10,7 +10,7 @@ import (
 
 // Violation describes where data or a schema is invalid, and which rule it breaks. It never contains a value from the
 // data.
-type Misfit struct {
+type Violation struct {
 	// Field is the path of the value, such as data.items[2].price. For an invalid schema, it is a path in the schema.
 	Field string
 	// Rule completes a sentence that starts with Field, for example "is missing".
@@ -25,20 +25,20 @@ type Misfit struct {
 
 // Guard returns the result of check. If check panics, it returns a Violation with Panic set, so that the data is not
 // mistaken for valid.
-func Guard(check func() *Misfit) (m *Misfit) {
+func Guard(check func() *Violation) (m *Violation) {
 	if err := errs.Guard(func() error { m = check(); return nil }); err != nil {
-		return &Misfit{Field: root, Rule: "cannot be validated: " + err.Error(), Panic: err}
+		return &Violation{Field: root, Rule: "cannot be validated: " + err.Error(), Panic: err}
 	}
 	return m
 }
 
 // overLimit converts a too_large error about the data.
-func overLimit(err error) *Misfit {
-	return &Misfit{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
+func overLimit(err error) *Violation {
+	return &Violation{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
 }
 
 // Code returns the error code with which to refuse the data.
-func (m *Misfit) Code() errs.Code {
+func (m *Violation) Code() errs.Code {
 	switch {
 	case m.Panic != nil:
 		return errs.Internal
@@ -49,10 +49,10 @@ func (m *Misfit) Code() errs.Code {
 }
 
 // Unwrap returns the recovered panic, if there is one.
-func (m *Misfit) Unwrap() error { return m.Panic }
+func (m *Violation) Unwrap() error { return m.Panic }
 
 // Error returns the field followed by the rule.
-func (m *Misfit) Error() string { return strings.TrimSpace(m.Field + " " + m.Rule) }
+func (m *Violation) Error() string { return strings.TrimSpace(m.Field + " " + m.Rule) }
 
 // plainName matches the names that need no quotes in a path.
 var plainName = regexp.MustCompile(`^[\pL_$][\pL\pN_$-]{0,59}$`)

@@ -50,11 +50,11 @@ func (g *graph) validate(doc any, size int, exhaustive bool) (o outcome, ok bool
 func stepLimit(size int) int { return baseSteps + stepsPerByte*size }
 
 // check returns the violation to report for a document of size bytes, or nil if it is valid.
-func (g *graph) check(doc any, size int) *Misfit {
+func (g *graph) check(doc any, size int) *Violation {
 	o, ok := g.validate(doc, size, false)
 	switch {
 	case !ok:
-		return &Misfit{Field: root, Limit: "schema_steps", Rule: fmt.Sprintf("takes more than %d steps or %d nested "+
+		return &Violation{Field: root, Limit: "schema_steps", Rule: fmt.Sprintf("takes more than %d steps or %d nested "+
 			"subschemas to validate, which is a fixed limit; simplify the schema or the data", stepLimit(size), maxApplyDepth)}
 	case o.valid():
 		return nil

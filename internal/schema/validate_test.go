@@ -256,6 +256,6 @@ func FuzzValidator(f *testing.F) {
 		if m := s.Check(data); m != nil && m.Panic != nil {
 			t.Fatal(errs.AsPanic(m).Stack)
 		}
-		s.Breaks(s)
+		s.BreakingChanges(s)
 	})
 }

@@ -29,7 +29,7 @@ func (a *violation) before(b *violation) bool {
 }
 
 // describe reports the violation without revealing any value of the data.
-func (a *violation) describe() *Misfit {
+func (a *violation) describe() *Violation {
 	const maxPlace = 1024
 	path := root
 	for ; a.inner != nil; a = a.inner {

@@ -149,7 +149,7 @@ func (c *Core) writeCommandAndReply(b *builder, cmd *event.Command, reply *event
 }
 
 // writeAttachments writes the command, reply and snapshot that are attached to a single event, ahead of that event.
-func (c *Core) writeAttachments(b *builder, s *event.Append, attached *event.Beside, revision uint64) {
+func (c *Core) writeAttachments(b *builder, s *event.Append, attached *event.DecisionData, revision uint64) {
 	if len(attached.CommandID) > 0 {
 		c.writeCommandAndReply(b, &event.Command{Topic: s.Topic, Key: s.Key, ID: attached.CommandID, Digest: attached.Digest, Events: []uint32{1}}, attached.Reply)
 	}

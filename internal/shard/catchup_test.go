@@ -141,7 +141,7 @@ func TestRunningShardsShip(t *testing.T) {
 	}
 	c.deaf.Store(0)
 	m := <-c.offers
-	f := Fetching{FS: vfs.OS(), Dir: c.shardDir(slow), Manifest: m, Sources: []Source{dirSource(c.shardDir(m.Sender))}, Pace: Budget(100 << 20)}
+	f := FetchOptions{FS: vfs.OS(), Dir: c.shardDir(slow), Manifest: m, Sources: []Source{dirSource(c.shardDir(m.Sender))}, Pace: Budget(100 << 20)}
 	if err := Fetch(t.Context(), f); err != nil {
 		t.Fatal(err)
 	}

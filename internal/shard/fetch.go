@@ -45,7 +45,7 @@ func (p Pace) wait(ctx context.Context, bytes int) error {
 }
 
 // FetchOptions configures Fetch.
-type Fetching struct {
+type FetchOptions struct {
 	FS       vfs.FS
 	Dir      string // the shard's directory
 	Manifest Manifest
@@ -58,7 +58,7 @@ type Fetching struct {
 // shard is open, and returns once all of them are durable and verified. It may be interrupted at any time, even by a
 // crash; intact data is not fetched again. It returns errs.Unavailable, errs.NoSpace, errs.Corrupt if no source has an
 // intact copy, or an error from a Source.
-func Fetch(ctx context.Context, f Fetching) error {
+func Fetch(ctx context.Context, f FetchOptions) error {
 	in := filepath.Join(f.Dir, incomingDir)
 	if err := f.prepareDir(in); err != nil {
 		return err
@@ -76,7 +76,7 @@ func Fetch(ctx context.Context, f Fetching) error {
 }
 
 // prepareDir creates the directory and deletes the leftovers of other manifests from it.
-func (f *Fetching) prepareDir(in string) error {
+func (f *FetchOptions) prepareDir(in string) error {
 	if err := f.FS.MkdirAll(in); err != nil {
 		return diskError(err, in)
 	}
@@ -99,16 +99,16 @@ func (f *Fetching) prepareDir(in string) error {
 	return f.sync(in)
 }
 
-func (f *Fetching) sync(in string) error {
+func (f *FetchOptions) sync(in string) error {
 	return diskError(errors.Join(f.FS.SyncDir(in), f.FS.SyncDir(f.Dir)), in)
 }
 
-func (f *Fetching) log(dir string) seglog.Options {
+func (f *FetchOptions) log(dir string) seglog.Options {
 	return seglog.Options{FS: f.FS, Dir: dir, Shard: uint64(f.Manifest.Shard)}
 }
 
 // has reports whether a directory contains a sealed segment with the piece's entries, possibly compacted differently.
-func (f *Fetching) has(dir string, p *Piece) bool {
+func (f *FetchOptions) has(dir string, p *Piece) bool {
 	s, err := seglog.Describe(f.log(dir), p.First)
 	return err == nil && f.fits(p, s)
 }
@@ -116,7 +116,7 @@ func (f *Fetching) has(dir string, p *Piece) bool {
 // fits reports whether a file can stand in for a piece: it covers the same entries, possibly in another generation. The
 // removal record for that generation must be covered by the manifest, so that events are never missing without the
 // events that supersede them. Any outstanding compaction is repeated locally.
-func (f *Fetching) fits(p *Piece, s seglog.Segment) bool {
+func (f *FetchOptions) fits(p *Piece, s seglog.Segment) bool {
 	if s.Generation == p.Generation {
 		return s.Last == p.Last && s.Digest == p.Digest
 	}
@@ -124,7 +124,7 @@ func (f *Fetching) fits(p *Piece, s seglog.Segment) bool {
 }
 
 // fetchSegment tries each source in turn for a segment.
-func (f *Fetching) fetchSegment(ctx context.Context, in string, p *Piece) (err error) {
+func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return diskError(err, in) // it was of another generation, or corrupt
@@ -140,7 +140,7 @@ func (f *Fetching) fetchSegment(ctx context.Context, in string, p *Piece) (err e
 
 // fetchFrom fetches a segment from one source, resuming an interrupted attempt, and renames the file once it is
 // verified.
-func (f *Fetching) fetchFrom(ctx context.Context, src Source, in string, p *Piece) (err error) {
+func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	for range maxFetchAttempts {
 		if err = f.transfer(ctx, src, in, p); err != nil {
@@ -174,7 +174,7 @@ func (f *Fetching) fetchFrom(ctx context.Context, src Source, in string, p *Piec
 
 // uncache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the data
 // that clients read.
-func (f *Fetching) uncache(path string) {
+func (f *FetchOptions) uncache(path string) {
 	if file, err := f.FS.Open(path); err == nil {
 		vfs.Uncache(file)
 		_ = file.Close()
@@ -183,7 +183,7 @@ func (f *Fetching) uncache(path string) {
 
 // fetchTable fetches a segment's index table if there is one. The table saves the next open from reading the segment,
 // and is verified then. Only a full disk and a canceled ctx are errors.
-func (f *Fetching) fetchTable(ctx context.Context, src Source, in string, p *Piece) error {
+func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p *Piece) error {
 	name := filepath.Base(IndexFile("", p.First))
 	path := filepath.Join(in, name)
 	if err := f.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -209,7 +209,7 @@ func (f *Fetching) fetchTable(ctx context.Context, src Source, in string, p *Pie
 var errEnough = errors.New("enough")
 
 // transfer copies a file. It resumes after the intact prefix of a partial copy of the same file.
-func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece) error {
+func (f *FetchOptions) transfer(ctx context.Context, src Source, in string, p *Piece) error {
 	name := seglog.Name(p.First)
 	page, err := f.fetchHeader(ctx, src, name)
 	if err != nil {
@@ -234,7 +234,7 @@ func (f *Fetching) transfer(ctx context.Context, src Source, in string, p *Piece
 }
 
 // fetchHeader fetches a file's header, which identifies it uniquely.
-func (f *Fetching) fetchHeader(ctx context.Context, src Source, name string) (page []byte, err error) {
+func (f *FetchOptions) fetchHeader(ctx context.Context, src Source, name string) (page []byte, err error) {
 	err = src.Fetch(ctx, name, 0, func(b []byte) error {
 		if page = append(page, b...); len(page) >= seglog.HeaderBytes {
 			page = page[:seglog.HeaderBytes]
@@ -249,7 +249,7 @@ func (f *Fetching) fetchHeader(ctx context.Context, src Source, name string) (pa
 }
 
 // resume opens the partial file and truncates it to its intact prefix.
-func (f *Fetching) resume(in string, p *Piece, page []byte) (w *incomingFile, whole int64, err error) {
+func (f *FetchOptions) resume(in string, p *Piece, page []byte) (w *incomingFile, whole int64, err error) {
 	name := seglog.Name(p.First) + partExt
 	path := filepath.Join(in, name)
 	file, err := f.FS.Open(path)
@@ -356,8 +356,8 @@ func (s *Shard) Segments() []seglog.Segment {
 	return s.disk.Log.Segments()
 }
 
-// Kept returns the first retained entry of the log. Files may still contain earlier entries.
-func (s *Shard) Kept() uint64 { return s.removed.load().Entry }
+// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+func (s *Shard) StoredReason() uint64 { return s.removed.load().Entry }
 
 // Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
 func (s *Shard) Replace(first uint64, from string) error {

@@ -45,7 +45,7 @@ func BenchmarkFetch(b *testing.B) {
 		if err := os.RemoveAll(filepath.Join(to, incomingDir)); err != nil {
 			b.Fatal(err)
 		}
-		if err := Fetch(b.Context(), Fetching{FS: vfs.OS(), Dir: to, Manifest: m, Sources: []Source{dirSource(from)}}); err != nil {
+		if err := Fetch(b.Context(), FetchOptions{FS: vfs.OS(), Dir: to, Manifest: m, Sources: []Source{dirSource(from)}}); err != nil {
 			b.Fatal(err)
 		}
 	}

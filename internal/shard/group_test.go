@@ -313,8 +313,8 @@ func (s *source) Fetch(_ context.Context, name string, from int64, take func([]b
 	}
 }
 
-func (g *group) fetching(m *member, from ...Source) Fetching {
-	return Fetching{FS: m.faults, Dir: "data", Manifest: *m.offer, Sources: from}
+func (g *group) fetching(m *member, from ...Source) FetchOptions {
+	return FetchOptions{FS: m.faults, Dir: "data", Manifest: *m.offer, Sources: from}
 }
 
 // lag leaves the last member the given number of segments behind, with a divergent suffix, and waits for its snapshot

@@ -45,7 +45,7 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 
 // install installs a manifest regardless of the log's contents.
 func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) error {
-	f := Fetching{FS: fsys, Dir: dir, Manifest: m}
+	f := FetchOptions{FS: fsys, Dir: dir, Manifest: m}
 	in := filepath.Join(dir, incomingDir)
 	kept, brought := map[string]bool{}, []string{}
 	for i := range m.Segments {

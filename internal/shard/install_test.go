@@ -319,7 +319,7 @@ func TestInstallThroughEveryCrash(t *testing.T) {
 	before := slow.s.Status()
 	offer := *slow.offer
 	fetched := slow.disk.Clone()
-	if err := Fetch(t.Context(), Fetching{FS: fetched, Dir: "data", Manifest: offer, Sources: []Source{&source{m: g.leader()}}}); err != nil {
+	if err := Fetch(t.Context(), FetchOptions{FS: fetched, Dir: "data", Manifest: offer, Sources: []Source{&source{m: g.leader()}}}); err != nil {
 		t.Fatal(err)
 	}
 	g.stop(slow)

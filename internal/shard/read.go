@@ -70,7 +70,7 @@ func (s *Shard) readBarrier(ctx context.Context, spec *event.ReadSpec) error {
 
 // barrierWithTimeout is like Barrier, but fails with errs.NoLeader after the read timeout.
 func (s *Shard) barrierWithTimeout(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadPatience, defaultReadTimeout))
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadTimeout, defaultReadTimeout))
 	defer cancel()
 	err := s.Barrier(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {

@@ -288,7 +288,7 @@ func TestOfferCoversLogStart(t *testing.T) {
 	}
 	m.lazy = true
 	g.remove(3, 1)
-	if err := free(m.s.disk.Log, m.s.ix, "data", m.s.Kept(), directly); err != nil {
+	if err := free(m.s.disk.Log, m.s.ix, "data", m.s.StoredReason(), directly); err != nil {
 		t.Fatal(err)
 	}
 	_, err := m.s.Sealed()
@@ -345,7 +345,7 @@ func TestRepairOfAnotherGeneration(t *testing.T) {
 		}
 		g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 		s := g.scrub(m)
-		NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+		NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 		if len(s.repaired) != 1 || len(s.damages) != 0 {
 			t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 		}
@@ -386,13 +386,13 @@ func TestRepairWaitsForTheRemoval(t *testing.T) {
 	}
 	g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 	s := g.scrub(m)
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 0 || len(s.damages) != 1 {
 		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
 	m.deaf = false
 	g.until("all replicas are in sync", g.inSync)
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 1 {
 		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
@@ -423,7 +423,7 @@ func TestOfflineRepairOfAnotherGeneration(t *testing.T) {
 	}
 	cause := g.tryStart(m)
 	wantCode(t, cause, errs.Corrupt)
-	n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause)
+	n, err := Repair(t.Context(), g.config(m), g.scrub(m).ScrubOptions, cause)
 	if err != nil || n != len(lacking) {
 		t.Fatalf("%d segments repaired: %v", n, err)
 	}

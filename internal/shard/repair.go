@@ -22,7 +22,7 @@ import (
 //
 // Repair returns the number of repaired segments. It returns 0 and no error if the last segment or the Raft hard state
 // is corrupt. The replica's acknowledgments or votes are then unknown, and it must rejoin as a new replica.
-func Mend(ctx context.Context, cfg Config, o Scrubbing, cause error) (repaired int, err error) {
+func Repair(ctx context.Context, cfg Config, o ScrubOptions, cause error) (repaired int, err error) {
 	if err := finishInstall(cfg, o.FS, o.Dir); err != nil {
 		return 0, err
 	}
@@ -64,7 +64,7 @@ func suspectedGap(log seglog.Options, cause error) (seglog.Gap, bool) {
 	return seglog.Gap{First: s.First, Last: s.Last, Term: s.Term, Err: err}, err != nil && unknown == nil
 }
 
-func repairGap(ctx context.Context, cfg Config, o Scrubbing, log seglog.Options, g seglog.Gap) error {
+func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Options, g seglog.Gap) error {
 	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
 	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, lastSealed(log, g), func(Piece) bool { return true })
 	if err == nil {
@@ -112,7 +112,7 @@ func lastSealed(log seglog.Options, g seglog.Gap) uint64 {
 // repairFromManifest repairs a gap that no single file can fill: the other replicas have trimmed the segment, have
 // compacted it for a removal record that is missing or unsealed here, or have different, committed entries there. It
 // takes everything that one replica has sealed, which includes all dependencies.
-func repairFromManifest(ctx context.Context, cfg Config, o Scrubbing, g seglog.Gap) error {
+func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglog.Gap) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")
 	}
@@ -125,7 +125,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o Scrubbing, g seglog.G
 		if m.Index < g.Last || m.Shard != o.Number || m.Cluster != cfg.Cluster {
 			continue
 		}
-		f := Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Pace: o.CatchUp}
+		f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Pace: o.CatchUp}
 		if err = f.repair(ctx, cfg, g); err == nil || ctx.Err() != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o Scrubbing, g seglog.G
 }
 
 // repair fills a gap in a log from the manifest.
-func (f *Fetching) repair(ctx context.Context, cfg Config, g seglog.Gap) error {
+func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) error {
 	r, err := inspectSuffix(cfg, f.FS, f.Dir, g, &f.Manifest)
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func (f *Fetching) repair(ctx context.Context, cfg Config, g seglog.Gap) error {
 
 // repairPrefix repairs a log up to the end of the manifest and keeps the later entries. Locally unsealed segments are
 // replaced first, because they may contain the removal records for which other segments were compacted.
-func (f *Fetching) repairPrefix(ctx context.Context, cfg Config, g seglog.Gap, r logSuffix) error {
+func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Gap, r logSuffix) error {
 	in := filepath.Join(f.Dir, repairDir)
 	if err := f.prepareDir(in); err != nil {
 		return err

@@ -54,14 +54,14 @@ func TestRepairOfRemovedSegment(t *testing.T) {
 		for _, corrupt := range []int{0, 1, 2, 4} {
 			g, m, cause := removedElsewhere(t, corrupt, behind)
 			last := lastStored(t, g, m)
-			if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n != 1 {
+			if n, err := Repair(t.Context(), g.config(m), g.scrub(m).ScrubOptions, cause); err != nil || n != 1 {
 				t.Fatalf("segment %d, behind %v: %d segments repaired: %v", corrupt, behind, n, err)
 			}
 			g.start(m)
 			if now := m.s.Status().Last; now < last {
 				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", corrupt, behind, last, now)
 			}
-			if sealed := m.s.disk.Log.Behind(0); m.s.Kept() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
+			if sealed := m.s.disk.Log.Behind(0); m.s.StoredReason() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
 				t.Errorf("segment %d, behind %v: files depend on unsealed removal records", corrupt, behind)
 			}
 			g.append()
@@ -100,7 +100,7 @@ func TestRepairThroughEveryCrash(t *testing.T) {
 			disk := before.Clone()
 			m.faults = faultfs.New(disk)
 			m.faults.FailNth(n)
-			_, failed := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause)
+			_, failed := Repair(t.Context(), g.config(m), g.scrub(m).ScrubOptions, cause)
 			crashed := disk.CrashKeepSynced()
 			if n%3 == 0 {
 				crashed = disk.CrashKeepAll()
@@ -132,7 +132,7 @@ func repairUntilOpen(t *testing.T, g *group, m *member, repaired bool) {
 		if wantCode(t, cause, errs.Corrupt); repaired {
 			t.Fatalf("the repaired directory does not open: %v", cause)
 		}
-		if n, err := Mend(t.Context(), g.config(m), g.scrub(m).Scrubbing, cause); err != nil || n == 0 {
+		if n, err := Repair(t.Context(), g.config(m), g.scrub(m).ScrubOptions, cause); err != nil || n == 0 {
 			t.Fatalf("%d segments repaired after %v: %v", n, cause, err)
 		}
 	}
@@ -170,7 +170,7 @@ func TestRepairOfUncommittedSegment(t *testing.T) {
 	}
 	cause := g.tryStart(old)
 	wantCode(t, cause, errs.Corrupt)
-	if n, err := Mend(t.Context(), g.config(old), g.scrub(old).Scrubbing, cause); err != nil || n != 1 {
+	if n, err := Repair(t.Context(), g.config(old), g.scrub(old).ScrubOptions, cause); err != nil || n != 1 {
 		t.Fatalf("%d segments repaired: %v", n, err)
 	}
 	g.start(old)
@@ -186,7 +186,7 @@ func TestRepairWaits(t *testing.T) {
 		s := g.scrub(m)
 		s.Peers = peers(s.Peers)
 		before := lastStored(t, g, m)
-		n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause)
+		n, err := Repair(t.Context(), g.config(m), s.ScrubOptions, cause)
 		if wantCode(t, err, errs.Corrupt); n != 0 || errs.As(err).Details["file"] != filepath.Join("data", seglog.Name(1)) {
 			t.Fatalf("%d segments repaired: %+v", n, errs.As(err))
 		}
@@ -229,7 +229,7 @@ func TestCorruptionInTrimmedSegment(t *testing.T) {
 	}
 	g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
 	s := g.scrub(m)
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 0 || len(s.damages) != 0 {
 		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}

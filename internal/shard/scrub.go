@@ -31,7 +31,7 @@ type Peers interface {
 }
 
 // ScrubOptions configures a Scrubber or a Repair.
-type Scrubbing struct {
+type ScrubOptions struct {
 	FS     vfs.FS
 	Dir    string
 	Number uint32
@@ -52,15 +52,15 @@ type Scrubbing struct {
 // scrubTarget is the part of an open shard that a Scrubber uses.
 type scrubTarget interface {
 	Segments() []seglog.Segment
-	// Kept returns the first retained entry of the log. Files may still contain earlier entries.
-	Kept() uint64
+	// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+	StoredReason() uint64
 	Replace(first uint64, from string) error
 }
 
 // Scrubber repeatedly verifies a shard's sealed segments, compares them with those of other replicas, and replaces
 // corrupt ones while the replica keeps running. Reads of a corrupt segment fail until it is replaced.
 type Scrubber struct {
-	o        Scrubbing
+	o        ScrubOptions
 	s        scrubTarget
 	suspect  chan uint64
 	repairMu sync.Mutex // allows one repair at a time
@@ -70,7 +70,7 @@ type Scrubber struct {
 const maxSuspects = 16
 
 // NewScrubber returns a scrubber that is valid while the shard is open.
-func NewScrubber(o Scrubbing, s scrubTarget) *Scrubber {
+func NewScrubber(o ScrubOptions, s scrubTarget) *Scrubber {
 	return &Scrubber{o: o, s: s, suspect: make(chan uint64, maxSuspects)}
 }
 
@@ -150,7 +150,7 @@ func (b *Scrubber) Round(ctx context.Context) {
 
 // isNeeded reports whether the log still needs a segment's file, which may have been trimmed meanwhile.
 func (b *Scrubber) isNeeded(s seglog.Segment) bool {
-	return s.First >= b.s.Kept() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
+	return s.First >= b.s.StoredReason() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
 }
 
 // verify verifies a segment and replaces it if it is corrupt.
@@ -216,7 +216,7 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 
 // fetchOne fetches one segment into repairDir from a replica whose copy has the same bounds and satisfies the given
 // predicate. sealed is the last locally sealed entry.
-func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same func(Piece) bool) error {
+func fetchOne(ctx context.Context, o ScrubOptions, p Piece, sealed uint64, same func(Piece) bool) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")
 	}
@@ -233,7 +233,7 @@ func fetchOne(ctx context.Context, o Scrubbing, p Piece, sealed uint64, same fun
 				continue
 			}
 			m := Manifest{Shard: o.Number, Index: sealed, Segments: []Piece{other}}
-			f := Fetching{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}}
+			f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}}
 			in := filepath.Join(o.Dir, repairDir)
 			if err := f.prepareDir(in); err != nil {
 				return err

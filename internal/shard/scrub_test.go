@@ -54,14 +54,14 @@ func (p groupPeers) Source(_ uint32, id uint64) Source { return &source{m: p.g.m
 
 // scrub holds a member's scrubber options and the events that it reported.
 type scrub struct {
-	Scrubbing
+	ScrubOptions
 	repaired []uint64
 	damages  []error
 }
 
 func (g *group) scrub(m *member) *scrub {
 	s := &scrub{}
-	s.Scrubbing = Scrubbing{
+	s.ScrubOptions = ScrubOptions{
 		FS: m.faults, Dir: "data", Number: 1, Peers: groupPeers{g, m}, Logger: slog.New(slog.DiscardHandler),
 		Repaired: func(first uint64) { s.repaired = append(s.repaired, first) },
 		Damaged:  func(err error) { s.damages = append(s.damages, err) },
@@ -96,12 +96,12 @@ func TestScrubRepairs(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := g.scrub(m)
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 4 || len(s.damages) != 0 {
 		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
 	g.mustBeInSync()
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.repaired) != 4 {
 		t.Fatal("a repaired segment is corrupt again")
 	}
@@ -122,7 +122,7 @@ func TestScrubWithoutAnIntactCopy(t *testing.T) {
 	}
 	m := g.members[0]
 	s := g.scrub(m)
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.damages) != 1 || len(s.repaired) != 0 {
 		t.Fatalf("repaired %v, unrepaired %v", s.repaired, s.damages)
 	}
@@ -131,7 +131,7 @@ func TestScrubWithoutAnIntactCopy(t *testing.T) {
 		t.Fatalf("%+v", e)
 	}
 	s.Peers = nil
-	NewScrubber(s.Scrubbing, m.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, m.s).Round(t.Context())
 	if len(s.damages) != 2 {
 		t.Fatal("without peers nothing is reported")
 	}
@@ -146,7 +146,7 @@ func (l *trimming) Segments() []seglog.Segment {
 	return had
 }
 
-func (*trimming) Kept() uint64 { return 1 }
+func (*trimming) StoredReason() uint64 { return 1 }
 
 func (*trimming) Replace(uint64, string) error { return errors.New("nothing is to be replaced") }
 
@@ -156,12 +156,12 @@ func TestScrubOfTrimmedSegment(t *testing.T) {
 	s := newGroup(t, 1).scrub(&member{faults: faultfs.New(crashfs.New(1))})
 	s.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	gone := seglog.Segment{First: 1, Name: seglog.Name(1), Sealed: true}
-	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
+	NewScrubber(s.ScrubOptions, &trimming{[]seglog.Segment{gone}}).verify(t.Context(), gone, nil)
 	if logged.Len() == 0 {
 		t.Error("a missing file was not reported")
 	}
 	logged.Reset()
-	NewScrubber(s.Scrubbing, &trimming{[]seglog.Segment{gone}}).Round(t.Context())
+	NewScrubber(s.ScrubOptions, &trimming{[]seglog.Segment{gone}}).Round(t.Context())
 	if logged.Len() > 0 {
 		t.Error(logged.String())
 	}
@@ -178,7 +178,7 @@ func TestScrubCompares(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := NewScrubber(s.Scrubbing, m.s)
+	b := NewScrubber(s.ScrubOptions, m.s)
 	if b.compare(theirs); len(s.damages) != 0 {
 		t.Fatal(s.damages)
 	}
@@ -226,7 +226,7 @@ func TestCorruptionFoundWhileReplicating(t *testing.T) {
 	}
 	g.install(slow)
 	s := g.scrub(leader)
-	NewScrubber(s.Scrubbing, leader.s).Round(t.Context())
+	NewScrubber(s.ScrubOptions, leader.s).Round(t.Context())
 	g.mustBeInSync()
 }
 
@@ -264,13 +264,13 @@ func TestRepair(t *testing.T) {
 	cause := g.tryStart(m)
 	wantCode(t, cause, errs.Corrupt)
 	s := g.scrub(m)
-	if n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause); err != nil || n != 3 {
+	if n, err := Repair(t.Context(), g.config(m), s.ScrubOptions, cause); err != nil || n != 3 {
 		t.Fatalf("%d, %v", n, err)
 	}
 	g.start(m)
 	g.append()
 	g.mustBeInSync()
-	if n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause); err != nil || n != 0 {
+	if n, err := Repair(t.Context(), g.config(m), s.ScrubOptions, cause); err != nil || n != 0 {
 		t.Fatalf("%d, %v", n, err)
 	}
 	// Corruption in the middle of a segment is found when the index is rebuilt.
@@ -279,7 +279,7 @@ func TestRepair(t *testing.T) {
 	m.mem = newMem()
 	cause = g.tryStart(m)
 	wantCode(t, cause, errs.Corrupt)
-	if n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause); err != nil || n != 1 {
+	if n, err := Repair(t.Context(), g.config(m), s.ScrubOptions, cause); err != nil || n != 1 {
 		t.Fatalf("%d, %v", n, err)
 	}
 	g.start(m)
@@ -291,7 +291,7 @@ func TestRepair(t *testing.T) {
 	}
 	cause = g.tryStart(m)
 	wantCode(t, cause, errs.Corrupt)
-	if n, err := Mend(t.Context(), g.config(m), s.Scrubbing, cause); err != nil || n != 0 {
+	if n, err := Repair(t.Context(), g.config(m), s.ScrubOptions, cause); err != nil || n != 0 {
 		t.Fatalf("%d, %v", n, err)
 	}
 }
@@ -312,7 +312,7 @@ func TestSuspect(t *testing.T) {
 	r.open()
 	defer r.close()
 	repaired := make(chan uint64, 1)
-	b = NewScrubber(Scrubbing{
+	b = NewScrubber(ScrubOptions{
 		FS: r.o.FS, Dir: r.o.Dir, Number: 1, Every: time.Hour, Logger: slog.New(slog.DiscardHandler), Pace: Budget(1 << 40),
 		Peers: copyPeers{r, copied}, Repaired: func(first uint64) { repaired <- first },
 	}, r.s)

@@ -37,7 +37,7 @@ type Options struct {
 	Hold  func() error
 	Clock clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
-	ReadPatience time.Duration
+	ReadTimeout time.Duration
 	// Turns coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
 	Turns *replica.Turns
 	// Send sends messages to peers. It must not block, and may be nil for a single replica.

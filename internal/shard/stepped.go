@@ -232,8 +232,8 @@ func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 // Pieces lists the sealed segments, for a peer that compares or repairs its own.
 func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
 
-// Kept returns the first retained entry of the log. Files may still contain earlier entries.
-func (s *Stepped) Kept() uint64 { return s.core.removed.load().Entry }
+// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+func (s *Stepped) StoredReason() uint64 { return s.core.removed.load().Entry }
 
 // Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.
 func (s *Stepped) Sealed() (Manifest, error) {

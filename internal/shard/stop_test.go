@@ -272,7 +272,7 @@ func TestLookupFails(t *testing.T) {
 // something is full.
 func TestNoLeaderErrors(t *testing.T) {
 	r := newRig(t)
-	r.o.Voters, r.o.ReadPatience = []uint64{1, 2, 3}, 20*time.Millisecond
+	r.o.Voters, r.o.ReadTimeout = []uint64{1, 2, 3}, 20*time.Millisecond
 	r.open()
 	defer r.close()
 	_, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll})

@@ -10,7 +10,7 @@ import (
 )
 
 // CompactionMode defines which events of a stream are superseded by later ones.
-type Replacing struct {
+type CompactionMode struct {
 	// Newest supersedes everything before the newest event. Events without a key are not updates of one item, and are
 	// kept.
 	Newest bool
@@ -35,7 +35,7 @@ const (
 // supersede. It must be called for each segment in order, and assumes that the previous call's selection will be
 // removed. It therefore examines each event once and ignores idle streams. mode returns a stream's compaction mode, or
 // nil to keep all its events.
-func (s *Shard) Replaced(ctx context.Context, segment uint64, mode func(topic, key []byte) *Replacing, x *Selection) error {
+func (s *Shard) SelectSuperseded(ctx context.Context, segment uint64, mode func(topic, key []byte) *CompactionMode, x *Selection) error {
 	all, err := s.streamsToCompact(segment, mode)
 	for len(all) > 0 && err == nil {
 		n := 1
@@ -88,14 +88,14 @@ func (s *Shard) withReadLock(ctx context.Context, do func() error) error {
 type streamInSegment struct {
 	topic, key []byte
 	head       index.Head
-	mode       *Replacing
+	mode       *CompactionMode
 }
 
 // isKeyless reports whether this is a user topic's stream without a key. Its events are not updates of one item, so all
 // are kept.
 func (r *streamInSegment) isKeyless() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
-func (s *Shard) streamsToCompact(segment uint64, mode func(topic, key []byte) *Replacing) (all []streamInSegment, err error) {
+func (s *Shard) streamsToCompact(segment uint64, mode func(topic, key []byte) *CompactionMode) (all []streamInSegment, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}

@@ -13,14 +13,14 @@ import (
 
 // replace removes the events superseded by the segments from the given one on, a few segments per removal. It returns
 // the last segment scanned.
-func (r *rig) replace(from uint64, at int, mode Replacing) (last uint64) {
+func (r *rig) replace(from uint64, at int, mode CompactionMode) (last uint64) {
 	r.t.Helper()
 	var x Selection
 	for i, m := range r.s.ix.Ingested() {
 		if last = max(from, last); m.Segment <= from {
 			continue
 		}
-		err := r.s.Replaced(r.t.(*testing.T).Context(), m.Segment, func(topic, _ []byte) *Replacing {
+		err := r.s.SelectSuperseded(r.t.(*testing.T).Context(), m.Segment, func(topic, _ []byte) *CompactionMode {
 			if string(topic) != "bank" {
 				return nil
 			}
@@ -81,9 +81,9 @@ func testSuperseded(t *testing.T, states bool, at int) {
 	const keys = 7
 	r, dice := newRig(t).open().mustServe(), rand.New(rand.NewPCG(uint64(at), 2))
 	defer func() { r.close() }()
-	mode := Replacing{Newest: true}
+	mode := CompactionMode{Newest: true}
 	if states {
-		mode = Replacing{States: event.States{Type: "S", Versions: []uint32{2}}, Spares: 1}
+		mode = CompactionMode{States: event.States{Type: "S", Versions: []uint32{2}}, Spares: 1}
 	}
 	type written struct{ revision, offset uint64 }
 	var all [keys][]written

@@ -208,7 +208,7 @@ func (c *client) answered(o *op, call *event.Call) {
 			return
 		}
 		o.refused = true
-		c.w.stats.Misfit++
+		c.w.stats.Violations++
 		c.end(o)
 	case errs.Corrupt: // a lookup hit corruption; nothing was written, so retry
 		if c.at != c.w.sealedRotNode {

@@ -14,7 +14,7 @@ type CopiesStats struct {
 	Stats
 	// Made and Restored count the copies of a node's disk. Lacked is the total number of entries that the restored
 	// copies were missing.
-	Made, PutBack, Lacked int
+	Made, Restored, Lacked int
 }
 
 // archive holds a stale copy of one node's disk.
@@ -106,7 +106,7 @@ func (a *archive) restore() error {
 	}
 	n.disk, a.disk = a.disk, nil
 	w.trace("restore node %d from its copy", n.id)
-	a.stats.PutBack++
+	a.stats.Restored++
 	if w.rng.IntN(2) == 0 {
 		n.downUntil = w.step + w.rng.IntN(2000)
 		return nil

@@ -8,7 +8,7 @@ func TestCopies(t *testing.T) {
 	count := max(1, seeds()/3)
 	runAll(t, count, council3, RunCopies, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.PutBack == 0 || total.Lacked == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Restored == 0 || total.Lacked == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -16,7 +16,7 @@ func TestCopies(t *testing.T) {
 func (s *CopiesStats) add(o CopiesStats) {
 	s.Stats.add(o.Stats)
 	s.Made += o.Made
-	s.PutBack += o.PutBack
+	s.Restored += o.Restored
 	s.Lacked += o.Lacked
 }
 
@@ -26,14 +26,14 @@ func TestHistories(t *testing.T) {
 	count := max(1, seeds()/10)
 	runAll(t, count, council3, RunHistories, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Recognised == 0 || total.Split == 0 || total.After == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Recognized == 0 || total.Split == 0 || total.After == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
 
 func (s *HistoriesStats) add(o HistoriesStats) {
 	s.Stats.add(o.Stats)
-	s.Recognised += o.Recognised
+	s.Recognized += o.Recognized
 	s.Split += o.Split
 	s.After += o.After
 }

@@ -18,7 +18,7 @@ type HistoriesStats struct {
 	Stats
 	// Recognized counts the copies that were detected before a fork. Split counts the forks that were found, after which
 	// the witness was replaced.
-	Recognised, Split int
+	Recognized, Split int
 	// After counts the client operations after a fork.
 	After int
 }
@@ -253,7 +253,7 @@ func (h *histories) agree() bool {
 func (h *histories) replace() error {
 	w := h.w
 	if !h.split {
-		h.stats.Recognised++
+		h.stats.Recognized++
 		h.witness.applied = 0
 		return nil
 	}

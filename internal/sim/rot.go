@@ -31,7 +31,7 @@ func (w *world) rotSealed(n *node) error {
 	at := w.rng.Int64N(s.Bytes)
 	w.trace("corrupt node %d: %s at %d", n.id, s.Name, at)
 	w.sealedRotNode = n
-	w.stats.Bitten++
+	w.stats.Corrupted++
 	return n.disk.Flip(filepath.Join("data", s.Name), at)
 }
 
@@ -83,8 +83,8 @@ func (w *world) reach(a, b *node) bool {
 	return !w.cut[[2]uint64{a.id, b.id}] && !w.cut[[2]uint64{b.id, a.id}]
 }
 
-func (w *world) scrubbing(n *node) shard.Scrubbing {
-	return shard.Scrubbing{
+func (w *world) scrubbing(n *node) shard.ScrubOptions {
+	return shard.ScrubOptions{
 		FS: n.faults, Dir: "data", Number: 1, Peers: peers{w, n}, Logger: slog.New(slog.DiscardHandler),
 		Repaired: func(first uint64) {
 			w.trace("node %d: segment %d was replaced", n.id, first)
@@ -124,7 +124,7 @@ func (w *world) handleCorruption(n *node, err error) error {
 	if n != w.sealedRotNode {
 		return fmt.Errorf("node %d reported corruption in intact data: %w", n.id, err)
 	}
-	w.stats.Met++
+	w.stats.Detected++
 	return w.scrub(n)
 }
 
@@ -138,7 +138,7 @@ func (w *world) repair(n *node, cause error) (opens bool, err error) {
 	if crash {
 		n.faults.FailNth(1 + w.rng.IntN(80))
 	}
-	repaired, err := shard.Mend(context.Background(), w.config(n), w.scrubbing(n), cause)
+	repaired, err := shard.Repair(context.Background(), w.config(n), w.scrubbing(n), cause)
 	if crash {
 		w.trace("crash node %d during repair", n.id)
 		w.stats.Crashes++
@@ -146,7 +146,7 @@ func (w *world) repair(n *node, cause error) (opens bool, err error) {
 		return false, nil
 	}
 	w.trace("node %d: repaired %d segments: %v", n.id, repaired, err)
-	w.stats.Mended += repaired
+	w.stats.RepairedAtOpen += repaired
 	if err == nil && repaired == 0 {
 		return false, fmt.Errorf("cannot open or repair node %d: %w", n.id, cause)
 	}

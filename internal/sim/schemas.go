@@ -65,7 +65,7 @@ func (w *world) changeSchemas(n *node) error {
 	}
 	call := &event.Call{Commit: event.NewSchemas(n.schemaVersion), Deadline: w.now.Add(n.skew + 3*time.Second), Done: func(call *event.Call) {
 		if call.Err == nil && !call.Outcome.Repeated {
-			w.stats.Entered++
+			w.stats.SchemaChanges++
 		}
 	}}
 	if err := n.shard.Submit(call); err != nil {

@@ -19,7 +19,7 @@ func (w *world) ship(n *node) error {
 	if n.shard == nil || n.offer == nil {
 		return nil
 	}
-	f := shard.Fetching{FS: n.faults, Dir: "data", Manifest: *n.offer}
+	f := shard.FetchOptions{FS: n.faults, Dir: "data", Manifest: *n.offer}
 	for _, o := range w.nodes {
 		if o != n && o.shard != nil && w.reach(o, n) {
 			f.Sources = append(f.Sources, &source{w: w, of: o})

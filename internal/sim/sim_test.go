@@ -44,7 +44,7 @@ func TestSeeds(t *testing.T) {
 	var total Stats
 	runAll(t, seeds(), three, Run, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.Mended == 0 || total.Salvaged == 0 || total.Changes == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Begun == 0 || total.Conflicts == 0 || total.Repeated == 0 || total.Crashes == 0 || total.Killed == 0 || total.Elections < seeds() || total.Sealed == 0 || total.Cuts == 0 || total.Rotten == 0 || total.Refused == 0 || total.Broken == 0 || total.Installed == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0 || total.Salvaged == 0 || total.Changes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -65,7 +65,7 @@ func TestRemovals(t *testing.T) {
 	count := max(1, seeds()/15) // these runs are long, so that there are events to remove
 	runAll(t, count, removing, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.Mended == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Ordered < count || total.Compacted == 0 || total.Installed == 0 || total.Crashes == 0 || total.Repaired == 0 || total.RepairedAtOpen == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -76,7 +76,7 @@ func TestSchemas(t *testing.T) {
 	count := max(1, seeds()/10)
 	runAll(t, count, checking, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Entered < count/2 || total.Misfit < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
+	if seeds() >= 250 && (total.Acked == 0 || total.SchemaChanges < count/2 || total.Violations < count || total.Repeated == 0 || total.Installed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -211,10 +211,10 @@ func (s *Stats) add(o Stats) {
 	s.Broken += o.Broken
 	s.Shipped += o.Shipped
 	s.Installed += o.Installed
-	s.Bitten += o.Bitten
-	s.Met += o.Met
+	s.Corrupted += o.Corrupted
+	s.Detected += o.Detected
 	s.Repaired += o.Repaired
-	s.Mended += o.Mended
+	s.RepairedAtOpen += o.RepairedAtOpen
 	s.Salvaged += o.Salvaged
 	s.Changes += o.Changes
 	s.Transfers += o.Transfers
@@ -222,8 +222,8 @@ func (s *Stats) add(o Stats) {
 	s.Lost += o.Lost
 	s.Ordered += o.Ordered
 	s.Compacted += o.Compacted
-	s.Entered += o.Entered
-	s.Misfit += o.Misfit
+	s.SchemaChanges += o.SchemaChanges
+	s.Violations += o.Violations
 }
 
 func (s *MetaStats) add(o MetaStats) {

@@ -10,11 +10,11 @@ type Stats struct {
 	Broken, Shipped, Installed int
 	// Corrupted sealed segments, corruption found by reads, segments repaired by scrubbing and at open, and salvaged
 	// active segments.
-	Bitten, Met, Repaired, Mended, Salvaged int
+	Corrupted, Detected, Repaired, RepairedAtOpen, Salvaged int
 	// Proposed membership changes, leadership transfers, and removed and lost nodes.
 	Changes, Transfers, Removed, Lost int
 	// Committed removals, and compactions during the run.
 	Ordered, Compacted int
 	// Schema changes recorded in the log, and appends rejected by a schema.
-	Entered, Misfit int
+	SchemaChanges, Violations int
 }

@@ -102,7 +102,7 @@ func (w *worker) loadNote(ctx context.Context, s *event.Append) error {
 			return err
 		} else if belongs {
 			b.At = j
-			s.Beside = []event.Beside{*b}
+			s.Beside = []event.DecisionData{*b}
 		}
 	}
 	return nil

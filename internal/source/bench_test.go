@@ -13,7 +13,7 @@ import (
 func BenchmarkBuild(b *testing.B) {
 	lim := limits.Default()
 	build := newBuilder("clicks", "clicks", "clicks", &lim, "me")
-	w := &Write{Moved: []byte("{}")}
+	w := &Write{Patch: []byte("{}")}
 	data := make([]byte, 256)
 	for i := range lim.CommitEvents - 1 {
 		w.Events = append(w.Events, Event{

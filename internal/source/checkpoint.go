@@ -12,7 +12,7 @@ import (
 // RewriteCheckpoint appends a full copy of the checkpoint stored under key, so that retention can delete the earlier
 // events of its stream. A running worker treats the copy as another worker's write and reopens its feed from the stored
 // checkpoint.
-func Carry(ctx context.Context, log interface {
+func RewriteCheckpoint(ctx context.Context, log interface {
 	streamReader
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
 }, key string,

@@ -68,11 +68,11 @@ const (
 
 // build returns the commit for w, which contains the checkpoint update and the events.
 func (b *builder) build(w *Write) (*event.Commit, error) {
-	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Moved}
+	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Patch}
 	var whole *event.State
-	if w.Whole != nil {
+	if w.Full != nil {
 		whole = &event.State{Version: 1}
-		whole.Type, whole.ContentType, whole.Data = checkpointFullType, contentTypeJSON, w.Whole
+		whole.Type, whole.ContentType, whole.Data = checkpointFullType, contentTypeJSON, w.Full
 	}
 	c := event.NewSystem(event.Cursors, b.key, event.Expect{Kind: event.Exact, Revision: w.Expect}, &moved, whole)
 	if len(w.Events) == 0 {

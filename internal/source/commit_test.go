@@ -21,7 +21,7 @@ func TestRefused(t *testing.T) {
 		b := newBuilder("k", "shop", "shop", &lim, "me")
 		b.verbatim = true // IDs and sources are copied to the placeholder
 		e.Topic = "orders"
-		if _, err := b.build(&Write{Moved: []byte("{}"), Events: []Event{e}}); err != nil {
+		if _, err := b.build(&Write{Patch: []byte("{}"), Events: []Event{e}}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if all := b.replaceInvalid(&Write{Events: []Event{e}}); all[0].Type != Refused || !strings.Contains(string(all[0].Data), name) {

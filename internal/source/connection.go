@@ -50,7 +50,7 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 			return
 		}
 		if err != nil {
-			w.post(func() { w.core.Broke(time.Now(), err) })
+			w.post(func() { w.core.FeedFailed(time.Now(), err) })
 			return
 		}
 		w.mailbox.put(func() {
@@ -61,7 +61,7 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 }
 
 func (b *Batch) size() int {
-	return batchBytes + len(b.Moved) + sizeOf(b.Events)
+	return batchBytes + len(b.Patch) + sizeOf(b.Events)
 }
 
 // eventBytes estimates the memory that an event and its share of a commit use, excluding the payload and key.

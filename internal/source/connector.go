@@ -12,7 +12,7 @@ import (
 )
 
 // Connector gives access to the upstream system of one source.
-type Origin interface {
+type Connector interface {
 	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *Gap if the
 	// upstream system cannot resume from the checkpoint, and a *Stop if an operator must intervene. Any other error is
 	// considered transient and is retried.
@@ -24,11 +24,11 @@ type Origin interface {
 // Factory creates the Connector for a source on one shard. It does not contact the upstream system, so an error means
 // an invalid definition or a missing secret. A connector that can verify the upstream system when the source is applied
 // also implements Checker.
-type Factory func(at Place, s *resource.Source) (Origin, error)
+type Factory func(at Environment, s *resource.Source) (Connector, error)
 
 // Environment describes where a source runs, which is on a shard's leader for one term, and the services available to
 // it.
-type Place struct {
+type Environment struct {
 	// ID identifies the source permanently, including upstream. It has at most 63 bytes from a-z, 0-9 and _.
 	ID string
 	// Name is the source's user-visible name, for messages.
@@ -46,10 +46,10 @@ type Place struct {
 	Has func(topic, key string) bool
 	// Written lists the streams that the source has written on this shard. It is nil when the source is only being
 	// checked.
-	Written Written
+	Written StreamLister
 	// Validate checks an event produced by the source against the registered schemas. It is nil if there is no
 	// registry.
-	Fits func(topic, typ string, version uint32, contentType string, data []byte) error
+	Validate func(topic, typ string, version uint32, contentType string, data []byte) error
 	// Encode converts a JSON payload to Protobuf if the event's schema describes a Protobuf message. It is nil if there
 	// is no registry.
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
@@ -62,7 +62,7 @@ type Place struct {
 	Limits *limits.Limits
 	// Backing is set if the source is the implicit source of a Kafka-backed topic. Every Kafka record then becomes an
 	// event, regardless of its producer.
-	Truth *resource.KafkaTopic
+	Backing *resource.KafkaTopic
 }
 
 // Checker is implemented by a Connector that can verify its configuration against the upstream system.
@@ -112,7 +112,7 @@ type Batch struct {
 	Number uint64
 	Events []Event
 	// Patch is the checkpoint update, as a JSON merge patch (RFC 7396). It is written in the same commit as the events.
-	Moved json.RawMessage
+	Patch json.RawMessage
 	// Due forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
 	// confirmation. Otherwise, a batch without events advances the checkpoint only in memory until the next write.
 	Due bool
@@ -130,7 +130,7 @@ type Mark struct {
 
 // Observer is notified of the commits of a Kafka-backed topic, in log order and from one goroutine. Its methods must
 // not block.
-type Witness interface {
+type Observer interface {
 	// Stopped is called when ingestion stops until an operator intervenes, and with nil when that condition ends.
 	Stopped(why error)
 	// Trouble returns the reason why appends to the topic are blocked, or nil.
@@ -175,18 +175,18 @@ type Pair = event.Pair
 // history has diverged.
 type Gap struct {
 	// Message describes the missing changes and the remedy.
-	Words string
+	Message string
 	// Rereadable reports whether a resync repairs the gap.
 	Rereadable bool
 }
 
-func (g *Gap) Error() string { return g.Words }
+func (g *Gap) Error() string { return g.Message }
 
 // Stop is an error that persists until an operator fixes the upstream system or changes the source's definition. The
 // source still retries periodically.
-type Stop struct{ Words string }
+type Stop struct{ Message string }
 
-func (s *Stop) Error() string { return s.Words }
+func (s *Stop) Error() string { return s.Message }
 
 // FeedStatus describes a feed's progress in the upstream system.
 type FeedStatus struct {
@@ -194,7 +194,7 @@ type FeedStatus struct {
 	// Read and Total count rows during a snapshot. Total is an estimate, or 0 if none is available.
 	Read, Total uint64
 	// Position is the source position in the upstream system's notation. LagBytes and Lag measure how far it is behind.
-	Place    string
+	Position string
 	LagBytes uint64
 	Lag      time.Duration
 	// Since is the time at which the feed caught up. Earlier changes are backlog and do not count as lag. It is zero if

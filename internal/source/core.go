@@ -55,7 +55,7 @@ type Settings struct {
 	// Resync enables an automatic resync after a gap that a new snapshot can repair.
 	Resync bool
 	// Observed makes the core keep committed writes until TakeCommitted is called.
-	Witnessed bool
+	Observed bool
 }
 
 type feedState uint8
@@ -72,7 +72,7 @@ type Write struct {
 	Events []Event
 	// Patch is a merge patch for the checkpoint. Full is the resulting checkpoint if the commit also stores a full
 	// copy, and nil otherwise.
-	Moved, Whole []byte
+	Patch, Full []byte
 	// Expect is the expected revision of the checkpoint stream.
 	Expect uint64
 	// Renamed gives all events generated IDs. It is set when an upstream ID was already used for a different event.
@@ -90,7 +90,7 @@ type Write struct {
 }
 
 // Actions lists the operations that the caller of Next must perform.
-type Do struct {
+type Actions struct {
 	// Load asks for the checkpoint to be read from the log.
 	Load bool
 	// Open, if not nil, is the checkpoint at which to open a feed. Close asks for the feed to be closed.
@@ -123,7 +123,7 @@ const (
 func NewCore(set Settings, writerID string) *Core { return &Core{settings: set, writerID: writerID} }
 
 // Next returns the actions to perform now.
-func (c *Core) Next(now time.Time) (do Do) {
+func (c *Core) Next(now time.Time) (do Actions) {
 	if !c.known || c.mustReload {
 		switch {
 		case c.loading || c.inFlight():
@@ -155,7 +155,7 @@ func (c *Core) Next(now time.Time) (do Do) {
 
 // reopen opens the next feed once the backoff has elapsed and every write of the previous feed is committed. It first
 // writes a pending resume request to the checkpoint.
-func (c *Core) reopen(now time.Time, do *Do) (wake time.Time) {
+func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 	switch {
 	case len(c.writes) > 0:
 	case c.resume.pending():
@@ -292,7 +292,7 @@ func (c *Core) dropDone() {
 		c.writes[0] = nil
 		c.writes, c.sent, c.bytes = c.writes[1:], c.sent-1, c.bytes-w.size
 		c.number = max(c.number, w.number)
-		if c.settings.Witnessed {
+		if c.settings.Observed {
 			c.committed = append(c.committed, w)
 		}
 		c.wait, c.logBackoff, c.logErr = 0, 0, nil
@@ -303,7 +303,7 @@ func (c *Core) dropDone() {
 }
 
 // TakeCommitted returns the writes committed since the previous call, in order.
-func (c *Core) Landed() (all []*Write) {
+func (c *Core) TakeCommitted() (all []*Write) {
 	all, c.committed = c.committed, nil
 	return all
 }
@@ -321,7 +321,7 @@ func (c *Core) Opened(now time.Time, err error) {
 }
 
 // FeedFailed reports that the feed failed and will return no more batches.
-func (c *Core) Broke(now time.Time, err error) {
+func (c *Core) FeedFailed(now time.Time, err error) {
 	if c.feed == feedOpen && !c.mustClose {
 		c.mustClose = true
 		c.fail(now, err)
@@ -333,7 +333,7 @@ func (c *Core) Closed() { c.feed = feedClosed }
 
 // Received passes a batch to the core. A batch that arrives while the feed is closing is dropped; the next feed
 // delivers it again.
-func (c *Core) Got(now time.Time, b Batch) {
+func (c *Core) Received(now time.Time, b Batch) {
 	if c.feed != feedOpen || c.mustClose {
 		return
 	}
@@ -343,10 +343,10 @@ func (c *Core) Got(now time.Time, b Batch) {
 			c.written = c.at.clone()
 		}
 	}
-	if err := c.applyPatch(b.Moved); err != nil {
-		c.Broke(now, err)
+	if err := c.applyPatch(b.Patch); err != nil {
+		c.FeedFailed(now, err)
 	} else if write {
-		c.enqueue(&Write{Events: b.Events, Marks: b.Marks, number: b.Number}, b.Moved)
+		c.enqueue(&Write{Events: b.Events, Marks: b.Marks, number: b.Number}, b.Patch)
 	}
 }
 
@@ -355,18 +355,18 @@ func (c *Core) applyPatch(patch json.RawMessage) error { return c.at.apply(patch
 // enqueue appends w to the write queue. patch is its checkpoint update; if there are earlier unwritten changes, a
 // combined patch is computed instead.
 func (c *Core) enqueue(w *Write, patch []byte) {
-	if w.Moved = patch; c.written != nil {
-		w.Moved, c.written, c.moved = c.written.diff(c.at).encode(), nil, false
+	if w.Patch = patch; c.written != nil {
+		w.Patch, c.written, c.moved = c.written.diff(c.at).encode(), nil, false
 	}
-	if len(w.Moved) == 0 {
-		w.Moved = []byte("{}")
+	if len(w.Patch) == 0 {
+		w.Patch = []byte("{}")
 	}
 	if c.changes++; c.revision == 0 || c.changes >= fullInterval {
-		w.Whole, c.changes = c.at.encode(), 0
+		w.Full, c.changes = c.at.encode(), 0
 	}
 	w.Expect = c.revision
 	c.revision++
-	w.size = len(w.Moved) + len(w.Whole) + sizeOf(w.Events)
+	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events)
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }
 
@@ -387,4 +387,4 @@ func (c *Core) Last() []*Write {
 func (c *Core) Busy() bool { return c.inFlight() }
 
 // CommittedBatch returns the number of the feed's latest committed batch.
-func (c *Core) InLog() uint64 { return c.number }
+func (c *Core) CommittedBatch() uint64 { return c.number }

@@ -17,7 +17,7 @@ func TestSmallEventsCountTowardMemoryLimit(t *testing.T) {
 	c.Opened(now, nil)
 	taken := 0
 	for number := uint64(1); c.Next(now).Take; number++ {
-		c.Got(now, Batch{Number: number, Events: make([]Event, 100)})
+		c.Received(now, Batch{Number: number, Events: make([]Event, 100)})
 		taken += 100
 	}
 	if limit := maxBytes/eventBytes + 100; taken == 0 || taken > limit {
@@ -32,7 +32,7 @@ func TestTopicThatRejectsWrites(t *testing.T) {
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
-	c.Got(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
+	c.Received(now, Batch{Number: 1, Events: []Event{{Topic: "orders", Key: "7"}}})
 	c.Wrote(now, c.Next(now).Write[0], errs.New(errs.Conflict, "only the handler of its entities appends").With("topic", "orders"))
 	if do := c.Next(now); do.Load || !do.Wake.After(now) {
 		t.Errorf("the core retried without a backoff: %+v", do)
@@ -44,7 +44,7 @@ func TestTopicThatRejectsWrites(t *testing.T) {
 }
 
 // holder is a connector that cannot be opened but whose upstream system still retains data.
-type holder struct{ Origin }
+type holder struct{ Connector }
 
 func (holder) Held() uint64 { return 7 }
 
@@ -57,17 +57,17 @@ func TestRetainedBytesOfStalledSource(t *testing.T) {
 
 // The observer is notified of each write once and in log order, even if the write's outcome was lost.
 func TestObserverSeesEachWriteOnce(t *testing.T) {
-	now, c := time.Now(), NewCore(Settings{Witnessed: true}, "me")
+	now, c := time.Now(), NewCore(Settings{Observed: true}, "me")
 	c.Next(now)
 	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 	c.Next(now)
 	c.Opened(now, nil)
 	for number := uint64(1); number <= 2; number++ {
-		c.Got(now, Batch{Number: number, Events: make([]Event, 1), Marks: []Mark{{Epoch: int16(number)}}})
+		c.Received(now, Batch{Number: number, Events: make([]Event, 1), Marks: []Mark{{Epoch: int16(number)}}})
 	}
 	writes := c.Next(now).Write
 	c.Wrote(now, writes[1], nil)
-	if got := c.Landed(); got != nil {
+	if got := c.TakeCommitted(); got != nil {
 		t.Fatalf("the second write was reported before the first: %v", got)
 	}
 	c.Wrote(now, writes[0], errs.New(errs.UnknownOutcome, "no answer"))
@@ -80,7 +80,7 @@ func TestObserverSeesEachWriteOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Loaded(now, storedCheckpoint{at: at, revision: 2}, nil)
-	if got := c.Landed(); len(got) != 2 || got[0].Marks[0].Epoch != 1 || got[1].Marks[0].Epoch != 2 || len(c.Landed()) != 0 {
+	if got := c.TakeCommitted(); len(got) != 2 || got[0].Marks[0].Epoch != 1 || got[1].Marks[0].Epoch != 2 || len(c.TakeCommitted()) != 0 {
 		t.Errorf("landed: %v", got)
 	}
 }
@@ -88,7 +88,7 @@ func TestObserverSeesEachWriteOnce(t *testing.T) {
 // Appends to a Kafka-backed topic wait for its source, so the backoff must stay short even after a long outage.
 func TestObservedSourceRetriesQuickly(t *testing.T) {
 	for _, witnessed := range []bool{false, true} {
-		now, c := time.Now(), NewCore(Settings{Witnessed: witnessed}, "me")
+		now, c := time.Now(), NewCore(Settings{Observed: witnessed}, "me")
 		c.Next(now)
 		c.Loaded(now, storedCheckpoint{at: document{}}, nil)
 		longest := time.Duration(0)

@@ -94,7 +94,7 @@ func (w *worker) drain(ctx context.Context, name string) error {
 			if w.feed == nil || w.feed.Feed != feed {
 				return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
 			}
-			return w.core.InLog() >= number, nil
+			return w.core.CommittedBatch() >= number, nil
 		}
 	})
 }
@@ -111,7 +111,7 @@ func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err 
 			return parts, err
 		}
 		if r.supervisor.Resume(); r.def.backing != nil {
-			m.o.Witness(r.def.name).Resume()
+			m.o.Observer(r.def.name).Resume()
 		}
 		parts++
 	}
@@ -132,7 +132,7 @@ func writeResumePatch(ctx context.Context, log Log, key, how string, lim *limits
 	if err != nil {
 		return err
 	}
-	c, err := newBuilder(key, "", "", lim, writerID).build(&Write{Moved: patch.encode(), Expect: s.revision})
+	c, err := newBuilder(key, "", "", lim, writerID).build(&Write{Patch: patch.encode(), Expect: s.revision})
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func errOrEnded(why error) error {
 }
 
 // WaitPaused waits until the workers of a paused source have stopped on this node.
-func (m *Sources) Rest(ctx context.Context, name string) (parts int, err error) {
+func (m *Sources) WaitPaused(ctx context.Context, name string) (parts int, err error) {
 	for {
 		m.mu.Lock()
 		changed := m.changed
@@ -194,7 +194,7 @@ func (m *Sources) Rest(ctx context.Context, name string) (parts int, err error) 
 
 // Remove waits for a paused source to stop, and then drops the objects that it created upstream.
 func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error) {
-	if _, err = m.Rest(ctx, name); err != nil {
+	if _, err = m.WaitPaused(ctx, name); err != nil {
 		return 0, err
 	}
 	for _, r := range m.local(name) {

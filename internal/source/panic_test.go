@@ -60,7 +60,7 @@ func (b *buggy) Next(ctx context.Context) (Batch, error) {
 		<-ctx.Done()
 		return Batch{}, ctx.Err()
 	}
-	return Batch{Number: 1, Moved: json.RawMessage(`{"at":1}`), Events: []Event{{Topic: "copy", Key: "a", Type: "Paid"}}}, nil
+	return Batch{Number: 1, Patch: json.RawMessage(`{"at":1}`), Events: []Event{{Topic: "copy", Key: "a", Type: "Paid"}}}, nil
 }
 
 func (b *buggy) Remove(context.Context, Cursor) error  { return b.enter("remove") }
@@ -98,7 +98,7 @@ func (b *buggy) lead(ctx context.Context, paused bool) *Sources {
 			return []resource.Resource{{Kind: resource.KindSource, Name: "copy", ID: "copy_1", Shard: 1, Paused: paused,
 				Versions: []resource.Version{{Change: 1, Spec: spec}}}}, 1, nil
 		},
-		Factories: map[string]Factory{"events": func(Place, *resource.Source) (Origin, error) { return b, b.enter("factory") }},
+		Factories: map[string]Factory{"events": func(Environment, *resource.Source) (Connector, error) { return b, b.enter("factory") }},
 		Topics:    b, Limits: &lim, Logger: slog.New(slog.NewTextHandler(b, nil)),
 	})
 	go m.Lead(ctx, 1, b)

@@ -86,7 +86,7 @@ func (c *Core) Resumed(ticket uint64) bool { return c.resume.done >= ticket }
 func (c *Core) fail(now time.Time, err error) {
 	c.upstreamErr, c.lastErr, c.lastAt = err, err, now
 	c.wait = min(max(2*c.wait, firstWait), maxWait)
-	if c.settings.Witnessed {
+	if c.settings.Observed {
 		c.wait = min(c.wait, maxObservedWait)
 	}
 	c.reopenAt = now.Add(c.wait)

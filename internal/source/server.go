@@ -68,7 +68,7 @@ func (s *Server) runLocal(ctx context.Context, method, name string) (parts int, 
 	case methodDrain:
 		parts, err = s.local.Drain(ctx, name)
 	case methodWaitPaused:
-		parts, err = s.local.Rest(ctx, name)
+		parts, err = s.local.WaitPaused(ctx, name)
 	case methodRemove:
 		parts, err = s.local.Remove(ctx, name)
 	default:

@@ -122,13 +122,13 @@ func (w *world) tryCommit(one *Write) error {
 			return errs.New(errs.Invalid, "the id was used for something else")
 		}
 	}
-	if err := w.at.apply(one.Moved); err != nil {
+	if err := w.at.apply(one.Patch); err != nil {
 		w.t.Fatal(err)
 	}
 	w.revision++
-	if w.changes++; one.Whole != nil {
-		if w.changes = 0; string(one.Whole) != string(w.at.encode()) {
-			w.t.Fatalf("the full checkpoint is %s, but the patches add up to %s", one.Whole, w.at.encode())
+	if w.changes++; one.Full != nil {
+		if w.changes = 0; string(one.Full) != string(w.at.encode()) {
+			w.t.Fatalf("the full checkpoint is %s, but the patches add up to %s", one.Full, w.at.encode())
 		}
 	}
 	for i := range one.Events {
@@ -223,7 +223,7 @@ func (s *simWorker) open(at Cursor) {
 		if !w.lossy && !s.over {
 			w.t.Fatalf("a feed starts at %d, but transactions up to %d were confirmed", c.At, w.forgotten)
 		}
-		s.core.Opened(w.now, &Gap{Words: "they are gone", Rereadable: true})
+		s.core.Opened(w.now, &Gap{Message: "they are gone", Rereadable: true})
 		return
 	}
 	s.feed, s.next, s.number, s.reading = true, c.At+1, 0, c.Resume != ""
@@ -239,7 +239,7 @@ func (s *simWorker) deliver() {
 	case s.reading:
 		s.reading, s.next = false, w.happened+1
 		b.Events = []Event{{Topic: "t", Key: fmt.Sprint(w.happened), Type: "read"}}
-		b.Moved = fmt.Appendf(nil, `{"at":%d,"resume":null}`, w.happened)
+		b.Patch = fmt.Appendf(nil, `{"at":%d,"resume":null}`, w.happened)
 	case s.next <= w.happened:
 		e := Event{Topic: "t", Key: fmt.Sprint(s.next), Type: "changed"}
 		if w.r.IntN(20) == 0 {
@@ -249,15 +249,15 @@ func (s *simWorker) deliver() {
 		if w.r.IntN(20) == 0 {
 			b.Events = append(b.Events, Event{Topic: "gone", Key: fmt.Sprint(s.next), Type: event.Tombstone, Revision: 7})
 		}
-		b.Moved = fmt.Appendf(nil, `{"at":%d,"part":{"of":%d}}`, s.next, s.next%3)
+		b.Patch = fmt.Appendf(nil, `{"at":%d,"part":{"of":%d}}`, s.next, s.next%3)
 		s.next++
 	default: // the upstream position advances without events
-		b.Moved, b.Due = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
+		b.Patch, b.Due = fmt.Appendf(nil, `{"idle":%d}`, w.r.IntN(100)), w.r.IntN(2) == 0
 	}
 	s.number++
 	b.Number = s.number
 	s.places[b.Number] = s.next - 1
-	s.core.Got(w.now, b)
+	s.core.Received(w.now, b)
 }
 
 // write resolves some of a leader's pending writes. A failed commit is either absent from the log or has an unknown
@@ -295,7 +295,7 @@ func (w *world) act() {
 	case chance < 88:
 		w.happened++
 	case chance < 90 && s.feed:
-		s.core.Broke(w.now, fmt.Errorf("the connection broke"))
+		s.core.FeedFailed(w.now, fmt.Errorf("the connection broke"))
 	case chance < 91:
 		w.lead()
 	case chance < 92 && w.lossy:

@@ -24,16 +24,16 @@ type Options struct {
 	Factories map[string]Factory
 	// BackedFactory creates the connector for a Kafka-backed topic; it is nil if this build has none. Observer returns
 	// the observer of such a topic.
-	Truth   Factory
-	Witness func(topic string) Witness
-	Topics  Topics
+	BackedFactory Factory
+	Observer      func(topic string) Observer
+	Topics        Topics
 	// Cluster returns the cluster ID, which may be assigned after the node starts. It may be nil.
 	Cluster func() string
 	// Limits are the limits of a commit.
 	Limits *limits.Limits
 	Logger *slog.Logger
 	// Validate is passed on as Environment.Validate.
-	Fits func(topic, typ string, version uint32, contentType string, data []byte) error
+	Validate func(topic, typ string, version uint32, contentType string, data []byte) error
 	// Encode is passed on as Environment.Encode.
 	Encode func(topic, typ string, version uint32, contentType string, data []byte) (string, []byte)
 	// JSON is passed on as Environment.JSON.
@@ -56,7 +56,7 @@ type Topics interface {
 // Sources runs the sources of the shards that this node leads.
 type Sources struct {
 	o       Options
-	applied resource.Uptake // resource versions applied by the running calls to Lead
+	applied resource.AppliedVersions // resource versions applied by the running calls to Lead
 
 	mu      sync.Mutex
 	all     map[sourceKey]*running
@@ -241,7 +241,7 @@ func (m *Sources) run(ctx context.Context, r *running, logger *slog.Logger) {
 	defer func() {
 		r.set(nil, nil)
 		if cause := r.supervisor.Err(); cause != nil && r.def.backing != nil {
-			m.o.Witness(r.def.name).Stopped(cause)
+			m.o.Observer(r.def.name).Stopped(cause)
 		}
 	}()
 	defer errs.Contain(ctx)
@@ -267,7 +267,7 @@ func (m *Sources) runWorker(ctx context.Context, r *running, shard uint32, log L
 	writerID := strings.ToLower(rand.Text()[:13])
 	set, build := settingsOf(s.spec), newBuilder(cursorKey(s.id), s.name, fallbackTopicOf(s.spec), m.o.Limits, writerID)
 	if s.backing != nil {
-		set.Witnessed = true
+		set.Observed = true
 		build.forBackedTopic()
 	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
@@ -275,7 +275,7 @@ func (m *Sources) runWorker(ctx context.Context, r *running, shard uint32, log L
 	w := newWorker(connector, log, NewCore(set, writerID), build, logger)
 	w.ensureTopic = func(ctx context.Context, topic string) error { return m.o.Topics.Ensure(ctx, topic, shard, !s.spread) }
 	if s.backing != nil {
-		w.observer, w.ensureTopic = m.o.Witness(s.name), func(context.Context, string) error { return nil }
+		w.observer, w.ensureTopic = m.o.Observer(s.name), func(context.Context, string) error { return nil }
 		w.observer.Stopped(nil) // clear the error reported by an earlier worker
 	}
 	r.set(w, nil)
@@ -291,18 +291,18 @@ func (m *Sources) cluster() string {
 }
 
 // open creates the connector for a source.
-func (m *Sources) open(s *source, shard uint32, log Log) (Origin, error) {
+func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 	factory := m.o.Factories[s.spec.Kind()]
 	if s.backing != nil {
-		factory = m.o.Truth
+		factory = m.o.BackedFactory
 	}
 	if factory == nil {
 		return nil, errs.New(errs.Unsupported, "this build does not support source type %q", s.spec.Kind())
 	}
-	return factory(Place{
-		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Fits: m.o.Fits, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
+	return factory(Environment{
+		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
 		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
-		Written: streamLister{log, s.name}, Truth: s.backing,
+		Written: streamLister{log, s.name}, Backing: s.backing,
 	}, s.spec)
 }
 

@@ -56,9 +56,9 @@ func (s *coreStatus) state(name string) (state, reason string) {
 	var stop *Stop
 	switch {
 	case errors.As(s.upstreamErr, &gap):
-		return Stopped, gap.Words + s.remedy(gap, name)
+		return Stopped, gap.Message + s.remedy(gap, name)
 	case errors.As(s.upstreamErr, &stop):
-		return Stopped, stop.Words
+		return Stopped, stop.Message
 	case s.upstreamErr != nil:
 		return Retrying, s.upstreamErr.Error()
 	case s.logErr != nil:
@@ -70,7 +70,7 @@ func (s *coreStatus) state(name string) (state, reason string) {
 }
 
 func (s *coreStatus) remedy(gap *Gap, name string) string {
-	if strings.Contains(gap.Words, "gesta sources") {
+	if strings.Contains(gap.Message, "gesta sources") {
 		return ""
 	}
 	text := fmt.Sprintf(". If no changes are missing, run `gesta sources resume %s --accept-history`", name)
@@ -111,7 +111,7 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 		return s
 	}
 	f := w.open.Status()
-	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Place
+	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Position
 	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.Held, append(s.Warnings, f.Warnings...)
 	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.Since) {
 		s.LagSeconds = 0

@@ -36,11 +36,11 @@ func TestStates(t *testing.T) {
 		{coreStatus{}, Starting, ""},
 		{coreStatus{upstreamErr: errors.New("no answer")}, Retrying, "no answer"},
 		{coreStatus{open: true, logErr: errors.New("it is full")}, Retrying, "cannot append to the log: it is full"},
-		{coreStatus{upstreamErr: &Stop{Words: "set wal_level"}}, Stopped, "set wal_level"},
-		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
-		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone", Rereadable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
-		{coreStatus{upstreamErr: &Gap{Words: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
-		{coreStatus{upstreamErr: &Gap{Words: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &Stop{Message: "set wal_level"}}, Stopped, "set wal_level"},
+		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone", Rereadable: true}}, Stopped, "gesta sources resync shop"},
+		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone", Rereadable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
+		{coreStatus{upstreamErr: &Gap{Message: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &Gap{Message: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
 	} {
 		state, reason := c.is.state("shop")
 		if state != c.state || !strings.Contains(reason, c.want) || strings.Count(reason, "--accept-history") > 1 {

@@ -17,7 +17,7 @@ func TestLargeCommits(t *testing.T) {
 	var made []*event.Commit
 	sizes := []int{3 * minPooledEvents, minPooledEvents, 2, 2*minPooledEvents + 1, 1}
 	for n, size := range sizes {
-		w := &Write{Moved: []byte("{}")}
+		w := &Write{Patch: []byte("{}")}
 		for i := range size {
 			w.Events = append(w.Events, Event{Topic: "clicks", Key: fmt.Sprint(i % (100 + n)), ID: fmt.Sprintf("%d/%d", n, i), Type: "Clicked", Further: []Pair{{Name: "at", Value: fmt.Sprintf("%d/%d", n, i)}}})
 		}

@@ -11,7 +11,7 @@ import (
 
 // StreamLister lists the streams that a source has written on a shard. Connectors use it to delete the streams of rows
 // that no longer exist upstream.
-type Written interface {
+type StreamLister interface {
 	// End returns an offset that is greater than that of every committed event and not greater than that of any future
 	// event.
 	End(ctx context.Context) (uint64, error)

@@ -33,7 +33,7 @@ func TestTakenWaitsForOldWorker(t *testing.T) {
 				return []resource.Resource{{Kind: resource.KindSource, Name: "copy", ID: "copy_1", Shard: 1,
 					Versions: []resource.Version{{Change: d.change, Spec: spec}}}}, d.change, d.changed
 			},
-			Factories: map[string]Factory{"events": func(Place, *resource.Source) (Origin, error) {
+			Factories: map[string]Factory{"events": func(Environment, *resource.Source) (Connector, error) {
 				<-older
 				return nil, errors.New("it ends")
 			}},

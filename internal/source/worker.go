@@ -12,15 +12,15 @@ import (
 
 // worker performs the I/O for the Core of one source during one leader term.
 type worker struct {
-	connector Origin
+	connector Connector
 	log       Log
 	core      *Core
 	build     *builder
 	// ensureTopic creates a topic on the source's shard, or returns an error if the source cannot write to it.
 	ensureTopic func(ctx context.Context, topic string) error
 	ensured     map[string]bool
-	observer    Witness // nil unless the topic is Kafka-backed
-	hasNotes    *bool   // whether earlier terms stored decision notes; nil until looked up
+	observer    Observer // nil unless the topic is Kafka-backed
+	hasNotes    *bool    // whether earlier terms stored decision notes; nil until looked up
 	logger      *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
@@ -65,7 +65,7 @@ const (
 	shutdownTimeout = 500 * time.Millisecond
 )
 
-func newWorker(connector Origin, log Log, core *Core, build *builder, logger *slog.Logger) *worker {
+func newWorker(connector Connector, log Log, core *Core, build *builder, logger *slog.Logger) *worker {
 	w := &worker{connector: connector, log: log, core: core, build: build, ensured: map[string]bool{}, logger: logger, ended: make(chan struct{})}
 	w.stats.newest = time.Now()
 	w.mailbox.wake = make(chan struct{}, 1)
@@ -144,13 +144,13 @@ func (w *worker) processMailbox() {
 		w.core.Wrote(now, done, c.Err)
 	}
 	for i := range got {
-		w.core.Got(now, got[i])
+		w.core.Received(now, got[i])
 	}
 	for _, f := range calls {
 		f()
 	}
 	if w.observer != nil {
-		for _, one := range w.core.Landed() {
+		for _, one := range w.core.TakeCommitted() {
 			w.observer.Wrote(one.Built.(*event.Commit), one.Outcome, one.Marks)
 		}
 	}
@@ -295,7 +295,7 @@ func (w *worker) finish(ctx context.Context) {
 			return
 		}
 	}
-	if n := w.core.InLog(); w.feed != nil && n > 0 {
+	if n := w.core.CommittedBatch(); w.feed != nil && n > 0 {
 		w.feed.Confirm(n)
 	}
 }

@@ -133,7 +133,7 @@ func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 		alone[t.consumer] = a.perConsumer[t.consumer] == 1
 	}
 	for _, t := range back {
-		f := &Failure{Fault: FaultPassing, Lost: true, Words: "the consumer disconnected"}
+		f := &Failure{Fault: FaultTransient, Lost: true, Words: "the consumer disconnected"}
 		if lost && !alone[t.consumer] {
 			a.isolation.add(t)
 		}

@@ -202,7 +202,7 @@ func TestParkInStrictOrder(t *testing.T) {
 			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(s.Reason, "revision 1 of orders/bad failed permanently (no such customer)") {
 				t.Errorf("%s: %+v", onError, s)
 			}
-			if err := m.Skip(t.Context(), "mails", Place{Topic: "orders", Key: "bad"}, 1); err != nil && want == Stopped {
+			if err := m.Skip(t.Context(), "mails", HoldKey{Topic: "orders", Key: "bad"}, 1); err != nil && want == Stopped {
 				t.Error(err)
 			}
 			if err := m.Wait(t.Context(), "mails", upTo(2)); err != nil || sink.total() != 1 {

@@ -22,7 +22,7 @@ type Backlog struct {
 	Since time.Time
 	// Position is the offset up to which all events are complete, except those in Held.
 	Position uint64
-	Held     map[Place]Hold
+	Held     map[HoldKey]Hold
 }
 
 // flushLimiter records when each lane's worker was last asked to write its checkpoint.
@@ -71,7 +71,7 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 			return nil, err
 		}
 		b := Backlog{
-			Subscription: s.name, Hold: time.Duration(s.spec.Hold), Reads: s.topics(lane), Since: s.declared, Position: c.Position.Offset, Held: map[Place]Hold{},
+			Subscription: s.name, Hold: time.Duration(s.spec.Hold), Reads: s.topics(lane), Since: s.declared, Position: c.Position.Offset, Held: map[HoldKey]Hold{},
 		}
 		if again := time.UnixMilli(c.Restart); again.After(b.Since) {
 			b.Since = again

@@ -14,7 +14,7 @@ func forEachPausedSink(t *testing.T, test func(t *testing.T, m *Subscriptions, l
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d, log, to := &fakeResources{}, newMemLog(), Receiver{Ledger: newMemTable()}
+				d, log, to := &fakeResources{}, newMemLog(), Receiver{TxSink: newMemTable()}
 				if name == "http" {
 					to = Receiver{Sink: &memHook{}}
 				}
@@ -60,7 +60,7 @@ func TestBacklogAfterARestart(t *testing.T) {
 	forEachPausedSink(t, func(t *testing.T, m *Subscriptions, log *memLog, _ func()) {
 		for _, at := range []uint64{3, 0} {
 			from := event.Point{Kind: event.AtPosition, Position: log.position(int(at))}
-			if _, err := m.Restart(t.Context(), "mails", nil, Restarting{From: from}); err != nil {
+			if _, err := m.Restart(t.Context(), "mails", nil, RestartOptions{From: from}); err != nil {
 				t.Fatal(err)
 			}
 			<-time.After(minFlushInterval)

@@ -23,7 +23,7 @@ func TestCursorCopyInFlightSurvivesStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := newMemLog()
 		log.append("orders", "a", "Paid", 1)
-		src := ordersOf(Source{Ledger: &memTable{counts: map[string]int{}}, Copied: true})
+		src := ordersOf(Source{TxSink: &memTable{counts: map[string]int{}}, Copied: true})
 		_, stop := start(t, src, slowLog{log})
 		synctest.Wait()
 		stop()

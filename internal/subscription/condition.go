@@ -33,11 +33,11 @@ type condition struct {
 	reads bool
 
 	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
-	filterErrors Unanswered
+	filterErrors FilterErrors
 }
 
 // FilterErrors summarizes the events that were not delivered because the filter expression failed on them.
-type Unanswered struct {
+type FilterErrors struct {
 	Count uint64
 	// Types lists up to maxErrorTypes event types, in order of first occurrence.
 	Types []string
@@ -117,7 +117,7 @@ func truncateReason(reason string) string {
 }
 
 // filterErrors returns the lane's filter errors. Types is append-only, so it need not be copied.
-func (s *Source) filterErrors() (u Unanswered) {
+func (s *Source) filterErrors() (u FilterErrors) {
 	if c, is := s.Spec.Where.(*condition); is {
 		c.errorsMu.Lock()
 		defer c.errorsMu.Unlock()

@@ -34,19 +34,19 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 }
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
-func (c *Core) Replay(now time.Time, p Place) error {
+func (c *Core) Replay(now time.Time, p HoldKey) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
 	found := false
 	for q, h := range c.cursor.Holds {
-		if p != (Place{}) && p != q && p != q.Stream() {
+		if p != (HoldKey{}) && p != q && p != q.Stream() {
 			continue
 		}
 		h.Tries, h.Since, h.Next = 0, 0, now.UnixMilli()
 		c.cursor.Holds[q], found = h, true
 	}
-	if !found && p != (Place{}) {
+	if !found && p != (HoldKey{}) {
 		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
 	}
 	c.scheduleRetry(now)
@@ -56,7 +56,7 @@ func (c *Core) Replay(now time.Time, p Place) error {
 }
 
 // Skip skips one failing event. The revision must match, so that only the event that the operator saw is skipped.
-func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
+func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
@@ -82,7 +82,7 @@ func (c *Core) Skip(now time.Time, p Place, revision uint64) error {
 }
 
 // skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
-func (c *Core) skipWaiting(p Place, revision uint64) bool {
+func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 	if c.health.at != p || c.health.revision != revision {
 		return false
 	}

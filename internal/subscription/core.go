@@ -61,7 +61,7 @@ type Core struct {
 	loadFailed bool // the last attempt to load the checkpoint failed
 	window     []*item
 	bytes      int
-	streams    map[Place]*stream
+	streams    map[HoldKey]*stream
 	replays    []*replay
 	nextTry    time.Time // when to check the holds for due retries
 	inFlight   map[uint64]*Delivery
@@ -106,7 +106,7 @@ func (it *item) offset() uint64 { return it.event.View.Offset }
 
 // stream is the state of a stream that has a hold or has events in the window.
 type stream struct {
-	key      Place
+	key      HoldKey
 	held     bool
 	items    int    // number of events in the window
 	inFlight int    // number of events in flight
@@ -161,12 +161,12 @@ func NewCore(set Settings) *Core {
 // reset starts a new epoch at the given checkpoint, discarding buffered events and in-flight deliveries.
 func (c *Core) reset(at Cursor) {
 	if at.Holds == nil {
-		at.Holds = map[Place]Hold{}
+		at.Holds = map[HoldKey]Hold{}
 	}
 	c.cursor, c.read = at, at.Position.Offset
 	c.epoch++
 	c.window, c.bytes = nil, 0
-	c.streams, c.replays, c.inFlight = map[Place]*stream{}, nil, map[uint64]*Delivery{}
+	c.streams, c.replays, c.inFlight = map[HoldKey]*stream{}, nil, map[uint64]*Delivery{}
 	c.nextTry, c.health.suspect, c.skipping = time.Time{}, nil, nil
 	for p := range at.Holds {
 		if p.Alone == 0 {
@@ -231,7 +231,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 		return
 	}
 	for _, e := range events {
-		s := c.stream(Place{Topic: string(e.View.Topic), Key: string(e.View.Key)})
+		s := c.stream(HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)})
 		s.items++
 		c.bytes += len(e.Recorded)
 		it := &item{event: e, stream: s}
@@ -249,7 +249,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 	c.advancePosition()
 }
 
-func (c *Core) stream(p Place) *stream {
+func (c *Core) stream(p HoldKey) *stream {
 	s := c.streams[p]
 	if s == nil {
 		s = &stream{key: p}

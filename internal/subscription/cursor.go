@@ -21,11 +21,11 @@ type Cursor struct {
 	// Reached is the offset of the newest delivered event. For a TxSink, it counts only events whose effects are still
 	// in the sink. For other sinks, it includes skipped events.
 	Reached uint64
-	Holds   map[Place]Hold
+	Holds   map[HoldKey]Hold
 }
 
 // HoldKey identifies the target of a Hold: a stream, or a single event of a stream.
-type Place struct {
+type HoldKey struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key,omitempty"`
 	// Alone is the revision of the single event. If it is 0, the hold blocks the stream from Hold.Revision onward.
@@ -33,7 +33,7 @@ type Place struct {
 }
 
 // Stream returns the key of the whole stream.
-func (p Place) Stream() Place { return Place{Topic: p.Topic, Key: p.Key} }
+func (p HoldKey) Stream() HoldKey { return HoldKey{Topic: p.Topic, Key: p.Key} }
 
 // Hold records that a stream or an event is blocked, and why. It holds a reference, not a copy: the events are read
 // from the log again for each retry. A hold without a retry time is parked until an operator replays or skips it.
@@ -66,7 +66,7 @@ const (
 	maxReason = 200
 )
 
-func (p Place) size(h Hold) int { return len(p.Topic) + len(p.Key) + len(h.Reason) + 100 }
+func (p HoldKey) size(h Hold) int { return len(p.Topic) + len(p.Key) + len(h.Reason) + 100 }
 
 // clone returns a copy whose holds can be modified independently.
 func (c *Cursor) clone() Cursor {
@@ -75,7 +75,7 @@ func (c *Cursor) clone() Cursor {
 	return d
 }
 
-func (p Place) String() string {
+func (p HoldKey) String() string {
 	if p.Alone != 0 {
 		return fmt.Sprintf("%s/%s at revision %d", p.Topic, p.Key, p.Alone)
 	}

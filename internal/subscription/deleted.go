@@ -72,7 +72,7 @@ const removalDelay = 5 * time.Second
 
 // unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
 // the sink must receive the tombstone.
-func (c *Core) unparkDeleted(stream Place) {
+func (c *Core) unparkDeleted(stream HoldKey) {
 	for p, h := range c.cursor.Holds {
 		if p.Stream() == stream && h.Parked() {
 			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()
@@ -96,7 +96,7 @@ func existenceUnknown(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &Failure{Fault: FaultPassing, Words: "cannot check whether the events still exist: " + err.Error()}
+	return &Failure{Fault: FaultTransient, Words: "cannot check whether the events still exist: " + err.Error()}
 }
 
 // firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.

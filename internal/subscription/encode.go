@@ -21,11 +21,11 @@ type change struct {
 	Reached  uint64   `json:"reached,omitempty"`
 	Held     []held   `json:"held,omitempty"`
 	// Freed lists the holds that have been released.
-	Freed []Place `json:"freed,omitempty"`
+	Freed []HoldKey `json:"freed,omitempty"`
 }
 
 type held struct {
-	Place
+	HoldKey
 	Hold
 }
 
@@ -46,14 +46,14 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 	return c.encode(ch, since.Holds)
 }
 
-func (c *Cursor) encode(ch change, known map[Place]Hold) []byte {
+func (c *Cursor) encode(ch change, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Held = append(ch.Held, held{p, h})
 		}
 	}
-	slices.SortFunc(ch.Held, func(a, b held) int { return compareHoldKeys(a.Place, b.Place) })
+	slices.SortFunc(ch.Held, func(a, b held) int { return compareHoldKeys(a.HoldKey, b.HoldKey) })
 	b, err := json.Marshal(ch)
 	if err != nil {
 		panic("cannot encode checkpoint: " + err.Error())
@@ -61,7 +61,7 @@ func (c *Cursor) encode(ch change, known map[Place]Hold) []byte {
 	return b
 }
 
-func compareHoldKeys(a, b Place) int {
+func compareHoldKeys(a, b HoldKey) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Alone, b.Alone))
 }
 
@@ -79,14 +79,14 @@ func (c *Cursor) Fold(data []byte) error {
 		*c = Cursor{}
 	}
 	if c.Holds == nil {
-		c.Holds = map[Place]Hold{}
+		c.Holds = map[HoldKey]Hold{}
 	}
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
 	for _, p := range ch.Freed {
 		delete(c.Holds, p)
 	}
 	for _, h := range ch.Held {
-		c.Holds[h.Place] = h.Hold
+		c.Holds[h.HoldKey] = h.Hold
 	}
 	return nil
 }

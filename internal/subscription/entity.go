@@ -17,12 +17,12 @@ func EntityFailure(err error) *Failure {
 	case errs.Gone, errs.Trimmed:
 		f.Fault = FaultEvent
 	case errs.UnknownOutcome:
-		f.Fault = FaultPassing
+		f.Fault = FaultTransient
 	case errs.Busy, errs.NoSpace, errs.NoLeader:
-		f.Fault = FaultReceiver
+		f.Fault = FaultSink
 	case errs.Unavailable:
 		if e.Details["reason"] == "no_handler" {
-			f.Fault = FaultReceiver
+			f.Fault = FaultSink
 		}
 	}
 	return f.causedBy(err)

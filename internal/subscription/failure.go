@@ -42,15 +42,15 @@ func (f *Failure) Unwrap() error { return f.panicked }
 func (f *Failure) Error() string {
 	switch {
 	case f.Words == "":
-		return f.Kept()
+		return f.StoredReason()
 	case f.Code+f.Table+f.Column == "":
 		return f.Words
 	}
-	return f.Kept() + ": " + f.Words
+	return f.StoredReason() + ": " + f.Words
 }
 
 // StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
-func (f *Failure) Kept() string {
+func (f *Failure) StoredReason() string {
 	if f.Reason != "" {
 		return f.Reason
 	}

@@ -43,7 +43,7 @@ func (n *narrowSink) Deliver(_ context.Context, events []Event) error {
 	n.mu.Unlock()
 	switch {
 	case unreachable:
-		return &Failure{Fault: FaultReceiver, Code: "503"}
+		return &Failure{Fault: FaultSink, Code: "503"}
 	case large:
 		return &Failure{Fault: n.fault, Code: "413"}
 	}
@@ -114,7 +114,7 @@ func TestSinkPanicIsIsolated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
-		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: well}, "postgres": {Ledger: panicking{}}})
+		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: well}, "postgres": {TxSink: panicking{}}})
 		log.append("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
 		lanes, err := m.Lanes(t.Context(), "")
@@ -127,7 +127,7 @@ func TestSinkPanicIsIsolated(t *testing.T) {
 	})
 }
 
-type panicking struct{ Ledger }
+type panicking struct{ TxSink }
 
 func (panicking) Load(context.Context, Lane) (Row, error) { panic("no such driver") }
 func (panicking) Close()                                  {}
@@ -201,7 +201,7 @@ func TestSessionThatDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, db := &fakeResources{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
-		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {Ledger: db}})
+		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {TxSink: db}})
 		log.append("orders", "bad", "Paid", 2)
 		for range 10 {
 			log.append("orders", "good", "Paid", 1)
@@ -235,9 +235,9 @@ func TestLongHeldLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, locked := &fakeResources{}, newMemLog(), newMemTable()
 		tries := 0
-		locked.refuse = func(*Event) error { tries++; return &Failure{Fault: FaultPassing, Code: "55P03"} }
+		locked.refuse = func(*Event) error { tries++; return &Failure{Fault: FaultTransient, Code: "55P03"} }
 		d.set(hook("mails", 1, false, table))
-		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {Ledger: locked}})
+		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {TxSink: locked}})
 		log.append("orders", "a", "Paid", 10)
 		<-time.After(time.Hour)
 		if s := one(t, m); s.State != Retrying || !strings.Contains(s.Reason, "55P03") || len(s.Held) > 0 || tries > 3700 {
@@ -260,9 +260,9 @@ func TestParkedEventsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"on_error":"park_event",`, 1)))
-		before := Cursor{Holds: map[Place]Hold{}}
+		before := Cursor{Holds: map[HoldKey]Hold{}}
 		for i := range uint64(maxHolds - 10) {
-			before.Holds[Place{Topic: "orders", Key: "earlier", Alone: i + 1}] = Hold{Revision: i + 1}
+			before.Holds[HoldKey{Topic: "orders", Key: "earlier", Alone: i + 1}] = Hold{Revision: i + 1}
 		}
 		k := logCursor{log: log, key: cursorKey(Lane{Subscription: "mails_1"})}
 		if err := k.write(t.Context(), before); err != nil {

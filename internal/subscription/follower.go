@@ -50,7 +50,7 @@ func (f *follower) run(ctx context.Context) {
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {
 			why := &Failure{Fault: FaultStop, Words: err.Error() + thenResume}
 			if code == errs.Trimmed {
-				why = trimmedFailure(f.at.Offset, err, f.w.src.Ledger != nil)
+				why = trimmedFailure(f.at.Offset, err, f.w.src.TxSink != nil)
 			}
 			f.w.post(func() { f.w.core.Stop(why) })
 			continue // the read blocks until an operator resumes the lane

@@ -31,13 +31,13 @@ type health struct {
 	tries                  int       // in strict order, the failure count of the first event
 	since                  time.Time // time of the first of those failures
 	last                   *Failure
-	at                     Place // the stream of the last failure
+	at                     HoldKey // the stream of the last failure
 	revision               uint64
 }
 
 // suspect is an event that failed on its own and whose failure has not been attributed yet.
 type suspect struct {
-	key    Place
+	key    HoldKey
 	at     uint64    // sequence number of the failure
 	proven bool      // another stream succeeded recently or since the previous failure
 	until  time.Time // deadline for evidence from another stream
@@ -91,14 +91,14 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	switch {
 	case f.Fault == FaultStop:
 		c.stop(f.Error())
-	case f.Fault == FaultPassing && f.Lost: // a consumer disconnected, which is routine
-	case f.Fault == FaultPassing:
+	case f.Fault == FaultTransient && f.Lost: // a consumer disconnected, which is routine
+	case f.Fault == FaultTransient:
 		if h.transient == 0 {
 			h.transientSince = c.now
 		}
 		h.until = c.now.Add(min(shortWait<<min(h.transient, 10), firstWait))
 		h.transient++
-	case f.Fault == FaultReceiver || len(d.items) == 0:
+	case f.Fault == FaultSink || len(d.items) == 0:
 		c.sinkFailed(f)
 		c.postponeReplay(d)
 	case f.Fault == FaultPark && len(d.items) == 1:
@@ -185,7 +185,7 @@ func (c *Core) isWitness(d *Delivery) bool {
 }
 
 // holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
-func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
+func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	h, known := c.cursor.Holds[p]
 	if !known && !c.canHold(p) {
 		c.tooManyHolds(f)
@@ -195,7 +195,7 @@ func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason = truncateReason(f.Kept())
+	h.Reason = truncateReason(f.StoredReason())
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
@@ -211,12 +211,12 @@ func (c *Core) holdAt(p Place, it *item, f *Failure) bool {
 // tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
 // events.
 func (c *Core) tooManyHolds(f *Failure) {
-	c.sinkFailed(&Failure{Fault: FaultReceiver, Code: f.Code, Table: f.Table, Column: f.Column,
+	c.sinkFailed(&Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
 		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.cursor.Holds))})
 }
 
 // canHold reports whether the checkpoint has room for another hold.
-func (c *Core) canHold(p Place) bool {
+func (c *Core) canHold(p HoldKey) bool {
 	bytes := p.size(Hold{}) + maxReason
 	for q, h := range c.cursor.Holds {
 		bytes += q.size(h)
@@ -299,7 +299,7 @@ func (c *Core) isOverdue(h Hold) bool {
 }
 
 // blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
-func (c *Core) blame(p Place) {
+func (c *Core) blame(p HoldKey) {
 	h, ok := c.cursor.Holds[p]
 	if !ok || h.Parked() {
 		return
@@ -315,7 +315,7 @@ func (c *Core) blame(p Place) {
 }
 
 // giveUp applies the error policy to a hold.
-func (c *Core) giveUp(p Place, h Hold) {
+func (c *Core) giveUp(p HoldKey, h Hold) {
 	c.endReplay(p)
 	switch {
 	case c.set.OnError == StopAll:
@@ -324,7 +324,7 @@ func (c *Core) giveUp(p Place, h Hold) {
 		c.counts.Skipped++
 		c.skipHeld(p)
 	case c.set.OnError == ParkEvent && p.Alone == 0:
-		alone := Place{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
+		alone := HoldKey{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
 		if !c.canHold(alone) {
 			c.tooManyHolds(c.health.last)
 			return
@@ -340,7 +340,7 @@ func (c *Core) giveUp(p Place, h Hold) {
 	}
 }
 
-func (c *Core) park(p Place, h Hold) {
+func (c *Core) park(p HoldKey, h Hold) {
 	h.Next = 0
 	c.cursor.Holds[p] = h
 	c.counts.Parked++
@@ -366,14 +366,14 @@ func (c *Core) parkAt(d *Delivery, f *Failure) {
 }
 
 // honorRetryAfter delays the next retry of an event for as long as the sink requested.
-func (c *Core) honorRetryAfter(p Place, after time.Duration) {
+func (c *Core) honorRetryAfter(p HoldKey, after time.Duration) {
 	if h, held := c.cursor.Holds[p]; held && !h.Parked() && after > 0 {
 		c.postpone(p, after)
 	}
 }
 
 // holdKey returns the key of the hold to use if the delivery's first event fails.
-func (d *Delivery) holdKey() Place {
+func (d *Delivery) holdKey() HoldKey {
 	if d.replay != nil {
 		return d.replay.key
 	}
@@ -381,7 +381,7 @@ func (d *Delivery) holdKey() Place {
 }
 
 // skipHeld lets a held stream continue after the event that blocks it.
-func (c *Core) skipHeld(p Place) {
+func (c *Core) skipHeld(p HoldKey) {
 	c.endReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {

@@ -89,7 +89,7 @@ func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at Cur
 		return at, false, err
 	}
 	defer receiver.close()
-	if p, can := receiver.Ledger.(peeker); can {
+	if p, can := receiver.TxSink.(peeker); can {
 		row, err := p.Peek(ctx, r.lane)
 		if err != nil || len(row.Cursor) == 0 {
 			return at, false, err
@@ -145,7 +145,7 @@ func (r *idleLag) scan(recorded [][]byte) error {
 		if err := eventwire.ViewRecorded(e, &v); err != nil {
 			return err
 		}
-		_, held := r.cursor.Holds[Place{Topic: string(v.Topic), Key: string(v.Key)}]
+		_, held := r.cursor.Holds[HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
 		if held || slices.Contains(r.cursor.Ahead, v.Offset) || r.keep != nil && !r.keep(&v) {
 			continue
 		}

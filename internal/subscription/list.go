@@ -118,7 +118,7 @@ func laneMessage(l *Status) *gestav1.SubscriptionLane {
 		Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason,
 		Position: l.Position.String(), Offset: l.Position.Offset, Head: l.Head, Lag: l.Lag(), WaitingSince: timeMessage(l.Oldest),
 		Delivered: l.Counts.Delivered, Failures: l.Counts.Failures, Skipped: l.Counts.Skipped, LastError: l.LastError,
-		Unanswered: l.Unanswered.Count, UnansweredTypes: l.Unanswered.Types, LastUnanswered: l.Unanswered.Last, Rate: math.Round(l.Rate*10) / 10,
+		Unanswered: l.FilterErrors.Count, UnansweredTypes: l.FilterErrors.Types, LastUnanswered: l.FilterErrors.Last, Rate: math.Round(l.Rate*10) / 10,
 		PolicyHeld: l.PolicyHeld, NewestHandled: l.Reached,
 	}
 	for _, h := range l.Held {

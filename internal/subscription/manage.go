@@ -15,12 +15,12 @@ import (
 // that has the given hold.
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
-func (m *Subscriptions) Replay(ctx context.Context, name string, at Place) error {
+func (m *Subscriptions) Replay(ctx context.Context, name string, at HoldKey) error {
 	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
 }
 
 // Skip skips the failing event of a stream, provided that it has the given revision.
-func (m *Subscriptions) Skip(ctx context.Context, name string, at Place, revision uint64) error {
+func (m *Subscriptions) Skip(ctx context.Context, name string, at HoldKey, revision uint64) error {
 	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
 }
 
@@ -56,8 +56,8 @@ func inLane(all []*laneRunner, lane *uint32) []*laneRunner {
 }
 
 // applyToHold runs a command for one stream on every lane. The lanes that do not own the stream return NotFound.
-func (m *Subscriptions) applyToHold(ctx context.Context, name string, at Place, do func(*Core) error) error {
-	done, missing := at == (Place{}), m.checkLeads(name, nil)
+func (m *Subscriptions) applyToHold(ctx context.Context, name string, at HoldKey, do func(*Core) error) error {
+	done, missing := at == (HoldKey{}), m.checkLeads(name, nil)
 	for _, r := range m.localLanes(name, nil) {
 		switch err := r.execute(ctx, do); {
 		case err == nil:
@@ -151,7 +151,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 			continue
 		}
 		if h.Parked() {
-			return false, errs.New(errs.Rejected, "%s is parked at revision %d (%s): replay it, or skip the event", h.Place, h.Revision, h.Reason)
+			return false, errs.New(errs.Rejected, "%s is parked at revision %d (%s): replay it, or skip the event", h.HoldKey, h.Revision, h.Reason)
 		}
 		waits = true
 	}
@@ -162,7 +162,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 func (s *Status) waitReason(upTo uint64) string {
 	for _, h := range s.Held {
 		if h.Offset <= upTo {
-			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.Place, h.Revision, h.Reason)
+			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
 		}
 	}
 	if s.Reason != "" {

@@ -91,7 +91,7 @@ func TestOnePoisonedStream(t *testing.T) {
 			t.Fatalf("%+v %v, good %d", lanes, err, sink.count("good"))
 		}
 		sink.accept()
-		if err := m.Replay(t.Context(), "mails", Place{}); err != nil {
+		if err := m.Replay(t.Context(), "mails", HoldKey{}); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Wait(t.Context(), "mails", upTo(16)); err != nil || sink.count("bad") != 3 {
@@ -120,7 +120,7 @@ func TestOneStreamAlone(t *testing.T) {
 		if lanes, _ = m.Lanes(t.Context(), "mails"); !lanes[0].Held[0].Parked() {
 			t.Fatalf("another stream succeeded, but nothing is parked: %+v", lanes[0])
 		}
-		at := Place{Topic: "orders", Key: "bad"}
+		at := HoldKey{Topic: "orders", Key: "bad"}
 		if err := m.Skip(t.Context(), "mails", at, 2); errs.CodeOf(err) != errs.Conflict {
 			t.Fatalf("revision 2 does not fail, and was skipped: %v", err)
 		}
@@ -136,7 +136,7 @@ func TestOneStreamAlone(t *testing.T) {
 
 // TestSinkOutage checks that hours of sink outage or authentication failures park nothing.
 func TestSinkOutage(t *testing.T) {
-	for _, f := range []*Failure{{Fault: FaultReceiver, Code: "401"}, {Code: "500"}} {
+	for _, f := range []*Failure{{Fault: FaultSink, Code: "401"}, {Code: "500"}} {
 		synctest.Test(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: f}
 			d.set(hook("mails", 1, false, mails))

@@ -27,7 +27,7 @@ func TestSharedMemoryBudget(t *testing.T) {
 			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Memory: total,
 			Factories: map[string]Factory{"http": func(s *resource.Subscription) (Receiver, error) {
 				if strings.Contains(s.To.HTTP.URL.Value, "away") {
-					return Receiver{Sink: &pickySink{refuses: "*", with: &Failure{Fault: FaultReceiver}}}, nil
+					return Receiver{Sink: &pickySink{refuses: "*", with: &Failure{Fault: FaultSink}}}, nil
 				}
 				return Receiver{Sink: well}, nil
 			}},

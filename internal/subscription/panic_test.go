@@ -80,7 +80,7 @@ func (b *buggy) lead(t *testing.T, d *fakeResources, log *memLog, healthy Sink) 
 	m := NewSubscriptions(Options{
 		Declared: d.list, Logger: slog.New(slog.NewTextHandler(b, nil)),
 		Factories: map[string]Factory{
-			"postgres": func(*resource.Subscription) (Receiver, error) { return Receiver{Ledger: b}, b.enter("open") },
+			"postgres": func(*resource.Subscription) (Receiver, error) { return Receiver{TxSink: b}, b.enter("open") },
 			"http": func(s *resource.Subscription) (Receiver, error) {
 				if s.Where == "" {
 					return Receiver{Sink: healthy}, nil
@@ -178,7 +178,7 @@ func TestRestartAfterPanic(t *testing.T) {
 		log.append("orders", "a", "Paid", 1)
 		m := b.lead(t, d, log, nil)
 		<-time.After(time.Minute)
-		if _, err := m.Restart(t.Context(), "broken", nil, Restarting{From: event.Point{Kind: event.AtTime, Time: time.Now()}}); err != nil {
+		if _, err := m.Restart(t.Context(), "broken", nil, RestartOptions{From: event.Point{Kind: event.AtTime, Time: time.Now()}}); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(time.Minute)

@@ -77,7 +77,7 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 		if !r.sub.exact() {
 			continue
 		}
-		err := m.withTxSink(r, func(ledger Ledger) error { return ledger.Pause(ctx, r.lane, paused) })
+		err := m.withTxSink(r, func(ledger TxSink) error { return ledger.Pause(ctx, r.lane, paused) })
 		if err != nil && failed == nil {
 			what := "resumed"
 			if paused {
@@ -91,14 +91,14 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 }
 
 // withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
-func (m *Subscriptions) withTxSink(r *laneRunner, f func(Ledger) error) error {
+func (m *Subscriptions) withTxSink(r *laneRunner, f func(TxSink) error) error {
 	return r.supervisor.Guard(func() error {
 		w, leave, err := m.idleWorker(r)
 		if err != nil {
 			return err
 		}
 		defer leave()
-		return f(w.src.Ledger)
+		return f(w.src.TxSink)
 	})
 }
 
@@ -114,7 +114,7 @@ func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, leave func(), err 
 		if to, err = m.open(&of); err != nil {
 			return nil, nil, err
 		}
-		src.Ledger, src.Copied = to.Ledger, !r.remote
+		src.TxSink, src.Copied = to.TxSink, !r.remote
 	}
 	return newWorker(src, of.settings(), r.log, m, m.o.Logger), to.close, nil
 }

@@ -29,7 +29,7 @@ func TestPauseInTheRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("orders", 1, false, orderTable))
-		m := leadTo(t, d, log, Receiver{Ledger: table})
+		m := leadTo(t, d, log, Receiver{TxSink: table})
 		log.append("orders", "a", "Paid", 2)
 		synctest.Wait()
 		if err := m.Pause(t.Context(), "orders", nil); err != nil {
@@ -40,7 +40,7 @@ func TestPauseInTheRow(t *testing.T) {
 		if s := stateOf(t, m, "orders"); table.len() != 2 || s.State != Stopped || !strings.Contains(s.Reason, "resume") {
 			t.Fatalf("%d events, %+v", table.len(), s)
 		}
-		if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict {
+		if err := m.Replay(t.Context(), "orders", HoldKey{}); errs.CodeOf(err) != errs.Conflict {
 			t.Errorf("Replay must not end the pause: %v", err)
 		}
 		if err := m.Resume(t.Context(), "orders", nil); err != nil {
@@ -60,7 +60,7 @@ func TestAReplacedTable(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 			d.set(hook("orders", 1, false, orderTable))
-			m := leadTo(t, d, log, Receiver{Ledger: table})
+			m := leadTo(t, d, log, Receiver{TxSink: table})
 			log.append("orders", "a", "Paid", 2)
 			synctest.Wait()
 			table.mu.Lock()
@@ -68,13 +68,13 @@ func TestAReplacedTable(t *testing.T) {
 			table.mu.Unlock()
 			log.append("orders", "a", "Paid", 1)
 			synctest.Wait()
-			if err := m.Replay(t.Context(), "orders", Place{}); errs.CodeOf(err) != errs.Conflict || table.len() != 2 {
+			if err := m.Replay(t.Context(), "orders", HoldKey{}); errs.CodeOf(err) != errs.Conflict || table.len() != 2 {
 				t.Fatalf("%d events; Replay returned %v", table.len(), err)
 			}
 			want := 1
 			if restarts {
 				want = 2
-				if _, err := m.Restart(t.Context(), "orders", nil, Restarting{From: event.Point{Kind: event.Start}}); err != nil {
+				if _, err := m.Restart(t.Context(), "orders", nil, RestartOptions{From: event.Point{Kind: event.Start}}); err != nil {
 					t.Fatal(err)
 				}
 			} else if err := m.Resume(t.Context(), "orders", nil); err != nil {
@@ -94,8 +94,8 @@ func TestRewindWithStatements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("balances", 1, false, balances))
-		m := leadTo(t, d, log, Receiver{Ledger: table})
-		back := func(to Restarting, want errs.Code) {
+		m := leadTo(t, d, log, Receiver{TxSink: table})
+		back := func(to RestartOptions, want errs.Code) {
 			t.Helper()
 			to.From = event.Point{Kind: event.Start}
 			for _, to.Dry = range []bool{true, false} {
@@ -107,18 +107,18 @@ func TestRewindWithStatements(t *testing.T) {
 		}
 		log.append("others", "a", "Paid", 3)
 		synctest.Wait()
-		back(Restarting{}, "")
+		back(RestartOptions{}, "")
 		log.append("orders", "a", "Paid", 2)
 		synctest.Wait()
-		back(Restarting{}, errs.Invalid)
-		back(Restarting{Emptied: true}, errs.Invalid)
+		back(RestartOptions{}, errs.Invalid)
+		back(RestartOptions{Emptied: true}, errs.Invalid)
 		d.set(hook("balances", 1, true, balances))
 		synctest.Wait()
 		if err := m.Pause(t.Context(), "balances", nil); err != nil {
 			t.Fatal(err)
 		}
-		back(Restarting{}, errs.Invalid)
-		back(Restarting{Emptied: true}, "")
+		back(RestartOptions{}, errs.Invalid)
+		back(RestartOptions{Emptied: true}, "")
 		if table.times("a/1") != 1 || !table.row.Paused {
 			t.Errorf("%v %+v", table.counts, table.row)
 		}

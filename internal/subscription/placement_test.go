@@ -210,7 +210,7 @@ func TestWiderScope(t *testing.T) {
 			Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler),
 			Factories: map[string]Factory{
 				"http":     func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: sink}, nil },
-				"postgres": func(*resource.Subscription) (Receiver, error) { return Receiver{Ledger: table}, nil },
+				"postgres": func(*resource.Subscription) (Receiver, error) { return Receiver{TxSink: table}, nil },
 			},
 			Shard: func(uint32) (uint64, bool) { return 0, false },
 		})

@@ -19,7 +19,7 @@ import (
 
 // Rebuilder is a TxSink whose table can be rebuilt while it is in use.
 type Rebuilder interface {
-	Ledger
+	TxSink
 	// Rebuildable returns an error if the table cannot be rebuilt. The notes describe any steps left to the operator.
 	Rebuildable(ctx context.Context) (notes []string, err error)
 	// Shadow redirects writes to a shadow table with the given name, created like the live table. It must be called
@@ -40,7 +40,7 @@ type Replacement struct {
 }
 
 // MaxSwitchLag is the rebuild's maximum lag, in events, at which the live subscription is blocked to let it catch up.
-const Soon = 10_000
+const MaxSwitchLag = 10_000
 
 // Behind returns the lag of a rebuild's checkpoint relative to the live one, in events. If the rebuild has a hold that
 // the live subscription lacks, waiting will not help, and the lag is math.MaxUint64.
@@ -86,7 +86,7 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 		if i > 0 {
 			continue
 		}
-		err = m.withTxSink(r, func(ledger Ledger) (err error) {
+		err = m.withTxSink(r, func(ledger TxSink) (err error) {
 			of, can := ledger.(Rebuilder)
 			if !can {
 				return errs.New(errs.Invalid, "subscription %s does not write to a table; use `gesta subscriptions restart` to redeliver events", name)
@@ -113,7 +113,7 @@ func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	if len(all) == 0 {
 		return m.checkLeads(name, nil)
 	}
-	return m.withTxSink(all[0], func(ledger Ledger) error { return ledger.(Rebuilder).Abandon(ctx, all[0].sub.id) })
+	return m.withTxSink(all[0], func(ledger TxSink) error { return ledger.(Rebuilder).Abandon(ctx, all[0].sub.id) })
 }
 
 // validateRebuild performs the checks for a rebuild that need no database access.
@@ -216,7 +216,7 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker
 	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
 	rebuild, there := m.o.Store.Resource(resource.KindSubscription, r.name())
-	table := w.src.Ledger.(Rebuilder)
+	table := w.src.TxSink.(Rebuilder)
 	switch {
 	case !there || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil

@@ -223,7 +223,7 @@ func rebuilding(t *testing.T, with ...func(*Options)) (*Server, *memStore, *memD
 	o := Options{
 		Declared: store.Declared, Store: store, Logger: slog.New(slog.DiscardHandler),
 		Factories: map[string]Factory{"postgres": func(*resource.Subscription) (Receiver, error) {
-			return Receiver{Ledger: &memTxSink{db, "orders"}}, nil
+			return Receiver{TxSink: &memTxSink{db, "orders"}}, nil
 		}},
 		Shard: func(uint32) (uint64, bool) {
 			_, end, _ := log.Head(context.Background(), nil, nil)
@@ -403,9 +403,9 @@ func TestValidateRebuild(t *testing.T) {
 
 func TestBehind(t *testing.T) {
 	at := func(offset, reached uint64, held ...string) []byte {
-		c := Cursor{Position: position.Position{Shard: 1, History: 1, Offset: offset}, Reached: reached, Holds: map[Place]Hold{}}
+		c := Cursor{Position: position.Position{Shard: 1, History: 1, Offset: offset}, Reached: reached, Holds: map[HoldKey]Hold{}}
 		for _, key := range held {
-			c.Holds[Place{Topic: "orders", Key: key}] = Hold{Revision: 1, Offset: 1}
+			c.Holds[HoldKey{Topic: "orders", Key: key}] = Hold{Revision: 1, Offset: 1}
 		}
 		return c.Encode()
 	}

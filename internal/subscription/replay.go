@@ -16,7 +16,7 @@ const (
 )
 
 type replay struct {
-	key   Place
+	key   HoldKey
 	queue []*item
 	read  ioState
 	upTo  uint64 // the offset limit of the last read
@@ -26,7 +26,7 @@ type replay struct {
 // StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset. If the key
 // has Alone set, it requests only that event.
 type StreamRead struct {
-	Place    Place
+	HoldKey  HoldKey
 	Revision uint64
 	UpTo     uint64
 	Epoch    uint64
@@ -42,12 +42,12 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 			continue
 		}
 		r.read, r.upTo = ioPending, c.cursor.Position.Offset
-		reads = append(reads, StreamRead{Place: r.key, Revision: c.cursor.Holds[r.key].Revision, UpTo: r.upTo, Epoch: c.epoch})
+		reads = append(reads, StreamRead{HoldKey: r.key, Revision: c.cursor.Holds[r.key].Revision, UpTo: r.upTo, Epoch: c.epoch})
 	}
 	return reads
 }
 
-func (c *Core) replayOf(p Place) *replay {
+func (c *Core) replayOf(p HoldKey) *replay {
 	for _, r := range c.replays {
 		if r.key == p {
 			return r
@@ -56,7 +56,7 @@ func (c *Core) replayOf(p Place) *replay {
 	return nil
 }
 
-func (c *Core) endReplay(p Place) {
+func (c *Core) endReplay(p HoldKey) {
 	c.replays = slices.DeleteFunc(c.replays, func(r *replay) bool { return r.key == p })
 }
 
@@ -89,12 +89,12 @@ func (c *Core) scheduleRetry(at time.Time) {
 // Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.
 func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool) {
 	c.now = now
-	r := c.replayOf(ask.Place)
+	r := c.replayOf(ask.HoldKey)
 	if ask.Epoch != c.epoch || r == nil {
 		return
 	}
 	r.read, r.more = ioDone, more
-	s := c.stream(ask.Place.Stream())
+	s := c.stream(ask.HoldKey.Stream())
 	for _, e := range events {
 		r.queue = append(r.queue, &item{event: e, stream: s})
 	}
@@ -105,13 +105,13 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool
 
 // ReplayFailed records that a held stream could not be read. The read is retried later.
 func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
-	if c.now = now; ask.Epoch == c.epoch && c.replayOf(ask.Place) != nil {
-		c.postpone(ask.Place, time.Second)
+	if c.now = now; ask.Epoch == c.epoch && c.replayOf(ask.HoldKey) != nil {
+		c.postpone(ask.HoldKey, time.Second)
 	}
 }
 
 // postpone ends a hold's replay and schedules the next one.
-func (c *Core) postpone(p Place, after time.Duration) {
+func (c *Core) postpone(p HoldKey, after time.Duration) {
 	c.endReplay(p)
 	h := c.cursor.Holds[p]
 	h.Next = c.now.Add(after).UnixMilli()
@@ -159,7 +159,7 @@ func (c *Core) replayed(d *Delivery) {
 }
 
 // advance moves a hold past a delivered event.
-func (c *Cursor) advance(p Place, last *item) {
+func (c *Cursor) advance(p HoldKey, last *item) {
 	if p.Alone != 0 {
 		delete(c.Holds, p)
 		return
@@ -170,7 +170,7 @@ func (c *Cursor) advance(p Place, last *item) {
 }
 
 // free releases a hold, so that its stream rejoins the window.
-func (c *Core) free(p Place) {
+func (c *Core) free(p HoldKey) {
 	delete(c.cursor.Holds, p)
 	c.endReplay(p)
 	c.writes.changed(c.now)

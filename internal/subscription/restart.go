@@ -10,7 +10,7 @@ import (
 )
 
 // RestartOptions configures Restart.
-type Restarting struct {
+type RestartOptions struct {
 	From event.Point
 	// Dry validates the restart without changing anything.
 	Dry bool
@@ -23,7 +23,7 @@ type Restarting struct {
 
 // Restart moves a subscription to another position, from which events are redelivered. It returns the number of events
 // after that position. A paused subscription is moved too, and remains paused.
-func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to Restarting) (events uint64, err error) {
+func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to RestartOptions) (events uint64, err error) {
 	for _, r := range inLane(m.localLanes(name, shard), to.Lane) {
 		var n uint64
 		err := r.supervisor.Guard(func() (err error) {
@@ -41,7 +41,7 @@ func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32,
 	return events, m.checkLeads(name, shard)
 }
 
-func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to Restarting) (events uint64, err error) {
+func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOptions) (events uint64, err error) {
 	w, why := r.state()
 	order := func(do func(*Core) error) error { return w.execute(ctx, do) }
 	if w == nil && (r.sub.paused || r.supervisor.Err() != nil) {
@@ -76,7 +76,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to Restartin
 }
 
 // restartCore restarts a lane's core, unless that would apply custom statements twice.
-func (r *laneRunner) restartCore(c *Core, at position.Position, to Restarting) error {
+func (r *laneRunner) restartCore(c *Core, at position.Position, to RestartOptions) error {
 	emptied := to.Emptied && r.sub.paused
 	if r.sub.hasStatements() && at.Offset < c.cursor.Reached && !emptied {
 		return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, "+
@@ -102,9 +102,9 @@ func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 	if err := do(w.core); err != nil || !w.core.writes.must {
 		return err
 	}
-	if next := w.core.cursor; w.src.Ledger == nil {
+	if next := w.core.cursor; w.src.TxSink == nil {
 		err = w.logCursor.write(ctx, next)
-	} else if err = w.src.Ledger.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
+	} else if err = w.src.TxSink.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
 		err = w.writeCopy(ctx, next)
 	}
 	if err != nil {

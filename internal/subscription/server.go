@@ -73,8 +73,8 @@ func (s *Server) Taken(ctx context.Context) {
 // waitAllApplied is like waitApplied, but also waits for the other resource-driven workers.
 func (m *Subscriptions) waitAllApplied(ctx context.Context) {
 	m.waitApplied(ctx)
-	if m.o.Beside != nil {
-		m.o.Beside(ctx)
+	if m.o.WaitOtherWorkers != nil {
+		m.o.WaitOtherWorkers(ctx)
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequ
 	if err != nil {
 		return nil, err
 	}
-	n, err := s.local.Restart(ctx, q.GetName(), q.Shard, Restarting{From: from, Dry: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
+	n, err := s.local.Restart(ctx, q.GetName(), q.Shard, RestartOptions{From: from, Dry: q.GetDryRun(), Emptied: q.GetEmptied(), Lane: q.Lane})
 	return &gestav1.RestartSubscriptionResponse{Events: n}, err
 }
 
@@ -204,7 +204,7 @@ func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscr
 }
 
 func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()})
+	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), HoldKey{Topic: q.GetTopic(), Key: q.GetKey()})
 }
 
 // SkipEvent skips a failing event on the node whose lane it blocks.
@@ -223,7 +223,7 @@ func (s *Server) skip(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav
 	if q.Lane != nil {
 		return &gestav1.SkipEventResponse{}, s.local.SkipFailing(ctx, q.GetName(), q.GetLane())
 	}
-	return &gestav1.SkipEventResponse{}, s.local.Skip(ctx, q.GetName(), Place{Topic: q.GetTopic(), Key: q.GetKey()}, q.GetRevision())
+	return &gestav1.SkipEventResponse{}, s.local.Skip(ctx, q.GetName(), HoldKey{Topic: q.GetTopic(), Key: q.GetKey()}, q.GetRevision())
 }
 
 // WaitForSubscription waits until the subscription has caught up on all nodes. It keeps waiting while a shard has no

@@ -84,7 +84,7 @@ func newSimulation(t *testing.T, seed uint64, exact bool) *simulation {
 		w.poison[1+r.Uint64N(uint64(len(w.log)))] = true
 	}
 	w.refused = w.poison
-	w.row, w.kept = Row{}, Cursor{Holds: map[Place]Hold{}}
+	w.row, w.kept = Row{}, Cursor{Holds: map[HoldKey]Hold{}}
 	return w
 }
 
@@ -216,7 +216,7 @@ func offsets(d *Delivery) (s string) {
 
 func (w *simulation) load(s *simWorker) {
 	if w.outage && w.set.Exact || w.chance(20) {
-		s.core.LoadFailed(w.now, &Failure{Fault: FaultReceiver})
+		s.core.LoadFailed(w.now, &Failure{Fault: FaultSink})
 		return
 	}
 	at := w.cursor()
@@ -246,7 +246,7 @@ func (w *simulation) stream(s *simWorker, ask StreamRead) {
 	var events []Event
 	more := false
 	for _, e := range w.log[:ask.UpTo] {
-		if string(e.View.Key) != ask.Place.Key || e.View.Revision < ask.Revision || !selects(&e) || ask.Place.Alone != 0 && e.View.Revision > ask.Revision {
+		if string(e.View.Key) != ask.HoldKey.Key || e.View.Revision < ask.Revision || !selects(&e) || ask.HoldKey.Alone != 0 && e.View.Revision > ask.Revision {
 			continue
 		}
 		if more = len(events) == 3; more {
@@ -298,7 +298,7 @@ func (w *simulation) deliver(s *simWorker, d *Delivery) {
 
 func (w *simulation) refusal(d *Delivery) error {
 	if w.outage {
-		return []error{fmt.Errorf("away"), &Failure{Fault: FaultReceiver, Code: "503"}}[w.r.IntN(2)]
+		return []error{fmt.Errorf("away"), &Failure{Fault: FaultSink, Code: "503"}}[w.r.IntN(2)]
 	}
 	for _, e := range d.Events {
 		if w.poison[e.View.Offset] {
@@ -394,7 +394,7 @@ func finished(c *Cursor, e *Event) bool {
 }
 
 func holds(c *Cursor, e *Event) bool {
-	p := Place{Topic: string(e.View.Topic), Key: string(e.View.Key)}
+	p := HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)}
 	h, ok := c.Holds[p]
 	p.Alone = e.View.Revision
 	_, alone := c.Holds[p]
@@ -409,7 +409,7 @@ func (w *simulation) operate(s *simWorker) {
 	switch w.r.IntN(3) {
 	case 0:
 		w.logf("replays all")
-		if err := s.core.Replay(w.now, Place{}); err != nil {
+		if err := s.core.Replay(w.now, HoldKey{}); err != nil {
 			w.t.Fatal(err)
 		}
 	case 1:
@@ -438,7 +438,7 @@ func (w *simulation) settle() {
 		w.step()
 		c := w.cursor()
 		if n%50 == 49 && s.core.Ready() {
-			if err := s.core.Replay(w.now, Place{}); err != nil {
+			if err := s.core.Replay(w.now, HoldKey{}); err != nil {
 				w.t.Fatal(err)
 			}
 			w.work(s)

@@ -66,7 +66,7 @@ type Row struct {
 
 // TxSink is a transactional sink. It stores the checkpoint in the same transaction as the data, which makes delivery
 // exactly-once.
-type Ledger interface {
+type TxSink interface {
 	// Load returns the lane's row, after waiting for any transaction that has locked it, including one of a previous
 	// leader. It creates the row and the tables if they are missing and may be created. If the row's table has been
 	// dropped or replaced, Load returns a *Failure with FaultStop.
@@ -95,12 +95,12 @@ const (
 	// FaultEvent means that the sink rejected this event but would accept others.
 	FaultEvent
 	// FaultSink means that the sink currently accepts no events. Nothing is parked.
-	FaultReceiver
+	FaultSink
 	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent.
 	FaultSize
 	// FaultTransient means that a retry should succeed, as after a deadlock or a lost prepared statement. It does not
 	// count as an attempt.
-	FaultPassing
+	FaultTransient
 	// FaultPark means that the sink has examined the event and retrying cannot help. The stream is parked immediately.
 	FaultPark
 	// FaultStop means that an operator must act as the message describes. The subscription stops until it is resumed.

@@ -43,9 +43,9 @@ type Status struct {
 	Oldest time.Time
 	Counts Counts
 	// LastError is the last failure including the sink's message, which may quote user data.
-	LastError  string
-	Held       []Held
-	Unanswered Unanswered
+	LastError    string
+	Held         []Held
+	FilterErrors FilterErrors
 	// Rate is the number of events delivered per second.
 	Rate float64
 	// PolicyHeld is set while the error policy is suspended and failures are retried indefinitely.
@@ -73,7 +73,7 @@ func (s *Status) Undelivered() time.Time {
 
 // Held is a blocked stream or event, with its hold.
 type Held struct {
-	Place
+	HoldKey
 	Hold
 }
 
@@ -129,7 +129,7 @@ func (c *Core) oldestInFlight() (at time.Time) {
 func (c *Core) stallReason() string {
 	h := &c.health
 	text := fmt.Sprintf("delivery is stalled: %s", h.last)
-	if h.revision > 0 && h.last.Fault != FaultReceiver && h.last.Fault != FaultPassing {
+	if h.revision > 0 && h.last.Fault != FaultSink && h.last.Fault != FaultTransient {
 		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skipCommand(h.at, h.revision))
 	}
 	return text
@@ -141,7 +141,7 @@ func (c *Core) unprovenReason() string {
 }
 
 // skipCommand returns the CLI command that skips an event.
-func (c *Core) skipCommand(at Place, revision uint64) string {
+func (c *Core) skipCommand(at HoldKey, revision uint64) string {
 	stream := at.Stream().String()
 	if strings.ContainsFunc(stream, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
@@ -226,7 +226,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	w, why := r.state()
 	if w != nil {
 		s = w.status(ctx, head)
-		s.Unanswered = w.src.filterErrors()
+		s.FilterErrors = w.src.filterErrors()
 	}
 	if s.last != nil {
 		r.idleLag.set(*s.last, true)

@@ -77,7 +77,7 @@ func TestLagWhilePaused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d, log := &fakeResources{}, newMemLog()
-				receivers := map[string]Receiver{"http": {Sink: &memHook{}}, "postgres": {Ledger: newMemTable()}, "sqlite": {Ledger: newMemTable()}}
+				receivers := map[string]Receiver{"http": {Sink: &memHook{}}, "postgres": {TxSink: newMemTable()}, "sqlite": {TxSink: newMemTable()}}
 				d.set(hook("mails", 1, false, spec))
 				m, stop := observe(t, d, log, receivers)
 				log.append("orders", "a", "Paid", 10)
@@ -118,7 +118,7 @@ type fragileTable struct {
 
 func (f *fragileTable) Load(ctx context.Context, lane Lane) (Row, error) {
 	if f.unreachable.Load() {
-		return Row{}, &Failure{Fault: FaultReceiver, Words: "connection refused"}
+		return Row{}, &Failure{Fault: FaultSink, Words: "connection refused"}
 	}
 	return f.memTable.Load(ctx, lane)
 }
@@ -136,7 +136,7 @@ func TestLagDuringOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, broken := &fakeResources{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
-		receivers := map[string]Receiver{"postgres": {Ledger: broken}}
+		receivers := map[string]Receiver{"postgres": {TxSink: broken}}
 		m, stop := observe(t, d, log, receivers)
 		log.append("orders", "a", "Paid", 100)
 		<-time.After(time.Minute)
@@ -161,9 +161,9 @@ func TestLagDuringOutage(t *testing.T) {
 func TestRefusedFromTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log, full := &fakeResources{}, newMemLog(), newMemTable()
-		full.refuse = func(*Event) error { return &Failure{Fault: FaultReceiver, Code: "53100"} }
+		full.refuse = func(*Event) error { return &Failure{Fault: FaultSink, Code: "53100"} }
 		d.set(hook("mails", 1, false, table))
-		receivers := map[string]Receiver{"postgres": {Ledger: full}}
+		receivers := map[string]Receiver{"postgres": {TxSink: full}}
 		_, stop := observe(t, d, log, receivers)
 		log.append("orders", "a", "Paid", 10)
 		<-time.After(time.Minute)
@@ -303,15 +303,15 @@ func TestFilterErrors(t *testing.T) {
 			}
 			count, last := uint64(0), ""
 			for _, s := range all {
-				if count += s.Unanswered.Count; s.Unanswered.Count > 0 && !slices.Equal(s.Unanswered.Types, []string{"Broken"}) {
-					t.Errorf("%+v", s.Unanswered)
+				if count += s.FilterErrors.Count; s.FilterErrors.Count > 0 && !slices.Equal(s.FilterErrors.Types, []string{"Broken"}) {
+					t.Errorf("%+v", s.FilterErrors)
 				}
-				last += s.Unanswered.Last + "\n"
+				last += s.FilterErrors.Last + "\n"
 			}
 			if count != 6 || !strings.Contains(last, "revision 3 of orders/k5: no such key: total\n") {
 				t.Errorf("%d filter errors, last: %s", count, last)
 			}
-			if s := m.Summaries(t.Context(), 1)[1]; s.Unanswered != 6 || s.Delivered != 6 {
+			if s := m.Summaries(t.Context(), 1)[1]; s.FilterErrors != 6 || s.Delivered != 6 {
 				t.Errorf("%+v", s)
 			}
 		})
@@ -393,7 +393,7 @@ func TestAbandonedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		table.unreachable.Store(true)
-		w, stop := start(t, ordersOf(Source{Ledger: table}), newMemLog())
+		w, stop := start(t, ordersOf(Source{TxSink: table}), newMemLog())
 		defer stop()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -447,7 +447,7 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, true, file))
-		m, _ := observe(t, d, log, map[string]Receiver{"sqlite": {Ledger: newMemTable()}})
+		m, _ := observe(t, d, log, map[string]Receiver{"sqlite": {TxSink: newMemTable()}})
 		log.append("orders", "a", "Paid", 1)
 		log.append(event.Cursors, "others_1/0", "cursor.moved", 10)
 		if s := one(t, m); s.Lag() != 1 {

@@ -19,15 +19,15 @@ import (
 // Receiver holds an opened sink. Exactly one of its fields is set.
 type Receiver struct {
 	Sink   Sink
-	Ledger Ledger
+	TxSink TxSink
 }
 
 func (r Receiver) close() {
 	if r.Sink != nil {
 		r.Sink.Close()
 	}
-	if r.Ledger != nil {
-		r.Ledger.Close()
+	if r.TxSink != nil {
+		r.TxSink.Close()
 	}
 }
 
@@ -66,7 +66,7 @@ type Options struct {
 	// Cluster returns the cluster's bootstrap ID. It may be nil.
 	Cluster func() string
 	// WaitOtherWorkers, if not nil, waits until other resource-driven workers run the current resource version.
-	Beside func(ctx context.Context)
+	WaitOtherWorkers func(ctx context.Context)
 	// Memory limits the buffered events of all lanes, in bytes. The default is 64 MiB.
 	Memory int64
 	Logger *slog.Logger
@@ -85,7 +85,7 @@ type Subscriptions struct {
 	// declared is the set of subscription IDs as of declaredVersion, the newest resource version seen.
 	declared        map[string]bool
 	declaredVersion uint64
-	applied         resource.Uptake // resource versions applied by the active supervise calls
+	applied         resource.AppliedVersions // resource versions applied by the active supervise calls
 
 	flushLimiter flushLimiter
 }
@@ -353,7 +353,7 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 	if err != nil {
 		return err
 	}
-	defer Receiver{src.Sink, src.Ledger}.close()
+	defer Receiver{src.Sink, src.TxSink}.close()
 	w := newWorker(src, set, r.log, m, logger)
 	r.set(w, "")
 	if _, is := rebuildTarget(of.name); is {
@@ -386,9 +386,9 @@ func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Sett
 	if err != nil {
 		return src, set, err
 	}
-	src.Sink, src.Ledger = receiver.Sink, receiver.Ledger
+	src.Sink, src.TxSink = receiver.Sink, receiver.TxSink
 	// a SQLite lane may run on a node that cannot write to the shard
-	src.Copied = src.Ledger != nil && s.spec.To.SQLite == nil
+	src.Copied = src.TxSink != nil && s.spec.To.SQLite == nil
 	return src, s.settings(), nil
 }
 
@@ -400,7 +400,7 @@ func (m *Subscriptions) open(s *subscription) (Receiver, error) {
 	}
 	to, err := open(s.spec)
 	if _, is := rebuildTarget(s.name); is && err == nil {
-		to.Ledger.(Rebuilder).Shadow(s.id)
+		to.TxSink.(Rebuilder).Shadow(s.id)
 	}
 	return to, err
 }
@@ -411,8 +411,8 @@ const (
 	maxBusyWaits = 10
 )
 
-// Take implements Throttle. It briefly delays a delivery while appends are queued on the shard.
-func (m *Subscriptions) Take(ctx context.Context, shard uint32) error {
+// Acquire implements Throttle. It briefly delays a delivery while appends are queued on the shard.
+func (m *Subscriptions) Acquire(ctx context.Context, shard uint32) error {
 	for range maxBusyWaits {
 		if _, busy := m.o.Shard(shard); !busy {
 			return nil

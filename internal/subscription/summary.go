@@ -19,7 +19,7 @@ type Summary struct {
 	Oldest, Undelivered time.Time
 	Parked              int
 	// Counters since this node started.
-	Delivered, Attempts, Failures, Skipped, Unanswered uint64
+	Delivered, Attempts, Failures, Skipped, FilterErrors uint64
 }
 
 // Summaries returns summaries for the first limit subscriptions by name, so that all nodes choose the same ones. The
@@ -71,5 +71,5 @@ func (s *Summary) count(t *totals) {
 	s.Attempts += t.attempts.Load()
 	s.Failures += t.failures.Load()
 	s.Skipped += t.skipped.Load()
-	s.Unanswered += t.filterErrors.Load()
+	s.FilterErrors += t.filterErrors.Load()
 }

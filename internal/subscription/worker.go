@@ -25,7 +25,7 @@ type Source struct {
 	Start position.Position
 	// Either Sink or TxSink is set. The worker does not close it.
 	Sink   Sink
-	Ledger Ledger
+	TxSink TxSink
 	// Copied is set if the log keeps a copy of the TxSink's checkpoint.
 	Copied bool
 	// Refill restarts a TxSink that has lost its checkpoint from Start. Otherwise, the lane stops for an operator.
@@ -47,7 +47,7 @@ type worker struct {
 	log       Log
 	core      *Core
 	logCursor logCursor
-	throttle  Turns
+	throttle  Throttle
 	logger    *slog.Logger
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
@@ -72,9 +72,9 @@ type worker struct {
 }
 
 // Throttle prioritizes appends over deliveries.
-type Turns interface {
-	// Take waits briefly while appends are queued on the shard. It returns an error if ctx is done.
-	Take(ctx context.Context, shard uint32) error
+type Throttle interface {
+	// Acquire waits briefly while appends are queued on the shard. It returns an error if ctx is done.
+	Acquire(ctx context.Context, shard uint32) error
 }
 
 // command is an operator request that is queued for a lane's core.
@@ -94,8 +94,8 @@ const (
 	replayBytes, replayEvents = 1 << 20, 1000
 )
 
-func newWorker(src Source, set Settings, log Log, throttle Turns, logger *slog.Logger) *worker {
-	set.Exact = src.Ledger != nil
+func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
+	set.Exact = src.TxSink != nil
 	if src.memory == nil {
 		src.memory = newMemory(0)
 	}
@@ -226,14 +226,14 @@ func (w *worker) load(ctx context.Context) {
 
 // loadCursor reads the checkpoint from the sink or the log. A lane without one starts at its configured position.
 func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error) {
-	if w.src.Ledger == nil {
+	if w.src.TxSink == nil {
 		at, found, err := w.logCursor.load(ctx)
 		if err == nil && !found {
 			at.Position, err = startPosition(ctx, w.log, &w.src)
 		}
 		return at, row, err
 	}
-	row, err = w.src.Ledger.Load(ctx, w.src.Lane)
+	row, err = w.src.TxSink.Load(ctx, w.src.Lane)
 	if len(row.Cursor) > 0 {
 		if broken := at.Fold(row.Cursor); broken != nil {
 			return at, row, broken
@@ -249,10 +249,10 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 // deliver passes events to the sink and returns the result.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	defer d.cancel()
-	if err := w.throttle.Take(ctx, w.src.Lane.Shard); err != nil {
+	if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
 		return err
 	}
-	events, err := dropDeleted(ctx, w.log, d.Events, w.src.Ledger != nil)
+	events, err := dropDeleted(ctx, w.log, d.Events, w.src.TxSink != nil)
 	if err != nil {
 		return err
 	}
@@ -267,8 +267,8 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 		events[i].View.JSON = w.src.json
 	}
 	switch {
-	case w.src.Ledger != nil:
-		return w.src.Ledger.Commit(ctx, w.src.Lane, d.Known, d.Next, events)
+	case w.src.TxSink != nil:
+		return w.src.TxSink.Commit(ctx, w.src.Lane, d.Known, d.Next, events)
 	case len(events) > 0:
 		return w.src.Sink.Deliver(ctx, events)
 	}
@@ -362,7 +362,7 @@ func (w *worker) replay(ctx context.Context, ask StreamRead) {
 
 func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event, more bool, err error) {
 	spec := w.src.Spec
-	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.Place.Topic), []byte(ask.Place.Key)
+	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.HoldKey.Topic), []byte(ask.HoldKey.Key)
 	spec.KeyPrefix, spec.Stale = nil, true
 	spec.From = event.Point{Kind: event.Number, Number: ask.Revision}
 	releaseReader, err := w.account.budget.acquireReader(ctx)
@@ -377,7 +377,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event
 	defer r.Close()
 	limit := min(replayBytes, w.account.budget.share()/maxReplays)
 	beyond := func(v *eventwire.View) bool {
-		return v.Offset > ask.UpTo || ask.Place.Alone != 0 && v.Revision > ask.Revision
+		return v.Offset > ask.UpTo || ask.HoldKey.Alone != 0 && v.Revision > ask.Revision
 	}
 	for size, over := 0, false; !over; {
 		b, err := r.Next(ctx)

@@ -91,7 +91,7 @@ func (m *memTable) len() int {
 
 type noThrottle struct{}
 
-func (noThrottle) Take(context.Context, uint32) error { return nil }
+func (noThrottle) Acquire(context.Context, uint32) error { return nil }
 
 var testSettings = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
 
@@ -129,7 +129,7 @@ func TestTableFollows(t *testing.T) {
 		log, table, n := newMemLog(), &memTable{counts: map[string]int{}}, 0
 		table.lose = func() bool { n++; return n%3 == 0 }
 		for i := range 10 {
-			_, stop := start(t, ordersOf(Source{Ledger: table}), log)
+			_, stop := start(t, ordersOf(Source{TxSink: table}), log)
 			log.append("orders", fmt.Sprint("k", i%3), "Paid", 100)
 			log.append("others", "x", "Paid", 10)
 			if i%2 == 0 {
@@ -138,7 +138,7 @@ func TestTableFollows(t *testing.T) {
 			}
 			stop()
 		}
-		_, stop := start(t, ordersOf(Source{Ledger: table}), log)
+		_, stop := start(t, ordersOf(Source{TxSink: table}), log)
 		defer stop()
 		synctest.Wait()
 		if table.len() != 1000 {

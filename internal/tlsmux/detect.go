@@ -30,7 +30,7 @@ func (b *peekedConn) Read(p []byte) (int, error) {
 
 // Detect waits for the first byte on c and reports whether it starts a TLS handshake. The returned connection replays
 // that byte and must be used instead of c.
-func Look(c net.Conn) (conn net.Conn, isTLS bool, err error) {
+func Detect(c net.Conn) (conn net.Conn, isTLS bool, err error) {
 	b := &peekedConn{c, make([]byte, 1)}
 	if _, err := io.ReadFull(c, b.first); err != nil {
 		return nil, false, err

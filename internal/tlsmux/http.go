@@ -72,7 +72,7 @@ func (l *listener) addPending(c net.Conn) bool {
 
 func (l *listener) classify(raw net.Conn) {
 	_ = raw.SetReadDeadline(time.Now().Add(firstByteTimeout))
-	c, isTLS, err := Look(raw)
+	c, isTLS, err := Detect(raw)
 	l.mu.Lock()
 	delete(l.pending, raw)
 	l.mu.Unlock()

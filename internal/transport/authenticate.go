@@ -39,7 +39,7 @@ func (t *Transport) acceptCredentials() credentials.TransportCredentials {
 	}
 	creds := serverCredentials(t.opts.TLS)
 	if t.opts.Plain {
-		creds = rpc.Either(creds)
+		creds = rpc.AllowPlaintext(creds)
 	}
 	return trackingCredentials{creds, &t.inboundConns}
 }

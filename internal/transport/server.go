@@ -19,8 +19,8 @@ type server struct {
 
 func (t *Transport) newServer() *grpc.Server {
 	settings := rpc.Settings{
-		Pool: pool, Largest: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
-		PingAfter: time.Second, PingWait: pingWait, LeastPing: pingAfter / 2,
+		Pool: pool, MaxRecvSize: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
+		PingAfter: time.Second, PingWait: pingWait, MinPingInterval: pingAfter / 2,
 	}
 	settings.Credentials = t.acceptCredentials()
 	s := grpc.NewServer(append(settings.Options(),

@@ -312,7 +312,7 @@ func (t *Transport) heartbeatLoop() {
 
 // BroadcastHealth sends this node's health report to all peers immediately. Use it when the report has a change that
 // they are waiting for.
-func (t *Transport) Tell() {
+func (t *Transport) BroadcastHealth() {
 	select {
 	case t.healthChanged <- struct{}{}:
 	default: // a broadcast is already pending

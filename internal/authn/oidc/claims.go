@@ -51,7 +51,7 @@ func (i *issuer) resolveUser(claims []byte, p *Proof) error {
 		return errInvalidToken("malformed", "cannot parse the token's claims")
 	}
 	scope := filter.Claims(claims)
-	user, err := i.user.Of(scope)
+	user, err := i.user.Eval(scope)
 	switch {
 	case err != nil:
 		return errInvalidToken("user", "issuer %s: the user expression (%s) failed for this token: %s", i.name, i.user, errs.As(err).Message)
@@ -74,7 +74,7 @@ func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *Proof) err
 	if strings.Contains(i.groups.String(), "groups") && groupsOmitted(claims) {
 		return errInvalidToken("groups", "the provider omitted the groups claim because %s is in too many groups; use app roles (groups: claims.roles), or configure the provider to include only groups assigned to this application", p.Subject)
 	}
-	groups, err := i.groups.Of(scope)
+	groups, err := i.groups.Eval(scope)
 	if err != nil {
 		return errInvalidToken("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
 	}

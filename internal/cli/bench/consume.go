@@ -16,7 +16,7 @@ import (
 type ConsumeConfig struct {
 	Target
 	Consumers int // consumers, each with its own connection [8]
-	InHand    int // events that each consumer handles concurrently [32]
+	InFlight  int // events that each consumer handles concurrently [32]
 	Streams   int // streams of 10 events, written first if they do not exist [20,000]
 	Size      int // payload bytes per event [256]
 	Singles   int // events appended one at a time to measure latency [500]
@@ -37,10 +37,10 @@ type ConsumeResult struct {
 const consumeEvents = 10
 
 func (c *ConsumeConfig) setDefaults() error {
-	c.Consumers, c.InHand, c.Streams = or(c.Consumers, 8), or(c.InHand, 32), or(c.Streams, 20_000)
+	c.Consumers, c.InFlight, c.Streams = or(c.Consumers, 8), or(c.InFlight, 32), or(c.Streams, 20_000)
 	c.Size, c.Singles = or(c.Size, 256), or(c.Singles, 500)
 	for name, v := range map[string]int{
-		"consumers": c.Consumers, "in-hand": c.InHand, "streams": c.Streams, "size": c.Size, "singles": c.Singles,
+		"consumers": c.Consumers, "in-hand": c.InFlight, "streams": c.Streams, "size": c.Size, "singles": c.Singles,
 	} {
 		if v < 1 {
 			return invalid("%s must be at least 1, not %d", name, v)
@@ -64,7 +64,7 @@ func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
 	if _, err := load.write(ctx, c); err != nil {
 		return ConsumeResult{}, err
 	}
-	res := ConsumeResult{Consumers: cfg.Consumers, InHand: cfg.InHand}
+	res := ConsumeResult{Consumers: cfg.Consumers, InHand: cfg.InFlight}
 	if err := cfg.drain(ctx, c, load.topic(), &res); err != nil {
 		return res, err
 	}
@@ -163,7 +163,7 @@ func (c *ConsumeConfig) runGroup(
 ) error {
 	name := fmt.Sprintf("%s-%s", topic, newIDGenerator().prefix())
 	text := fmt.Sprintf("kind: subscription\nname: %s\ntopic: %s\nfrom: %s\nconcurrency: %d\nto: {consumers: {}}\n",
-		name, topic, from, min(c.Consumers*c.InHand, 256))
+		name, topic, from, min(c.Consumers*c.InFlight, 256))
 	if _, _, err := cl.Apply(ctx, []client.Declarations{{Name: "bench", Text: []byte(text)}}); err != nil {
 		return err
 	}
@@ -200,5 +200,5 @@ func (c *ConsumeConfig) consume(ctx context.Context, name string, handle func(*c
 	return cl.Subscribe(ctx, name, func(_ context.Context, d *client.Delivery) error {
 		handle(d)
 		return nil
-	}, client.SubscribeOptions{Concurrency: c.InHand})
+	}, client.SubscribeOptions{Concurrency: c.InFlight})
 }

@@ -15,7 +15,7 @@ type GrowConfig struct {
 	Streams     int           // streams, chosen uniformly and reused by later runs [2,000,000]
 	Concurrency int           // concurrent writers, each waiting for its acknowledgment [256]
 	Size        int           // payload bytes per event [256]
-	AtMost      time.Duration // time limit for the run; 0 means none
+	MaxDuration time.Duration // time limit for the run; 0 means none
 }
 
 // GrowResult describes how the append rate changed as the log grew.
@@ -96,7 +96,7 @@ func (g *growRun) until(ctx context.Context) error {
 	for {
 		s := sample{time.Since(began), g.total.Load()}
 		g.samples = append(g.samples, s)
-		if s.events >= g.cfg.Events || g.cfg.AtMost > 0 && s.at >= g.cfg.AtMost {
+		if s.events >= g.cfg.Events || g.cfg.MaxDuration > 0 && s.at >= g.cfg.MaxDuration {
 			return nil
 		}
 		if err := sleep(ctx, growSample); err != nil {

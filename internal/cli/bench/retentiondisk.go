@@ -52,13 +52,13 @@ type KeepDiskResult struct {
 
 // KeepRound holds the measurements of one round, which are taken back to back.
 type KeepRound struct {
-	Copy       float64 `json:"copy_mib_per_second"` // copying and syncing the log's files
-	Rewrite    float64 `json:"rewrite_mib_per_second"`
-	Segments   int     `json:"segments_rewritten"`
-	Appends    float64 `json:"appends_per_second"` // with 64 writers
-	AppendsP99 float64 `json:"appends_p99_ms"`
-	Beside     float64 `json:"beside_per_second"` // appends while segments are being rewritten
-	BesideP99  float64 `json:"beside_p99_ms"`
+	Copy              float64 `json:"copy_mib_per_second"` // copying and syncing the log's files
+	Rewrite           float64 `json:"rewrite_mib_per_second"`
+	Segments          int     `json:"segments_rewritten"`
+	Appends           float64 `json:"appends_per_second"` // with 64 writers
+	AppendsP99        float64 `json:"appends_p99_ms"`
+	ConcurrentAppends float64 `json:"beside_per_second"` // appends while segments are being rewritten
+	ConcurrentP99     float64 `json:"beside_p99_ms"`
 }
 
 // minRewriteMiB is the smallest log size that has enough segments to measure.

@@ -72,7 +72,7 @@ func (o *embeddedNode) round(ctx context.Context, cfg *KeepDiskConfig, concurren
 	if err = errors.Join(err, <-erased); err != nil {
 		return r, false, err
 	}
-	r.Appends, r.AppendsP99, r.Beside, r.BesideP99 = a.EventsPerSecond, a.P99, b.EventsPerSecond, b.P99
+	r.Appends, r.AppendsP99, r.ConcurrentAppends, r.ConcurrentP99 = a.EventsPerSecond, a.P99, b.EventsPerSecond, b.P99
 	w, err := o.erase(ctx, isolatedKey)
 	r.Segments, r.Rewrite = w.files, w.mibPerSecond()
 	return r, valid, err

@@ -10,7 +10,7 @@ import (
 
 // The nodes get a certificate and an admin token, which are reused on later runs.
 func TestMutualTLSSetup(t *testing.T) {
-	o := Options{Dir: t.TempDir(), Nodes: 2, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0", Proved: true}
+	o := Options{Dir: t.TempDir(), Nodes: 2, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0", MutualTLS: true}
 	var before []byte
 	for range 2 {
 		f, err := New(o)

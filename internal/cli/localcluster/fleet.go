@@ -39,11 +39,11 @@ type Options struct {
 	// free port for each node. The addresses apply only if Dir is new.
 	GRPC, HTTP, Peer string
 	// MutualTLS makes the nodes authenticate each other, so that access control can be enabled.
-	Proved bool
+	MutualTLS bool
 	// Log, if not nil, returns a writer that receives a copy of a node's log.
 	Log func(node string) io.Writer
 	// OnExit, if not nil, is called when a node exits unexpectedly. The error names the node and the cause.
-	Ended func(fault error)
+	OnExit func(fault error)
 }
 
 // Node is one server process.
@@ -87,7 +87,7 @@ func New(o Options) (*Fleet, error) {
 	if err == nil && len(f.nodes) != o.Nodes {
 		err = fmt.Errorf("%s contains a cluster of %d nodes, not %d; use another directory, or delete this one", o.Dir, len(f.nodes), o.Nodes)
 	}
-	if err == nil && o.Proved {
+	if err == nil && o.MutualTLS {
 		err = f.setUpAuth()
 	}
 	return f, err
@@ -254,8 +254,8 @@ func (f *Fleet) wait(n *Node, cmd *exec.Cmd, log *os.File, logStart int64) {
 	fault, ended := n.fault, n.exited // copied, because the node may be restarted after the unlock
 	f.mu.Unlock()
 	_ = log.Close() // all writes have completed
-	if unexpected && f.o.Ended != nil {
-		f.o.Ended(fault)
+	if unexpected && f.o.OnExit != nil {
+		f.o.OnExit(fault)
 	}
 	close(ended)
 }

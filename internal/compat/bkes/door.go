@@ -31,7 +31,7 @@ func New(s *Settings, log *slog.Logger) *Topic {
 
 // Door serves clients of BKES.
 type Door struct {
-	*rpc.Door
+	*rpc.Server
 	*Topic
 	limits *limits.Limits
 
@@ -43,7 +43,7 @@ type Door struct {
 
 // Door returns the topic's door, which does not serve yet. There is one.
 func (t *Topic) Door(o rpc.Options) *Door {
-	d := &Door{Door: rpc.New(o), Topic: t, limits: o.Limits}
+	d := &Door{Server: rpc.New(o), Topic: t, limits: o.Limits}
 	d.life, d.end = context.WithCancel(context.Background())
 	bkespb.RegisterBkesServer(d, &service{door: d})
 	return d
@@ -56,7 +56,7 @@ func self() gateway.Caller {
 
 // Open begins to follow the topic.
 func (d *Door) Open(g *gateway.Gateway) {
-	d.Door.Open(g)
+	d.Server.Open(g)
 	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
 	d.tasks.Go(func() {
 		if d.follow(d.life) == nil {
@@ -81,7 +81,7 @@ func (d *Door) Serve(l net.Listener) error {
 		return err
 	}
 	d.log.Info("topic loaded; port is open", "topic", d.s.Topic, "addr", at)
-	return d.Door.Serve(l)
+	return d.Server.Serve(l)
 }
 
 // listen takes the address again. A connection of somebody else may have its port for a moment.
@@ -116,7 +116,7 @@ func (t *Topic) Check() gateway.Check {
 // Close lets calls finish.
 func (d *Door) Close(ctx context.Context) error {
 	d.end()
-	err := d.Door.Close(ctx)
+	err := d.Server.Close(ctx)
 	d.tasks.Wait()
 	return err
 }

@@ -14,7 +14,7 @@ import (
 func TestClosedClusters(t *testing.T) {
 	t.Parallel()
 	config := small(t)
-	config.DoorCaller = "token:shop"
+	config.CompatSubject = "token:shop"
 	c := start(t, config)
 	c.produce(t, "secret", "a")
 	as := c.node.Gate().As(self())

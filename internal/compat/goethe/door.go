@@ -25,7 +25,7 @@ const (
 
 // Door serves clients of Goethe.
 type Door struct {
-	*rpc.Door
+	*rpc.Server
 	limits  *limits.Limits
 	metrics *Metrics
 	marks   *bookmarks   // set by Open
@@ -38,8 +38,8 @@ type Door struct {
 // New returns a door that does not serve yet. What happens there is counted in m.
 func New(o rpc.Options, m *Metrics) *Door {
 	o.Status = statusOf
-	o.Feeding, o.Window, o.Largest = mostStreams, 64*limits.KiB, max(largest, o.Limits.EventBytes+8*limits.KiB)
-	d := &Door{limits: o.Limits, metrics: m, Door: rpc.New(o)}
+	o.MaxClientStreams, o.Window, o.MaxRecvSize = mostStreams, 64*limits.KiB, max(largest, o.Limits.EventBytes+8*limits.KiB)
+	d := &Door{limits: o.Limits, metrics: m, Server: rpc.New(o)}
 	goethepb.RegisterGoetheServer(d, &service{door: d})
 	return d
 }
@@ -50,12 +50,12 @@ func (d *Door) Open(g *gateway.Gateway) {
 	d.marks, d.stop = newBookmarks(g), stop
 	d.tasks.Go(func() { d.marks.run(ctx) })
 	d.metrics.open(g)
-	d.Door.Open(g)
+	d.Server.Open(g)
 }
 
 // Close lets what is under way finish, and keeps how far consumers are.
 func (d *Door) Close(ctx context.Context) error {
-	err := d.Door.Close(ctx)
+	err := d.Server.Close(ctx)
 	if d.stop == nil {
 		return err
 	}

@@ -28,13 +28,13 @@ func within(t testing.TB) context.Context {
 
 // heard is a door that tells where it listens.
 type heard struct {
-	node.Door
+	node.Server
 	at chan string
 }
 
 func (h heard) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
-	return h.Door.Serve(l)
+	return h.Server.Serve(l)
 }
 
 // client speaks Goethe's protocol to a node.
@@ -60,11 +60,11 @@ func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
 	m, door := NewMetrics(false), (*Door)(nil)
 	n, err := node.Start(ctx, c,
-		node.WithDoor(node.OwnDoor{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Door {
+		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 			door = New(p.RPC(), m)
 			return heard{door, rpcAt}
 		}}),
-		node.WithDoor(node.OwnDoor{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Door { return heard{m, webAt} }}))
+		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return heard{m, webAt} }}))
 	if err != nil {
 		return nil, err
 	}

@@ -100,7 +100,7 @@ func (m *Metrics) allow(r *http.Request) error {
 	}
 	who := gateway.Caller{Addr: r.RemoteAddr}
 	var err error
-	if who.Identity, err = g.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
+	if who.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
 	return g.Allow(who, authz.Observe, nil)

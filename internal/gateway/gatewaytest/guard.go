@@ -9,7 +9,7 @@ import (
 )
 
 // Guard is a gateway Authorizer and Authenticator for tests. The token NAME authenticates as the subject token:NAME.
-type Guard struct{ authz.Judge }
+type Guard struct{ authz.Enforcer }
 
 // Closed returns a Guard in enforced mode with the given rules.
 func Closed(rules ...authz.Rule) *Guard {
@@ -20,7 +20,7 @@ func Closed(rules ...authz.Rule) *Guard {
 
 // Declare replaces all rules.
 func (g *Guard) Declare(rules ...authz.Rule) {
-	g.Set(authz.NewPolicy(authz.Facts{Closed: true, Rules: rules}))
+	g.Set(authz.NewPolicy(authz.PolicySpec{Closed: true, Rules: rules}))
 }
 
 // Identify implements authz.Authenticator.
@@ -48,5 +48,5 @@ func (g *Guard) Sees(caller gateway.Caller, a gateway.Action, topic []byte) bool
 
 // Grant implements gateway.Authorizer.
 func (g *Guard) Grant(caller gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
-	return g.Judge.Grant(caller.Identity, a, topic)
+	return g.Enforcer.Grant(caller.Identity, a, topic)
 }

@@ -44,7 +44,7 @@ func TestAsARealBroker(t *testing.T) {
 // expire compares the behavior after a transaction timeout.
 func expire(t *testing.T, r *realBroker, name string, old bool) {
 	b, p := NewBrokers(map[string]int32{name: 2}), kafka.Partition{Topic: name}
-	here, err := b.Take(name)
+	here, err := b.Acquire(name)
 	there, other := r.take(name, time.Second)
 	same(t, "take", err, other)
 	here.Old, there.Old = old, old
@@ -65,7 +65,7 @@ func expire(t *testing.T, r *realBroker, name string, old bool) {
 		_, other = r.end(there, commit)
 		same(t, fmt.Sprint("end, commit ", commit), err, other)
 	}
-	here, err = b.Take(name)
+	here, err = b.Acquire(name)
 	there, other = r.take(name, time.Second)
 	if same(t, "take again", err, other); here.Epoch != there.Epoch {
 		t.Errorf("got epoch %d; the real broker returned %d", here.Epoch, there.Epoch)
@@ -79,10 +79,10 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 	newest := map[string]*pair{}
 	take := func(old bool) {
 		id := fmt.Sprint(name, "-", random.IntN(2))
-		here, err := b.Take(id)
+		here, err := b.Acquire(id)
 		for errors.Is(err, kerr.ConcurrentTransactions) {
 			b.Settle()
-			here, err = b.Take(id)
+			here, err = b.Acquire(id)
 		}
 		there, other := r.take(id, time.Minute)
 		same(t, "take "+id, err, other)

@@ -135,7 +135,7 @@ func (c *client) send(ctx context.Context, what string, do func() result) (got r
 func (c *client) ProducerID(ctx context.Context) (int64, int16, error) {
 	if !c.taken {
 		got, err := c.sendWithRetry(ctx, taking, "takes the id", func() (r result) {
-			r.holder, r.err = c.w.Take(c.role.ID)
+			r.holder, r.err = c.w.Acquire(c.role.ID)
 			return r
 		})
 		if err != nil {

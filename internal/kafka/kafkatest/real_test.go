@@ -184,7 +184,7 @@ func (r *realBroker) settle(id string) {
 
 // read returns a partition's committed records and their offsets up to upTo, which must be stable.
 func (r *realBroker) read(p kafka.Partition, upTo int64) (all []string) {
-	reader, err := r.cluster.Read(p.Topic, map[int32]kafka.Place{p.Number: kafka.Start})
+	reader, err := r.cluster.Read(p.Topic, map[int32]kafka.Position{p.Number: kafka.Start})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -42,8 +42,8 @@ func (b *Brokers) held(h Holder) (*transaction, error) {
 	}
 }
 
-// Take assigns an ID to a new owner. It fails while a transaction is open or completing, and aborts an open one.
-func (b *Brokers) Take(id string) (Holder, error) {
+// Acquire assigns an ID to a new owner. It fails while a transaction is open or completing, and aborts an open one.
+func (b *Brokers) Acquire(id string) (Holder, error) {
 	t := b.ids[id]
 	if t == nil {
 		b.producers++

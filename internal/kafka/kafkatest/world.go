@@ -28,7 +28,7 @@ type World struct {
 	// Foreign, if not nil, returns the next record of another producer and its partition.
 	Foreign func() (kafka.Partition, Record)
 	// Logf, if not nil, logs each step.
-	Say func(format string, args ...any)
+	Logf func(format string, args ...any)
 
 	mu      sync.Mutex
 	waiting []*call
@@ -47,8 +47,8 @@ func NewWorld(seed uint64, topics map[string]int32) *World {
 }
 
 func (w *World) logf(format string, args ...any) {
-	if w.Say != nil {
-		w.Say(format, args...)
+	if w.Logf != nil {
+		w.Logf(format, args...)
 	}
 }
 
@@ -304,7 +304,7 @@ func (w *World) foreignStep() bool {
 		return false
 	default:
 		p, r := w.Foreign()
-		h, err := w.Take(foreignID)
+		h, err := w.Acquire(foreignID)
 		if w.Random.IntN(2) == 0 || err != nil {
 			w.logf("another producer writes to %v", p)
 			w.Write(p, r)

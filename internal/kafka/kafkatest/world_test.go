@@ -45,7 +45,7 @@ func (c *copier) work(ctx context.Context) {
 	}
 	defer p.Close()
 	at, err := c.cursor(ctx, mark)
-	for err == nil && at < limit && !p.Over() {
+	for err == nil && at < limit && !p.Expired() {
 		var batch []*kgo.Record
 		for range 1 + at%3 {
 			at++
@@ -57,7 +57,7 @@ func (c *copier) work(ctx context.Context) {
 }
 
 func (c *copier) cursor(ctx context.Context, mark kafka.Mark) (at int, err error) {
-	r, err := c.Cluster().Read(cursors.Topic, map[int32]kafka.Place{cursors.Number: kafka.Start})
+	r, err := c.Cluster().Read(cursors.Topic, map[int32]kafka.Position{cursors.Number: kafka.Start})
 	if err != nil {
 		return 0, err
 	}
@@ -83,7 +83,7 @@ func simulate(t *testing.T, seed uint64, old bool, logf func(string, ...any)) (s
 	synctest.Test(t, func(t *testing.T) {
 		w := NewWorld(seed, map[string]int32{"target": 1, "cursors": 1})
 		defer w.Stop()
-		w.Old, w.Say = old, logf
+		w.Old, w.Logf = old, logf
 		w.Foreign = func() (kafka.Partition, Record) {
 			return []kafka.Partition{cursors, {Topic: "target"}}[w.Random.IntN(2)], Record{Value: []byte("f")}
 		}

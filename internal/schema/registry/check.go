@@ -14,7 +14,7 @@ import (
 )
 
 // EventViolation describes an event that violates its schema, or that lacks a required schema.
-type Fault struct {
+type EventViolation struct {
 	// Schema is the schema's name. It is empty if the topic requires a schema and the event type has none.
 	Schema  string
 	Topic   string
@@ -22,14 +22,14 @@ type Fault struct {
 	Version uint32
 	// Enforced reports whether such events are rejected.
 	Enforced bool
-	schema.Misfit
+	schema.Violation
 	// advice suggests a remedy.
 	advice string
 }
 
 // Check validates a commit against schemas that are at least as new as resource version minVersion. It returns an error
 // only if this node cannot load that version yet; a violation is reported in the result.
-func (b *Book) Check(c *event.Commit, minVersion uint64) (event.Checked, error) {
+func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.Checked, error) {
 	e, err := b.atLeast(minVersion)
 	if err != nil {
 		return event.Checked{}, err
@@ -65,7 +65,7 @@ func (b *Book) Check(c *event.Commit, minVersion uint64) (event.Checked, error) 
 	return checked, nil
 }
 
-func (b *Book) refuse(checked event.Checked, f counted) event.Checked {
+func (b *Registry) refuse(checked event.Checked, f counted) event.Checked {
 	why := f.refusal(f.stream, f.event)
 	checked.Refusal = why
 	checked.Done = func(call *event.Call) { b.counts.refused(call, f, why) }
@@ -73,14 +73,14 @@ func (b *Book) refuse(checked event.Checked, f counted) event.Checked {
 }
 
 // validateEvent returns the violation of an event, or nil if it is valid.
-func (t *topic) validateEvent(name string, p *event.Prepared) *Fault {
+func (t *topic) validateEvent(name string, p *event.Prepared) *EventViolation {
 	c := t.types[string(p.Type)]
 	if c == nil {
 		if !t.required || strings.HasPrefix(string(p.Type), systemTypePrefix) {
 			return nil
 		}
-		f := &Fault{Topic: name, Type: string(p.Type), Enforced: true}
-		f.Misfit = schema.Misfit{Field: "type", Rule: fmt.Sprintf("is %.80q, which has no schema in topic %s",
+		f := &EventViolation{Topic: name, Type: string(p.Type), Enforced: true}
+		f.Violation = schema.Violation{Field: "type", Rule: fmt.Sprintf("is %.80q, which has no schema in topic %s",
 			p.Type, name)}
 		f.Known = slices.Sorted(maps.Keys(t.types))
 		return f
@@ -90,8 +90,8 @@ func (t *topic) validateEvent(name string, p *event.Prepared) *Fault {
 	if m == nil {
 		return nil
 	}
-	f := &Fault{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
-		Enforced: c.Spec.Mode == resource.Enforce, Misfit: *m}
+	f := &EventViolation{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
+		Enforced: c.Spec.Mode == resource.Enforce, Violation: *m}
 	if m.Code() == errs.Invalid {
 		f.advice = c.suggestVersion(version, string(contentType), data)
 	}
@@ -101,13 +101,13 @@ func (t *topic) validateEvent(name string, p *event.Prepared) *Fault {
 // systemTypePrefix is the prefix of the event types that the server writes itself.
 const systemTypePrefix = "gesta."
 
-func (c *Contract) validate(version uint32, contentType string, data []byte) *schema.Misfit {
+func (c *Schema) validate(version uint32, contentType string, data []byte) *schema.Violation {
 	if c.panicked != nil {
 		return c.panicked
 	}
 	form := c.versions[version]
 	if form == nil {
-		return &schema.Misfit{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
+		return &schema.Violation{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
 			numbers(c.Versions()))}
 	}
 	return checkForm(form, contentType, data)
@@ -116,7 +116,7 @@ func (c *Contract) validate(version uint32, contentType string, data []byte) *sc
 func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
 // suggestVersion returns a hint that names another version which accepts the data, or "".
-func (c *Contract) suggestVersion(than uint32, contentType string, data []byte) string {
+func (c *Schema) suggestVersion(than uint32, contentType string, data []byte) string {
 	const maxTried = 8 // each costs a full validation
 	versions := c.Versions()
 	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
@@ -128,7 +128,7 @@ func (c *Contract) suggestVersion(than uint32, contentType string, data []byte) 
 }
 
 // refusal returns the error for the appender, which identifies the event by its indexes in the commit.
-func (f *Fault) refusal(stream, n int) error {
+func (f *EventViolation) refusal(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
 	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.lastName(), f.Known), f.schemaSuffix(),
 		f.advice).With("field", field)
@@ -136,7 +136,7 @@ func (f *Fault) refusal(stream, n int) error {
 }
 
 // withCause adds the limit or the panic that prevented a verdict.
-func (f *Fault) withCause(e *errs.Error) error {
+func (f *EventViolation) withCause(e *errs.Error) error {
 	if e.Err = f.Panic; f.Limit != "" {
 		return e.With("limit", f.Limit)
 	}
@@ -144,14 +144,14 @@ func (f *Fault) withCause(e *errs.Error) error {
 }
 
 // lastName returns the last name in the field's path, or the event type if it has no schema.
-func (f *Fault) lastName() string {
+func (f *EventViolation) lastName() string {
 	if f.Schema == "" {
 		return f.Type
 	}
 	return f.Field[strings.LastIndexByte(f.Field, '.')+1:]
 }
 
-func (f *Fault) schemaSuffix() string {
+func (f *EventViolation) schemaSuffix() string {
 	if f.Schema == "" {
 		return ""
 	}
@@ -160,7 +160,7 @@ func (f *Fault) schemaSuffix() string {
 
 // Validate returns an error if an event produced on this node, for example by a derived topic, would be rejected by its
 // schema.
-func (b *Book) Fits(topic, typ string, version uint32, contentType string, data []byte) error {
+func (b *Registry) Validate(topic, typ string, version uint32, contentType string, data []byte) error {
 	t := b.current().topics[topic]
 	if t == nil {
 		return nil

@@ -18,7 +18,7 @@ import (
 
 // Edit is a proposed replacement of a schema.
 type Edit struct {
-	Was, Now *Contract
+	Was, Now *Schema
 	// Written holds the versions as the user wrote them, with file names instead of file contents.
 	Written map[string]resource.SchemaVersion
 	// Readers returns the resources that read a field of the events.
@@ -28,7 +28,7 @@ type Edit struct {
 // CheckCompatibility returns an error if the edit would make valid stored events invalid, or would stop them from being
 // migrated to the latest version. A version may be edited as long as it accepts everything that it accepted before. A
 // version without events may change freely.
-func (e *Edit) Judge(ctx context.Context, log Events) error {
+func (e *Edit) CheckCompatibility(ctx context.Context, log Events) error {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	for _, version := range e.Was.Versions() {
@@ -75,7 +75,7 @@ func (e *Edit) refuseGap(from, next, was uint32, example string) error {
 }
 
 // describeEvent returns an event's stream and revision for use in messages.
-func describeEvent(c *Contract, v *eventwire.View) string {
+func describeEvent(c *Schema, v *eventwire.View) string {
 	return fmt.Sprintf("%s/%s revision %d", c.Spec.Topic, v.Key, v.Revision)
 }
 
@@ -90,17 +90,17 @@ func (e *Edit) changes(version uint32) []schema.Change {
 	switch was := was.(type) {
 	case jsonForm:
 		if now, same := now.(jsonForm); same {
-			changes := was.Breaks(now.JSON)
+			changes := was.BreakingChanges(now.JSON)
 			if full {
-				changes = append(changes, was.Surprises(now.JSON)...)
+				changes = append(changes, was.ForwardBreakingChanges(now.JSON)...)
 			}
 			return changes
 		}
 	case messageForm:
 		if now, same := now.(messageForm); same {
-			changes := was.Breaks(now.Message)
+			changes := was.BreakingChanges(now.Message)
 			if full {
-				changes = append(changes, was.Surprises(now.Message)...)
+				changes = append(changes, was.ForwardBreakingChanges(now.Message)...)
 			}
 			return changes
 		}
@@ -238,14 +238,14 @@ func pathTo(names []string) resource.Expression {
 }
 
 // sampleVersion calls do for the oldest events of a version, or for the newest if last is true.
-func sampleVersion(ctx context.Context, log Events, c *Contract, version uint32, last bool, do func(*eventwire.View)) error {
+func sampleVersion(ctx context.Context, log Events, c *Schema, version uint32, last bool, do func(*eventwire.View)) error {
 	return search(ctx, log, c, versionIs(version), last, maxSampled, do)
 }
 
 // search calls do for up to limit of a schema's events that match where, starting with the oldest, or with the newest
 // if last is true.
 func search(
-	ctx context.Context, log Events, c *Contract, where event.Predicate, last bool, limit uint64, do func(*eventwire.View),
+	ctx context.Context, log Events, c *Schema, where event.Predicate, last bool, limit uint64, do func(*eventwire.View),
 ) error {
 	spec := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(c.Spec.Topic), Types: c.names(), Where: storedTypeIs{c.names(), where},

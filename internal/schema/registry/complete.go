@@ -32,9 +32,9 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	for _, name := range slices.Sorted(maps.Keys(full.Versions)) {
 		v := c.version("versions."+name, full.Versions[name])
 		full.Versions[name] = v
-		if size += sizeOf(v); size > resource.MostBytes {
+		if size += sizeOf(v); size > resource.MaxBytes {
 			c.refuse("", "has more than %d bytes including referenced files, which is a fixed limit; "+
-				"remove descriptions or old versions", resource.MostBytes)
+				"remove descriptions or old versions", resource.MaxBytes)
 			break
 		}
 		if err := ctx.Err(); err != nil {
@@ -139,7 +139,7 @@ func (c *completion) refs(at, as string, doc resource.Document, v *resource.Sche
 	for _, to := range schema.References(doc) {
 		file, name := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)[1:]
 		text, sent := c.sent[file]
-		if _, known := v.Refs[name]; known || !sent || len(c.problems) > 0 || sizeOf(*v) > resource.MostBytes {
+		if _, known := v.Refs[name]; known || !sent || len(c.problems) > 0 || sizeOf(*v) > resource.MaxBytes {
 			continue
 		}
 		other, err := canonical(text)

@@ -39,7 +39,7 @@ type counts struct {
 
 // counted is a violation together with the event's indexes in its commit.
 type counted struct {
-	*Fault
+	*EventViolation
 	stream, event int
 }
 
@@ -108,7 +108,7 @@ func withoutIndexes(field string) string {
 }
 
 // Tallies returns the violations counted since this node started, grouped by schema with the most frequent first.
-func (b *Book) Tallies() []Tally {
+func (b *Registry) Tallies() []Tally {
 	b.counts.mu.Lock()
 	defer b.counts.mu.Unlock()
 	var all []Tally

@@ -105,7 +105,7 @@ func (all edits) values(s *filter.Scope) ([][]byte, error) {
 		if e.value == nil {
 			continue
 		}
-		r, err := e.value.Of(s)
+		r, err := e.value.Eval(s)
 		if err != nil {
 			return nil, err
 		}

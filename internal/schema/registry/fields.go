@@ -9,7 +9,7 @@ import (
 // RemovedFields returns, as expressions, the fields that events lack after migration to the latest version. These are
 // the fields that c's migrations drop, and those that the migrations of the previous schema set but c no longer
 // provides.
-func (c *Contract) Gone(was *Contract) []string {
+func (c *Schema) RemovedFields(was *Schema) []string {
 	gone, given := c.migratedFields()
 	_, before := was.migratedFields()
 	for field := range before {
@@ -21,7 +21,7 @@ func (c *Contract) Gone(was *Contract) []string {
 }
 
 // migratedFields returns the fields that the migrations remove from older events, and those that they add.
-func (c *Contract) migratedFields() (gone, given map[string]bool) {
+func (c *Schema) migratedFields() (gone, given map[string]bool) {
 	gone, given = map[string]bool{}, map[string]bool{}
 	move := func(to, from map[string]bool, field string) {
 		to[field] = true
@@ -57,7 +57,7 @@ func without(all, others []string, do func(name string)) {
 }
 
 // declares reports whether the latest version declares a field or the top-level field that contains it.
-func (c *Contract) declares(field string) bool {
+func (c *Schema) declares(field string) bool {
 	return slices.ContainsFunc(c.versions[slices.Max(c.Versions())].Fields(), func(name string) bool {
 		within, is := strings.CutPrefix(field, string(pathTo([]string{name})))
 		return is && (within == "" || within[0] == '.' || within[0] == '[')
@@ -72,7 +72,7 @@ func readAs(place string) string {
 
 // Renamed returns, as expressions, the Protobuf fields that next renames. Such a rename affects all stored events,
 // because names are not encoded.
-func (c *Contract) Renamed(next *Contract) (fields []string) {
+func (c *Schema) Renamed(next *Schema) (fields []string) {
 	for _, number := range c.Versions() {
 		was, is := c.versions[number].(messageForm)
 		if now, same := next.versions[number].(messageForm); is && same {

@@ -18,7 +18,7 @@ versions:
   0: {json: {properties: {customer: {}, total: {}, "a-b": {}, address: {}}}}
 `
 	const renamed = `  1: {json: {}, migrate: {set: {buyer: data.customer}, drop: [customer, address.town, '["a-b"]']}}`
-	read := func(more string) *Contract {
+	read := func(more string) *Schema {
 		all, err := resource.Read(resource.File{Text: []byte(first + more)})
 		if err != nil {
 			t.Fatal(err)
@@ -38,7 +38,7 @@ versions:
 		{"", `  1: {json: {properties: {customer: {}, sum: {}}}, migrate: {data: '{"customer": data.customer, "sum": data.total}'}}`,
 			`data.address data.total data["a-b"]`},
 	} {
-		if got := strings.Join(read(c.now).Gone(read(c.was)), " "); got != c.want {
+		if got := strings.Join(read(c.now).RemovedFields(read(c.was)), " "); got != c.want {
 			t.Errorf("%s\n got %s\nwant %s", c.now, got, c.want)
 		}
 	}

@@ -43,7 +43,7 @@ type Finding struct {
 }
 
 // add validates an event and records the result.
-func (f *Findings) add(c *Contract, v *eventwire.View) {
+func (f *Findings) add(c *Schema, v *eventwire.View) {
 	f.Events++
 	version, contentType, data := eventwire.ViewPayload(v.Event)
 	m := c.validate(version, string(contentType), data)
@@ -70,7 +70,7 @@ func (f *Findings) add(c *Contract, v *eventwire.View) {
 }
 
 // validateMigrated migrates an event through each later version and returns the first violation, or nil.
-func (c *Contract) validateMigrated(version uint32, v *eventwire.View) *schema.Misfit {
+func (c *Schema) validateMigrated(version uint32, v *eventwire.View) *schema.Violation {
 	for {
 		next, more := c.steps[version]
 		if !more {
@@ -83,11 +83,11 @@ func (c *Contract) validateMigrated(version uint32, v *eventwire.View) *schema.M
 			err = c.migrate(&e, v, version)
 		}
 		if err != nil {
-			return &schema.Misfit{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " +
+			return &schema.Violation{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " +
 				strings.TrimPrefix(err.Error(), versionPath(version)+".migrate: ")}
 		}
 		if m := checkForm(c.versions[version], e.ContentType, e.Data); m != nil {
-			return &schema.Misfit{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
+			return &schema.Violation{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
 				version)}
 		}
 	}
@@ -120,7 +120,7 @@ func (n versionIs) String() string { return fmt.Sprintf("schema_version == %d", 
 
 // Try validates the oldest and newest events of each version against a schema. The oldest are the most likely to
 // differ.
-func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
+func Try(ctx context.Context, log Events, c *Schema) (*Findings, error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	f := &Findings{}
@@ -137,7 +137,7 @@ func Try(ctx context.Context, log Events, c *Contract) (*Findings, error) {
 
 // sample validates the oldest or newest events of a version, skipping those already seen.
 func (f *Findings) sample(
-	ctx context.Context, log Events, c *Contract, version uint32, last bool, seen map[string]bool,
+	ctx context.Context, log Events, c *Schema, version uint32, last bool, seen map[string]bool,
 ) error {
 	return sampleVersion(ctx, log, c, version, last, func(v *eventwire.View) {
 		if at := fmt.Sprintf("%d %s", v.Revision, v.Key); !seen[at] {
@@ -171,7 +171,7 @@ func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
 const maxNoted = 5
 
 // Notes summarizes the findings for the operator.
-func (f *Findings) Notes(c *Contract) []string {
+func (f *Findings) Notes(c *Schema) []string {
 	if f.Unfit == 0 {
 		if f.Events == 0 {
 			return nil
@@ -190,7 +190,7 @@ func (f *Findings) Notes(c *Contract) []string {
 }
 
 // Costs returns a note for each version whose validation cannot use the fast path.
-func (c *Contract) Costs() (notes []string) {
+func (c *Schema) Costs() (notes []string) {
 	for _, version := range c.Versions() {
 		form, _ := c.versions[version].(jsonForm)
 		if form.JSON == nil {
@@ -208,7 +208,7 @@ func (c *Contract) Costs() (notes []string) {
 	return notes
 }
 
-func (f *Finding) note(c *Contract) string {
+func (f *Finding) note(c *Schema) string {
 	what := strings.TrimSpace(f.Field + " " + f.Rule)
 	return fmt.Sprintf("version %d: %s (%d, for example %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
 		f.Revision)

@@ -15,23 +15,23 @@ type (
 )
 
 // checkForm validates data and its content type against a form.
-func checkForm(f Form, contentType string, data []byte) *schema.Misfit {
-	return schema.Guard(func() *schema.Misfit { return validate(f, contentType, data) })
+func checkForm(f Form, contentType string, data []byte) *schema.Violation {
+	return schema.Guard(func() *schema.Violation { return validate(f, contentType, data) })
 }
 
-func validate(f Form, contentType string, data []byte) *schema.Misfit {
+func validate(f Form, contentType string, data []byte) *schema.Violation {
 	switch _, text := f.(jsonForm); {
 	case contentType == "":
 	case text && !jsondata.IsType(contentType):
-		return &schema.Misfit{Field: "content_type", Rule: "must be a JSON media type, because the schema is a JSON Schema"}
+		return &schema.Violation{Field: "content_type", Rule: "must be a JSON media type, because the schema is a JSON Schema"}
 	case !text && isObject(contentType, data):
 		if _, wrong := f.(messageForm).FromJSON(data); wrong != nil {
 			return wrong
 		}
-		return &schema.Misfit{Field: "data", Rule: "is JSON, but the schema describes a Protobuf message; send it as " +
+		return &schema.Violation{Field: "data", Rule: "is JSON, but the schema describes a Protobuf message; send it as " +
 			"application/protobuf, or use a JSON Schema for this type"}
 	case !text && !isProtobuf(contentType):
-		return &schema.Misfit{Field: "content_type", Rule: "must be application/protobuf, because the schema describes a Protobuf message"}
+		return &schema.Violation{Field: "content_type", Rule: "must be application/protobuf, because the schema describes a Protobuf message"}
 	}
 	return f.Check(data)
 }

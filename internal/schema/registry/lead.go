@@ -25,7 +25,7 @@ type Loader interface {
 
 // Lead records each schema change in the log of a shard that this node leads, until ctx is done. The change is in
 // effect from that position on, under any leader.
-func (b *Book) Lead(ctx context.Context, log Log) {
+func (b *Registry) Lead(ctx context.Context, log Log) {
 	var in recordedChange
 	for wait := shortWait; ctx.Err() == nil; {
 		all, _, changed := b.store.Declared("")
@@ -54,7 +54,7 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-func (b *Book) record(ctx context.Context, log Log, change uint64, in *recordedChange) error {
+func (b *Registry) record(ctx context.Context, log Log, change uint64, in *recordedChange) error {
 	if change == 0 {
 		return nil
 	}

@@ -22,12 +22,12 @@ func TestEventBeyondTheStepLimitIsRefused(t *testing.T) {
 
 type panickingForm struct{ Form }
 
-func (panickingForm) Check([]byte) *schema.Misfit { panic("boom") }
+func (panickingForm) Check([]byte) *schema.Violation { panic("boom") }
 
 func TestPanicRefusesTheEventAndIsReported(t *testing.T) {
 	b, _ := newBook(t, enforcedHead+"{}")
 	b.current().topics["t"].types["T"].versions[0] = panickingForm{}
-	err := b.Fits("t", "T", 0, "", []byte("{}"))
+	err := b.Validate("t", "T", 0, "", []byte("{}"))
 	if errs.CodeOf(err) != errs.Internal || errs.AsPanic(err) == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("got %v, want an internal error with the panic", err)
 	}

@@ -22,12 +22,12 @@ type migration struct {
 // expressions returns the language for migrations, which sees the event but no entity state.
 var expressions = sync.OnceValue(func() *filter.Language { return filter.NewValues(false) })
 
-func migrationOf(spec *resource.Migration) (*migration, []schema.Misfit) {
+func migrationOf(spec *resource.Migration) (*migration, []schema.Violation) {
 	m := &migration{}
-	var problems []schema.Misfit
+	var problems []schema.Violation
 	refuse := func(field string, err error) {
 		e := errs.As(err)
-		problems = append(problems, schema.Misfit{Field: field, Rule: strings.TrimPrefix(e.Message, field+": "), Panic: panicIn(err)})
+		problems = append(problems, schema.Violation{Field: field, Rule: strings.TrimPrefix(e.Message, field+": "), Panic: panicIn(err)})
 	}
 	value := func(field string, x resource.Expression) *filter.Value {
 		v, err := expressions().Value(string(x), field)
@@ -74,7 +74,7 @@ func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 	var r filter.Result
 	switch {
 	case m.data != nil:
-		if r, err = m.data.Of(s); err == nil && r.Kind == filter.None {
+		if r, err = m.data.Eval(s); err == nil && r.Kind == filter.None {
 			err = errs.New(errs.Invalid, "data: the expression reads a field that the event does not have")
 		}
 		doc = r.AppendJSON(nil)

@@ -111,7 +111,7 @@ func TestEditsMatchModel(t *testing.T) {
 		}
 		doc := anyObject(2).Draw(t, "data")
 		text, _ := json.Marshal(doc)
-		b := &Contract{Name: "x", Spec: &resource.EventSchema{Type: "X"}, versions: map[uint32]Form{}, steps: map[uint32]step{0: {1, by}}}
+		b := &Schema{Name: "x", Spec: &resource.EventSchema{Type: "X"}, versions: map[uint32]Form{}, steps: map[uint32]step{0: {1, by}}}
 		want, possible := decoded(t, text), true
 		for _, m := range moves {
 			if value, there := pathAt(decoded(t, text), m.from); m.drop || there {
@@ -166,7 +166,7 @@ func TestValidDataIsMigratedOrReported(t *testing.T) {
 		}
 		text, _ := json.Marshal(anyObject(1).Draw(t, "data"))
 		event := stored("X", 0, typeJSON, string(text))
-		reading := Reading{&snapshot{topics: map[string]*topic{"orders": {types: map[string]*Contract{"X": c}, migrates: true}}}}
+		reading := Reading{&snapshot{topics: map[string]*topic{"orders": {types: map[string]*Schema{"X": c}, migrates: true}}}}
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(event, &v); err != nil {
 			t.Fatal(err)

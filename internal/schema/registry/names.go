@@ -42,7 +42,7 @@ func (n versionBelow) Match(_ []byte, v *eventwire.View) (bool, error) {
 func (n versionBelow) String() string { return fmt.Sprintf("schema_version < %d", uint32(n)) }
 
 // Below reports whether a schema has stored events older than the given version.
-func Below(ctx context.Context, log Events, c *Contract, version uint32) (found bool, err error) {
+func Below(ctx context.Context, log Events, c *Schema, version uint32) (found bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	err = search(ctx, log, c, versionBelow(version), false, 1, func(*eventwire.View) { found = true })
@@ -84,7 +84,7 @@ func (p storedTypeIs) String() string {
 func Named(ctx context.Context, log Events, topic, typ string) (place string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	c := &Contract{Spec: &resource.EventSchema{Topic: topic, Type: typ}}
+	c := &Schema{Spec: &resource.EventSchema{Topic: topic, Type: typ}}
 	err = search(ctx, log, c, nil, false, 1, func(v *eventwire.View) { place = describeEvent(c, v) })
 	if ctx.Err() != nil {
 		return place, nil // the search timed out among aliased events, so there are few or none
@@ -118,17 +118,17 @@ func (r Reading) Since(topics func(topic string) bool, change uint64) bool {
 }
 
 // Transforms reports whether the schema changes events on read, through migrations, aliases or Protobuf conversion.
-func (c *Contract) Forms() bool { return len(c.steps)+len(c.Spec.Aliases) > 0 || c.hasMessages() }
+func (c *Schema) Transforms() bool { return len(c.steps)+len(c.Spec.Aliases) > 0 || c.hasMessages() }
 
 // transforming iterates over the schemas that change the events of the selected topics on read.
-func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Contract] {
-	return func(yield func(*Contract) bool) {
+func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Schema] {
+	return func(yield func(*Schema) bool) {
 		for name, t := range e.topics {
 			if !topics(name) {
 				continue
 			}
 			for kind, c := range t.types {
-				if kind == c.Spec.Type && c.Forms() && !yield(c) {
+				if kind == c.Spec.Type && c.Transforms() && !yield(c) {
 					return
 				}
 			}
@@ -177,7 +177,9 @@ func (r Reading) Names(topic []byte, types [][]byte) [][]byte {
 }
 
 // Names calls Reading.Names with the current schemas.
-func (b *Book) Names(topic []byte, types [][]byte) [][]byte { return b.Reading().Names(topic, types) }
+func (b *Registry) Names(topic []byte, types [][]byte) [][]byte {
+	return b.Reading().Names(topic, types)
+}
 
 // names appends to others all names that the given types have in this topic.
 func (t *topic) names(types, others [][]byte) [][]byte {

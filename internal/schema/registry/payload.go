@@ -28,7 +28,7 @@ func (e *snapshot) message(topic, typ []byte, version uint32) *schema.Message {
 
 // Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
 // has no schema. The result is empty but not nil if the message is too large to convert.
-func (b *Book) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
+func (b *Registry) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
 
 func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 	if !e.messages {
@@ -51,7 +51,7 @@ func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 
 // AsJSON returns a recorded event with its Protobuf payload converted to JSON. An event without a Protobuf schema is
 // returned unchanged.
-func (b *Book) AsJSON(recorded []byte) []byte {
+func (b *Registry) AsJSON(recorded []byte) []byte {
 	var v eventwire.View
 	if !b.current().messages || eventwire.ViewRecorded(recorded, &v) != nil {
 		return recorded
@@ -89,7 +89,7 @@ func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 
 // Encode converts the JSON payloads of a commit to Protobuf where their schema requires it. It modifies c, which must
 // not be shared yet. A payload that cannot be converted is left unchanged and later fails validation.
-func (b *Book) Encode(c *event.Commit) {
+func (b *Registry) Encode(c *event.Commit) {
 	e := b.current()
 	if !e.messages {
 		return
@@ -110,7 +110,7 @@ func (b *Book) Encode(c *event.Commit) {
 }
 
 // EncodeData is like Encode for a single event produced on this node, for example by a derived topic.
-func (b *Book) EncodeData(topic, typ string, version uint32, contentType string, data []byte) (string, []byte) {
+func (b *Registry) EncodeData(topic, typ string, version uint32, contentType string, data []byte) (string, []byte) {
 	m := b.current().message([]byte(topic), []byte(typ), version)
 	if m == nil || !isObject(contentType, data) {
 		return contentType, data

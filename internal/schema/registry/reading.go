@@ -14,10 +14,10 @@ import (
 type Reading struct{ snapshot *snapshot }
 
 // Reading returns the Reading for the current schemas.
-func (b *Book) Reading() Reading { return Reading{b.current()} }
+func (b *Registry) Reading() Reading { return Reading{b.current()} }
 
 // Latest calls Reading.Latest with the current schemas.
-func (b *Book) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
+func (b *Registry) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	return b.Reading().Latest(recorded, v)
 }
 
@@ -68,7 +68,7 @@ type step struct {
 }
 
 // target returns the version that a reader receives. found is false if the event is left unchanged.
-func (c *Contract) target(typ []byte, version uint32, reads func([]byte, uint32) bool) (to uint32, found bool) {
+func (c *Schema) target(typ []byte, version uint32, reads func([]byte, uint32) bool) (to uint32, found bool) {
 	if reads != nil && reads(typ, version) {
 		return version, false
 	}
@@ -85,7 +85,7 @@ func (c *Contract) target(typ []byte, version uint32, reads func([]byte, uint32)
 }
 
 // migrate gives an event the schema's current type name and converts its payload to version to.
-func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error {
+func (c *Schema) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error {
 	if c.panicked != nil {
 		return errs.New(errs.Internal, "%w", c.panicked.Panic)
 	}
@@ -128,7 +128,7 @@ func (c *Contract) migrate(e *eventwire.Event, v *eventwire.View, to uint32) err
 
 // encode sets the event's payload from a JSON document, in the format of the event's version. A Protobuf message keeps
 // its unknown fields, but the document's fields take precedence.
-func (c *Contract) encode(e *eventwire.Event, doc, unknown []byte) error {
+func (c *Schema) encode(e *eventwire.Event, doc, unknown []byte) error {
 	if f, is := c.versions[e.SchemaVersion].(messageForm); is {
 		data, wrong := f.FromJSON(doc)
 		if wrong != nil {
@@ -163,7 +163,7 @@ func withoutValues(err error) string {
 }
 
 // failure wraps a migration error with the identity of the event.
-func (c *Contract) failure(v *eventwire.View, to uint32, err error) error {
+func (c *Schema) failure(v *eventwire.View, to uint32, err error) error {
 	return errs.New(errs.CodeOf(err), "schema %s cannot migrate event %s/%s revision %d to version %d: %w", c.Name,
 		v.Topic, v.Key, v.Revision, to, err).With("schema", c.Name)
 }

@@ -27,7 +27,7 @@ type Store interface {
 }
 
 // Registry holds the compiled form of all registered schemas. It is safe for concurrent use.
-type Book struct {
+type Registry struct {
 	store     Store
 	logger    *slog.Logger
 	cached    atomic.Pointer[snapshot]
@@ -36,8 +36,8 @@ type Book struct {
 }
 
 // New returns a Registry that reads its schemas from s.
-func New(s Store, l *slog.Logger) *Book {
-	b := &Book{store: s, logger: l}
+func New(s Store, l *slog.Logger) *Registry {
+	b := &Registry{store: s, logger: l}
 	b.cached.Store(&snapshot{})
 	return b
 }
@@ -56,11 +56,11 @@ type topic struct {
 	// migrates is set if any event type has migrations or aliases.
 	migrates bool
 	// types maps each event type and alias to its schema.
-	types map[string]*Contract
+	types map[string]*Schema
 }
 
 // Schema is a compiled schema resource with all its versions and migrations.
-type Contract struct {
+type Schema struct {
 	Name     string
 	Spec     *resource.EventSchema
 	id       string
@@ -69,19 +69,19 @@ type Contract struct {
 	// steps holds the migrations, keyed by the version that they migrate from.
 	steps map[uint32]step
 	// panicked is set if compiling a stored schema panicked. Every validation and migration then fails with it.
-	panicked *schema.Misfit
+	panicked *schema.Violation
 }
 
 // Form is the compiled definition of one schema version.
 type Form interface {
 	// Check validates data and returns the violation, or nil if it is valid.
-	Check(data []byte) *schema.Misfit
+	Check(data []byte) *schema.Violation
 	// Fields returns the top-level fields that the definition declares.
 	Fields() []string
 }
 
 // current returns the snapshot for the latest resource version, building it if necessary.
-func (b *Book) current() *snapshot {
+func (b *Registry) current() *snapshot {
 	if e := b.cached.Load(); e.change == b.store.Change() {
 		return e
 	}
@@ -97,10 +97,10 @@ func (b *Book) current() *snapshot {
 }
 
 // rebuild builds a new snapshot, reusing the unchanged schemas of the previous one.
-func (b *Book) rebuild(was *snapshot) *snapshot {
+func (b *Registry) rebuild(was *snapshot) *snapshot {
 	all, change, _ := b.store.Declared("")
 	e := &snapshot{change: change, topics: map[string]*topic{}}
-	known := map[string]*Contract{}
+	known := map[string]*Schema{}
 	for _, t := range was.topics {
 		for _, c := range t.types {
 			known[c.id] = c
@@ -133,13 +133,13 @@ func (b *Book) rebuild(was *snapshot) *snapshot {
 func (e *snapshot) topic(name string) *topic {
 	t := e.topics[name]
 	if t == nil {
-		t = &topic{types: map[string]*Contract{}}
+		t = &topic{types: map[string]*Schema{}}
 		e.topics[name] = t
 	}
 	return t
 }
 
-func (t *topic) add(c *Contract) {
+func (t *topic) add(c *Schema) {
 	t.types[c.Spec.Type] = c
 	for _, name := range c.Spec.Aliases {
 		t.types[name] = c
@@ -147,14 +147,14 @@ func (t *topic) add(c *Contract) {
 	t.migrates = t.migrates || len(c.steps)+len(c.Spec.Aliases) > 0
 }
 
-func compileResource(r *resource.Resource) (*Contract, error) {
+func compileResource(r *resource.Resource) (*Schema, error) {
 	spec, err := r.Schema()
 	if err != nil {
 		return nil, err
 	}
 	c, problems := Compile(r.Name, spec)
-	if i := slices.IndexFunc(problems, func(m schema.Misfit) bool { return m.Panic != nil }); i >= 0 {
-		c.panicked = &schema.Misfit{Field: "data", Rule: "cannot be validated: " + problems[i].Error(), Panic: problems[i].Panic}
+	if i := slices.IndexFunc(problems, func(m schema.Violation) bool { return m.Panic != nil }); i >= 0 {
+		c.panicked = &schema.Violation{Field: "data", Rule: "cannot be validated: " + problems[i].Error(), Panic: problems[i].Panic}
 	} else if len(problems) > 0 {
 		return nil, &problems[0]
 	}
@@ -163,9 +163,9 @@ func compileResource(r *resource.Resource) (*Contract, error) {
 }
 
 // Compile compiles a schema resource. Each returned problem has the path of the invalid field in the resource.
-func Compile(name string, spec *resource.EventSchema) (*Contract, []schema.Misfit) {
-	c := &Contract{Name: name, Spec: spec, versions: map[uint32]Form{}, steps: map[uint32]step{}}
-	var problems []schema.Misfit
+func Compile(name string, spec *resource.EventSchema) (*Schema, []schema.Violation) {
+	c := &Schema{Name: name, Spec: spec, versions: map[uint32]Form{}, steps: map[uint32]step{}}
+	var problems []schema.Violation
 	before := uint32(0)
 	for _, number := range spec.Numbers() {
 		v, _ := spec.Version(number)
@@ -188,7 +188,7 @@ func Compile(name string, spec *resource.EventSchema) (*Contract, []schema.Misfi
 	return c, problems
 }
 
-func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
+func formOf(v *resource.SchemaVersion) (Form, []schema.Violation) {
 	if len(v.JSON) > 0 {
 		refs := map[string][]byte{}
 		for name, doc := range v.Refs {
@@ -200,8 +200,8 @@ func formOf(v *resource.SchemaVersion) (Form, []schema.Misfit) {
 		}
 		return jsonForm{s}, wrong
 	}
-	wrong := func(field string, err error) []schema.Misfit {
-		return []schema.Misfit{{Field: field, Rule: errs.As(err).Message, Panic: panicIn(err)}}
+	wrong := func(field string, err error) []schema.Violation {
+		return []schema.Violation{{Field: field, Rule: errs.As(err).Message, Panic: panicIn(err)}}
 	}
 	text, err := base64.StdEncoding.DecodeString(v.Descriptors)
 	if err != nil {
@@ -228,7 +228,7 @@ func panicIn(err error) error {
 }
 
 // names returns the event type and its aliases.
-func (c *Contract) names() [][]byte {
+func (c *Schema) names() [][]byte {
 	all := [][]byte{[]byte(c.Spec.Type)}
 	for _, name := range c.Spec.Aliases {
 		all = append(all, []byte(name))
@@ -236,7 +236,7 @@ func (c *Contract) names() [][]byte {
 	return all
 }
 
-func (c *Contract) hasMessages() bool {
+func (c *Schema) hasMessages() bool {
 	for _, form := range c.versions {
 		if _, is := form.(messageForm); is {
 			return true
@@ -246,7 +246,7 @@ func (c *Contract) hasMessages() bool {
 }
 
 // Versions returns the schema's version numbers in ascending order.
-func (c *Contract) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions)) }
+func (c *Schema) Versions() []uint32 { return slices.Sorted(maps.Keys(c.versions)) }
 
 // refreshTimeout limits how long a commit waits for schemas that the shard's log refers to but that this node has not
 // loaded yet.
@@ -254,7 +254,7 @@ const refreshTimeout = 5 * time.Second
 
 // atLeast returns a snapshot that is at least as new as the given resource version. If even the meta group has no such
 // version, it was lost together with the resources, and the latest available schemas apply.
-func (b *Book) atLeast(change uint64) (*snapshot, error) {
+func (b *Registry) atLeast(change uint64) (*snapshot, error) {
 	e := b.current()
 	if e.change >= change {
 		return e, nil

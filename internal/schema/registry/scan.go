@@ -51,7 +51,7 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 
 // scanUntil validates the events of r until the given time. It returns the position at which it stopped, or "" if it
 // reached the end.
-func (f *Findings) scanUntil(ctx context.Context, end time.Time, r event.Reader, c *Contract) (next string, err error) {
+func (f *Findings) scanUntil(ctx context.Context, end time.Time, r event.Reader, c *Schema) (next string, err error) {
 	for {
 		batch, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
@@ -74,8 +74,8 @@ func (f *Findings) scanUntil(ctx context.Context, end time.Time, r event.Reader,
 }
 
 // schemaByName returns the schema with the given resource name.
-func (b *Book) schemaByName(name string) (*Contract, error) {
-	for _, c := range b.Contracts() {
+func (b *Registry) schemaByName(name string) (*Schema, error) {
+	for _, c := range b.Schemas() {
 		if c.Name == name {
 			return c, nil
 		}

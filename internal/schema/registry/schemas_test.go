@@ -52,7 +52,7 @@ func (k *fakeStore) declare(t testing.TB, text string) {
 	}
 }
 
-func newBook(t testing.TB, text string) (*Book, *fakeStore) {
+func newBook(t testing.TB, text string) (*Registry, *fakeStore) {
 	k := &fakeStore{changed: make(chan struct{})}
 	if text != "" {
 		k.declare(t, text)
@@ -121,7 +121,7 @@ func TestASourceIsNeverRefused(t *testing.T) {
 	if err != nil || checked.Refusal != nil || checked.Done == nil {
 		t.Errorf("from a source: %+v, %v", checked, err)
 	}
-	if err := b.Fits("orders", "Placed", 0, "application/json", []byte(`{"buyer": 4111}`)); err == nil ||
+	if err := b.Validate("orders", "Placed", 0, "application/json", []byte(`{"buyer": 4111}`)); err == nil ||
 		strings.Contains(err.Error(), "4111") {
 		t.Errorf("derived: %v", err)
 	}

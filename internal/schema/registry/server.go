@@ -17,7 +17,7 @@ import (
 // for the rest.
 type Server struct {
 	gestav1.UnimplementedSchemasServer
-	registry *Book
+	registry *Registry
 	log      Events
 	others   func(ctx context.Context, method string, body []byte) [][]byte
 	// Described returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
@@ -25,7 +25,7 @@ type Server struct {
 }
 
 // NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
-func NewServer(b *Book, log Events, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
+func NewServer(b *Registry, log Events, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
 	return &Server{registry: b, log: log, others: others}
 }
 
@@ -79,7 +79,7 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 }
 
 // status returns this node's violation counts, grouped by schema.
-func (b *Book) status() (all []*gestav1.SchemaStatus) {
+func (b *Registry) status() (all []*gestav1.SchemaStatus) {
 	for _, t := range b.Tallies() {
 		if len(all) == 0 || all[len(all)-1].GetName() != t.Schema || all[len(all)-1].GetTopic() != t.Topic {
 			all = append(all, &gestav1.SchemaStatus{Name: t.Schema, Topic: t.Topic, Type: t.Type})
@@ -105,7 +105,7 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 			counted = append(counted, there.GetSchemas()...)
 		}
 	}
-	for _, c := range s.registry.Contracts() {
+	for _, c := range s.registry.Schemas() {
 		if q.GetName() == "" || q.GetName() == c.Name {
 			list.Schemas = append(list.Schemas, &gestav1.SchemaStatus{Name: c.Name, Topic: c.Spec.Topic,
 				Type: c.Spec.Type, Mode: c.Spec.Mode, Versions: c.Versions()})
@@ -157,7 +157,7 @@ func merge(all []*gestav1.SchemaMisfit, m *gestav1.SchemaMisfit) []*gestav1.Sche
 }
 
 // Schemas returns the registered schemas, sorted by name.
-func (b *Book) Contracts() (all []*Contract) {
+func (b *Registry) Schemas() (all []*Schema) {
 	for _, t := range b.current().topics {
 		for name, c := range t.types {
 			if name == c.Spec.Type {
@@ -165,6 +165,6 @@ func (b *Book) Contracts() (all []*Contract) {
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b *Contract) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b *Schema) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }

@@ -101,7 +101,7 @@ func TestStreamsEndOnRevocation(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		guard.Set(authz.NewPolicy(authz.Facts{Closed: true, Rules: annsRules(), Blocked: []string{"token:ann"}}))
+		guard.Set(authz.NewPolicy(authz.PolicySpec{Closed: true, Rules: annsRules(), Blocked: []string{"token:ann"}}))
 		for err == nil {
 			err = receive()
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // adminServices returns the descriptors of the admin API services. The gateway dispatches their calls.
-func (srv *Door) adminServices() (services []*grpc.ServiceDesc) {
+func (srv *Server) adminServices() (services []*grpc.ServiceDesc) {
 	for _, c := range admin.Calls() {
 		name := string(c.Method.Parent().FullName())
 		i := slices.IndexFunc(services, func(s *grpc.ServiceDesc) bool { return s.ServiceName == name })
@@ -29,11 +29,11 @@ func (srv *Door) adminServices() (services []*grpc.ServiceDesc) {
 	return services
 }
 
-func (srv *Door) adminCall(c *admin.Call) grpc.MethodHandler {
+func (srv *Server) adminCall(c *admin.Call) grpc.MethodHandler {
 	info := &grpc.UnaryServerInfo{FullMethod: c.RPC}
 	serve := func(ctx context.Context, request any) (any, error) {
 		caller, _ := srv.callerOf(ctx)
-		caller.Evidence(func(name string) string { return rpc.Header(ctx, name) })
+		caller.ReadHeaders(func(name string) string { return rpc.Header(ctx, name) })
 		return srv.gw.Call(ctx, caller, c, request.(proto.Message))
 	}
 	return func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {

@@ -32,7 +32,7 @@ type call struct {
 	size int
 }
 
-func (srv *Door) appendStream(stream grpc.ServerStream) error {
+func (srv *Server) appendStream(stream grpc.ServerStream) error {
 	leave, err := srv.admitAppendStream(stream.Context())
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (a *appender) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, 
 		return calls, err
 	}
 	if !a.accept(len(calls)) {
-		a.budget.Give(len(in.Bytes()) + len(calls)*callOverhead)
+		a.budget.Release(len(in.Bytes()) + len(calls)*callOverhead)
 		return calls, gateway.ErrDraining()
 	}
 	a.submit(calls, len(in.Bytes()))
@@ -102,7 +102,7 @@ func (a *appender) submit(calls []callWire, overhead int) {
 		n := min(decodeChunk, len(calls))
 		submitted := a.decode(calls[:n])
 		if calls = calls[n:]; len(calls) == 0 && len(submitted) == 0 {
-			a.budget.Give(overhead)
+			a.budget.Release(overhead)
 		} else if len(calls) == 0 {
 			submitted[len(submitted)-1].User.(*call).size += overhead // charge the frame's overhead to the last call
 		}
@@ -134,7 +134,7 @@ func (a *appender) decode(wires []callWire) []*gateway.Call {
 	return calls
 }
 
-func decodeCall(w *callWire, srv *Door) (*event.Commit, error) {
+func decodeCall(w *callWire, srv *Server) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
 	}

@@ -14,7 +14,7 @@ import (
 // Consumer is the stream of one member of a consumer group.
 type Consumer struct {
 	grpc.BidiStreamingServer[gestav1.ConsumeRequest, gestav1.ConsumeResponse]
-	server   *Door
+	server   *Server
 	grant    *authz.Grant    // Consume permission; nil until the first request names the subscription
 	grantCtx context.Context // canceled when the node drains or the grant is revoked
 	cancel   context.CancelFunc
@@ -37,7 +37,7 @@ func (c *Consumer) authorize(name string) (err error) {
 	if c.grant, err = c.server.gw.Grant(c.server.Caller(c.Context()), authz.Consume, []byte(name)); err != nil {
 		return err
 	}
-	c.grantCtx, c.cancel = c.grant.While(c.server.Draining())
+	c.grantCtx, c.cancel = c.grant.WithContext(c.server.Draining())
 	return nil
 }
 
@@ -62,7 +62,7 @@ func (c *Consumer) close() error {
 }
 
 // consume serves Consume, the only streaming method of the admin API.
-func (srv *Door) consume(_ any, stream grpc.ServerStream) error {
+func (srv *Server) consume(_ any, stream grpc.ServerStream) error {
 	if srv.consumers == nil {
 		return errs.New(errs.Unsupported, "subscriptions are not available on this node")
 	}
@@ -77,7 +77,7 @@ func (srv *Door) consume(_ any, stream grpc.ServerStream) error {
 }
 
 // streamsOf returns the streaming methods of an admin service.
-func (srv *Door) streamsOf(service string) []grpc.StreamDesc {
+func (srv *Server) streamsOf(service string) []grpc.StreamDesc {
 	if service != gestav1.Subscriptions_ServiceDesc.ServiceName {
 		return nil
 	}

@@ -92,7 +92,7 @@ func TestCursorErrors(t *testing.T) {
 	wantCode(t, err, errs.Invalid, "field", "name")
 	_, err = cursors.DeleteCursor(within(t), &gestav1.DeleteCursorRequest{Name: "d"})
 	wantCode(t, err, errs.NotFound, "cursor", "d")
-	_, err = cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Limit: gateway.LargestPage + 1})
+	_, err = cursors.ListCursors(within(t), &gestav1.ListCursorsRequest{Limit: gateway.MaxPageSize + 1})
 	wantCode(t, err, errs.TooLarge)
 
 	f.gw.Refuse(errs.New(errs.NoSpace, "full"))

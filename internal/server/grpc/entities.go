@@ -28,7 +28,7 @@ func entitiesService() *grpc.ServiceDesc {
 // entitiesServer implements the Entities service.
 type entitiesServer struct {
 	gestav1.UnimplementedEntitiesServer
-	server *Door
+	server *Server
 }
 
 func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) (*gestav1.ExecuteResponse, error) {
@@ -54,7 +54,7 @@ func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) 
 
 func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
 	caller, _ := e.server.callerOf(ctx)
-	query := &gateway.Question{Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End}, JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()}
+	query := &gateway.StateQuery{Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End}, JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()}
 	switch m := q.GetMoment().(type) {
 	case *gestav1.StateRequest_Revision:
 		if query.Revision = m.Revision; query.Revision == 0 {

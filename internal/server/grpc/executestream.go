@@ -35,7 +35,7 @@ type execution struct {
 	reserved int // reply budget reserved for the requested state until the reply is queued
 }
 
-func (srv *Door) executeStream(stream grpc.ServerStream) error {
+func (srv *Server) executeStream(stream grpc.ServerStream) error {
 	leave, err := srv.admitAppendStream(stream.Context())
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (x *executor) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, 
 		return calls, err
 	}
 	if !x.accept(len(calls)) {
-		x.budget.Give(size)
+		x.budget.Release(size)
 		return calls, gateway.ErrDraining()
 	}
 	overhead := len(in.Bytes())
@@ -146,7 +146,7 @@ func (x *executor) reserveState(c *execution, pending []*entity.Call) []*entity.
 		return pending
 	}
 	size := x.server.gw.Limits().StateBytes
-	if x.unsent.Take(size) != nil {
+	if x.unsent.Acquire(size) != nil {
 		x.execute(pending)
 		pending = nil
 		if c.Err = x.unsent.Wait(x.stream.Context(), size); c.Err != nil {
@@ -180,7 +180,7 @@ func onExecuted(call *entity.Call) {
 func (x *executor) reply(c *execution) {
 	x.put(c.size, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
 	if c.reserved > 0 {
-		x.unsent.Give(c.reserved)
+		x.unsent.Release(c.reserved)
 	}
 }
 

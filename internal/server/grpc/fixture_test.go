@@ -33,7 +33,7 @@ var direct bool
 
 // fixture is a loopback server over a gateway with an in-memory shard, and a connection to it.
 type fixture struct {
-	server *Door
+	server *Server
 	gw     *gateway.Gateway
 	shard  *gatewaytest.Shard
 	topics *gatewaytest.Topics

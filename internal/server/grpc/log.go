@@ -22,19 +22,19 @@ var logService = grpc.ServiceDesc{
 	HandlerType: (*any)(nil),
 	Methods:     []grpc.MethodDesc{{MethodName: "Head", Handler: headMethod}},
 	Streams: []grpc.StreamDesc{
-		{StreamName: "Append", Handler: serverHandler((*Door).append)},
-		{StreamName: "AppendStream", Handler: serverHandler((*Door).appendStream), ClientStreams: true, ServerStreams: true},
-		{StreamName: "Read", Handler: serverHandler((*Door).read), ServerStreams: true},
+		{StreamName: "Append", Handler: serverHandler((*Server).append)},
+		{StreamName: "AppendStream", Handler: serverHandler((*Server).appendStream), ClientStreams: true, ServerStreams: true},
+		{StreamName: "Read", Handler: serverHandler((*Server).read), ServerStreams: true},
 	},
 	Metadata: gestav1.Log_ServiceDesc.Metadata,
 }
 
-func serverHandler(handle func(*Door, grpc.ServerStream) error) grpc.StreamHandler {
-	return func(impl any, stream grpc.ServerStream) error { return handle(impl.(*Door), stream) }
+func serverHandler(handle func(*Server, grpc.ServerStream) error) grpc.StreamHandler {
+	return func(impl any, stream grpc.ServerStream) error { return handle(impl.(*Server), stream) }
 }
 
 func headMethod(impl any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
-	srv, q := impl.(*Door), new(gestav1.HeadRequest)
+	srv, q := impl.(*Server), new(gestav1.HeadRequest)
 	if err := decode(q); err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func headMethod(impl any, ctx context.Context, decode func(any) error, intercept
 	return intercept(ctx, q, info, func(ctx context.Context, _ any) (any, error) { return srv.head(ctx, q) })
 }
 
-func (srv *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
+func (srv *Server) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.HeadResponse, error) {
 	topic, key := q.GetStream().GetTopic(), q.GetStream().GetKey()
 	if err := srv.checkStream("stream.", topic, key); err != nil {
 		return nil, err
@@ -56,14 +56,14 @@ func (srv *Door) head(ctx context.Context, q *gestav1.HeadRequest) (*gestav1.Hea
 }
 
 // append serves the unary Append method.
-func (srv *Door) append(stream grpc.ServerStream) error {
+func (srv *Server) append(stream grpc.ServerStream) error {
 	ctx, span := srv.Trace(stream.Context(), gestav1.Log_Append_FullMethodName)
 	err := srv.appendOne(ctx, stream)
 	span.End(err)
 	return err
 }
 
-func (srv *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error {
+func (srv *Server) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 	var in rpc.Received
 	if err := srv.receive(stream, &in); errors.Is(err, io.EOF) {
 		return errs.New(errs.Invalid, "call has no request message")
@@ -72,11 +72,11 @@ func (srv *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error 
 	}
 	caller, budget := srv.callerOf(ctx)
 	size := len(in.Bytes())
-	if err := budget.Take(size + callOverhead); err != nil {
+	if err := budget.Acquire(size + callOverhead); err != nil {
 		in.Free()
 		return err
 	}
-	defer budget.Give(size + callOverhead)
+	defer budget.Release(size + callOverhead)
 	commit, err := event.DecodeTraced(in.Bytes(), srv.gw.Limits(), newID, rpc.Traceparent(ctx))
 	in.Free()
 	if err != nil {
@@ -91,13 +91,13 @@ func (srv *Door) appendOne(ctx context.Context, stream grpc.ServerStream) error 
 }
 
 // receive reads one raw message and rejects it if it is too large.
-func (srv *Door) receive(stream grpc.ServerStream, in *rpc.Received) error {
+func (srv *Server) receive(stream grpc.ServerStream, in *rpc.Received) error {
 	if err := stream.RecvMsg(in); err != nil {
 		return err
 	}
-	if size := len(in.Bytes()); size > srv.LargestFrame() {
+	if size := len(in.Bytes()); size > srv.MaxFrameSize() {
 		in.Free()
-		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, srv.LargestFrame(), srv.gw.Limits().InFlightBytes).With("limit", "in_flight_bytes")
+		return errs.New(errs.TooLarge, "message of %d bytes exceeds the limit of %d (in_flight_bytes is %d); split the request", size, srv.MaxFrameSize(), srv.gw.Limits().InFlightBytes).With("limit", "in_flight_bytes")
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-func (srv *Door) read(stream grpc.ServerStream) error {
+func (srv *Server) read(stream grpc.ServerStream) error {
 	srv.streams.Add(1)
 	defer srv.streams.Add(-1)
 	ctx, span := srv.Trace(stream.Context(), gestav1.Log_Read_FullMethodName)
@@ -26,7 +26,7 @@ func (srv *Door) read(stream grpc.ServerStream) error {
 	return err
 }
 
-func (srv *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gateway.Span) error {
+func (srv *Server) readOne(ctx context.Context, stream grpc.ServerStream, span gateway.Span) error {
 	q := new(gestav1.ReadRequest)
 	if err := stream.RecvMsg(q); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (srv *Door) readOne(ctx context.Context, stream grpc.ServerStream, span gat
 }
 
 // drainError replaces the cancellation error of a follow that was stopped by draining with ErrDraining.
-func (srv *Door) drainError(spec event.ReadSpec, err error) error {
+func (srv *Server) drainError(spec event.ReadSpec, err error) error {
 	if spec.Follow && errors.Is(err, context.Canceled) && srv.Draining().Err() != nil {
 		return gateway.ErrDraining()
 	}
@@ -89,7 +89,7 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 }
 
 // readSpec validates a request and converts it to an event.ReadSpec.
-func (srv *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
+func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
 	if err := checkKnown(q.ProtoReflect(), ""); err != nil {
 		return spec, err
 	}
@@ -124,7 +124,7 @@ func (srv *Door) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err erro
 	return spec, srv.readFilter(q.GetFilter(), &spec)
 }
 
-func (srv *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
+func (srv *Server) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
 	switch scope := q.GetScope().(type) {
 	case *gestav1.ReadRequest_Stream:
 		spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(scope.Stream.GetTopic()), []byte(scope.Stream.GetKey())
@@ -139,8 +139,8 @@ func (srv *Door) readScope(q *gestav1.ReadRequest, spec *event.ReadSpec) error {
 	return invalid("scope", "a read scope is required: a stream, a topic or a shard")
 }
 
-func (srv *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
-	err := srv.gw.Narrow(spec, gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()})
+func (srv *Server) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
+	err := srv.gw.ApplyFilter(spec, gateway.Filter{Types: f.GetTypes(), KeyPrefix: f.GetKeyPrefix(), Tags: f.GetTags(), Where: f.GetWhere()})
 	if err != nil {
 		e := errs.As(err)
 		return e.With("field", "filter."+e.Details["field"])
@@ -148,21 +148,21 @@ func (srv *Door) readFilter(f *gestav1.Filter, spec *event.ReadSpec) error {
 	return nil
 }
 
-func (srv *Door) checkStream(prefix, topic, key string) error {
+func (srv *Server) checkStream(prefix, topic, key string) error {
 	if err := srv.checkTopic(prefix+"topic", topic); err != nil {
 		return err
 	}
 	return srv.checkKey(prefix+"key", key)
 }
 
-func (srv *Door) checkTopic(field, topic string) error {
+func (srv *Server) checkTopic(field, topic string) error {
 	if err := event.CheckTopic(topic); err != nil {
 		return errs.As(err).With("field", field)
 	}
 	return nil
 }
 
-func (srv *Door) checkKey(field, key string) error {
+func (srv *Server) checkKey(field, key string) error {
 	if err := event.CheckKey(key, srv.gw.Limits()); err != nil {
 		return errs.As(err).With("field", field)
 	}

@@ -22,7 +22,7 @@ const (
 
 // replier sends the replies of a call stream. Each frame batches the replies that accumulated since the previous send.
 type replier struct {
-	server *Door
+	server *Server
 	stream grpc.ServerStream
 	grant  *authz.Grant // permission to keep the stream open; each call is also authorized
 	budget *gateway.Budget
@@ -68,7 +68,7 @@ func (a *replier) put(size int, encode func([]byte) []byte) {
 	}
 	a.mu.Unlock()
 	if gone {
-		a.budget.Give(size)
+		a.budget.Release(size)
 		return
 	}
 	select {
@@ -115,12 +115,12 @@ func (a *replier) flush(closing bool) (done bool, err error) {
 		if err == nil {
 			err = a.send(f)
 		}
-		a.unsent.Give(size)
+		a.unsent.Release(size)
 	}
 	if frame != nil && err == nil {
 		err = a.send(frame)
 	}
-	a.budget.Give(releasable)
+	a.budget.Release(releasable)
 	return done, err
 }
 
@@ -145,9 +145,9 @@ func (a *replier) abandon() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closed, a.abandoned = true, true
-	a.budget.Give(a.releasable)
+	a.budget.Release(a.releasable)
 	for _, f := range a.full {
-		a.unsent.Give(len(*f))
+		a.unsent.Release(len(*f))
 	}
 	a.full, a.current, a.releasable = nil, nil, 0
 }

@@ -48,7 +48,7 @@ func (f *Frames) Send(frame *[]byte) error {
 func (f *Frames) Draining() <-chan struct{} { return f.draining }
 
 // runtimeService returns the descriptor of gesta.v1.Runtime, which passes its streams to Options.Attach.
-func (srv *Door) runtimeService() *grpc.ServiceDesc {
+func (srv *Server) runtimeService() *grpc.ServiceDesc {
 	desc := gestav1.Runtime_ServiceDesc
 	desc.HandlerType = (*any)(nil)
 	desc.Streams = []grpc.StreamDesc{{StreamName: "Attach", ClientStreams: true, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {

@@ -26,7 +26,7 @@ type Options struct {
 	// TraceEvery traces the appends of one in every TraceEvery frames of append streams. Zero disables this.
 	TraceEvery uint64
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
-	ArriveWithin time.Duration
+	ReceiveTimeout time.Duration
 	// Attach serves an attached handler until its stream ends. If nil, handlers cannot attach.
 	Attach func(caller gateway.Caller, frames *Frames) error
 	// Consume serves a subscription consumer until its stream ends. If nil, consuming is unsupported.
@@ -34,8 +34,8 @@ type Options struct {
 }
 
 // Server serves Gesta's gRPC API on one listener.
-type Door struct {
-	*rpc.Door
+type Server struct {
+	*rpc.Server
 	gw     *gateway.Gateway // set by Open, before any call is served
 	attach attachFunc
 
@@ -48,10 +48,10 @@ type Door struct {
 }
 
 // New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
-func New(o Options) *Door {
-	srv := &Door{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
-	srv.Door = rpc.New(rpc.Options{
-		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, Plain: o.Plain, ArriveWithin: o.ArriveWithin, Pool: pool,
+func New(o Options) *Server {
+	srv := &Server{attach: o.Attach, consumers: o.Consume, traceEvery: o.TraceEvery}
+	srv.Server = rpc.New(rpc.Options{
+		Starting: o.Gateway, Limits: o.Limits, Memory: o.Memory, TLS: o.TLS, Plain: o.Plain, ReceiveTimeout: o.ReceiveTimeout, Pool: pool,
 		Admit: srv.checkClusterID, Check: checkFields, Counted: func(method string) bool { return method == gestav1.Entities_Execute_FullMethodName },
 	})
 	srv.RegisterService(&logService, srv)
@@ -64,20 +64,20 @@ func New(o Options) *Door {
 }
 
 // Open starts passing calls to the gateway.
-func (srv *Door) Open(g *gateway.Gateway) {
+func (srv *Server) Open(g *gateway.Gateway) {
 	srv.gw = g
 	if !g.Traces() {
 		srv.traceEvery = 0
 	}
-	srv.Door.Open(g)
+	srv.Server.Open(g)
 }
 
 // Streams returns the number of open streams, including append streams, reads and attached handlers.
-func (srv *Door) Streams() int { return int(srv.streams.Load()) }
+func (srv *Server) Streams() int { return int(srv.streams.Load()) }
 
 // checkClusterID rejects a client that is bound to a different cluster. After a forced recovery, two clusters may exist
 // that assign the same numbers to different events.
-func (srv *Door) checkClusterID(ctx context.Context) error {
+func (srv *Server) checkClusterID(ctx context.Context) error {
 	cluster := metadata.ValueFromIncomingContext(ctx, eventwire.Cluster)
 	node := srv.gw.Identity()
 	if len(cluster) == 0 || cluster[0] == node.ClusterID {
@@ -93,7 +93,7 @@ const maxAppendStreams = 16
 
 // admitAppendStream counts an append stream against the connection's limit, or rejects it. Call release when the stream
 // ends.
-func (srv *Door) admitAppendStream(ctx context.Context) (release func(), err error) {
+func (srv *Server) admitAppendStream(ctx context.Context) (release func(), err error) {
 	c := srv.Conn(ctx)
 	release = func() { c.Waiting.Add(-1) }
 	if c.Waiting.Add(1) > maxAppendStreams {
@@ -104,9 +104,9 @@ func (srv *Door) admitAppendStream(ctx context.Context) (release func(), err err
 }
 
 // callerOf returns the caller and the request budget of its connection.
-func (srv *Door) callerOf(ctx context.Context) (gateway.Caller, *gateway.Budget) {
+func (srv *Server) callerOf(ctx context.Context) (gateway.Caller, *gateway.Budget) {
 	return srv.Caller(ctx), srv.Conn(ctx).Requests
 }
 
 // replyBudget returns the budget for replies that the caller's connection has not yet read.
-func (srv *Door) replyBudget(ctx context.Context) *gateway.Budget { return srv.Conn(ctx).Replies }
+func (srv *Server) replyBudget(ctx context.Context) *gateway.Budget { return srv.Conn(ctx).Replies }

@@ -11,13 +11,13 @@ import (
 const maxSpansPerFrame = 32
 
 // sampled reports whether to trace the current frame. It selects the first frame and then one in every traceEvery.
-func (srv *Door) sampled() bool {
+func (srv *Server) sampled() bool {
 	return srv.traceEvery > 0 && (srv.frames.Add(1)-1)%srv.traceEvery == 0
 }
 
 // traceCalls starts a span for each append in a frame whose events belong to a trace. If none does, it traces the first
 // append.
-func (srv *Door) traceCalls(ctx context.Context, calls []*gateway.Call) {
+func (srv *Server) traceCalls(ctx context.Context, calls []*gateway.Call) {
 	name := gestav1.Log_AppendStream_FullMethodName[1:]
 	traced := 0
 	for _, c := range calls {

@@ -17,7 +17,7 @@ import (
 )
 
 // adminRoutes adds a route for each admin API call that has an HTTP binding.
-func (srv *Door) adminRoutes(routes []route) []route {
+func (srv *Server) adminRoutes(routes []route) []route {
 	for _, c := range admin.Calls() {
 		if c.Verb == "" {
 			continue
@@ -32,13 +32,13 @@ func (srv *Door) adminRoutes(routes []route) []route {
 	return routes
 }
 
-func (srv *Door) adminCall(a *admin.Call) handler {
+func (srv *Server) adminCall(a *admin.Call) handler {
 	return func(w http.ResponseWriter, c *call) error {
 		request := a.NewRequest()
 		if err := srv.readRequest(w, c, a, request); err != nil {
 			return err
 		}
-		c.caller.Evidence(c.Header.Get)
+		c.caller.ReadHeaders(c.Header.Get)
 		response, err := c.gw.Call(c.Context(), c.caller, a, request)
 		if err != nil {
 			return err
@@ -50,7 +50,7 @@ func (srv *Door) adminCall(a *admin.Call) handler {
 }
 
 // readRequest fills in request from the path, query and body.
-func (srv *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
+func (srv *Server) readRequest(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
 	if err := readQuery(c, a, request); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (srv *Door) readRequest(w http.ResponseWriter, c *call, a *admin.Call, requ
 
 // readFile reads the body verbatim and ignores its Content-Type, because clients send YAML and JSON under many media
 // types.
-func (srv *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
+func (srv *Server) readFile(w http.ResponseWriter, c *call, a *admin.Call, request proto.Message) error {
 	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (srv *Door) readFile(w http.ResponseWriter, c *call, a *admin.Call, request
 }
 
 // readObject decodes a small JSON object into v and rejects unknown fields.
-func (srv *Door) readObject(w http.ResponseWriter, c *call, v any) error {
+func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
 	if err := checkEncoding(c.Header); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 	}
 	for i, f := range a.InQuery {
 		if names[i] == "limit" {
-			if _, err := q.page(gateway.DefaultPage); err != nil {
+			if _, err := q.page(gateway.DefaultPageSize); err != nil {
 				return err
 			}
 		}

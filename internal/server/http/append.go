@@ -68,17 +68,17 @@ type appendRequest struct {
 	byStream [][]cloudEvent
 }
 
-func (srv *Door) appendStream(w http.ResponseWriter, c *call) error {
+func (srv *Server) appendStream(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeStream)
 }
-func (srv *Door) appendTopic(w http.ResponseWriter, c *call) error {
+func (srv *Server) appendTopic(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeTopic)
 }
-func (srv *Door) appendCommit(w http.ResponseWriter, c *call) error {
+func (srv *Server) appendCommit(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeCommit)
 }
 
-func (srv *Door) append(w http.ResponseWriter, c *call, s scope) error {
+func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 	buf := newScratch()
 	defer buf.free()
 	q := appendRequest{call: c, scope: s, out: wire.Write(buf.out[:0]), event: -1}

@@ -45,12 +45,12 @@ type budgetKey struct{}
 
 // withBudget attaches an in-flight budget to a connection. The budget is created on first use, because the gateway may
 // not exist yet.
-func (srv *Door) withBudget(ctx context.Context, _ net.Conn) context.Context {
+func (srv *Server) withBudget(ctx context.Context, _ net.Conn) context.Context {
 	return context.WithValue(ctx, budgetKey{}, &connBudget{server: srv})
 }
 
 type connBudget struct {
-	server *Door
+	server *Server
 	once   sync.Once
 	b      *gateway.Budget
 }
@@ -69,7 +69,7 @@ func budgetOf(c *call) *gateway.Budget {
 func maxBodySize(c *call) int { return 2*c.gw.Limits().CommitBytes + limits.MiB }
 
 // readBody reads a request's body into s. The caller must call done when the request ends.
-func (srv *Door) readBody(w http.ResponseWriter, c *call, s *scratch) (done func(), err error) {
+func (srv *Server) readBody(w http.ResponseWriter, c *call, s *scratch) (done func(), err error) {
 	limit := maxBodySize(c)
 	if c.ContentLength > int64(limit) {
 		return nil, bodyTooLarge(limit, c)
@@ -89,7 +89,7 @@ const unreservedBytes = 4 * limits.KiB
 // setBodyDeadline limits how long the body, if any, may take to arrive. The deadline stays in effect if the handler
 // does not read the whole body, because net/http then reads the rest before it responds, and would otherwise wait
 // forever.
-func (srv *Door) setBodyDeadline(w http.ResponseWriter, r *http.Request) {
+func (srv *Server) setBodyDeadline(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
 		// Test recorders have no connection and do not support deadlines.
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(srv.opts.Settings.ReadTimeout))
@@ -102,7 +102,7 @@ func (srv *Door) setBodyDeadline(w http.ResponseWriter, r *http.Request) {
 func discardRest(body io.Reader) { _, _ = io.Copy(io.Discard, body) }
 
 // skipBody reads and ignores a body, so that it does not interfere with a streaming response.
-func (srv *Door) skipBody(w http.ResponseWriter, c *call) error {
+func (srv *Server) skipBody(w http.ResponseWriter, c *call) error {
 	if c.ContentLength == 0 {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (srv *Door) skipBody(w http.ResponseWriter, c *call) error {
 	return err
 }
 
-func (srv *Door) fill(w http.ResponseWriter, c *call, s *scratch, limit int, r *reservation) (err error) {
+func (srv *Server) fill(w http.ResponseWriter, c *call, s *scratch, limit int, r *reservation) (err error) {
 	s.in, err = readUpTo(c.Body, s.in[:0], unreservedBytes)
 	for errors.Is(err, errTooLong) && len(s.in) <= limit {
 		// If the length is known, reserve it all at once, so that partial reservations cannot deadlock each other.

@@ -18,7 +18,7 @@ const (
 
 // cors adds CORS headers for allowed origins and answers preflight requests. It reports whether it answered the
 // request. The server uses no cookies, so it never allows credentials.
-func (srv *Door) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
+func (srv *Server) cors(w http.ResponseWriter, r *http.Request, found *route) (answered bool) {
 	origins := srv.opts.Settings.CORSOrigins
 	if len(origins) == 0 {
 		return false
@@ -55,7 +55,7 @@ func newCSRFProtection(origins []string) *http.CrossOriginProtection {
 }
 
 // checkOrigin returns an error for a cross-origin write from a browser, and nil for every other request.
-func (srv *Door) checkOrigin(r *http.Request) error {
+func (srv *Server) checkOrigin(r *http.Request) error {
 	if srv.csrf == nil || srv.csrf.Check(r) == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 
 func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gw.As(c.caller)) }
 
-func (srv *Door) getCursor(w http.ResponseWriter, c *call) error {
+func (srv *Server) getCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (srv *Door) getCursor(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (srv *Door) putCursor(w http.ResponseWriter, c *call) error {
+func (srv *Server) putCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (srv *Door) putCursor(w http.ResponseWriter, c *call) error {
 
 // readCursorUpdate reads a cursor's new and expected positions from the body. The result expect is nil if there is no
 // expectation.
-func (srv *Door) readCursorUpdate(w http.ResponseWriter, c *call) (to string, expect *string, err error) {
+func (srv *Server) readCursorUpdate(w http.ResponseWriter, c *call) (to string, expect *string, err error) {
 	if err := checkEncoding(c.Header); err != nil {
 		return "", nil, err
 	}
@@ -115,7 +115,7 @@ func parseCursorUpdate(body []byte) (to string, expect *string, err error) {
 	return *given["position"], given["expected_position"], nil
 }
 
-func (srv *Door) deleteCursor(w http.ResponseWriter, c *call) error {
+func (srv *Server) deleteCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
 	}

@@ -22,11 +22,11 @@ import (
 // Entities is the part of the gateway that the entity routes use.
 type Entities interface {
 	ExecuteOne(context.Context, gateway.Caller, *entity.Call) (entity.Outcome, error)
-	State(ctx context.Context, caller gateway.Caller, q *gateway.Question) (entity.Outcome, error)
+	State(ctx context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error)
 	DeleteEntity(context.Context, gateway.Caller, *gateway.Deletion) (event.Outcome, error)
 }
 
-func (srv *Door) entities(c *call) Entities {
+func (srv *Server) entities(c *call) Entities {
 	if srv.opts.Entities != nil {
 		return srv.opts.Entities
 	}
@@ -77,7 +77,7 @@ type executeResponse struct {
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
-func (srv *Door) execute(w http.ResponseWriter, c *call) error {
+func (srv *Server) execute(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "return_state", "expect")
 	if err != nil {
 		return err
@@ -236,12 +236,12 @@ type stateResponse struct {
 	State    *payloadJSON `json:"state"`
 }
 
-func (srv *Door) entityState(w http.ResponseWriter, c *call) error {
+func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "revision", "at")
 	if err != nil {
 		return err
 	}
-	req := &gateway.Question{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
+	req := &gateway.StateQuery{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
 	switch {
 	case q.has("revision") && q.has("at"):
 		return invalidField("at", "revision and at are mutually exclusive")
@@ -270,7 +270,7 @@ func (srv *Door) entityState(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (srv *Door) deleteEntity(w http.ResponseWriter, c *call) error {
+func (srv *Server) deleteEntity(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "expect")
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (b *bank) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity.Call) (
 	return o, nil
 }
 
-func (b *bank) State(_ context.Context, _ gateway.Caller, q *gateway.Question) (o entity.Outcome, err error) {
+func (b *bank) State(_ context.Context, _ gateway.Caller, q *gateway.StateQuery) (o entity.Outcome, err error) {
 	b.revision, b.at = q.Revision, q.At
 	switch q.Key {
 	case "none":

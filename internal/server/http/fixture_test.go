@@ -28,7 +28,7 @@ const testTimeout = 10 * time.Second
 
 // fixture is a server over a gateway with an in-memory shard.
 type fixture struct {
-	server  *Door
+	server  *Server
 	gw      *gateway.Gateway
 	shard   *gatewaytest.Shard
 	topics  *gatewaytest.Topics

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-func (srv *Door) index(w http.ResponseWriter, _ *call) error {
+func (srv *Server) index(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{
 		"health": "/health", "ready": "/ready", "version": "/version", "metrics": "/metrics", "status": "/v1/status", "topics": "/v1/topics",
 		"cursors": "/v1/cursors", "cluster": "/v1/cluster", "shards": "/v1/shards",
@@ -17,7 +17,7 @@ func (srv *Door) index(w http.ResponseWriter, _ *call) error {
 	return nil
 }
 
-func (srv *Door) health(w http.ResponseWriter, _ *call) error {
+func (srv *Server) health(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{"status": "ok"})
 	return nil
 }
@@ -30,7 +30,7 @@ type readiness struct {
 
 // ready reports the result of each readiness check to any caller. Only callers with the Observe permission see the
 // reasons.
-func (srv *Door) ready(w http.ResponseWriter, c *call) error {
+func (srv *Server) ready(w http.ResponseWriter, c *call) error {
 	ready, checks := srv.opts.Gateway.Ready()
 	if c.gw = srv.gw.Load(); c.gw != nil && (c.identify() != nil || !c.gw.Sees(c.caller, authz.Observe, nil)) {
 		checks = slices.Clone(checks)
@@ -46,13 +46,13 @@ func (srv *Door) ready(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
-func (srv *Door) version(w http.ResponseWriter, _ *call) error {
+func (srv *Server) version(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, srv.opts.Version())
 	return nil
 }
 
 // metrics serves Prometheus metrics. It requires no authentication unless Settings.MetricsPrivate is set.
-func (srv *Door) metrics(w http.ResponseWriter, c *call) error {
+func (srv *Server) metrics(w http.ResponseWriter, c *call) error {
 	if c.gw = srv.gw.Load(); srv.opts.Settings.MetricsPrivate && c.gw != nil {
 		if err := c.identify(); err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 // browsers only under host names that such a page cannot have.
 
 // checkHost returns an error for a browser request that may be a DNS rebinding attack, and nil otherwise.
-func (srv *Door) checkHost(r *http.Request) error {
+func (srv *Server) checkHost(r *http.Request) error {
 	if srv.opts.Private == nil || !fromBrowser(r.Header) || srv.isTrustedHost(r.Host) || !srv.opts.Private() {
 		return nil
 	}
@@ -30,7 +30,7 @@ func fromBrowser(h http.Header) bool {
 
 // isTrustedHost reports whether host is an IP address, localhost, a subdomain of localhost, or listed in
 // Settings.Hosts.
-func (srv *Door) isTrustedHost(host string) bool {
+func (srv *Server) isTrustedHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}

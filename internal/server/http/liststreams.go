@@ -24,12 +24,12 @@ type streamList struct {
 	Next    string   `json:"next,omitempty"`
 }
 
-func (srv *Door) listStreams(w http.ResponseWriter, c *call) error {
+func (srv *Server) listStreams(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "prefix", "after", "limit")
 	if err != nil {
 		return err
 	}
-	limit, err := q.page(gateway.DefaultPage)
+	limit, err := q.page(gateway.DefaultPageSize)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ type pageBuilder struct {
 	unmigrated event.Unmigrated
 }
 
-func (srv *Door) page(w http.ResponseWriter, c *call, r *readParams) error {
+func (srv *Server) page(w http.ResponseWriter, c *call, r *readParams) error {
 	buf := newScratch()
 	defer buf.free()
 	p := pageBuilder{readParams: r, limit: r.spec.Limit, out: buf.out[:0], reserved: srv.responseReservation()}

@@ -69,8 +69,8 @@ func (q query) limit(fallback uint64) (uint64, error) {
 
 func (q query) page(fallback uint64) (uint64, error) {
 	n, err := q.limit(fallback)
-	if n > gateway.LargestPage {
-		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", n, gateway.LargestPage).With("field", "limit").With("max", strconv.Itoa(gateway.LargestPage))
+	if n > gateway.MaxPageSize {
+		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", n, gateway.MaxPageSize).With("field", "limit").With("max", strconv.Itoa(gateway.MaxPageSize))
 	}
 	return n, err
 }

@@ -28,7 +28,7 @@ type readParams struct {
 	encoder envelope
 }
 
-func (srv *Door) readStream(w http.ResponseWriter, c *call) error {
+func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (srv *Door) readStream(w http.ResponseWriter, c *call) error {
 	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema")
 }
 
-func (srv *Door) readTopic(w http.ResponseWriter, c *call) error {
+func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 	if err := event.CheckTopic(c.path[0]); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (srv *Door) readTopic(w http.ResponseWriter, c *call) error {
 		"order")
 }
 
-func (srv *Door) readShard(w http.ResponseWriter, c *call) error {
+func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 	n, err := strconv.ParseUint(c.path[0], 10, 32)
 	if err != nil {
 		return invalidField("shard", "invalid shard number %.80q", c.path[0])
@@ -61,7 +61,7 @@ func checkStream(c *call) error {
 	return event.CheckKey(c.path[1], c.gw.Limits())
 }
 
-func (srv *Door) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
+func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
 	q, err := parseQuery(c.Request, allowed...)
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (r *readParams) filter(c *call, q query) error {
 	if q.has("where") && q.text("where") == "" {
 		return invalidField("where", "where must not be empty; omit it to read all events")
 	}
-	err := c.gw.Narrow(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
+	err := c.gw.ApplyFilter(&r.spec, gateway.Filter{Types: q["type"], KeyPrefix: q.text("key_prefix"), Tags: q["tag"], Where: q.text("where")})
 	if err != nil {
 		e := errs.As(err)
 		return e.With("field", parameterOf[e.Details["field"]])
@@ -215,7 +215,7 @@ func (r *readParams) filtered() bool {
 }
 
 // headStream returns the end of a stream in the headers. The result reflects every acknowledged append.
-func (srv *Door) headStream(w http.ResponseWriter, c *call) error {
+func (srv *Server) headStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err
 	}

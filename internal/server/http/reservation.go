@@ -30,7 +30,7 @@ func (r *reservation) reserve(ctx context.Context, size int, timeout time.Durati
 
 func (r *reservation) free() {
 	if r.taken > 0 {
-		r.budget.Give(r.taken)
+		r.budget.Release(r.taken)
 		r.taken = 0
 	}
 }
@@ -44,7 +44,7 @@ const (
 )
 
 // responseReservation returns an empty reservation for one response. Hold it until the client has read the response.
-func (srv *Door) responseReservation() reservation {
+func (srv *Server) responseReservation() reservation {
 	if srv.opts.Memory == nil {
 		return reservation{}
 	}
@@ -56,7 +56,7 @@ func (r *reservation) tryGrow(size int) bool {
 	if r.budget == nil || size < r.taken {
 		return true
 	}
-	if r.budget.Take(responseStep) != nil {
+	if r.budget.Acquire(responseStep) != nil {
 		return false
 	}
 	r.taken += responseStep
@@ -69,7 +69,7 @@ func (r *reservation) shrink(size int) {
 		size = 0
 	}
 	if r.taken > size {
-		r.budget.Give(r.taken - size)
+		r.budget.Release(r.taken - size)
 		r.taken = size
 	}
 }

@@ -45,7 +45,7 @@ func TestSharedRequestBudget(t *testing.T) {
 	f, m := openWithMemoryLimit(t)
 	address := f.listen(t)
 	large := `{"events":[{"type":"T","data":"` + strings.Repeat("x", 100_000) + `"}]}`
-	if err := m.Requests.Take(8 * limits.MiB); err != nil {
+	if err := m.Requests.Acquire(8 * limits.MiB); err != nil {
 		t.Fatal(err)
 	}
 	post := func() (status int) {
@@ -59,7 +59,7 @@ func TestSharedRequestBudget(t *testing.T) {
 	if status := post(); status != 429 {
 		t.Fatalf("a request beyond the shared budget got status %d", status)
 	}
-	m.Requests.Give(8 * limits.MiB)
+	m.Requests.Release(8 * limits.MiB)
 	if status := post(); status != 201 || m.Requests.Used() != 0 {
 		t.Fatalf("status %d, with %d bytes reserved", status, m.Requests.Used())
 	}
@@ -72,7 +72,7 @@ func TestSharedResponseBudget(t *testing.T) {
 		f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 400_000)+`"}]}`)
 	}
 	others := 8*limits.MiB - limits.MiB - 2*requestOverhead
-	if err := m.Answers.Take(others); err != nil {
+	if err := m.Answers.Acquire(others); err != nil {
 		t.Fatal(err)
 	}
 	p, _ := f.page(t, "/v1/streams/orders/a/events")
@@ -82,11 +82,11 @@ func TestSharedResponseBudget(t *testing.T) {
 	if p, _ = f.page(t, p.Next); len(p.Events) != 2 || p.Next != "" {
 		t.Fatalf("then %d events, next %q", len(p.Events), p.Next)
 	}
-	if err := m.Answers.Take(limits.MiB); err != nil {
+	if err := m.Answers.Acquire(limits.MiB); err != nil {
 		t.Fatal(err)
 	}
 	wantProblem(t, f.do("GET", "/v1/streams/orders/a/events", ""), 429, "busy", "")
-	if m.Answers.Give(others + limits.MiB); m.Answers.Used() != 0 {
+	if m.Answers.Release(others + limits.MiB); m.Answers.Used() != 0 {
 		t.Fatalf("%d bytes were not released", m.Answers.Used())
 	}
 }

@@ -124,7 +124,7 @@ func (g guarded) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.
 	return entity.Outcome{}, g.guard.Authorize(caller, authz.Execute, []byte(c.Kind))
 }
 
-func (g guarded) State(_ context.Context, caller gateway.Caller, q *gateway.Question) (entity.Outcome, error) {
+func (g guarded) State(_ context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error) {
 	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
 }
 

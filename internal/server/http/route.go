@@ -43,7 +43,7 @@ const (
 	maxPathParams   = 3
 )
 
-func (srv *Door) routeTable() []route {
+func (srv *Server) routeTable() []route {
 	plain := func(pattern string, get handler) route { return route{pattern: pattern, get: get, head: get} }
 	routes := []route{
 		{pattern: "/v1/streams/{topic}/{key}/events", get: srv.readStream, head: srv.headStream, post: srv.appendStream, needsGateway: true, streaming: true},
@@ -76,7 +76,7 @@ func headOf(get handler) handler {
 }
 
 // ServeHTTP routes a request and writes its response, or an error if no route matches.
-func (srv *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := call{Request: r, caller: callerOf(r)}
 	srv.setBodyDeadline(w, r)
 	if grpcCall(r) {
@@ -101,7 +101,7 @@ func (srv *Door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // fail writes an error response, even if the client is still sending its body.
-func (srv *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
+func (srv *Server) fail(w http.ResponseWriter, c *call, found *route, err error) {
 	if wantsRetryStream(c, found, err) {
 		writeRetryStream(w, err)
 		return
@@ -121,7 +121,7 @@ func (srv *Door) fail(w http.ResponseWriter, c *call, found *route, err error) {
 	}
 }
 
-func (srv *Door) dispatch(w http.ResponseWriter, c *call, found *route) error {
+func (srv *Server) dispatch(w http.ResponseWriter, c *call, found *route) error {
 	if found == nil {
 		return errs.New(errs.NotFound, "no route for %.200q; GET / lists the available routes", c.URL.Path)
 	}
@@ -158,7 +158,7 @@ const errorWriteMargin = 3 * time.Second
 
 // withResponseTimeout limits the time spent producing a response. The write deadline of net/http has been running since
 // the request arrived.
-func (srv *Door) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+func (srv *Server) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	limit := srv.opts.Settings.WriteTimeout
 	return context.WithTimeout(ctx, limit-min(errorWriteMargin, limit/4))
 }
@@ -169,7 +169,7 @@ func grpcCall(r *http.Request) bool {
 
 // find returns the route for a call's path and sets the path parameters. It splits the path before decoding the
 // segments.
-func (srv *Door) find(c *call) *route {
+func (srv *Server) find(c *call) *route {
 	raw, encoded := c.URL.RawPath, true
 	if raw == "" {
 		raw, encoded = c.URL.Path, false // the path has no escapes that affect splitting
@@ -270,7 +270,7 @@ func (r *route) methods() (allowed []string) {
 
 // identify authenticates the caller. In enforced mode, it rejects invalid credentials.
 func (c *call) identify() (err error) {
-	c.caller.Identity, err = c.gw.Identify(c.Context(), authz.Shown(c.Header.Get, c.TLS, c.RemoteAddr))
+	c.caller.Identity, err = c.gw.Identify(c.Context(), authz.NewCredential(c.Header.Get, c.TLS, c.RemoteAddr))
 	return err
 }
 

@@ -93,7 +93,7 @@ func (s Settings) orDefault() Settings {
 const maxHeaderBytes = 64 << 10
 
 // Server serves the HTTP API on one listener.
-type Door struct {
+type Server struct {
 	opts       Options
 	gw         atomic.Pointer[gateway.Gateway]
 	routes     []route
@@ -108,9 +108,9 @@ type Door struct {
 
 // New returns a Server that is not yet serving. Until Open is called, it answers health and readiness checks, and
 // routes that need the gateway fail with unavailable.
-func New(o Options) *Door {
+func New(o Options) *Server {
 	o.Settings = o.Settings.orDefault()
-	srv := &Door{opts: o, csrf: newCSRFProtection(o.Settings.CORSOrigins)}
+	srv := &Server{opts: o, csrf: newCSRFProtection(o.Settings.CORSOrigins)}
 	srv.draining, srv.drain = context.WithCancel(context.Background())
 	srv.routes = srv.routeTable()
 	srv.httpServer = &http.Server{
@@ -123,13 +123,13 @@ func New(o Options) *Door {
 }
 
 // Open starts passing requests to the gateway.
-func (srv *Door) Open(g *gateway.Gateway) { srv.gw.Store(g) }
+func (srv *Server) Open(g *gateway.Gateway) { srv.gw.Store(g) }
 
 // Streams returns the number of open streaming reads (NDJSON and server-sent events).
-func (srv *Door) Streams() int { return int(srv.streams.Load()) }
+func (srv *Server) Streams() int { return int(srv.streams.Load()) }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
-func (srv *Door) Serve(l net.Listener) error {
+func (srv *Server) Serve(l net.Listener) error {
 	err := tlsmux.ServeHTTP(srv.httpServer, l, srv.opts.Plain)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
@@ -138,7 +138,7 @@ func (srv *Door) Serve(l net.Listener) error {
 }
 
 // Close ends follows and lets other requests finish. If ctx ends first, Close aborts them and returns ctx's error.
-func (srv *Door) Close(ctx context.Context) error {
+func (srv *Server) Close(ctx context.Context) error {
 	srv.drain()
 	err := srv.httpServer.Shutdown(ctx)
 	if err != nil {

@@ -25,7 +25,7 @@ const chunkBytes = 64 * limits.KiB
 const retryMillis = 2000
 
 // streamEvents sends events as NDJSON or server-sent events until the read ends or the client disconnects.
-func (srv *Door) streamEvents(w http.ResponseWriter, c *call, r *readParams) error {
+func (srv *Server) streamEvents(w http.ResponseWriter, c *call, r *readParams) error {
 	if err := srv.skipBody(w, c); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func awaitTopic(ctx context.Context, c *call, r *readParams) error {
 }
 
 // drainError replaces the cancellation error of a follow that was stopped by Close with ErrDraining.
-func (srv *Door) drainError(r *readParams, err error) error {
+func (srv *Server) drainError(r *readParams, err error) error {
 	if r.spec.Follow && errors.Is(err, context.Canceled) && srv.draining.Err() != nil {
 		return gateway.ErrDraining()
 	}

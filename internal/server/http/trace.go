@@ -8,7 +8,7 @@ import (
 )
 
 // serve runs a handler that needs the gateway, in a span if tracing is enabled.
-func (srv *Door) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
+func (srv *Server) serve(w http.ResponseWriter, c *call, found *route, handle handler) error {
 	if !c.gw.Traces() {
 		return handle(w, c)
 	}

@@ -16,7 +16,7 @@ func isBuiltin(method string) bool { return strings.HasPrefix(method, "/grpc.") 
 
 // serveBuiltin serves a health or reflection call. These calls work before Open, need no authentication and do not
 // delay shutdown: a stream that the client keeps open ends when the server drains.
-func (srv *Door) serveBuiltin(server any, stream grpc.ServerStream, handle grpc.StreamHandler) error {
+func (srv *Server) serveBuiltin(server any, stream grpc.ServerStream, handle grpc.StreamHandler) error {
 	s := &healthStream{ServerStream: stream, sent: make(chan struct{}, 1)}
 	ended := make(chan error, 1)
 	go func() { ended <- handle(server, s) }()

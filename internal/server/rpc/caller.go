@@ -26,7 +26,7 @@ type authenticatedStream struct {
 func (s *authenticatedStream) Context() context.Context { return s.ctx }
 
 // authenticate identifies the caller once for the whole call. In enforced mode, it rejects invalid credentials.
-func (srv *Door) authenticate(stream grpc.ServerStream) (grpc.ServerStream, error) {
+func (srv *Server) authenticate(stream grpc.ServerStream) (grpc.ServerStream, error) {
 	ctx := stream.Context()
 	if IsLocal(ctx) {
 		return stream, nil // Caller recognizes in-process calls itself
@@ -40,7 +40,7 @@ func (srv *Door) authenticate(stream grpc.ServerStream) (grpc.ServerStream, erro
 		}
 	}
 	var err error
-	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.Shown(func(name string) string { return Header(ctx, name) }, tlsState, caller.Addr))
+	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.NewCredential(func(name string) string { return Header(ctx, name) }, tlsState, caller.Addr))
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func Header(ctx context.Context, name string) string {
 
 // Caller returns the caller of a call. A program that embeds the node has the server's own identity and is never
 // denied.
-func (srv *Door) Caller(ctx context.Context) gateway.Caller {
+func (srv *Server) Caller(ctx context.Context) gateway.Caller {
 	if caller, ok := ctx.Value(callerKey{}).(gateway.Caller); ok {
 		return caller
 	}

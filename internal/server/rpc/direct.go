@@ -22,7 +22,7 @@ import (
 // Direct is an in-process client connection. Its calls reach the same services as network calls, with the same checks
 // and limits, but without sockets or HTTP/2. Encoded messages are handed over without being copied.
 type Direct struct {
-	server *Door
+	server *Server
 	target string
 	conn   *Conn           // the connection as services see it
 	ctx    context.Context // canceled by Close
@@ -31,7 +31,7 @@ type Direct struct {
 }
 
 // Connect returns an in-process connection, which the caller must close. The target is the server's network address.
-func (srv *Door) Connect(target string) *Direct {
+func (srv *Server) Connect(target string) *Direct {
 	here := &net.UnixAddr{Name: "in process", Net: directNetwork}
 	c := &Direct{server: srv, target: target, conn: srv.newConn(here)}
 	c.ctx, c.stop = context.WithCancel(srv.aborted)

@@ -23,7 +23,7 @@ const testTimeout = 10 * time.Second
 
 // greeter serves a made-up protocol. Its constructor shows all the setup that a new server needs.
 type greeter struct {
-	*Door
+	*Server
 	asleep chan struct{}
 }
 

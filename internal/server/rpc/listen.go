@@ -14,7 +14,7 @@ import (
 // listener attaches a Conn, which holds the budgets, to every accepted connection.
 type listener struct {
 	net.Listener
-	server *Door
+	server *Server
 }
 
 // Accept implements net.Listener.
@@ -31,7 +31,7 @@ func (l *listener) Accept() (net.Conn, error) {
 type socket struct {
 	net.Conn
 	state  *Conn
-	server *Door
+	server *Server
 	closed atomic.Bool
 }
 
@@ -61,7 +61,7 @@ type Conn struct {
 	receiving     chan struct{} // semaphore for requests being received
 }
 
-func (srv *Door) newConn(from net.Addr) *Conn {
+func (srv *Server) newConn(from net.Addr) *Conn {
 	return &Conn{
 		Addr: from, text: from.String(),
 		Requests: gateway.NewBudget(srv.opts.Limits, srv.opts.Memory), Replies: gateway.NewReplies(srv.opts.Limits),
@@ -83,7 +83,7 @@ func connOf(ctx context.Context) *Conn {
 }
 
 // Conn returns the connection of a call.
-func (srv *Door) Conn(ctx context.Context) *Conn {
+func (srv *Server) Conn(ctx context.Context) *Conn {
 	if c := connOf(ctx); c != nil {
 		return c
 	}

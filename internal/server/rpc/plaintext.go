@@ -15,13 +15,13 @@ type optionalTLS struct {
 }
 
 // AllowPlaintext wraps TLS credentials so that the server also accepts plaintext connections.
-func Either(c credentials.TransportCredentials) credentials.TransportCredentials {
+func AllowPlaintext(c credentials.TransportCredentials) credentials.TransportCredentials {
 	return optionalTLS{c}
 }
 
 // ServerHandshake performs a TLS handshake if the client starts one.
 func (e optionalTLS) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, isTLS, err := tlsmux.Look(raw)
+	conn, isTLS, err := tlsmux.Detect(raw)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,9 +28,9 @@ type receiveTimerKey struct{}
 
 // startReceiveTimer limits how long a call's request may take to arrive. On timeout the call is canceled, and gRPC
 // reports that to the client.
-func (srv *Door) startReceiveTimer(ctx context.Context, _ *tap.Info) (context.Context, error) {
+func (srv *Server) startReceiveTimer(ctx context.Context, _ *tap.Info) (context.Context, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	return context.WithValue(ctx, receiveTimerKey{}, time.AfterFunc(srv.opts.ArriveWithin, cancel)), nil
+	return context.WithValue(ctx, receiveTimerKey{}, time.AfterFunc(srv.opts.ReceiveTimeout, cancel)), nil
 }
 
 // stopReceiveTimer stops the timer that startReceiveTimer started.
@@ -77,16 +77,16 @@ func (s *singleRequestStream) RecvMsg(m any) error {
 
 // admitClientStream counts a client-streaming call against the connection's limit, or rejects it. The service itself is
 // responsible for limiting the stream's messages and their timing.
-func (srv *Door) admitClientStream(ctx context.Context) (leave func(), err error) {
+func (srv *Server) admitClientStream(ctx context.Context) (leave func(), err error) {
 	stopReceiveTimer(ctx)
 	c := connOf(ctx)
 	if c == nil {
 		return func() {}, nil
 	}
 	leave = func() { c.clientStreams.Add(-1) }
-	if c.clientStreams.Add(1) > srv.opts.Feeding {
+	if c.clientStreams.Add(1) > srv.opts.MaxClientStreams {
 		leave()
-		return nil, errs.New(errs.Busy, "connection has reached the limit of %d client streams; use another connection", srv.opts.Feeding)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d client streams; use another connection", srv.opts.MaxClientStreams)
 	}
 	return leave, nil
 }

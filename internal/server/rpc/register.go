@@ -15,7 +15,7 @@ import (
 
 // RegisterService implements grpc.ServiceRegistrar. It registers unary methods as single-message streams, which are
 // identical on the wire, so that gRPC does not read a request before the server admits it.
-func (srv *Door) RegisterService(desc *grpc.ServiceDesc, impl any) {
+func (srv *Server) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	all := *desc
 	all.Methods, all.Streams = nil, slices.Clone(desc.Streams)
 	for _, m := range desc.Methods {
@@ -38,7 +38,7 @@ func methodName(service *grpc.ServiceDesc, m *grpc.StreamDesc) string {
 }
 
 // withInterceptor wraps a handler in interceptStream.
-func (srv *Door) withInterceptor(method string, handle grpc.StreamHandler) grpc.StreamHandler {
+func (srv *Server) withInterceptor(method string, handle grpc.StreamHandler) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
 		return srv.interceptStream(impl, stream, &grpc.StreamServerInfo{FullMethod: method}, handle)
 	}
@@ -46,13 +46,13 @@ func (srv *Door) withInterceptor(method string, handle grpc.StreamHandler) grpc.
 
 // directHandler returns the handler for in-process calls. It skips the stream limits, because the embedding process
 // controls its own load.
-func (srv *Door) directHandler(impl any, m *grpc.StreamDesc) grpc.StreamHandler {
+func (srv *Server) directHandler(impl any, m *grpc.StreamDesc) grpc.StreamHandler {
 	return func(_ any, stream grpc.ServerStream) error { return srv.status(m.Handler(impl, stream)) }
 }
 
 // interceptStream applies the readiness check, authentication and receive limits. It wraps every call except in-process
 // streams.
-func (srv *Door) interceptStream(
+func (srv *Server) interceptStream(
 	impl any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
 	builtin := isBuiltin(info.FullMethod)
@@ -87,7 +87,7 @@ func (srv *Door) interceptStream(
 }
 
 // status converts an error to the protocol's format. gRPC status errors are returned unchanged.
-func (srv *Door) status(err error) error {
+func (srv *Server) status(err error) error {
 	if _, done := err.(interface{ GRPCStatus() *status.Status }); done || err == nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (srv *Door) status(err error) error {
 }
 
 // unaryAsStream adapts a generated unary handler to a stream handler.
-func (srv *Door) unaryAsStream(m *grpc.MethodDesc) grpc.StreamHandler {
+func (srv *Server) unaryAsStream(m *grpc.MethodDesc) grpc.StreamHandler {
 	return func(impl any, stream grpc.ServerStream) error {
 		response, err := m.Handler(impl, stream.Context(), stream.RecvMsg, srv.interceptUnary)
 		if err != nil {
@@ -106,7 +106,7 @@ func (srv *Door) unaryAsStream(m *grpc.MethodDesc) grpc.StreamHandler {
 }
 
 // interceptUnary shortens the deadline of a generated unary call and traces it.
-func (srv *Door) interceptUnary(
+func (srv *Server) interceptUnary(
 	ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (response any, err error) {
 	if isBuiltin(info.FullMethod) {
@@ -114,7 +114,7 @@ func (srv *Door) interceptUnary(
 	}
 	if until, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, gateway.Ahead(time.Now(), until))
+		ctx, cancel = context.WithDeadline(ctx, gateway.InnerDeadline(time.Now(), until))
 		defer cancel()
 	}
 	ctx, span := srv.Trace(ctx, info.FullMethod)
@@ -124,7 +124,7 @@ func (srv *Door) interceptUnary(
 }
 
 // checkAndHandle validates a request, reserves its size in the connection's budget, and calls the handler.
-func (srv *Door) checkAndHandle(ctx context.Context, request any, method string, handle grpc.UnaryHandler) (any, error) {
+func (srv *Server) checkAndHandle(ctx context.Context, request any, method string, handle grpc.UnaryHandler) (any, error) {
 	if srv.opts.Check != nil {
 		if err := srv.opts.Check(request); err != nil {
 			return nil, err
@@ -132,10 +132,10 @@ func (srv *Door) checkAndHandle(ctx context.Context, request any, method string,
 	}
 	if m, ok := request.(proto.Message); ok && (srv.opts.Counted == nil || srv.opts.Counted(method)) {
 		size, budget := proto.Size(m)+CallOverhead, srv.Conn(ctx).Requests
-		if err := budget.Take(size); err != nil {
+		if err := budget.Acquire(size); err != nil {
 			return nil, err
 		}
-		defer budget.Give(size)
+		defer budget.Release(size)
 	}
 	return handle(ctx, request)
 }

@@ -56,19 +56,19 @@ type Options struct {
 	// Pool provides the buffers of messages that are sent and received as raw bytes.
 	Pool mem.BufferPool
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
-	ArriveWithin time.Duration
+	ReceiveTimeout time.Duration
 	// MaxClientStreams limits the client-streaming calls per connection. It defaults to 64. If you raise it, lower the
 	// next two fields, because each stream can buffer that much.
-	Feeding int32
+	MaxClientStreams int32
 	// Window is how many bytes a client may send on a stream before the server reads them. It defaults to 512 KiB.
 	Window int32
 	// MaxRecvSize is the size of the largest message that is read, even if only to be rejected with a descriptive
 	// error. It defaults to four times MaxFrameSize.
-	Largest int
+	MaxRecvSize int
 }
 
 // Server serves gRPC on one listener. Register all services before calling Serve.
-type Door struct {
+type Server struct {
 	opts       Options
 	gw         atomic.Pointer[gateway.Gateway] // nil until Open
 	grpcServer *grpc.Server
@@ -89,16 +89,16 @@ type Door struct {
 }
 
 // New returns a Server that is not yet serving. Until Open is called, calls fail with unavailable.
-func New(o Options) *Door {
-	o.ArriveWithin = cmp.Or(o.ArriveWithin, defaultReceiveTimeout)
-	o.Feeding, o.Window = cmp.Or(o.Feeding, defaultMaxClientStreams), cmp.Or(o.Window, streamWindow)
+func New(o Options) *Server {
+	o.ReceiveTimeout = cmp.Or(o.ReceiveTimeout, defaultReceiveTimeout)
+	o.MaxClientStreams, o.Window = cmp.Or(o.MaxClientStreams, defaultMaxClientStreams), cmp.Or(o.Window, streamWindow)
 	if o.Pool == nil {
 		o.Pool = defaultPool
 	}
 	if o.Status == nil {
 		o.Status = ToStatus
 	}
-	srv := &Door{
+	srv := &Server{
 		opts: o, codec: NewCodec(o.Pool), limiter: newReceiveLimiter(), health: health.NewServer(), calls: map[string]grpc.StreamHandler{},
 	}
 	srv.draining, srv.drain = context.WithCancel(context.Background())
@@ -110,16 +110,16 @@ func New(o Options) *Door {
 	return srv
 }
 
-func (srv *Door) options() []grpc.ServerOption {
+func (srv *Server) options() []grpc.ServerOption {
 	s := Settings{
-		Pool: srv.opts.Pool, Largest: cmp.Or(srv.opts.Largest, oversizeFactor*srv.LargestFrame()), Buffer: ioBuffer, Streams: streamsPerConnection,
-		PingAfter: pingAfter, PingWait: pingWait, LeastPing: minPingInterval,
+		Pool: srv.opts.Pool, MaxRecvSize: cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize()), Buffer: ioBuffer, Streams: streamsPerConnection,
+		PingAfter: pingAfter, PingWait: pingWait, MinPingInterval: minPingInterval,
 	}
 	if srv.opts.TLS != nil {
 		s.Credentials = credentials.NewTLS(srv.opts.TLS)
 	}
 	if srv.opts.TLS != nil && srv.opts.Plain {
-		s.Credentials = Either(s.Credentials)
+		s.Credentials = AllowPlaintext(s.Credentials)
 	}
 	return append(s.Options(),
 		grpc.InitialWindowSize(srv.opts.Window),
@@ -131,18 +131,18 @@ func (srv *Door) options() []grpc.ServerOption {
 }
 
 // MaxFrameSize returns the maximum size of one message, which follows from the per-connection in-flight limit.
-func (srv *Door) LargestFrame() int {
+func (srv *Server) MaxFrameSize() int {
 	return int(max(srv.opts.Limits.InFlightBytes, int64(srv.opts.Limits.CommitBytes))) + frameSlack
 }
 
 // Open sets the gateway and starts passing calls to the services.
-func (srv *Door) Open(g *gateway.Gateway) { srv.gw.Store(g) }
+func (srv *Server) Open(g *gateway.Gateway) { srv.gw.Store(g) }
 
 // Gate returns the gateway. It is never nil while a service is handling a call.
-func (srv *Door) Gate() *gateway.Gateway { return srv.gw.Load() }
+func (srv *Server) Gate() *gateway.Gateway { return srv.gw.Load() }
 
 // Serve accepts connections on l until Close is called, and then closes l and returns nil.
-func (srv *Door) Serve(l net.Listener) error {
+func (srv *Server) Serve(l net.Listener) error {
 	err := srv.grpcServer.Serve(&listener{Listener: l, server: srv})
 	if errors.Is(err, grpc.ErrServerStopped) { // Close was called before Serve
 		return nil
@@ -151,7 +151,7 @@ func (srv *Door) Serve(l net.Listener) error {
 }
 
 // SetReady sets the status that the health service reports for the server and each of its services.
-func (srv *Door) SetReady(ready bool) {
+func (srv *Server) SetReady(ready bool) {
 	s := healthv1.HealthCheckResponse_NOT_SERVING
 	if ready {
 		s = healthv1.HealthCheckResponse_SERVING
@@ -163,14 +163,14 @@ func (srv *Door) SetReady(ready bool) {
 }
 
 // Connections returns the number of open connections.
-func (srv *Door) Connections() int { return int(srv.connections.Load()) }
+func (srv *Server) Connections() int { return int(srv.connections.Load()) }
 
 // Draining returns a context that is canceled when Close starts. Services use it to end unbounded streams.
-func (srv *Door) Draining() context.Context { return srv.draining }
+func (srv *Server) Draining() context.Context { return srv.draining }
 
 // Close drains the server. It rejects new connections and calls, ends unbounded streams, and lets other calls finish.
 // If ctx ends first, Close aborts the remaining calls and returns ctx's error.
-func (srv *Door) Close(ctx context.Context) error {
+func (srv *Server) Close(ctx context.Context) error {
 	srv.once.Do(srv.health.Shutdown)
 	defer srv.abort()
 	return Stop(ctx, func() {

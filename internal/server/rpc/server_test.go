@@ -98,7 +98,7 @@ func TestRequestsAreCounted(t *testing.T) {
 	wantCode(t, err, errs.Busy, "limit", "in_flight_bytes")
 	cancel()
 	<-first
-	if err := g.Conn(t.Context()).Requests.Take(1); err != nil {
+	if err := g.Conn(t.Context()).Requests.Acquire(1); err != nil {
 		t.Error("another connection was rejected:", err)
 	}
 }
@@ -140,7 +140,7 @@ func TestCloseAbortsOnTimeout(t *testing.T) {
 // Calls whose requests never arrive time out, without affecting other calls on the connection.
 func TestReceiveTimeout(t *testing.T) {
 	l := limits.Default()
-	g, conn := serve(t, Options{Limits: &l, ArriveWithin: 100 * time.Millisecond})
+	g, conn := serve(t, Options{Limits: &l, ReceiveTimeout: 100 * time.Millisecond})
 	g.Open(newGateway(&l))
 	var calls []grpc.ClientStream
 	for range 2 * maxReceivingPerConn {

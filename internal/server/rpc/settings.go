@@ -15,14 +15,14 @@ import (
 
 // Settings configures the connections of a gRPC server.
 type Settings struct {
-	Pool        mem.BufferPool // buffers for messages
-	Largest     int            // maximum size of a received message
-	Buffer      int            // size of the read and write buffers
-	Streams     uint32         // maximum concurrent streams per connection; others wait
-	PingAfter   time.Duration  // idle time before a keepalive ping; PingWait is the ping's timeout
-	PingWait    time.Duration
-	LeastPing   time.Duration                    // clients that ping more often are disconnected
-	Credentials credentials.TransportCredentials // nil means plaintext
+	Pool            mem.BufferPool // buffers for messages
+	MaxRecvSize     int            // maximum size of a received message
+	Buffer          int            // size of the read and write buffers
+	Streams         uint32         // maximum concurrent streams per connection; others wait
+	PingAfter       time.Duration  // idle time before a keepalive ping; PingWait is the ping's timeout
+	PingWait        time.Duration
+	MinPingInterval time.Duration                    // clients that ping more often are disconnected
+	Credentials     credentials.TransportCredentials // nil means plaintext
 }
 
 // Options returns the gRPC server options for these settings.
@@ -30,13 +30,13 @@ func (s *Settings) Options() []grpc.ServerOption {
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(NewCodec(s.Pool)),
 		experimental.BufferPool(s.Pool),
-		grpc.MaxRecvMsgSize(s.Largest),
+		grpc.MaxRecvMsgSize(s.MaxRecvSize),
 		grpc.MaxSendMsgSize(int(limits.GiB)),
 		grpc.ReadBufferSize(s.Buffer),
 		grpc.WriteBufferSize(s.Buffer),
 		grpc.MaxConcurrentStreams(s.Streams),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: s.PingAfter, Timeout: s.PingWait}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: s.LeastPing, PermitWithoutStream: true}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: s.MinPingInterval, PermitWithoutStream: true}),
 	}
 	if s.Credentials != nil {
 		options = append(options, grpc.Creds(s.Credentials))

@@ -19,7 +19,7 @@ func Traceparent(ctx context.Context) string {
 }
 
 // Trace starts the span of a call. Generated unary calls already have one.
-func (srv *Door) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
+func (srv *Server) Trace(ctx context.Context, method string) (context.Context, gateway.Span) {
 	gw := srv.Gate()
 	if !gw.Traces() {
 		return gw.Serve(ctx, "", "") // skip the metadata lookup

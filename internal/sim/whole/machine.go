@@ -75,7 +75,7 @@ func (w *world) skew() time.Duration { return time.Duration(w.rng.IntN(400)-200)
 // config returns the configuration of the machine's node.
 func (m *machine) config() node.Config {
 	c := node.DefaultConfig()
-	c.Data, c.Insecure, c.DrainTimeout, c.DiskFloor = dataDir, true, drainTimeout, 64*limits.MiB
+	c.Data, c.Insecure, c.DrainTimeout, c.MinFreeDisk = dataDir, true, drainTimeout, 64*limits.MiB
 	c.GRPC, c.HTTP, c.Cluster.PeerListen = m.name+":7070", m.name+":7080", m.name+peerPort
 	c.Cluster.NodeID, c.Cluster.Replication = m.name, 3
 	if m.joins {

@@ -15,11 +15,11 @@ type attachments struct {
 
 type attachment struct {
 	name string
-	data *event.Beside
+	data *event.DecisionData
 }
 
 // stash keeps the attachment of a commit's event until the event is read back.
-func (w *worker) stash(c *event.Commit, b *event.Beside) {
+func (w *worker) stash(c *event.Commit, b *event.DecisionData) {
 	s := &c.Streams[0]
 	w.attachments.mu.Lock()
 	defer w.attachments.mu.Unlock()
@@ -46,7 +46,7 @@ func (l *attachments) join(c *event.Commit) {
 			if eventIdentity(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
 				b := *found.data
 				b.At = j
-				s.Beside = []event.Beside{b}
+				s.Beside = []event.DecisionData{b}
 			}
 		}
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // Backend is the write side of the system that is a topic's source of truth.
-type Truth interface {
+type Backend interface {
 	// Acquire fences the previous writer and leaves a mark in every partition. All records of previous writers precede
 	// the marks, and they can write no more. Errors are retried and shown to the operator.
-	Take(ctx context.Context) (Writer, []source.Mark, error)
+	Acquire(ctx context.Context) (Writer, []source.Mark, error)
 }
 
 // Writer holds the exclusive right to write a topic. It is not safe for concurrent use.
@@ -21,16 +21,16 @@ type Writer interface {
 	// ErrUnknown means that the transaction may have been committed. Any other error means that it was not, and is
 	// returned to the appenders.
 	Write(all []*event.Commit) error
-	// Over reports whether the writer has become unusable.
-	Over() bool
+	// Expired reports whether the writer has become unusable.
+	Expired() bool
 	Close()
 }
 
 // Factory creates the Backend for a topic without contacting Kafka.
-type Factory func(at Place, t *resource.KafkaTopic) (Truth, error)
+type Factory func(at Target, t *resource.KafkaTopic) (Backend, error)
 
 // Target identifies the topic to write.
-type Place struct {
+type Target struct {
 	// ID names the exclusive right to write the topic. It is unique across all topics and clusters.
 	ID    string
 	Topic string

@@ -89,13 +89,13 @@ type lane struct {
 }
 
 // Actions lists the operations that the caller of Next must perform.
-type Do struct {
+type Actions struct {
 	// Acquire, if not 0, asks for the writer to be acquired. Report the result to Acquired with the same number.
-	Take uint64
+	Acquire uint64
 	// Validate lists appends for the log to validate in order, without writing them. Report each result to Validated
 	// with Ticket.
-	Judge  []*Append
-	Ticket uint64
+	Validate []*Append
+	Ticket   uint64
 	// Note lists validated appends that carry a reply or snapshots, which must be stored in the log before the event is
 	// written to Kafka. Report each result to Noted with Ticket.
 	Note []*Append
@@ -138,7 +138,7 @@ func (c *Core) Add(call *event.Call) {
 	}
 	s := &call.Commit.Streams[0]
 	e := &s.Events[0]
-	a := &Append{Call: call, Commit: call.Commit, identity: eventIdentity(s.Key, e.Bytes, e.ID), unconditional: s.Expect.Kind == event.Any && string(e.Type) != event.Tombstone && !call.Commit.LeavesBeside()}
+	a := &Append{Call: call, Commit: call.Commit, identity: eventIdentity(s.Key, e.Bytes, e.ID), unconditional: s.Expect.Kind == event.Any && string(e.Type) != event.Tombstone && !call.Commit.HasDecisionData()}
 	l := c.lanes[string(s.Key)]
 	if l == nil {
 		l = &lane{key: string(s.Key), unconditional: true}
@@ -211,17 +211,17 @@ func (c *Core) advance(l *lane) {
 }
 
 // Next returns the actions to perform now.
-func (c *Core) Next(now time.Time) (do Do) {
+func (c *Core) Next(now time.Time) (do Actions) {
 	c.expire(now)
 	switch {
 	case c.phase == idle && c.callers > 0 && !now.Before(c.retryAt):
 		c.ticket++
-		c.phase, do.Take = acquiring, c.ticket
+		c.phase, do.Acquire = acquiring, c.ticket
 		clear(c.passed)
 	case c.phase == idle && c.callers > 0:
 		do.Wake = c.retryAt
 	case c.phase == active:
-		do.Judge, do.Ticket, c.toValidate = c.toValidate, c.ticket, nil
+		do.Validate, do.Ticket, c.toValidate = c.toValidate, c.ticket, nil
 		do.Note, c.toNote = c.toNote, nil
 		if do.Write = c.nextTransaction(now); do.Write == nil && len(c.batch) == 0 && len(c.ready) > 0 {
 			do.Wake = c.lingerUntil
@@ -253,7 +253,7 @@ func (c *Core) nextTransaction(now time.Time) []*Append {
 }
 
 // Acquired reports the result of acquiring the writer: one mark per partition, or an error.
-func (c *Core) Took(now time.Time, ticket uint64, marks []source.Mark, err error) {
+func (c *Core) Acquired(now time.Time, ticket uint64, marks []source.Mark, err error) {
 	if ticket != c.ticket || c.phase != acquiring {
 		return
 	}
@@ -323,7 +323,7 @@ func (c *Core) abandonWriter(now time.Time, why error) {
 
 // Validated reports the log's verdict on an append: an outcome if the log already has it, an error if the log rejects
 // it, or neither if the log would accept it. Verdicts from before the writer was last acquired are ignored.
-func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
+func (c *Core) Validated(ticket uint64, a *Append, o event.Outcome, err error) {
 	if a.state != validating || ticket != c.ticket || c.phase != active {
 		return
 	}
@@ -337,7 +337,7 @@ func (c *Core) Judged(ticket uint64, a *Append, o event.Outcome, err error) {
 		c.finish(a, o, nil)
 	case a.Call == nil:
 		c.remove(a)
-	case a.Commit.LeavesBeside():
+	case a.Commit.HasDecisionData():
 		a.state = noting
 		c.toNote = append(c.toNote, a)
 	default:
@@ -383,7 +383,7 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 
 // ReadBack reports that an event is in the log. If the outcome is empty, the append is validated again to find its
 // revision.
-func (c *Core) Came(key, e, id []byte, o event.Outcome) {
+func (c *Core) ReadBack(key, e, id []byte, o event.Outcome) {
 	a := c.findWritten(key, e, id)
 	switch {
 	case a == nil:

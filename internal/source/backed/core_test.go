@@ -41,7 +41,7 @@ func (r *rig) add(key, id string, expect event.Expect) *event.Call {
 	return c
 }
 
-func (r *rig) next() Do {
+func (r *rig) next() Actions {
 	do := r.c.Next(r.now)
 	for _, c := range do.Done {
 		if r.done[c] {
@@ -53,17 +53,17 @@ func (r *rig) next() Do {
 }
 
 // take lets the core acquire the writer and reports that the log has passed its mark.
-func (r *rig) take() Do {
+func (r *rig) take() Actions {
 	r.t.Helper()
 	r.now = r.now.Add(maxWait)
 	do := r.next()
-	if do.Take == 0 || len(do.Judge)+len(do.Write) > 0 {
+	if do.Acquire == 0 || len(do.Validate)+len(do.Write) > 0 {
 		r.t.Fatalf("the core did not acquire the writer: %+v", do)
 	}
 	r.epoch++
 	mark := source.Mark{Writer: 7, Epoch: r.epoch}
-	r.c.Took(r.now, do.Take, []source.Mark{mark}, nil)
-	if do := r.next(); len(do.Judge) > 0 {
+	r.c.Acquired(r.now, do.Acquire, []source.Mark{mark}, nil)
+	if do := r.next(); len(do.Validate) > 0 {
 		r.t.Fatal("the core validated appends before catching up")
 	}
 	r.c.Passed([]source.Mark{mark})
@@ -71,16 +71,16 @@ func (r *rig) take() Do {
 }
 
 // accept accepts the appends that the core wants validated and returns the next actions.
-func (r *rig) accept(do Do) Do {
-	for _, a := range do.Judge {
-		r.c.Judged(do.Ticket, a, event.Outcome{}, nil)
+func (r *rig) accept(do Actions) Actions {
+	for _, a := range do.Validate {
+		r.c.Validated(do.Ticket, a, event.Outcome{}, nil)
 	}
 	return r.next()
 }
 
 func (r *rig) came(a *Append, revision uint64) {
 	s := &a.Commit.Streams[0]
-	r.c.Came(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(revision))
+	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(revision))
 	r.next()
 }
 
@@ -104,7 +104,7 @@ func TestOneAtATime(t *testing.T) {
 	a, b, c := r.add("1", "a", none), r.add("1", "b", none), r.add("2", "c", none)
 	x, y := r.add("3", "x", event.Expect{}), r.add("3", "y", event.Expect{})
 	do := r.take()
-	if got := names(do.Judge); got != "acxy" {
+	if got := names(do.Validate); got != "acxy" {
 		t.Fatalf("validating %s", got)
 	}
 	do = r.accept(do)
@@ -122,7 +122,7 @@ func TestOneAtATime(t *testing.T) {
 		t.Errorf("%+v", r.done)
 	}
 	do = r.next()
-	if got := names(do.Judge); got != "" { // already returned when a was read back
+	if got := names(do.Validate); got != "" { // already returned when a was read back
 		t.Errorf("validating %s again", got)
 	}
 }
@@ -160,10 +160,10 @@ func TestUnknownOutcome(t *testing.T) {
 		t.Fatal("the append read back before the mark was not completed")
 	}
 	do = r.take()
-	if got := names(do.Judge); got != "1" {
+	if got := names(do.Validate); got != "1" {
 		t.Fatalf("validating %s", got)
 	}
-	r.c.Judged(stale.Ticket, do.Judge[0], event.Outcome{}, nil)
+	r.c.Validated(stale.Ticket, do.Validate[0], event.Outcome{}, nil)
 	if do := r.next(); len(do.Write) > 0 {
 		t.Error("the core wrote an append that was validated for the previous writer")
 	}
@@ -201,14 +201,14 @@ func TestDeadlines(t *testing.T) {
 	r := newRig(t)
 	a := r.add("1", "a", none)
 	do := r.next()
-	r.c.Took(r.now, do.Take, nil, errors.New("no broker"))
+	r.c.Acquired(r.now, do.Acquire, nil, errors.New("no broker"))
 	r.now = a.Deadline
 	if r.next(); errs.CodeOf(a.Err) != errs.Unavailable || !errors.Is(a.Err, r.c.writeErr) {
 		t.Errorf("%v", a.Err)
 	}
 	late := r.add("1", "late", none)
 	r.now = r.now.Add(maxWait)
-	r.c.Took(r.now, r.next().Take, []source.Mark{{Writer: 7, Epoch: 1}}, nil)
+	r.c.Acquired(r.now, r.next().Acquire, []source.Mark{{Writer: 7, Epoch: 1}}, nil)
 	r.now = late.Deadline
 	if r.next(); errs.CodeOf(late.Err) != errs.Unavailable || !strings.Contains(late.Err.Error(), "still catching up") {
 		t.Errorf("%v", late.Err)
@@ -222,14 +222,14 @@ func TestDeadlines(t *testing.T) {
 		t.Errorf("%v, %v", b.Err, c.Err)
 	}
 	again := r.add("1", "b", none)
-	if do := r.next(); len(do.Judge) > 0 {
+	if do := r.next(); len(do.Validate) > 0 {
 		t.Error("a retry did not wait for the append in flight")
 	}
 	r.c.Wrote(r.now, nil, false)
 	s := do.Write[0].Commit.Streams[0]
-	r.c.Came(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(1))
+	r.c.ReadBack(s.Key, s.Events[0].Bytes, s.Events[0].ID, at(1))
 	do = r.next()
-	r.c.Judged(do.Ticket, do.Judge[0], at(1), nil)
+	r.c.Validated(do.Ticket, do.Validate[0], at(1), nil)
 	if r.next(); again.Err != nil || !again.Outcome.Repeated || again.Outcome.Overtaken {
 		t.Errorf("%+v, %v", again.Outcome, again.Err)
 	}
@@ -253,7 +253,7 @@ func TestRefusals(t *testing.T) {
 			}
 		}
 	}
-	if do := r.next(); do.Take != 0 || len(do.Done) != 3 {
+	if do := r.next(); do.Acquire != 0 || len(do.Done) != 3 {
 		t.Errorf("%+v", do)
 	}
 }

@@ -38,12 +38,12 @@ type backend struct{ cluster *kafka.Cluster }
 
 type writer struct{ *kafka.Producer }
 
-func (t backend) Take(ctx context.Context) (Writer, []source.Mark, error) {
+func (t backend) Acquire(ctx context.Context) (Writer, []source.Mark, error) {
 	var all []kafka.Partition
 	for i := range int32(parts) {
 		all = append(all, kafka.Partition{Topic: "t", Number: i})
 	}
-	p, mark, err := t.cluster.Take(ctx, "id", all)
+	p, mark, err := t.cluster.Acquire(ctx, "id", all)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,7 +72,7 @@ func (w writer) Write(all []*event.Commit) error {
 type shard struct {
 	w      *kafkatest.World
 	term   int
-	places map[int32]kafka.Place
+	places map[int32]kafka.Position
 	log    []loggedEvent
 	heads  map[string]uint64
 	notes  map[string]note // the note of each key's latest decision
@@ -201,7 +201,7 @@ func (l *leader) write(ctx context.Context, records []*kgo.Record) error {
 		}
 		landed.outcome.Streams = make([]event.StreamOutcome, 1)
 		for _, r := range records {
-			l.shard.places[r.Partition] = kafka.Place{Offset: r.Offset + 1}
+			l.shard.places[r.Partition] = kafka.Position{Offset: r.Offset + 1}
 			if r.Attrs.IsControl() {
 				landed.marks = append(landed.marks, source.Mark{Part: r.Partition, Writer: r.ProducerID, Epoch: r.ProducerEpoch})
 				continue
@@ -281,7 +281,7 @@ func (c *caller) hear(call *event.Call, try int, w *kafkatest.World) {
 
 // simulate changes the shard's leader repeatedly while callers append and another producer writes.
 func simulate(t *testing.T, w *kafkatest.World, decisions bool) {
-	s := &shard{w: w, places: map[int32]kafka.Place{}, heads: map[string]uint64{}, notes: map[string]note{}}
+	s := &shard{w: w, places: map[int32]kafka.Position{}, heads: map[string]uint64{}, notes: map[string]note{}}
 	for i := range int32(parts) {
 		s.places[i] = kafka.Start
 	}
@@ -419,7 +419,7 @@ func TestWorlds(t *testing.T) {
 					w := kafkatest.NewWorld(first+i, map[string]int32{"t": parts})
 					defer w.Stop()
 					if w.Old = kind == 1; *seed != 0 {
-						w.Say = t.Logf
+						w.Logf = t.Logf
 					}
 					defer func() {
 						if t.Failed() {

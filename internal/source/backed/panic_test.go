@@ -29,13 +29,13 @@ func (b *buggy) enter(point string) {
 	}
 }
 
-func (b *buggy) Take(context.Context) (Writer, []source.Mark, error) {
+func (b *buggy) Acquire(context.Context) (Writer, []source.Mark, error) {
 	b.enter("take")
 	return b, nil, nil
 }
 
 func (b *buggy) Write([]*event.Commit) error { b.enter("write"); b.writes.Add(1); return nil }
-func (b *buggy) Over() bool                  { b.enter("over"); return b.at == "close" && !b.fixed.Load() }
+func (b *buggy) Expired() bool               { b.enter("over"); return b.at == "close" && !b.fixed.Load() }
 func (b *buggy) Close()                      { b.enter("close") }
 
 func (b *buggy) Submit(calls []*event.Call) {
@@ -61,7 +61,7 @@ func testPanicAt(t *testing.T, at string, want errs.Code) {
 			return []resource.Resource{{Kind: resource.KindTopic, Name: "orders", Versions: []resource.Version{{Spec: spec}}}}, 1, nil
 		},
 		Backed: func() map[string]uint32 { return map[string]uint32{"orders": 1} },
-		Open:   func(Place, *resource.KafkaTopic) (Truth, error) { b.enter("open"); return b, nil },
+		Open:   func(Target, *resource.KafkaTopic) (Backend, error) { b.enter("open"); return b, nil },
 		Limits: &lim, Logger: slog.New(slog.DiscardHandler),
 	})
 	go topics.Lead(t.Context(), 1, b)
@@ -73,11 +73,11 @@ func testPanicAt(t *testing.T, at string, want errs.Code) {
 			t.Fatal(err)
 		}
 		done := make(chan error, 1)
-		topics.Take([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
+		topics.Acquire([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
 		synctest.Wait()
 		return done
 	}
-	witness, inFlight := topics.Witness("orders"), submit()
+	witness, inFlight := topics.Observer("orders"), submit()
 	if at == "source" {
 		witness.Stopped(errs.Guard(func() error { panic("injected bug") }))
 	}

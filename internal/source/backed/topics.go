@@ -54,9 +54,9 @@ const maxWaiting = 4096
 // New returns a Topics. No worker runs until Lead is called.
 func New(o Options) *Topics { return &Topics{o: o, inboxes: map[string]*inbox{}} }
 
-// Take intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
+// Acquire intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
 // leader are not intercepted, because they ingest the records that are already in Kafka.
-func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
+func (t *Topics) Acquire(calls []*event.Call) (rest []*event.Call) {
 	backed := t.o.Backed()
 	if len(backed) == 0 {
 		return calls // the common case
@@ -236,7 +236,7 @@ func (d *inbox) Wrote(c *event.Commit, o event.Outcome, marks []source.Mark) {
 }
 
 // Observer returns the observer that the topic's source must notify of its commits.
-func (t *Topics) Witness(topic string) source.Witness { return t.inbox(topic) }
+func (t *Topics) Observer(topic string) source.Observer { return t.inbox(topic) }
 
 // running is a topic whose worker has been started on this node.
 type running struct {
@@ -327,7 +327,7 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger 
 
 // open creates a topic's backend. If that fails or the topic is paused, it returns a backend that reports the reason to
 // every appender.
-func (t *Topics) open(d *resource.Resource) (Truth, error) {
+func (t *Topics) open(d *resource.Resource) (Backend, error) {
 	spec, err := d.Topic()
 	switch {
 	case err != nil:
@@ -338,7 +338,7 @@ func (t *Topics) open(d *resource.Resource) (Truth, error) {
 		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
 		return unavailable{err}, err
 	}
-	backend, err := t.o.Open(Place{ID: d.ID, Topic: d.Name}, spec.Kafka)
+	backend, err := t.o.Open(Target{ID: d.ID, Topic: d.Name}, spec.Kafka)
 	if err != nil {
 		return unavailable{err}, err
 	}
@@ -349,7 +349,7 @@ func (t *Topics) open(d *resource.Resource) (Truth, error) {
 type unavailable struct{ why error }
 
 // Acquire returns the reason why the backend is unavailable.
-func (c unavailable) Take(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
+func (c unavailable) Acquire(context.Context) (Writer, []source.Mark, error) { return nil, nil, c.why }
 
 func errPaused(topic string) error {
 	return errs.New(errs.Unavailable, "topic %s is paused; resume it with `gesta sources resume %[1]s`", topic)

@@ -15,7 +15,7 @@ import (
 
 // worker performs the I/O for the Core of one topic during one leader term.
 type worker struct {
-	backend Truth
+	backend Backend
 	log     Log
 	core    *Core
 	logger  *slog.Logger
@@ -55,7 +55,7 @@ type request struct {
 	ticket uint64
 }
 
-func newWorker(backend Truth, log Log, limit int64, logger *slog.Logger) *worker {
+func newWorker(backend Backend, log Log, limit int64, logger *slog.Logger) *worker {
 	return &worker{backend: backend, log: log, core: NewCore(limit), logger: logger, overtaken: newOvertaken(log), mailbox: mailbox{wake: make(chan struct{}, 1)}}
 }
 
@@ -140,7 +140,7 @@ func (w *worker) processMailbox(ctx context.Context) {
 	for _, c := range validated {
 		j := c.User.(request)
 		w.overtaken.lookUp(ctx, c)
-		w.core.Judged(j.ticket, j.append, c.Outcome, c.Err)
+		w.core.Validated(j.ticket, j.append, c.Outcome, c.Err)
 	}
 	for _, c := range noted {
 		j := c.User.(request)
@@ -160,7 +160,7 @@ func (l *ingested) report(c *Core) {
 			continue
 		}
 		for j := range s.Events {
-			c.Came(s.Key, s.Events[j].Bytes, s.Events[j].ID, l.outcomeOf(i, j))
+			c.ReadBack(s.Key, s.Events[j].Bytes, s.Events[j].ID, l.outcomeOf(i, j))
 		}
 	}
 	if len(l.marks) > 0 {
@@ -184,13 +184,13 @@ func (l *ingested) outcomeOf(i, j int) (o event.Outcome) {
 // step performs the core's next actions and returns the time of the next step, or zero if no timer is needed.
 func (w *worker) step(ctx context.Context) time.Time {
 	do := w.core.Next(time.Now())
-	if do.Take > 0 {
+	if do.Acquire > 0 {
 		old := w.writer
 		w.writer = nil
-		w.spawn(ctx, func() { w.acquire(ctx, do.Take, old) })
+		w.spawn(ctx, func() { w.acquire(ctx, do.Acquire, old) })
 	}
-	if len(do.Judge) > 0 {
-		w.validate(do.Judge, do.Ticket)
+	if len(do.Validate) > 0 {
+		w.validate(do.Validate, do.Ticket)
 	}
 	if len(do.Note) > 0 {
 		w.note(do.Note, do.Ticket)
@@ -215,14 +215,14 @@ func (w *worker) acquire(ctx context.Context, ticket uint64, old Writer) {
 	if old != nil {
 		old.Close()
 	}
-	writer, marks, err := w.backend.Take(ctx)
+	writer, marks, err := w.backend.Acquire(ctx)
 	if errs.Escalate(ctx, err) {
 		return
 	}
 	w.post(func() {
 		w.warn(err)
 		w.writer = writer
-		w.core.Took(time.Now(), ticket, marks, err)
+		w.core.Acquired(time.Now(), ticket, marks, err)
 	})
 }
 
@@ -261,7 +261,7 @@ func (w *worker) onValidated(c *event.Call) {
 func (w *worker) note(all []*Append, ticket uint64) {
 	calls := make([]*event.Call, len(all))
 	for i, a := range all {
-		data := a.Commit.TakeBeside()
+		data := a.Commit.DecisionData()
 		w.stash(a.Commit, data)
 		calls[i] = &event.Call{Commit: event.NewNote(rand.Text(), a.Commit, data), Done: w.onNoted, User: request{a, ticket}}
 	}
@@ -281,7 +281,7 @@ func (w *worker) write(ctx context.Context, writer Writer, all []*Append) {
 	if errs.Escalate(ctx, err) {
 		return // the outcome is unknown, which end reports to the callers
 	}
-	over := writer.Over()
+	over := writer.Expired()
 	if over {
 		w.logger.Info("reacquiring the Kafka transactional ID", "error", err)
 	}

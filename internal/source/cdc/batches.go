@@ -10,8 +10,8 @@ import (
 
 // Limits for one commit of a snapshot.
 const (
-	ReadingEvents = 1000
-	ReadingBytes  = 1 << 20
+	SnapshotEvents = 1000
+	SnapshotBytes  = 1 << 20
 )
 
 // Bounds are the limits for the events of one commit.
@@ -20,7 +20,7 @@ type Bounds struct {
 }
 
 // BoundsOf returns the bounds for a source. They leave room for the checkpoint, which is in the same commit.
-func BoundsOf(at source.Place) Bounds {
+func BoundsOf(at source.Environment) Bounds {
 	return Bounds{Events: at.Limits.CommitEvents - 1, Bytes: at.Limits.CommitBytes / 4 * 3}
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // row returns the event for one row, with its key and the available before and after images.
-func (r *Events) row(t *Table, typ string, before, after []Cell, at Place) source.Event {
+func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) source.Event {
 	row := after
 	if row == nil {
 		row = before
@@ -31,14 +31,14 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Place) sourc
 	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When()}
 }
 
-func (r *Events) truncated(t *Table, at Place) source.Event {
+func (r *Events) truncated(t *Table, at Position) source.Event {
 	r.data = append(AppendString(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
 	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When()}
 }
 
 // refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key
 // column is excluded.
-func (r *Events) refuse(t *Table, row []Cell, reason string, at Place) source.Event {
+func (r *Events) refuse(t *Table, row []Cell, reason string, at Position) source.Event {
 	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.When()}
 	r.data = AppendString(append(r.data[:0], `{"table":`...), []byte(t.name))
 	if row != nil && t.refused == "" {

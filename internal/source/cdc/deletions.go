@@ -14,8 +14,8 @@ import (
 
 // Streams queries the row streams that a source has written, in order to generate deletions.
 type Streams struct {
-	Events  *Events        // nil if rows do not have their own streams
-	Written source.Written // nil if the log cannot be queried
+	Events  *Events             // nil if rows do not have their own streams
+	Written source.StreamLister // nil if the log cannot be queried
 	Queue   *Queue
 }
 
@@ -23,12 +23,12 @@ type Streams struct {
 // they are taken from the log and from pending, the transaction's events so far. The deletions precede the TRUNCATE
 // event in the same transaction. If that transaction is split and interrupted between two parts, the TRUNCATE is
 // replayed and deletes the remaining rows.
-func (s *Streams) Emptied(ctx context.Context, rel *Relation, pending []source.Event, add func(*Change) error) error {
+func (s *Streams) DeleteTruncated(ctx context.Context, rel *Relation, pending []source.Event, add func(*Change) error) error {
 	t := s.Keyed(rel)
 	if t == nil {
 		return nil
 	}
-	if err := s.InLog(ctx); err != nil {
+	if err := s.Flush(ctx); err != nil {
 		return err
 	}
 	changed := t.changed(pending)
@@ -39,13 +39,13 @@ func (s *Streams) Emptied(ctx context.Context, rel *Relation, pending []source.E
 		if _, later := changed[found.Key]; later || noRow(found) {
 			continue
 		}
-		if err := t.Gone(rel, found.Key, add); err != nil {
+		if err := t.EmitDelete(rel, found.Key, add); err != nil {
 			return err
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(changed)) {
 		if changed[key] {
-			if err := t.Gone(rel, key, add); err != nil {
+			if err := t.EmitDelete(rel, key, add); err != nil {
 				return err
 			}
 		}
@@ -66,12 +66,12 @@ func (s *Streams) Keyed(rel *Relation) *Table {
 }
 
 // Flush waits until all queued batches are committed.
-func (s *Streams) InLog(ctx context.Context) error {
-	return s.Queue.Settle(ctx, source.Batch{Due: true, Moved: Patch{}.Bytes()})
+func (s *Streams) Flush(ctx context.Context) error {
+	return s.Queue.Settle(ctx, source.Batch{Due: true, Patch: Patch{}.Bytes()})
 }
 
 // HasRows reports whether the log contains rows of a table.
-func (s *Streams) Have(ctx context.Context, rel *Relation) (bool, error) {
+func (s *Streams) HasRows(ctx context.Context, rel *Relation) (bool, error) {
 	t := s.Keyed(rel)
 	if t == nil {
 		return false, nil
@@ -83,7 +83,7 @@ func (s *Streams) Have(ctx context.Context, rel *Relation) (bool, error) {
 }
 
 // Stale iterates over the rows that exist according to the log and have had no event since the given offset.
-func (s *Streams) Old(ctx context.Context, rel *Relation, since uint64) iter.Seq2[source.Stream, error] {
+func (s *Streams) Stale(ctx context.Context, rel *Relation, since uint64) iter.Seq2[source.Stream, error] {
 	t := s.Keyed(rel)
 	return func(yield func(source.Stream, error) bool) {
 		for found, err := range s.Written.Streams(ctx, t.topic, t.prefix, since) {
@@ -105,18 +105,18 @@ func noRow(s source.Stream) bool {
 
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
-func (s *Streams) Drop(ctx context.Context, rel *Relation, since uint64, to Translator, at Place) error {
+func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, to Translator, at Position) error {
 	t, b := s.Keyed(rel), source.Batch{}
-	for found, err := range s.Old(ctx, rel, since) {
+	for found, err := range s.Stale(ctx, rel, since) {
 		if err != nil {
 			return err
 		}
-		err = t.Gone(rel, found.Key, func(change *Change) error {
+		err = t.EmitDelete(rel, found.Key, func(change *Change) error {
 			b.Events = to.Append(b.Events, change, at)
 			b.Events[len(b.Events)-1].Revision = found.Revision
 			return nil
 		})
-		if err == nil && len(b.Events) == ReadingEvents {
+		if err == nil && len(b.Events) == SnapshotEvents {
 			_, err = s.Queue.Put(ctx, b, 0)
 			b = source.Batch{}
 		}
@@ -143,7 +143,7 @@ func (t *Table) changed(events []source.Event) map[string]bool {
 }
 
 // EmitDelete passes to add a deletion of the row that has the given stream key.
-func (t *Table) Gone(rel *Relation, key string, add func(*Change) error) error {
+func (t *Table) EmitDelete(rel *Relation, key string, add func(*Change) error) error {
 	texts := t.KeyTexts(key)
 	if texts == nil {
 		return nil

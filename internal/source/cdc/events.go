@@ -49,7 +49,7 @@ type Codec interface {
 }
 
 // Position is the position of a change in the database's log.
-type Place interface {
+type Position interface {
 	String() string
 	// When returns the commit time, or zero if it is unknown.
 	When() time.Time
@@ -57,7 +57,7 @@ type Place interface {
 
 // Translator converts a change into events and appends them to a slice. The events do not alias the change's cells.
 type Translator interface {
-	Append(to []source.Event, c *Change, at Place) []source.Event
+	Append(to []source.Event, c *Change, at Position) []source.Event
 }
 
 // Events translates changes to a source's tables into row events. It is not safe for concurrent use.
@@ -75,7 +75,7 @@ func NewEvents(s *resource.Source, db *Database) *Events {
 }
 
 // Append implements Translator. It may modify the change's cells.
-func (r *Events) Append(to []source.Event, c *Change, at Place) []source.Event {
+func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Event {
 	t := r.Table(c.Relation)
 	if c.Op == Truncate {
 		return append(to, r.truncated(t, at))

@@ -105,7 +105,7 @@ func ContainsAll(columns, names []string) bool {
 
 // UncertainExclusion returns the error that stops a source which cannot tell which columns hold excluded data.
 func UncertainExclusion(table, reason string, columns []string) error {
-	return &source.Stop{Words: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
+	return &source.Stop{Message: fmt.Sprintf("cannot tell which columns of %s hold excluded data: %s (columns: %s). "+
 		"Update exclude_columns to the table's current column names, or, if it is already correct, resume the source "+
 		"with --confirm-exclusions. If the table has changed again since, also resync the source",
 		table, reason, strings.Join(columns, ", "))}

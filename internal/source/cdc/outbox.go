@@ -39,14 +39,14 @@ type Outbox struct {
 }
 
 // Append implements Translator.
-func (o *Outbox) Append(to []source.Event, c *Change, at Place) []source.Event {
+func (o *Outbox) Append(to []source.Event, c *Change, at Position) []source.Event {
 	if c.Op == Insert || c.Op == Read {
 		return append(to, o.event(c, at))
 	}
 	return to
 }
 
-func (o *Outbox) event(c *Change, at Place) source.Event {
+func (o *Outbox) event(c *Change, at Position) source.Event {
 	e := source.Event{Time: at.When()}
 	aggregate := ""
 	for i, cell := range c.New {
@@ -104,7 +104,7 @@ func (o *Outbox) problem(rel *Relation, e *source.Event) string {
 const maxTopic = 128
 
 // refuse returns a gesta.refused event for an invalid row, in the topic named after the outbox table.
-func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Place) source.Event {
+func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Position) source.Event {
 	data := AppendString([]byte(`{"table":`), []byte(rel.Schema+"."+rel.Table))
 	if utf8.ValidString(e.ID) {
 		data = AppendString(append(data, `,"id":`...), []byte(e.ID))

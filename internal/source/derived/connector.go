@@ -21,7 +21,7 @@ type Log interface {
 
 // New returns the factory for derived topics that read from log.
 func New(log Log) source.Factory {
-	return func(at source.Place, s *resource.Source) (source.Origin, error) {
+	return func(at source.Environment, s *resource.Source) (source.Connector, error) {
 		m, err := newMapping(at, s)
 		if err != nil {
 			return nil, err

@@ -86,7 +86,7 @@ func (m *mapping) derive(ctx context.Context, recorded []byte, v *eventwire.View
 
 // items derives an event from each item of a list. It fails only if ctx is cancelled.
 func (w *derivation) items(ctx context.Context, id string) error {
-	list, err := w.split.Of(&w.scope)
+	list, err := w.split.Eval(&w.scope)
 	switch {
 	case err != nil:
 	case list.Kind == filter.None:
@@ -154,7 +154,7 @@ func (w *derivation) matches() (bool, error) {
 	if w.where == nil || w.removes() {
 		return true, nil
 	}
-	answer, err := w.where.Of(&w.scope)
+	answer, err := w.where.Eval(&w.scope)
 	switch {
 	case err != nil || answer.Kind == filter.Bool:
 		return answer.Text == "true", err
@@ -193,14 +193,14 @@ func (w *derivation) fill(e *source.Event, item []byte) (err error) {
 		defer func() { w.fillUsage, w.scope.Usage = w.scope.Usage, routing }()
 	}
 	if e.Type = w.input.Type; w.kind != nil && e.Type != event.Tombstone {
-		if e.Type, err = w.kind.Of(&w.scope); err != nil {
+		if e.Type, err = w.kind.Eval(&w.scope); err != nil {
 			return err
 		}
 	}
 	switch {
 	case e.Type == event.Tombstone: // tombstones have no payload
 	case w.data != nil:
-		data, err := w.data.Of(&w.scope)
+		data, err := w.data.Eval(&w.scope)
 		if err == nil && data.Kind == filter.None {
 			err = w.data.Missing()
 		}
@@ -241,8 +241,8 @@ func (w *derivation) check(e *source.Event) error {
 	if err != nil { // there is only one event, so drop the index from the message
 		return errs.New(errs.CodeOf(err), "%s", strings.TrimPrefix(err.Error(), "streams[0].events[0]."))
 	}
-	if w.env.Fits != nil {
-		return w.env.Fits(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
+	if w.env.Validate != nil {
+		return w.env.Validate(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)
 	}
 	return nil
 }

@@ -155,7 +155,7 @@ func (f *feed) read(r *follower) error {
 
 // gapError returns the error for a shard that no longer has the events after a position.
 func (f *feed) gapError(at position.Position, err error) error {
-	return &source.Gap{Words: fmt.Sprintf(
+	return &source.Gap{Message: fmt.Sprintf(
 		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
 			"continue with the remaining events using `gesta sources resume %s --accept-history`",
 		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.env.Name)}
@@ -181,7 +181,7 @@ func (f *feed) batch(p *chunk) source.Batch {
 		m.Unanswered = &f.cursor.Unanswered
 	}
 	f.failed.add(p.failures)
-	b := source.Batch{Events: p.events, Moved: m.patch(), Due: f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter}
+	b := source.Batch{Events: p.events, Patch: m.patch(), Due: f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter}
 	if b.Due || len(b.Events) > 0 {
 		f.unwritten, f.written = 0, time.Now()
 	}
@@ -204,10 +204,10 @@ func (f *feed) Status() source.FeedStatus {
 	s := source.FeedStatus{Phase: "streaming"}
 	for _, p := range slices.SortedFunc(maps.Keys(f.followers), comparePart) {
 		state := f.followers[p]
-		if s.Place != "" {
-			s.Place += ", "
+		if s.Position != "" {
+			s.Position += ", "
 		}
-		s.Place += fmt.Sprintf("shard %d: offset %d", p.shard, f.cursor.At[p].Offset)
+		s.Position += fmt.Sprintf("shard %d: offset %d", p.shard, f.cursor.At[p].Offset)
 		if state.since.After(s.Since) {
 			s.Since = state.since
 		}

@@ -194,7 +194,7 @@ func TestGap(t *testing.T) {
 	var gap *source.Gap
 	for {
 		if _, err := w.next(); err != nil {
-			if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "gesta sources resume made --accept-history") {
+			if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Message, "gesta sources resume made --accept-history") {
 				t.Fatal(err)
 			}
 			break

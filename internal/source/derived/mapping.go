@@ -19,7 +19,7 @@ const refused = "gesta.refused"
 
 // mapping is the compiled definition of a derived topic. It is safe for concurrent use.
 type mapping struct {
-	env    source.Place
+	env    source.Environment
 	topic  string
 	spec   *resource.EventsSource
 	limits *limits.Limits
@@ -33,7 +33,7 @@ type mapping struct {
 }
 
 // newMapping compiles a definition. An error names the invalid field.
-func newMapping(at source.Place, s *resource.Source) (*mapping, error) {
+func newMapping(at source.Environment, s *resource.Source) (*mapping, error) {
 	m, err := compile(at, s)
 	if err != nil && s.Events.Split == "" && strings.Contains(err.Error(), "'item'") {
 		err = errs.New(errs.Invalid, "%w; item is defined only when events.split is set", err)
@@ -41,7 +41,7 @@ func newMapping(at source.Place, s *resource.Source) (*mapping, error) {
 	return m, err
 }
 
-func compile(at source.Place, s *resource.Source) (m *mapping, err error) {
+func compile(at source.Environment, s *resource.Source) (m *mapping, err error) {
 	m = &mapping{env: at, topic: s.Topic, spec: s.Events, limits: at.Limits, types: toBytes(s.Events.Types)}
 	if at.Reading != nil {
 		m.env.JSON, m.latest = at.Reading.Data, s.Events.Schema != resource.Stored

@@ -190,11 +190,11 @@ type worker struct {
 	log    *memLog
 	spec   *resource.Source
 	lim    limits.Limits
-	place  source.Place
+	place  source.Environment
 	cursor map[string]any
 	// commits holds the events of each written batch.
 	commits [][]source.Event
-	origin  source.Origin
+	origin  source.Connector
 	feed    source.Feed
 }
 
@@ -206,7 +206,7 @@ func derive(t testing.TB, log *memLog, yaml string, shard, shards int) *worker {
 		t.Fatal(err)
 	}
 	w := &worker{t: t, log: log, spec: all[0].Body.(*resource.Source), lim: limits.Default()}
-	w.place = source.Place{ID: "made_1", Name: "made", Shard: uint32(shard + 1), Limits: &w.lim, Has: func(_, key string) bool {
+	w.place = source.Environment{ID: "made_1", Name: "made", Shard: uint32(shard + 1), Limits: &w.lim, Has: func(_, key string) bool {
 		return partition.Of([]byte(key), shards) == shard
 	}}
 	t.Cleanup(w.close)
@@ -255,7 +255,7 @@ func (w *worker) next() (source.Batch, error) {
 		w.commits = append(w.commits, b.Events)
 	}
 	var patch map[string]any
-	if err := json.Unmarshal(b.Moved, &patch); err != nil {
+	if err := json.Unmarshal(b.Patch, &patch); err != nil {
 		return b, err
 	}
 	w.cursor = merge(w.cursor, patch)

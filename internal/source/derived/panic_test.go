@@ -15,7 +15,7 @@ func TestPanicIsNotARefusal(t *testing.T) {
 		log.topic("orders", 1)
 		log.append(1, placed("a", `{}`))
 		w := derive(t, log, everything, 0, 1)
-		w.place.Fits = func(string, string, uint32, string, []byte) error { return check() }
+		w.place.Validate = func(string, string, uint32, string, []byte) error { return check() }
 		w.mustOpen()
 		if b, err := w.next(); errs.AsPanic(err) == nil {
 			t.Errorf("%s: got batch %+v, error %v", name, b, err)

@@ -41,7 +41,7 @@ func (f *feed) resume(ctx context.Context) error {
 		return fmt.Errorf("this version does not support resume mode %q for derived topics", f.cursor.Resume)
 	}
 	f.cursor.Resume = ""
-	f.first = &source.Batch{Moved: m.patch(), Due: true}
+	f.first = &source.Batch{Patch: m.patch(), Due: true}
 	return nil
 }
 

@@ -56,7 +56,7 @@ func (f *feed) batch() (source.Batch, *consumed, error) {
 		f.fetched = f.fetched[1:]
 	}
 	f.lastEvents = len(g.Events)
-	if g.Moved = f.checkpointPatch(&g.consumed); f.connector.backed {
+	if g.Patch = f.checkpointPatch(&g.consumed); f.connector.backed {
 		g.Marks, g.Due = g.marks, len(g.marks) > 0
 	}
 	return g.Batch, &g.consumed, nil

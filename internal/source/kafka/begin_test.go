@@ -45,7 +45,7 @@ func TestStartingPoints(t *testing.T) {
 	}
 	for text, want := range map[string]string{"0:9": "has offsets 0 to 3", "2:0": "has no partition 2"} {
 		var stop *source.Stop
-		if err := k.source(from(text)).open(); !errors.As(err, &stop) || !strings.Contains(stop.Words, want) {
+		if err := k.source(from(text)).open(); !errors.As(err, &stop) || !strings.Contains(stop.Message, want) {
 			t.Errorf("from %s: %v", text, err)
 		}
 	}
@@ -103,7 +103,7 @@ func TestLargeTopic(t *testing.T) {
 			}
 		}
 	}
-	if s := j.feed.Status(); s.Phase != "streaming" || s.Place != fmt.Sprintf("0:%d,1:%d,2:%d", (n+2)/3, (n+1)/3, n/3) {
+	if s := j.feed.Status(); s.Phase != "streaming" || s.Position != fmt.Sprintf("0:%d,1:%d,2:%d", (n+2)/3, (n+1)/3, n/3) {
 		t.Errorf("at the end: %+v", s)
 	}
 }

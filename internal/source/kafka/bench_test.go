@@ -11,7 +11,7 @@ import (
 // BenchmarkBatch builds a batch of plain records of the maximum commit size.
 func BenchmarkBatch(b *testing.B) {
 	const records = 4095
-	f := &feed{connector: &Origin{events: records, bytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*partitionPos{}}}
+	f := &feed{connector: &Connector{events: records, bytes: 3 << 20}, converter: converter{target: "clicks", from: "8ZQbVb1ASqqYcM4ZcQ3Jzg"}, at: position{Parts: map[int32]*partitionPos{}}}
 	came := make([]*kgo.Record, records)
 	for i := range came {
 		value := fmt.Appendf(nil, `{"id":"%0247d"}`, i)

@@ -14,19 +14,19 @@ import (
 )
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
-func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
+func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if err = o.cluster.Reach(ctx); err == nil {
 		notes, err = o.checkTopic(ctx)
 	}
 	var held *source.Stop
 	if err = classify(err); errors.As(err, &held) {
-		return nil, errs.New(errs.Invalid, "%s", held.Words)
+		return nil, errs.New(errs.Invalid, "%s", held.Message)
 	}
 	return notes, err
 }
 
 // checkTopic verifies the topic, the permissions on it and the source's starting point.
-func (o *Origin) checkTopic(ctx context.Context) ([]string, error) {
+func (o *Connector) checkTopic(ctx context.Context) ([]string, error) {
 	found, err := o.cluster.Topic(ctx, o.topic)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ const resumeAccept = "accept"
 const refreshInterval = 10 * time.Second
 
 // Connector ingests one Kafka topic.
-type Origin struct {
+type Connector struct {
 	cluster    *kafka.Cluster
 	topic      string // the topic in Kafka
 	target     string // the target topic in Gesta
@@ -41,10 +41,10 @@ type Origin struct {
 
 // New returns the connector for a Kafka source or a Kafka-backed topic. For a Kafka-backed topic, no record is skipped
 // and a gap always stops the source.
-func New(at source.Place, s *resource.Source, text func(resource.Text) (string, error)) (*Origin, error) {
+func New(at source.Environment, s *resource.Source, text func(resource.Text) (string, error)) (*Connector, error) {
 	of := s.Kafka
-	if at.Truth != nil {
-		of = &resource.KafkaSource{KafkaCluster: at.Truth.KafkaCluster, Topic: at.Truth.Topic}
+	if at.Backing != nil {
+		of = &resource.KafkaSource{KafkaCluster: at.Backing.KafkaCluster, Topic: at.Backing.Topic}
 	}
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
@@ -54,8 +54,8 @@ func New(at source.Place, s *resource.Source, text func(resource.Text) (string, 
 	if err != nil {
 		return nil, err
 	}
-	o := &Origin{
-		cluster: cluster, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Truth != nil,
+	o := &Connector{
+		cluster: cluster, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Backing != nil,
 		// Leave room for the checkpoint, which is in the same commit.
 		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, found: map[int32]hole{},
 	}
@@ -66,7 +66,7 @@ func New(at source.Place, s *resource.Source, text func(resource.Text) (string, 
 }
 
 // Open implements source.Connector.
-func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
 		return nil, err
@@ -83,7 +83,9 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 	return f, nil
 }
 
-func (o *Origin) brokers(client *kgo.Client) brokers { return brokers{kadm.NewClient(client), o.topic} }
+func (o *Connector) brokers(client *kgo.Client) brokers {
+	return brokers{kadm.NewClient(client), o.topic}
+}
 
 // Remove implements source.Connector. The source creates nothing in Kafka.
-func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }
+func (o *Connector) Remove(context.Context, source.Cursor) error { return nil }

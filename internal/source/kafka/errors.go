@@ -11,7 +11,7 @@ import (
 )
 
 func stop(format string, args ...any) error {
-	return &source.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Message: fmt.Sprintf(format, args...)}
 }
 
 // permanentErrors are the broker errors that persist until an operator intervenes.

@@ -165,7 +165,7 @@ func TestDuplicateID(t *testing.T) {
 
 // backed makes the source that of a Kafka-backed topic.
 func backed(j *journal) {
-	j.place.Truth = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
+	j.place.Backing = &resource.KafkaTopic{KafkaCluster: j.spec.Kafka.KafkaCluster, Topic: j.spec.Kafka.Topic}
 	j.spec.Kafka = nil
 }
 

@@ -14,7 +14,7 @@ import (
 
 // feed reads a Kafka topic. Except for Confirm, Status and Drain, its methods are called from one goroutine.
 type feed struct {
-	connector *Origin
+	connector *Connector
 	brokers   brokers
 	reader    *kafka.Reader
 	converter converter
@@ -50,7 +50,7 @@ func (f *feed) open(ctx context.Context) error {
 	f.at.extend(&x)
 	f.at.Resume = ""
 	if moved := f.at.patch(&was); string(moved) != "{}" {
-		f.first = &source.Batch{Events: events, Moved: moved, Due: true}
+		f.first = &source.Batch{Events: events, Patch: moved, Due: true}
 	}
 	f.converter = converter{target: f.connector.target, from: cmp.Or(x.id, f.connector.topic), loopOrigin: f.connector.loopOrigin}
 	f.refreshedAt = time.Now()
@@ -89,11 +89,11 @@ func (f *feed) read() (err error) {
 	if f.reader != nil {
 		f.reader.Close()
 	}
-	from := map[int32]kafka.Place{}
+	from := map[int32]kafka.Position{}
 	for n, at := range f.at.Parts {
-		from[n] = kafka.Place{Offset: at.Next, Epoch: at.Epoch}
+		from[n] = kafka.Position{Offset: at.Next, Epoch: at.Epoch}
 		if at.Last >= f.state.first(n) {
-			from[n] = kafka.Place{Offset: at.Last, Epoch: at.Epoch}
+			from[n] = kafka.Position{Offset: at.Last, Epoch: at.Epoch}
 		}
 	}
 	f.reader, err = f.connector.cluster.Read(f.connector.topic, from)

@@ -110,7 +110,7 @@ func gap(topic string, holes []hole) error {
 	if more := len(holes) - maxListedHoles; more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
-	return &source.Gap{Words: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
+	return &source.Gap{Message: fmt.Sprintf("records of topic %s are missing: %s", topic, strings.Join(named, "; "))}
 }
 
 // event returns the event that records the missing range in the log.

@@ -20,7 +20,7 @@ func (j *journal) gap() string {
 	if err := j.open(); !errors.As(err, &gap) {
 		j.t.Fatalf("%v is not a gap", err)
 	}
-	return gap.Words
+	return gap.Message
 }
 
 // accept accepts a gap, as an operator would.

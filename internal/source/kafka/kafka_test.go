@@ -141,9 +141,9 @@ func must(t testing.TB, err error) {
 // journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
-	place   source.Place
+	place   source.Environment
 	spec    *resource.Source
-	origin  *Origin
+	origin  *Connector
 	cursor  map[string]any
 	moved   map[string]any // checkpoint changes that are not written yet
 	feed    source.Feed
@@ -154,7 +154,7 @@ type journal struct {
 func (k *rig) source(change ...func(*journal)) *journal {
 	k.t.Helper()
 	lim := limits.Default()
-	j := &journal{t: k.t, cursor: map[string]any{}, moved: map[string]any{}, place: source.Place{ID: "s", Limits: &lim, Cluster: "home"}}
+	j := &journal{t: k.t, cursor: map[string]any{}, moved: map[string]any{}, place: source.Environment{ID: "s", Limits: &lim, Cluster: "home"}}
 	j.spec = &resource.Source{Topic: "here", Kafka: &resource.KafkaSource{
 		KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}, SASL: login("admin")}, Topic: k.topic, OnGap: "stop",
 	}}
@@ -219,9 +219,9 @@ func (j *journal) next() (source.Batch, error) {
 // write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
-	if len(b.Moved) > 0 {
+	if len(b.Patch) > 0 {
 		var moved map[string]any
-		must(j.t, json.Unmarshal(b.Moved, &moved))
+		must(j.t, json.Unmarshal(b.Patch, &moved))
 		merge(j.moved, moved)
 	}
 	if len(b.Events) > 0 || b.Due { // otherwise the checkpoint advances only in memory

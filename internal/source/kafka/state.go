@@ -116,7 +116,7 @@ func (s *state) offsets() (next, end int64) {
 func (s *state) status() source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	is := source.FeedStatus{Phase: "streaming", Place: s.at.String()}
+	is := source.FeedStatus{Phase: "streaming", Position: s.at.String()}
 	next, end := s.offsets()
 	if s.caughtUp = s.caughtUp || next == end && s.committed >= s.emitted; !s.caughtUp {
 		is.Phase, is.Read, is.Total = "reading", uint64(max(next-s.began, 0)), uint64(max(end-s.began, 0))

@@ -16,7 +16,7 @@ const benchColumns = "id bigint auto_increment primary key, customer varchar(100
 func (d *database) orders(from string) *journal {
 	lim := limits.Default()
 	sourceID := &resource.Source{Topic: "orders", From: from, MySQL: &resource.MySQLSource{Tables: []string{d.name + ".orders"}}}
-	o, err := New(source.Place{ID: "gesta_bench", Limits: &lim}, sourceID, d.url)
+	o, err := New(source.Environment{ID: "gesta_bench", Limits: &lim}, sourceID, d.url)
 	must(d.t, err)
 	return &journal{t: d.t, origin: o, cursor: map[string]any{}}
 }
@@ -75,7 +75,7 @@ func BenchmarkSnapshot(b *testing.B) {
 				batch, err := j.next()
 				must(b, err)
 				got += len(batch.Events)
-				j.write(source.Batch{Number: batch.Number, Moved: batch.Moved})
+				j.write(source.Batch{Number: batch.Number, Patch: batch.Patch})
 			}
 			b.StopTimer()
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")

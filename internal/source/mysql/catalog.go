@@ -122,7 +122,7 @@ type tableState struct {
 }
 
 // stateOf returns a table's current state, including its target and excluded columns.
-func (o *Origin) stateOf(t *table) *tableState {
+func (o *Connector) stateOf(t *table) *tableState {
 	m := &tableState{Key: t.key}
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)

@@ -14,7 +14,7 @@ import (
 )
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
-func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
+func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	f, err := o.connect(ctx)
 	defer f.disconnect()
 	if err == nil {
@@ -25,7 +25,7 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	}
 	var held *source.Stop
 	if err = classify(err, o.secrets); errors.As(err, &held) {
-		return nil, errs.New(errs.Invalid, "%s", held.Words)
+		return nil, errs.New(errs.Invalid, "%s", held.Message)
 	}
 	return notes, err
 }

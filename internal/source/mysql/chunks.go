@@ -386,10 +386,10 @@ func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	for _, row := range found.rows {
 		before := len(b.Events)
 		b.Events = c.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, at)
-		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
+		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.SnapshotEvents && size < cdc.SnapshotBytes {
 			continue
 		}
-		b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
+		b.Patch = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil {
 			return false, err
 		}
@@ -397,7 +397,7 @@ func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	}
 	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	if found.last != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, found.last)}}}.Bytes()
+		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, found.last)}}}.Bytes()
 	}
 	if len(b.Events) == 0 && !b.Due {
 		return true, nil

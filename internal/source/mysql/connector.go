@@ -32,16 +32,16 @@ type settings struct {
 }
 
 // Connector captures changes from a MySQL or MariaDB server.
-type Origin struct {
+type Connector struct {
 	settings
-	secrets   redact.Words
+	secrets   redact.Redactor
 	translate func() cdc.Translator
-	written   source.Written // nil if the log cannot be queried
+	written   source.StreamLister // nil if the log cannot be queried
 	failures  repeatedFailure
 }
 
 // New returns the connector for a source.
-func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
+func New(at source.Environment, s *resource.Source, url string) (*Connector, error) {
 	m := s.MySQL
 	words := redact.Of(redact.Passwords(url)...)
 	if m.URL.Secret != "" {
@@ -49,9 +49,9 @@ func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	}
 	a, err := address.Parse(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
 	}
-	o := &Origin{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
+	o := &Connector{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
 		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, secrets: words, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
@@ -85,10 +85,10 @@ func translatorOf(s *resource.Source, home string) func() cdc.Translator {
 }
 
 // Remove implements source.Connector. The source creates nothing upstream.
-func (o *Origin) Remove(context.Context, source.Cursor) error { return nil }
+func (o *Connector) Remove(context.Context, source.Cursor) error { return nil }
 
 // Open implements source.Connector.
-func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 
 // connect connects to the server and verifies its settings. The caller must disconnect the returned feed, even after an
 // error.
-func (o *Origin) connect(ctx context.Context) (f *feed, err error) {
+func (o *Connector) connect(ctx context.Context) (f *feed, err error) {
 	f = &feed{connector: o, queue: cdc.NewQueue(), snapshotWake: make(chan struct{}, 1), pending: patch{}}
 	if f.sql, err = open(o.address); err != nil {
 		return f, err
@@ -119,7 +119,7 @@ func (o *Origin) connect(ctx context.Context) (f *feed, err error) {
 }
 
 // catalog looks up the selected tables and fails if one is missing.
-func (o *Origin) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
+func (o *Connector) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
 	found, err := findTables(ctx, db, o.tables)
 	if err != nil {
 		return nil, err

@@ -11,11 +11,11 @@ import (
 // begin records the log's end offset when a snapshot starts for a table that already has rows in the log. Every row
 // that exists upstream gets an event after that offset, from the snapshot or from the stream.
 func (c *snapshotter) begin(ctx context.Context, name string, of *cdc.Relation) error {
-	known, err := c.streams.Have(ctx, of)
+	known, err := c.streams.HasRows(ctx, of)
 	if err != nil || !known {
 		return err
 	}
-	if err = c.streams.InLog(ctx); err != nil {
+	if err = c.streams.Flush(ctx); err != nil {
 		return err
 	}
 	end, err := c.connector.written.End(ctx)
@@ -33,12 +33,12 @@ func (c *snapshotter) begin(ctx context.Context, name string, of *cdc.Relation) 
 // the log but no longer in the table, because they were deleted while the source was not capturing.
 func (c *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
 	if since := c.began[name]; since != 0 && of != nil && c.streams.Keyed(of) != nil {
-		err := c.streams.InLog(ctx)
+		err := c.streams.Flush(ctx)
 		if err == nil {
 			err = c.checkMassDeletion(ctx, of, since)
 		}
 		if err == nil {
-			err = c.streams.Drop(ctx, of, since, c.translator, &changePos{})
+			err = c.streams.DeleteStale(ctx, of, since, c.translator, &changePos{})
 		}
 		if err != nil {
 			return err
@@ -64,7 +64,7 @@ const maxUnconfirmedDeletes = 1000
 // contains.
 func (c *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
 	gone := 0
-	for _, err := range c.streams.Old(ctx, of, since) {
+	for _, err := range c.streams.Stale(ctx, of, since) {
 		if err != nil {
 			return err
 		}

@@ -14,11 +14,11 @@ import (
 )
 
 func gap(format string, args ...any) error {
-	return &source.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
 func stop(format string, args ...any) error {
-	return &source.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Message: fmt.Sprintf(format, args...)}
 }
 
 // malformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
@@ -60,13 +60,13 @@ func tableChanged(err error) bool {
 var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func classify(err error, words redact.Words) error {
+func classify(err error, words redact.Redactor) error {
 	var lost *source.Gap
 	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
 		return err
 	}
-	text := words.Cut(strings.ReplaceAll(err.Error(), "\n", "; "))
+	text := words.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
 	switch n := errorNumber(err); {
 	case n == errBinlogRead && strings.Contains(text, "same server"):
 		return errors.New("another client is reading the binlog with this source's server ID, possibly from a copy of this cluster: " + text)
@@ -79,10 +79,10 @@ func classify(err error, words redact.Words) error {
 }
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
-func (o *Origin) classify(err error) error {
+func (o *Connector) classify(err error) error {
 	var lost *source.Gap
 	if err = classify(err, o.secrets); o.outbox && errors.As(err, &lost) {
-		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.Gap{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }

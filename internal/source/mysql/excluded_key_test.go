@@ -23,7 +23,7 @@ func TestSnapshotOmitsExcludedKey(t *testing.T) {
 			b, err := r.next()
 			must(t, err)
 			r.write(b)
-			logged := string(b.Moved)
+			logged := string(b.Patch)
 			for _, e := range b.Events {
 				logged += e.Key + string(e.Data)
 			}

@@ -20,7 +20,7 @@ import (
 type privacyRig struct {
 	*journal
 	exec      func(statements ...string)
-	newOrigin func() *Origin
+	newOrigin func() *Connector
 	excluded  []string
 	others    []string // further selected tables
 	lastID    int
@@ -32,7 +32,7 @@ var testLimits = &limits.Limits{CommitEvents: 4096, CommitBytes: 4 << 20}
 
 func newPrivacyRig(d *database) *privacyRig {
 	r := &privacyRig{journal: d.journal(), exec: d.run}
-	r.newOrigin = func() *Origin {
+	r.newOrigin = func() *Connector {
 		m := &resource.MySQLSource{Tables: []string{d.name + ".users"}}
 		for _, table := range r.others {
 			m.Tables = append(m.Tables, d.name+"."+table)
@@ -43,7 +43,7 @@ func newPrivacyRig(d *database) *privacyRig {
 		for _, column := range r.otherExcluded {
 			m.ExcludeColumns = append(m.ExcludeColumns, d.name+"."+column)
 		}
-		o, err := New(source.Place{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
+		o, err := New(source.Environment{ID: d.name, Limits: testLimits}, &resource.Source{Topic: "shop", MySQL: m}, d.url)
 		must(d.t, err)
 		return o
 	}

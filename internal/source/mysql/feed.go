@@ -15,7 +15,7 @@ import (
 
 // feed streams the binlog and takes snapshots concurrently. Both write to a queue, from which Next takes the batches.
 type feed struct {
-	connector *Origin
+	connector *Connector
 	sql       *sql.DB
 	server    *server
 	at        position          // the checkpoint; its current table states are guarded by merger.mu
@@ -44,7 +44,7 @@ type feed struct {
 }
 
 // checkpointBatch returns a batch that writes a checkpoint update immediately.
-func checkpointBatch(p patch) source.Batch { return source.Batch{Due: true, Moved: p.Bytes()} }
+func checkpointBatch(p patch) source.Batch { return source.Batch{Due: true, Patch: p.Bytes()} }
 
 // begin starts the feed's goroutines. They run until Close is called or one of them fails.
 func (f *feed) begin(ctx context.Context) {
@@ -100,7 +100,7 @@ func (f *feed) run(ctx context.Context) error {
 		complete:    func(c *cdc.Change, lacks omitted, at *changePos) error { return f.complete(ctx, c, lacks, at) },
 		onStatement: func(schema, text string) ([]*cdc.Relation, patch, error) { return f.applyStatement(ctx, schema, text) },
 		truncated: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
-			return streams.Emptied(ctx, of, pending, add)
+			return streams.DeleteTruncated(ctx, of, pending, add)
 		},
 		onUnseenXA: f.onUnseenXA,
 		onPrepared: f.merger.setPrepared,
@@ -143,12 +143,12 @@ type recordingTranslator struct {
 	merger *merger
 }
 
-func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Place) []source.Event {
+func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Position) []source.Event {
 	n.merger.change(c, at.(*changePos))
 	return n.Translator.Append(to, c, at)
 }
 
-func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Acquire(ctx) }
 
 func (f *feed) Confirm(number uint64) { f.queue.Confirm(number) }
 

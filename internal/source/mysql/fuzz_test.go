@@ -40,7 +40,7 @@ func binlogEvent(kind replication.EventType, body ...[]byte) []byte {
 func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]source.Event, error) {
 	db := sql.OpenDB(offline{})
 	defer func() { _ = db.Close() }()
-	f := &feed{connector: &Origin{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
+	f := &feed{connector: &Connector{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
 	position := gtids{mariadb, map[string]numbers{}}
 	into := (&newRows{merger: newMerger(position)}).transactions(position)
 	into.Translator = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"t"}}}, "shop")()

@@ -19,7 +19,7 @@ func (j *journal) expectGap(words string) {
 		}
 	}
 	var lost *source.Gap
-	if !errors.As(err, &lost) || !strings.Contains(lost.Words, words) {
+	if !errors.As(err, &lost) || !strings.Contains(lost.Message, words) {
 		j.t.Fatalf("%v; wanted a gap: %s", err, words)
 	}
 	j.close()

@@ -96,7 +96,7 @@ func (d *database) run(statements ...string) {
 // plain is a translator whose event data describes the change on one line.
 type plain struct{}
 
-func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Event {
+func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []source.Event {
 	text := func(cells []cdc.Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
@@ -121,7 +121,7 @@ func (plain) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Even
 // journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
-	origin  *Origin
+	origin  *Connector
 	cursor  map[string]any
 	feed    source.Feed
 	commits []source.Batch
@@ -131,7 +131,7 @@ func (d *database) journal(names ...string) *journal {
 	d.t.Helper()
 	a, err := address.Parse(d.url)
 	must(d.t, err)
-	o := &Origin{settings: settings{address: a, serverID: serverIDOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
+	o := &Connector{settings: settings{address: a, serverID: serverIDOf(d.name), bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}},
 		translate: func() cdc.Translator { return plain{} }}
 	for _, name := range names {
 		o.tables = append(o.tables, tableName{d.name, name})
@@ -177,9 +177,9 @@ func (j *journal) next() (source.Batch, error) {
 // write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
-	if len(b.Moved) > 0 {
+	if len(b.Patch) > 0 {
 		var moved map[string]any
-		must(j.t, json.Unmarshal(b.Moved, &moved))
+		must(j.t, json.Unmarshal(b.Patch, &moved))
 		merge(j.cursor, moved)
 	}
 	j.commits = append(j.commits, b)

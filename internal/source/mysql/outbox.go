@@ -79,17 +79,17 @@ func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q
 			continue
 		}
 		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, &changePos{})
-		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < cdc.ReadingEvents && size < cdc.ReadingBytes {
+		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < cdc.SnapshotEvents && size < cdc.SnapshotBytes {
 			continue
 		}
-		b.Moved = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
+		b.Patch = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
 		if _, err := f.queue.Put(ctx, b, 0); err != nil {
 			return err
 		}
 		b, size = source.Batch{}, 0
 	}
 	f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
-	b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}}.Bytes()
+	b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}}.Bytes()
 	_, err := f.queue.Put(ctx, b, 0)
 	return err
 }
@@ -154,7 +154,7 @@ func (n *newRows) transactions(from gtids) *transactions {
 }
 
 // Append implements cdc.Translator.
-func (n *newRows) Append(to []source.Event, c *cdc.Change, _ cdc.Place) []source.Event {
+func (n *newRows) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []source.Event {
 	if c.Op == cdc.Insert {
 		n.mu.Lock()
 		defer n.mu.Unlock()

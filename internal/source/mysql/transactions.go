@@ -305,7 +305,7 @@ func (t *transactions) split(count int) error {
 	events, rest := t.events[:count:count], t.events[count:]
 	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
 	cdc.MarkPart(events, next.GTID, next.Number, false)
-	return t.emit(source.Batch{Events: events, Moved: patch{"part": next}.Bytes()})
+	return t.emit(source.Batch{Events: events, Patch: patch{"part": next}.Bytes()})
 }
 
 // finish emits the remaining events of the current transaction.
@@ -326,7 +326,7 @@ func (t *transactions) finish() error {
 		t.passed(t.pos.gtid, t.pos.time)
 		return t.idle()
 	}
-	if err := t.emit(source.Batch{Events: events, Moved: t.checkpointPatch(), Due: due}); err != nil {
+	if err := t.emit(source.Batch{Events: events, Patch: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
 	t.passed(t.pos.gtid, t.pos.time)
@@ -379,7 +379,7 @@ func (t *transactions) idle() error {
 		return nil
 	}
 	if len(t.dirty) > 0 {
-		if err := t.emit(source.Batch{Moved: t.checkpointPatch(), Due: true}); err != nil {
+		if err := t.emit(source.Batch{Patch: t.checkpointPatch(), Due: true}); err != nil {
 			return err
 		}
 	}

@@ -57,7 +57,7 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 	}
 	const longest = 200 // maximum length of the displayed position
 	f.state.Change(func(is *source.FeedStatus) {
-		is.Lag, is.Place, is.Warnings = lag, place[:min(len(place), longest)], warnings
+		is.Lag, is.Position, is.Warnings = lag, place[:min(len(place), longest)], warnings
 	})
 }
 

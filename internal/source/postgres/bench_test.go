@@ -21,7 +21,7 @@ func drain(b *testing.B, rows int) {
 	url, sql := database(b)
 	run(b, sql, "create table orders(id bigserial primary key, customer text, total numeric, at timestamptz default now(), note text)")
 	lim := limits.Default()
-	o, err := New(source.Place{ID: "gesta_bench", Limits: &lim},
+	o, err := New(source.Environment{ID: "gesta_bench", Limits: &lim},
 		&resource.Source{Topic: "orders", From: resource.FromEnd, Postgres: &resource.PostgresSource{Tables: []string{"public.orders"}}}, url)
 	must(b, err)
 	j := &journal{t: b, origin: o, cursor: map[string]any{}}
@@ -50,7 +50,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	run(b, sql, fmt.Sprintf(`create table orders(id bigserial primary key, customer text, total numeric, at timestamptz default now(), note text);
 		insert into orders(customer, total, note) select 'customer ' || n, n * 1.25, repeat('x', 120) from generate_series(1, %d) n; analyze orders`, b.N))
 	lim := limits.Default()
-	o, err := New(source.Place{ID: "gesta_reading", Limits: &lim},
+	o, err := New(source.Environment{ID: "gesta_reading", Limits: &lim},
 		&resource.Source{Topic: "orders", Postgres: &resource.PostgresSource{Tables: []string{"public.orders"}}}, url)
 	must(b, err)
 	j := &journal{t: b, origin: o, cursor: map[string]any{}}
@@ -61,7 +61,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		batch, err := j.next()
 		must(b, err)
 		got += len(batch.Events)
-		j.write(source.Batch{Number: batch.Number, Moved: batch.Moved})
+		j.write(source.Batch{Number: batch.Number, Patch: batch.Patch})
 	}
 	b.StopTimer()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")

@@ -12,7 +12,7 @@ import (
 )
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
-func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
+func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	f := &feed{connector: o, types: typeCache{}}
 	defer func() {
 		f.sql.disconnect()
@@ -35,7 +35,7 @@ func (o *Origin) Check(ctx context.Context) (notes []string, err error) {
 	}
 	var held *source.Stop
 	if err = classify(err, o.secrets); errors.As(err, &held) {
-		return nil, errs.New(errs.Invalid, "%s", held.Words)
+		return nil, errs.New(errs.Invalid, "%s", held.Message)
 	}
 	return notes, err
 }

@@ -61,7 +61,7 @@ func (f *feed) unread() (all []*table) {
 
 // Append implements cdc.Translator for the replication stream. During a snapshot, it also records each change for the
 // merge.
-func (c *snapshotter) Append(to []source.Event, change *Change, at cdc.Place) []source.Event {
+func (c *snapshotter) Append(to []source.Event, change *Change, at cdc.Position) []source.Event {
 	c.locked(func() {
 		if c.active {
 			c.merger.note(at.(*changePos).xid, change)
@@ -304,7 +304,7 @@ func (c *snapshotter) refused(ctx context.Context, q *tableQuery, after []string
 	keyOnly.sql = q.keyOnly
 	found, _, err := c.chunk(ctx, &keyOnly, after, 1)
 	if err == nil {
-		found.refused = "the database cannot send the row: " + c.connector.secrets.Cut(why.Error())
+		found.refused = "the database cannot send the row: " + c.connector.secrets.Redact(why.Error())
 	}
 	return found, err
 }
@@ -374,8 +374,8 @@ func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}
-		if i < len(found.rows)-1 && (len(b.Events) >= cdc.ReadingEvents || size >= cdc.ReadingBytes) {
-			b.Moved = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
+		if i < len(found.rows)-1 && (len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes) {
+			b.Patch = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
 			if _, err := c.queue.Put(ctx, b, 0); err != nil {
 				return err
 			}
@@ -388,7 +388,7 @@ func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
 	}
 	if after != nil {
-		b.Due, b.Moved = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, after)}}}.Bytes()
+		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, after)}}}.Bytes()
 		if _, err := c.queue.Put(ctx, b, 0); err != nil || found.last != nil {
 			return err
 		}
@@ -397,6 +397,6 @@ func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		return err
 	}
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}
-	_, err = c.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
+	_, err = c.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
 	return err
 }

@@ -35,13 +35,13 @@ type settings struct {
 }
 
 // Connector captures changes from a PostgreSQL database.
-type Origin struct {
+type Connector struct {
 	settings
 	config       *pgconn.Config
-	secrets      redact.Words
+	secrets      redact.Redactor
 	publications publications
 	translate    func() translator
-	written      source.Written         // nil if the log cannot be queried
+	written      source.StreamLister    // nil if the log cannot be queried
 	retainedWAL  atomic.Uint64          // bytes of WAL that the slot retained at the last check
 	stopped      atomic.Int64           // when the server last reported a shutdown, in Unix nanoseconds
 	serverStart  atomic.Pointer[string] // start time of the server that was last connected
@@ -54,7 +54,7 @@ type Origin struct {
 }
 
 // New returns the connector for a source.
-func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
+func New(at source.Environment, s *resource.Source, url string) (*Connector, error) {
 	p := s.Postgres
 	set := settings{
 		url: url, hidden: p.URL.Secret != "", name: at.ID, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
@@ -77,16 +77,16 @@ func New(at source.Place, s *resource.Source, url string) (*Origin, error) {
 	return o, err
 }
 
-func newOrigin(set settings, translate func() translator) (*Origin, error) {
+func newOrigin(set settings, translate func() translator) (*Connector, error) {
 	words := redact.Of(redact.Passwords(set.url)...)
 	if set.hidden {
 		words = redact.Of(set.url)
 	}
 	config, err := pgconn.ParseConfig(set.url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
 	}
-	o := &Origin{settings: set, config: config, secrets: words, publications: publications{name: set.name}, translate: translate,
+	o := &Connector{settings: set, config: config, secrets: words, publications: publications{name: set.name}, translate: translate,
 		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stuckAfter: readTimeout, maxCatalogAge: maxCatalogAge}
 	if set.publication != "" {
 		o.publications = publications{name: set.publication, foreign: true}
@@ -95,7 +95,7 @@ func newOrigin(set settings, translate func() translator) (*Origin, error) {
 }
 
 // Held implements source.Holder.
-func (o *Origin) Held() uint64 { return o.retainedWAL.Load() }
+func (o *Connector) Held() uint64 { return o.retainedWAL.Load() }
 
 // slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second
@@ -105,7 +105,7 @@ const slotTimeout = 30 * time.Second
 const shutdownGrace = 10 * time.Second
 
 // Open implements source.Connector.
-func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err == nil {
 		err = o.awaitShutdown(ctx)
@@ -128,7 +128,7 @@ func (o *Origin) Open(ctx context.Context, at source.Cursor) (source.Feed, error
 }
 
 // awaitShutdown waits until a server that reported a shutdown has had time to complete it, or has restarted.
-func (o *Origin) awaitShutdown(ctx context.Context) error {
+func (o *Connector) awaitShutdown(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for time.Since(time.Unix(0, o.stopped.Load())) < shutdownGrace && !o.restarted(ctx) {
@@ -142,7 +142,7 @@ func (o *Origin) awaitShutdown(ctx context.Context) error {
 }
 
 // restarted reports whether the server has restarted since the source last connected.
-func (o *Origin) restarted(ctx context.Context) bool {
+func (o *Connector) restarted(ctx context.Context) bool {
 	met := o.serverStart.Load()
 	if met == nil {
 		return false
@@ -298,7 +298,7 @@ func (f *feed) claimSlot(ctx context.Context, s *slot) error {
 }
 
 // changed returns why a table needs a new snapshot, or why events of an outbox may be missing.
-func (o *Origin) changed(was, now *tableState) string {
+func (o *Connector) changed(was, now *tableState) string {
 	if o.outbox {
 		return was.missed(now)
 	}
@@ -338,7 +338,7 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 }
 
 // Remove implements source.Connector.
-func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
+func (o *Connector) Remove(ctx context.Context, at source.Cursor) error {
 	p, err := readPosition(at)
 	if err != nil || p.Slot == "" {
 		return err
@@ -355,7 +355,7 @@ func (o *Origin) Remove(ctx context.Context, at source.Cursor) error {
 }
 
 // cleanupError extends err with the statements that remove the remaining slot and publications manually.
-func (o *Origin) cleanupError(p position, err error) error {
+func (o *Connector) cleanupError(p position, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -19,7 +19,7 @@ func (c *snapshotter) begin(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if known, err := c.streams.Have(ctx, rel); err != nil {
+		if known, err := c.streams.HasRows(ctx, rel); err != nil {
 			return err
 		} else if known {
 			began[t.String()] = nil
@@ -28,7 +28,7 @@ func (c *snapshotter) begin(ctx context.Context) error {
 	if len(began) == 0 {
 		return nil
 	}
-	if err := c.streams.InLog(ctx); err != nil {
+	if err := c.streams.Flush(ctx); err != nil {
 		return err
 	}
 	end, err := c.connector.written.End(ctx)
@@ -41,7 +41,7 @@ func (c *snapshotter) begin(ctx context.Context) error {
 	for name := range began {
 		began[name], c.at.Began[name] = end, end
 	}
-	_, err = c.queue.Put(ctx, source.Batch{Due: true, Moved: patch{"began": began}.Bytes()}, 0)
+	_, err = c.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"began": began}.Bytes()}, 0)
 	return err
 }
 
@@ -55,20 +55,20 @@ func (c *snapshotter) deleteMissing(ctx context.Context, rel *Relation) error {
 	if began == 0 || c.streams.Keyed(rel) == nil {
 		return nil
 	}
-	if err := c.streams.InLog(ctx); err != nil {
+	if err := c.streams.Flush(ctx); err != nil {
 		return err
 	}
 	if err := c.checkMassDeletion(ctx, rel, began); err != nil {
 		return err
 	}
-	return c.streams.Drop(ctx, rel, began, c.translator, &changePos{lsn: c.at.At})
+	return c.streams.DeleteStale(ctx, rel, began, c.translator, &changePos{lsn: c.at.At})
 }
 
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
 func (c *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, began uint64) error {
 	gone := 0
-	for _, err := range c.streams.Old(ctx, rel, began) {
+	for _, err := range c.streams.Stale(ctx, rel, began) {
 		if err != nil {
 			return err
 		}

@@ -119,7 +119,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
 	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("")}, here))
 	go func() {
-		for b, err := queue.Take(t.Context()); err == nil; b, err = queue.Take(t.Context()) {
+		for b, err := queue.Acquire(t.Context()); err == nil; b, err = queue.Acquire(t.Context()) {
 			queue.Confirm(b.Number)
 		}
 	}()
@@ -130,7 +130,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 			events = rows.Append(events, c, here)
 			return nil
 		}
-		must(t, streams.Emptied(t.Context(), rel, nil, add))
+		must(t, streams.DeleteTruncated(t.Context(), rel, nil, add))
 		must(t, add(&Change{Op: opTruncate, Relation: rel}))
 		log.take(events)
 		got := ""
@@ -204,7 +204,7 @@ func TestKeysOfStreams(t *testing.T) {
 				row := cells(slices.Repeat([]string{value}, count)...)
 				want := r.Append(nil, &Change{Op: opDelete, Relation: rel, Old: row, OldIsKey: true}, here)[0]
 				var got source.Event
-				must(t, r.Table(rel).Gone(rel, want.Key, func(c *Change) error {
+				must(t, r.Table(rel).EmitDelete(rel, want.Key, func(c *Change) error {
 					got = r.Append(nil, c, here)[0]
 					return nil
 				}))

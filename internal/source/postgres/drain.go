@@ -35,7 +35,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 }
 
 // walEnd returns the server's current WAL flush position.
-func (o *Origin) walEnd(ctx context.Context) (end LSN, err error) {
+func (o *Connector) walEnd(ctx context.Context) (end LSN, err error) {
 	sql, err := connect(ctx, o.config, nil)
 	if err != nil {
 		return 0, err

@@ -32,7 +32,7 @@ func isGap(err error) bool {
 func stopping(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func classify(err error, words redact.Words) error {
+func classify(err error, words redact.Redactor) error {
 	var lost *source.Gap
 	var held *source.Stop
 	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
@@ -42,13 +42,13 @@ func classify(err error, words redact.Words) error {
 	if errors.As(err, &connecting) {
 		err = connecting.Unwrap()
 	}
-	text := words.Cut(strings.ReplaceAll(err.Error(), "\n", "; "))
+	text := words.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
 	var pgErr *pgconn.PgError
 	if !errors.As(err, &pgErr) {
 		return errors.New(text)
 	}
-	if text = words.Cut(pgErr.Message); pgErr.Hint != "" {
-		text += ". " + words.Cut(pgErr.Hint)
+	if text = words.Redact(pgErr.Message); pgErr.Hint != "" {
+		text += ". " + words.Redact(pgErr.Hint)
 	}
 	switch class := pgErr.Code[:min(2, len(pgErr.Code))]; {
 	case walRemoved(pgErr), pgErr.Code == "55000", pgErr.Code == "42704":
@@ -62,10 +62,10 @@ func classify(err error, words redact.Words) error {
 }
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
-func (o *Origin) classify(err error) error {
+func (o *Connector) classify(err error) error {
 	var lost *source.Gap
 	if err = classify(err, o.secrets); o.outbox && errors.As(err, &lost) {
-		return &source.Gap{Words: lost.Words + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
+		return &source.Gap{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
 }
@@ -78,9 +78,9 @@ func withSuffix(more string, err error) error {
 	case more == "":
 		return err
 	case errors.As(err, &lost):
-		return &source.Gap{Words: lost.Words + more, Rereadable: lost.Rereadable}
+		return &source.Gap{Message: lost.Message + more, Rereadable: lost.Rereadable}
 	case errors.As(err, &held):
-		return &source.Stop{Words: held.Words + more}
+		return &source.Stop{Message: held.Message + more}
 	}
 	return errors.New(err.Error() + more)
 }

@@ -222,7 +222,7 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 	}
 	e.lineages[oid] = l
 	e.updateWarnings()
-	_, err := e.feed.queue.Put(ctx, source.Batch{Due: true, Moved: moved}, 0)
+	_, err := e.feed.queue.Put(ctx, source.Batch{Due: true, Patch: moved}, 0)
 	return err
 }
 

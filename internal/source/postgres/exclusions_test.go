@@ -21,7 +21,7 @@ import (
 type privacyRig struct {
 	*journal
 	exec      func(statements ...string)
-	newOrigin func() *Origin
+	newOrigin func() *Connector
 	excluded  []string
 	others    []string // further selected tables
 	lastID    int
@@ -42,13 +42,13 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 		}
 	}
 	id := r.origin.name
-	r.newOrigin = func() *Origin {
+	r.newOrigin = func() *Connector {
 		p := &resource.PostgresSource{Tables: append([]string{"users"}, r.others...), Publication: publication}
 		for _, column := range r.excluded {
 			p.ExcludeColumns = append(p.ExcludeColumns, "users."+column)
 		}
 		p.ExcludeColumns = append(p.ExcludeColumns, r.otherExcluded...)
-		o, err := New(source.Place{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
+		o, err := New(source.Environment{ID: id, Limits: testLimits}, &resource.Source{Topic: "shop", Postgres: p}, url)
 		must(t, err)
 		o.watchInterval, o.tablesInterval = 50*time.Millisecond, 0
 		return o

@@ -16,7 +16,7 @@ import (
 // feed captures the tables of one source. Background goroutines read the snapshot and the replication stream into a
 // queue, from which Next takes the batches.
 type feed struct {
-	connector   *Origin
+	connector   *Connector
 	sql         session
 	replication session
 	server      server
@@ -70,7 +70,7 @@ func (f *feed) run(ctx context.Context) (err error) {
 	if f.at.At == 0 {
 		snapshot, err = f.createSlot(ctx)
 	} else if len(f.pending) > 0 {
-		_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: f.pending.Bytes()}, uint64(f.at.At))
+		_, err = f.queue.Put(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}, uint64(f.at.At))
 	}
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (f *feed) run(ctx context.Context) (err error) {
 // createSlot creates the replication slot after its name is committed to the checkpoint. After a crash, a slot of that
 // name is therefore known to belong to this source.
 func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
-	if err = f.queue.Settle(ctx, source.Batch{Due: true, Moved: f.pending.Bytes()}); err != nil {
+	if err = f.queue.Settle(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}); err != nil {
 		return "", err
 	}
 	if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil {
@@ -94,7 +94,7 @@ func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
 	if err != nil {
 		return "", err
 	}
-	_, err = f.queue.Put(ctx, source.Batch{Due: true, Moved: positionPatch(f.at.At)}, uint64(f.at.At))
+	_, err = f.queue.Put(ctx, source.Batch{Due: true, Patch: positionPatch(f.at.At)}, uint64(f.at.At))
 	return snapshot, err
 }
 
@@ -144,7 +144,7 @@ func (f *feed) follow(ctx context.Context) error {
 		filter:   func(rel *Relation, at changePos) (*Relation, string, error) { return selected.filter(ctx, rel, at) },
 		complete: func(c *Change, at changePos) error { return f.complete(ctx, c, at) },
 		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
-			return snapshots.streams.Emptied(ctx, rel, pending, add)
+			return snapshots.streams.DeleteTruncated(ctx, rel, pending, add)
 		},
 		onMessage: func(prefix, text []byte) error { return snapshots.onWatermark(ctx, prefix, text) },
 	}})
@@ -187,7 +187,7 @@ func (l *streamListener) notice(e *pgconn.PgError) error {
 	return nil
 }
 
-func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Acquire(ctx) }
 
 func (f *feed) Confirm(number uint64) {
 	upTo := f.queue.Confirm(number)

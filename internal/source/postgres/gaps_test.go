@@ -87,7 +87,7 @@ func TestOutboxIsNeverResynced(t *testing.T) {
 	run(t, sql, "drop table items; create table items(id int primary key, name text); insert into items values (3, 'three')")
 	err := j.refused()
 	var gap *source.Gap
-	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Words, "public.items was recreated") {
+	if !errors.As(err, &gap) || gap.Rereadable || !strings.Contains(gap.Message, "public.items was recreated") {
 		t.Fatalf("got %v", err)
 	}
 	j.cursor["resume"] = "accept"
@@ -114,7 +114,7 @@ func TestCatalogAgeLimit(t *testing.T) {
 		_, err = j.next()
 	}
 	var gap *source.Gap
-	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
+	if !errors.As(err, &gap) || !strings.Contains(gap.Message, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
 }

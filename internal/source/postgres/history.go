@@ -11,7 +11,7 @@ import (
 )
 
 func gap(format string, args ...any) error {
-	return &source.Gap{Words: fmt.Sprintf(format, args...), Rereadable: true}
+	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
 // checkHistory returns an error unless the server has the checkpoint's history, at least up to the checkpoint's

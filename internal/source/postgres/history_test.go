@@ -22,7 +22,7 @@ func (j *journal) refused() error {
 func (j *journal) expectGap(words string) {
 	j.t.Helper()
 	var gap *source.Gap
-	if err := j.refused(); !errors.As(err, &gap) || !strings.Contains(gap.Words, words) {
+	if err := j.refused(); !errors.As(err, &gap) || !strings.Contains(gap.Message, words) {
 		j.t.Fatalf("got %v, wanted a gap with %q", err, words)
 	}
 }
@@ -30,7 +30,7 @@ func (j *journal) expectGap(words string) {
 func (j *journal) expectStop(words string) {
 	j.t.Helper()
 	var stop *source.Stop
-	if err := j.refused(); !errors.As(err, &stop) || !strings.Contains(stop.Words, words) {
+	if err := j.refused(); !errors.As(err, &stop) || !strings.Contains(stop.Message, words) {
 		j.t.Fatalf("got %v, wanted a stop with %q", err, words)
 	}
 }

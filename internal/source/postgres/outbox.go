@@ -33,7 +33,7 @@ func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
 // markRead records in the checkpoint that a table's snapshot is complete.
 func (f *feed) markRead(ctx context.Context, t *table) error {
 	done := patch{"tables": patch{t.String(): patch{"unread": false, "after": nil}}}
-	_, err := f.queue.Put(ctx, source.Batch{Due: true, Moved: done.Bytes()}, 0)
+	_, err := f.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
 	return err
 }
 
@@ -101,7 +101,7 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		for i := range b.Events[before:] {
 			size += cdc.SizeOf(&b.Events[before+i])
 		}
-		if len(b.Events) >= cdc.ReadingEvents || size >= cdc.ReadingBytes {
+		if len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes {
 			if err := give(); err != nil {
 				_, _ = result.Close()
 				return err

@@ -107,7 +107,7 @@ func run(t testing.TB, sql session, statements string) rows {
 // plain is a translator whose event data describes the change on one line.
 type plain struct{}
 
-func (plain) Append(to []source.Event, c *Change, _ cdc.Place) []source.Event {
+func (plain) Append(to []source.Event, c *Change, _ cdc.Position) []source.Event {
 	text := func(cells []Cell) string {
 		all := make([]string, len(cells))
 		for i, cell := range cells {
@@ -133,7 +133,7 @@ func (plain) Append(to []source.Event, c *Change, _ cdc.Place) []source.Event {
 // journal is a fake log that stores the committed events and the checkpoint.
 type journal struct {
 	t       testing.TB
-	origin  *Origin
+	origin  *Connector
 	cursor  map[string]any
 	feed    source.Feed
 	commits []source.Batch
@@ -201,9 +201,9 @@ func (j *journal) next() (source.Batch, error) {
 // write commits a batch to the journal.
 func (j *journal) write(b source.Batch) {
 	j.t.Helper()
-	if len(b.Moved) > 0 {
+	if len(b.Patch) > 0 {
 		var moved map[string]any
-		if err := json.Unmarshal(b.Moved, &moved); err != nil {
+		if err := json.Unmarshal(b.Patch, &moved); err != nil {
 			j.t.Fatal(err)
 		}
 		merge(j.cursor, moved)

@@ -23,7 +23,7 @@ type server struct {
 }
 
 func stop(format string, args ...any) error {
-	return &source.Stop{Words: fmt.Sprintf(format, args...)}
+	return &source.Stop{Message: fmt.Sprintf(format, args...)}
 }
 
 const startTimeSQL = "select extract(epoch from pg_postmaster_start_time())"

@@ -52,7 +52,7 @@ const tableStatesSQL = `select n.nspname || '.' || t.relname, t.oid,
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // readTableStates returns the current state of each existing selected table, by name.
-func (o *Origin) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
+func (o *Connector) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
 	wanted, err := json.Marshal(o.tables)
 	if err != nil {
 		return nil, err

@@ -83,7 +83,7 @@ func (t *transactions) begin(m *message) error {
 	// before t.at exactly if it also ends at or before it. Its end is not known until the Commit message.
 	t.covered = m.commit < t.at
 	if t.part != nil && !t.covered && m.commit > t.part.Commit {
-		return &source.Gap{Words: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
+		return &source.Gap{Message: "the rest of the transaction at " + t.part.Commit.String() + " is missing", Rereadable: true}
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (t *transactions) split(count int) error {
 	events, rest := t.events[:count:count], t.events[count:]
 	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
 	cdc.MarkPart(events, t.commit.String(), next.Number, false)
-	return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": next})}, t.at)
+	return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
 
 func (t *transactions) finish(m *message) error {
@@ -166,15 +166,15 @@ func (t *transactions) finish(m *message) error {
 	case t.inParts():
 		cdc.MarkPart(events, t.commit.String(), t.part.Number+1, true)
 		t.part, t.written = nil, t.at
-		return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
+		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": nil}), Due: len(events) == 0}, t.at)
 	case t.lost != nil:
 		t.written = t.at
-		return t.emit(source.Batch{Events: events, Moved: t.withLost(patch{"at": t.at}), Due: true}, t.at)
+		return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at}), Due: true}, t.at)
 	case len(events) == 0:
 		return t.flushIfIdle()
 	}
 	t.written = t.at
-	return t.emit(source.Batch{Events: events, Moved: positionPatch(t.at)}, t.at)
+	return t.emit(source.Batch{Events: events, Patch: positionPatch(t.at)}, t.at)
 }
 
 // withLost encodes a checkpoint update together with the pending marks of tables that lost changes.
@@ -208,5 +208,5 @@ func (t *transactions) flushIfIdle() error {
 
 func (t *transactions) flush() error {
 	t.written = t.at
-	return t.emit(source.Batch{Moved: positionPatch(t.at), Due: true}, t.at)
+	return t.emit(source.Batch{Patch: positionPatch(t.at), Due: true}, t.at)
 }

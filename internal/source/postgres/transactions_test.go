@@ -21,7 +21,7 @@ func pgText(b []byte, values ...string) []byte {
 // BenchmarkTransactions assembles batches from the messages of single-row transactions.
 func BenchmarkTransactions(b *testing.B) {
 	q := cdc.NewQueue()
-	f := &feed{connector: &Origin{}, queue: q}
+	f := &feed{connector: &Connector{}, queue: q}
 	c := newSnapshotter(f, newRowEvents(sourceOf("shop", "public.orders")))
 	t := transactions{translator: c, bounds: cdc.Bounds{Events: 4096, Bytes: 4 << 20}, emit: func(batch source.Batch, upTo LSN) error {
 		_, err := q.Put(b.Context(), batch, uint64(upTo))
@@ -53,7 +53,7 @@ func BenchmarkTransactions(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		batch, err := q.Take(b.Context())
+		batch, err := q.Acquire(b.Context())
 		if err != nil {
 			b.Fatal(err)
 		}

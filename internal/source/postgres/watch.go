@@ -154,7 +154,7 @@ func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
 }
 
 // exceedsLimits reports whether the slot retains more than is safe for the database.
-func (o *Origin) exceedsLimits(k *slotUsage) bool {
+func (o *Connector) exceedsLimits(k *slotUsage) bool {
 	return o.walLimit != 0 && k.wal > o.walLimit || k.age >= o.maxCatalogAge
 }
 
@@ -164,7 +164,9 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 	if k == nil || err != nil {
 		return nil, err
 	}
-	w.state.Change(func(is *source.FeedStatus) { is.Held, is.LagBytes, is.Place = k.wal, k.behind(), k.confirmed.String() })
+	w.state.Change(func(is *source.FeedStatus) {
+		is.Held, is.LagBytes, is.Position = k.wal, k.behind(), k.confirmed.String()
+	})
 	if k.sync != "" && k.sync != "async" {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
 			"(sync_state is %s); list the standbys by name instead of *, or remove gesta", k.sync)
@@ -266,7 +268,7 @@ func (w *watcher) checkPublished(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	if err = w.queue.Settle(ctx, source.Batch{Due: true, Moved: patch{"tables": lost}.Bytes()}); err != nil {
+	if err = w.queue.Settle(ctx, source.Batch{Due: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
 		return err
 	}
 	return cmp.Or(w.connector.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))

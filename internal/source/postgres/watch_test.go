@@ -79,7 +79,7 @@ func TestSynchronousStandbyIsRejected(t *testing.T) {
 	run(t, sql, "alter system reset synchronous_standby_names")
 	run(t, sql, "select pg_reload_conf()")
 	var stop *source.Stop
-	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "synchronous_standby_names") {
+	if !errors.As(err, &stop) || !strings.Contains(stop.Message, "synchronous_standby_names") {
 		t.Fatalf("got %v", err)
 	}
 }
@@ -111,7 +111,7 @@ func TestWALLimit(t *testing.T) {
 		_, err = j.next()
 	}
 	var gap *source.Gap
-	if !errors.As(err, &gap) || !strings.Contains(gap.Words, "slot was dropped") {
+	if !errors.As(err, &gap) || !strings.Contains(gap.Message, "slot was dropped") {
 		t.Fatalf("got %v", err)
 	}
 	j.expectGap("no longer exists")
@@ -315,7 +315,7 @@ func TestFailedOpenProtectsDatabase(t *testing.T) {
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	err := j.open()
 	var stop *source.Stop
-	if !errors.As(err, &stop) || !strings.Contains(stop.Words, "table public.items not found") || !strings.Contains(stop.Words, "slot was dropped") {
+	if !errors.As(err, &stop) || !strings.Contains(stop.Message, "table public.items not found") || !strings.Contains(stop.Message, "slot was dropped") {
 		t.Errorf("got %v", err)
 	}
 	run(t, sql, "update kept set id = 2")

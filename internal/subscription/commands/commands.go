@@ -101,10 +101,10 @@ func (o *Sink) call(e *subscription.Event) (*entity.Call, error) {
 	name := sha256.Sum256(subscription.AppendName(nil, o.subscription, &of, e.Restart))
 	c := &entity.Call{ID: hex.EncodeToString(name[:]), Metadata: metadata(&of.Event)}
 	var err error
-	if c.Kind, err = o.kind.Of(&scope); err != nil {
+	if c.Kind, err = o.kind.Eval(&scope); err != nil {
 		return nil, err
 	}
-	if c.Command, err = o.command.Of(&scope); err != nil {
+	if c.Command, err = o.command.Eval(&scope); err != nil {
 		return nil, err
 	}
 	if c.Key, err = o.key.Name(&scope); err != nil {
@@ -114,7 +114,7 @@ func (o *Sink) call(e *subscription.Event) (*entity.Call, error) {
 	if o.data == nil {
 		return c, nil
 	}
-	data, err := o.data.Of(&scope)
+	data, err := o.data.Eval(&scope)
 	if err == nil && data.Kind == filter.None {
 		err = o.data.Missing()
 	}

@@ -111,9 +111,9 @@ func TestFaults(t *testing.T) {
 		{errs.New(errs.Invalid, "used before for other content").With("field", "id"), 99, ""},
 		{errs.New(errs.Rejected, "no").With("rejection_code", "closed"), subscription.FaultEvent, "closed"},
 		{errs.New(errs.Gone, "deleted"), subscription.FaultEvent, "gone"},
-		{errs.New(errs.UnknownOutcome, "late"), subscription.FaultPassing, "unknown_outcome"},
-		{errs.New(errs.Unavailable, "nobody").With("reason", "no_handler"), subscription.FaultReceiver, "unavailable"},
-		{errs.New(errs.Busy, "full"), subscription.FaultReceiver, "busy"},
+		{errs.New(errs.UnknownOutcome, "late"), subscription.FaultTransient, "unknown_outcome"},
+		{errs.New(errs.Unavailable, "nobody").With("reason", "no_handler"), subscription.FaultSink, "unavailable"},
+		{errs.New(errs.Busy, "full"), subscription.FaultSink, "busy"},
 		{errs.New(errs.Internal, "it fails"), subscription.FaultUnclear, "internal"},
 	} {
 		answer = one.err

@@ -62,7 +62,7 @@ func start(t *testing.T, folder string, j *journal) (*node.Node, *Opening, door)
 	holds := p.Hold(d)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	n, err := node.Start(ctx, c, node.WithCheck(p.Check), node.WithDoor(node.OwnDoor{Name: "held", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Door { return holds }}))
+	n, err := node.Start(ctx, c, node.WithCheck(p.Check), node.WithServer(node.ExtraServer{Name: "held", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return holds }}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,7 +84,7 @@ func (d *Door) caller(r *http.Request) (who gateway.Caller, observes bool) {
 	}
 	who.Addr = r.RemoteAddr
 	var err error
-	who.Identity, err = g.Identify(r.Context(), authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	who.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
 	return who, err == nil && g.Sees(who, authz.Observe, nil)
 }
 

@@ -48,10 +48,10 @@ func TestProbes(t *testing.T) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.Cluster.NodeID = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "n1"
 	at, closed := make(chan string, 1), atomic.Bool{}
-	own := node.OwnDoor{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Door { return heard{New(p.Starting), at} }}
+	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return heard{New(p.Starting), at} }}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	n, err := node.Start(ctx, c, node.WithDoor(own), node.WithCheck(func() gateway.Check {
+	n, err := node.Start(ctx, c, node.WithServer(own), node.WithCheck(func() gateway.Check {
 		return gateway.Check{Name: "test", OK: !closed.Load(), Reason: "the journal is not here"}
 	}))
 	if err != nil {

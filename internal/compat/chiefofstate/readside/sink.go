@@ -118,7 +118,7 @@ const unreachable = "the handler cannot be reached: "
 
 // away is what keeps events from the handler: it is tried again, however long that takes.
 func away(code string, err error) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultPassing, Code: code, Words: unreachable + err.Error()}
+	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Words: unreachable + err.Error()}
 }
 
 // request is what a handler gets of an event: meta is that of the state, as it was stored.

@@ -144,7 +144,7 @@ func TestWhatThePolicyDecides(t *testing.T) {
 		})
 		want := subscription.FaultEvent
 		if code == codes.Unavailable || code == codes.Canceled || code == codes.Unimplemented {
-			want = subscription.FaultPassing
+			want = subscription.FaultTransient
 		}
 		if f := deliver(); f != want {
 			t.Errorf("%s is the fault %d", code, f)
@@ -158,7 +158,7 @@ func TestWhatThePolicyDecides(t *testing.T) {
 		t.Errorf("no answer in time is the fault %d", f)
 	}
 	handler.stop()
-	if f := deliver(); f != subscription.FaultPassing {
+	if f := deliver(); f != subscription.FaultTransient {
 		t.Errorf("a handler that is gone is the fault %d", f)
 	}
 }
@@ -174,7 +174,7 @@ func TestAFrozenHandler(t *testing.T) {
 	number, _ := strconv.Atoi(port)
 	for _, overHTTP := range []bool{false, true} {
 		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: overHTTP}, Timeout: 50 * time.Millisecond}, 9)
-		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultPassing {
+		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 			t.Errorf("by HTTP %v: it is the fault %d", overHTTP, f)
 		}
 	}
@@ -207,7 +207,7 @@ func TestOverHTTP(t *testing.T) {
 		{200, `{"successful":true}`, true, 0}, {200, `{"successful":"true"}`, true, 0}, {200, `{"successful":1}`, true, 0},
 		{200, `{}`, false, subscription.FaultEvent}, {200, `{"successful":false}`, false, subscription.FaultEvent}, {200, `oh`, false, subscription.FaultEvent},
 		{201, `{"successful":true}`, false, subscription.FaultEvent}, {500, "no", false, subscription.FaultEvent}, {302, "", false, subscription.FaultEvent},
-		{502, "", false, subscription.FaultPassing}, {503, "", false, subscription.FaultPassing},
+		{502, "", false, subscription.FaultTransient}, {503, "", false, subscription.FaultTransient},
 	} {
 		code, answer = one.code, one.answer
 		err := s.Deliver(within(t), []subscription.Event{stored(t, "ä")})
@@ -222,7 +222,7 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("the body is %v", body)
 	}
 	server.Close()
-	if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultPassing {
+	if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 		t.Errorf("a handler that is gone is the fault %d", f)
 	}
 }

@@ -55,7 +55,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 			t.Fatal(err)
 		}
 		go func() {
-			door, at := listens("chief-of-state", func(p *node.Parts) node.Door { return side.GRPC(p.RPC()) })
+			door, at := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
 			n, err := node.Start(ctx, c, door)
 			if err != nil {
 				got <- started{err: err}

@@ -13,7 +13,7 @@ import (
 
 // Door serves clients by gRPC. More services may be registered on it before it serves.
 type Door struct {
-	*rpc.Door
+	*rpc.Server
 	side   *WriteSide
 	limits *limits.Limits
 }
@@ -21,7 +21,7 @@ type Door struct {
 // GRPC returns a door that does not serve yet.
 func (w *WriteSide) GRPC(o rpc.Options) *Door {
 	o.Status, o.Foreign = statusOf, true
-	d := &Door{Door: rpc.New(o), side: w, limits: o.Limits}
+	d := &Door{Server: rpc.New(o), side: w, limits: o.Limits}
 	cospb.RegisterChiefOfStateServiceServer(d, &service{door: d})
 	return d
 }
@@ -29,12 +29,12 @@ func (w *WriteSide) GRPC(o rpc.Options) *Door {
 // Open lets calls through, and has the write handler decide.
 func (d *Door) Open(g *gateway.Gateway) {
 	d.side.open(g)
-	d.Door.Open(g)
+	d.Server.Open(g)
 }
 
 // Close lets what is under way finish.
 func (d *Door) Close(ctx context.Context) error {
-	err := d.Door.Close(ctx)
+	err := d.Server.Close(ctx)
 	if d.Gate() != nil {
 		d.side.close()
 	}

@@ -65,7 +65,7 @@ func (e *WriteSide) execute(ctx context.Context, who gateway.Caller, c *entity.C
 	select {
 	case <-done:
 	case <-ctx.Done():
-		c.Leave()
+		c.Cancel()
 		return named{}, ctx.Err() // the call is still the gateway's
 	}
 	err := c.Err
@@ -80,7 +80,7 @@ func (e *WriteSide) state(ctx context.Context, who gateway.Caller, id string) (*
 	if id == "" {
 		return nil, errNoID()
 	}
-	ask := &gateway.Question{Kind: chiefofstate.Topic, Key: id, At: event.Point{Kind: event.End}}
+	ask := &gateway.StateQuery{Kind: chiefofstate.Topic, Key: id, At: event.Point{Kind: event.End}}
 	return e.within(ctx, id, func(until time.Time) (entity.Outcome, string, error) {
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()

@@ -264,7 +264,7 @@ func TestNobodyKnows(t *testing.T) {
 func TestWhatCannotBeStored(t *testing.T) {
 	a, c := &application{}, node.DefaultConfig()
 	small(&c)
-	c.DiskFloor = 1 << 60
+	c.MinFreeDisk = 1 << 60
 	conn := startNode(t, settings(serve(t, a)), c)
 	if s, told := fails(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || told.GetMessage() != s.Message() {
 		t.Errorf("%v, and in the trailer %v", s, told)

@@ -113,19 +113,19 @@ func split(t testing.TB, addr string) (host string, port int) {
 
 // heard is a door that tells where it listens.
 type heard struct {
-	node.Door
+	node.Server
 	at chan string
 }
 
 func (h heard) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
-	return h.Door.Serve(l)
+	return h.Server.Serve(l)
 }
 
 // listens is a door on a free port, and where that is once the node serves.
-func listens(name string, door func(*node.Parts) node.Door) (node.Option, chan string) {
+func listens(name string, door func(*node.Parts) node.Server) (node.Option, chan string) {
 	at := make(chan string, 1)
-	return node.WithDoor(node.OwnDoor{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Door { return heard{door(p), at} }}), at
+	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return heard{door(p), at} }}), at
 }
 
 // settings are those of a deployment whose write handler is somewhere.
@@ -169,8 +169,8 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 		c.Data = t.TempDir()
 	}
 	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", patience
-	grpcDoor, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Door { return side.GRPC(p.RPC()) })
-	httpDoor, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Door { return side.HTTP(p.RPC()) })
+	grpcDoor, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
+	httpDoor, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Server { return side.HTTP(p.RPC()) })
 	n, err := node.Start(within(t), c, append(with, grpcDoor, httpDoor)...)
 	if err != nil {
 		t.Fatal(err)

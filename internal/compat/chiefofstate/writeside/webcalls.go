@@ -105,7 +105,7 @@ func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
 // caller finds out who calls. In a closed cluster, what does not hold is refused here.
 func (d *Web) caller(r *http.Request) (who gateway.Caller, err error) {
 	who.Addr = r.RemoteAddr
-	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.Shown(r.Header.Get, r.TLS, r.RemoteAddr))
+	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		err = statusOf(err)
 	}
@@ -125,7 +125,7 @@ func (c *counted) Read(b []byte) (int, error) {
 	if c.memory == nil || n == 0 {
 		return n, err
 	}
-	if busy := c.memory.Requests.Take(n); busy != nil {
+	if busy := c.memory.Requests.Acquire(n); busy != nil {
 		return 0, busy
 	}
 	c.taken += n
@@ -134,7 +134,7 @@ func (c *counted) Read(b []byte) (int, error) {
 
 func (c *counted) free() {
 	if c.taken > 0 {
-		c.memory.Requests.Give(c.taken)
+		c.memory.Requests.Release(c.taken)
 	}
 }
 

@@ -31,30 +31,30 @@ import (
 )
 
 // Backend implements backed.Backend for a Kafka topic.
-type Truth struct {
+type Backend struct {
 	cluster     *kafka.Cluster
-	target      backed.Place
+	target      backed.Target
 	spec        *resource.KafkaTopic
 	partitioner string // empty until it has been detected
 }
 
 // New returns a Backend. It does not connect to Kafka.
-func New(at backed.Place, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Truth, error) {
+func New(at backed.Target, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Backend, error) {
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
 		return nil, err
 	}
-	return &Truth{cluster: cluster, target: at, spec: of, partitioner: of.Partitioner}, nil
+	return &Backend{cluster: cluster, target: at, spec: of, partitioner: of.Partitioner}, nil
 }
 
 // Acquire implements backed.Backend.
-func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) {
+func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, error) {
 	n, err := t.inspect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	if t.partitioner == "" {
-		if t.partitioner, err = t.cluster.Places(ctx, t.spec.Topic, n); err != nil {
+		if t.partitioner, err = t.cluster.DetectPartitioner(ctx, t.spec.Topic, n); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -62,7 +62,7 @@ func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) 
 	for i := range parts {
 		parts[i] = kafka.Partition{Topic: t.spec.Topic, Number: int32(i)}
 	}
-	p, mark, err := t.cluster.Take(ctx, cmp.Or(t.spec.TransactionalID, t.target.ID), parts, kgo.RecordPartitioner(kafka.Partitioner(t.partitioner)),
+	p, mark, err := t.cluster.Acquire(ctx, cmp.Or(t.spec.TransactionalID, t.target.ID), parts, kgo.RecordPartitioner(kafka.Partitioner(t.partitioner)),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression()),
 		kgo.ConcurrentTransactionsBackoff(transactionBackoff), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
@@ -79,7 +79,7 @@ func (t *Truth) Take(ctx context.Context) (backed.Writer, []source.Mark, error) 
 }
 
 // inspect returns the topic's partition count and verifies that the topic retains all records.
-func (t *Truth) inspect(ctx context.Context) (int, error) {
+func (t *Backend) inspect(ctx context.Context) (int, error) {
 	found, err := t.cluster.Topic(ctx, t.spec.Topic)
 	if err != nil {
 		return 0, err
@@ -87,7 +87,7 @@ func (t *Truth) inspect(ctx context.Context) (int, error) {
 	if found == nil {
 		return 0, errs.New(errs.Unavailable, "Kafka topic %s not found", t.spec.Topic)
 	}
-	return found.Partitions, Keeps(t.spec.Topic, found)
+	return found.Partitions, CheckRetention(t.spec.Topic, found)
 }
 
 // transactionBackoff is the retry delay for a transaction that starts while the previous one is still completing.
@@ -99,7 +99,7 @@ var pollInterval = 10 * time.Second
 // writer is the producer that holds the transactional ID.
 type writer struct {
 	*kafka.Producer
-	backend     *Truth
+	backend     *Backend
 	partitions  int
 	partitioner kgo.TopicPartitioner
 	changed     atomic.Bool // the topic has changed since the ID was acquired
@@ -123,8 +123,8 @@ func (w *writer) watch(ctx context.Context) {
 	}
 }
 
-// Over implements backed.Writer.
-func (w *writer) Over() bool { return w.Producer.Over() || w.changed.Load() }
+// Expired implements backed.Writer.
+func (w *writer) Expired() bool { return w.Producer.Expired() || w.changed.Load() }
 
 // Close implements backed.Writer.
 func (w *writer) Close() {
@@ -135,8 +135,8 @@ func (w *writer) Close() {
 // Write implements backed.Writer.
 func (w *writer) Write(all []*event.Commit) error {
 	err := w.write(all)
-	if tooLarge(err) && len(all) > 1 && w.AtOnce == 0 && !w.Over() {
-		w.AtOnce = defaultBatchLimit
+	if tooLarge(err) && len(all) > 1 && w.MaxSendBytes == 0 && !w.Expired() {
+		w.MaxSendBytes = defaultBatchLimit
 		err = w.write(all)
 	}
 	switch {

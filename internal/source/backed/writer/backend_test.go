@@ -110,14 +110,14 @@ func options() []node.Option {
 	if testing.Verbose() {
 		log = node.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil)))
 	}
-	return []node.Option{log, node.WithTruths(
-		func(at backed.Place, t *resource.KafkaTopic) (backed.Truth, error) { return writer.New(at, t, text) },
-		func(at source.Place, s *resource.Source) (source.Origin, error) {
+	return []node.Option{log, node.WithBackedTopics(
+		func(at backed.Target, t *resource.KafkaTopic) (backed.Backend, error) { return writer.New(at, t, text) },
+		func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			o, err := kafkasource.New(at, s, text)
 			if err != nil {
 				return nil, err
 			}
-			return writer.Read(o, at.Truth, text)
+			return writer.Read(o, at.Backing, text)
 		},
 	)}
 }

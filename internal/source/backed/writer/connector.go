@@ -15,24 +15,24 @@ import (
 
 // Connector reads the Kafka topic behind a Kafka-backed topic. It wraps the Kafka source connector and additionally
 // ensures that the Kafka topic exists and retains all records.
-type Facts struct {
-	source.Origin
+type Connector struct {
+	source.Connector
 	cluster *kafka.Cluster
 	spec    *resource.KafkaTopic
 }
 
 // Read returns a Connector that wraps source.
-func Read(source source.Origin, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Facts, error) {
+func Read(source source.Connector, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Connector, error) {
 	cluster, err := kafka.New(&of.KafkaCluster, text)
 	if err != nil {
 		return nil, err
 	}
-	return &Facts{source, cluster, of}, nil
+	return &Connector{source, cluster, of}, nil
 }
 
 // Open implements source.Connector. If nothing has been read yet, it creates or configures the Kafka topic. Later it
 // only verifies the configuration, because a recreated topic would have a different history.
-func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (f *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	verify := f.verify
 	if len(at) == 0 {
 		verify = f.prepare
@@ -40,7 +40,7 @@ func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error)
 	if err := verify(ctx); err != nil {
 		return nil, err
 	}
-	feed, err := f.Origin.Open(ctx, at)
+	feed, err := f.Connector.Open(ctx, at)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (f *Facts) Open(ctx context.Context, at source.Cursor) (source.Feed, error)
 }
 
 // prepare creates the Kafka topic, or removes its retention limits if they are the only problem.
-func (f *Facts) prepare(ctx context.Context) error {
+func (f *Connector) prepare(ctx context.Context) error {
 	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	if err != nil {
 		return err
@@ -61,31 +61,31 @@ func (f *Facts) prepare(ctx context.Context) error {
 	}
 	if limited(found) {
 		if err := f.cluster.Configure(ctx, f.spec.Topic, map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}); err != nil {
-			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", Keeps(f.spec.Topic, found), err))
+			return stop(fmt.Errorf("%w (failed to alter the topic configuration: %w)", CheckRetention(f.spec.Topic, found), err))
 		}
 		return nil
 	}
-	return stop(Keeps(f.spec.Topic, found))
+	return stop(CheckRetention(f.spec.Topic, found))
 }
 
 // verify returns a *source.Stop if the topic's configuration allows Kafka to delete records.
-func (f *Facts) verify(ctx context.Context) error {
+func (f *Connector) verify(ctx context.Context) error {
 	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	if err != nil || found == nil {
 		return err // the wrapped connector reports a missing topic
 	}
-	return stop(Keeps(f.spec.Topic, found))
+	return stop(CheckRetention(f.spec.Topic, found))
 }
 
 func stop(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &source.Stop{Words: err.Error()}
+	return &source.Stop{Message: err.Error()}
 }
 
 // Check implements source.Checker. It does not modify the Kafka topic.
-func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
+func (f *Connector) Check(ctx context.Context) (notes []string, err error) {
 	found, err := f.cluster.Topic(ctx, f.spec.Topic)
 	switch {
 	case err != nil:
@@ -96,10 +96,10 @@ func (f *Facts) Check(ctx context.Context) (notes []string, err error) {
 		return []string{fmt.Sprintf("Kafka topic %s has limited retention (retention.ms=%s, retention.bytes=%s); both will be set to -1 (unlimited)",
 			f.spec.Topic, found.Settings["retention.ms"], found.Settings["retention.bytes"])}, nil
 	}
-	if err := Keeps(f.spec.Topic, found); err != nil {
+	if err := CheckRetention(f.spec.Topic, found); err != nil {
 		return nil, errs.New(errs.Invalid, "%w", err)
 	}
-	place, err := f.cluster.Places(ctx, f.spec.Topic, found.Partitions)
+	place, err := f.cluster.DetectPartitioner(ctx, f.spec.Topic, found.Partitions)
 	if err == nil && f.spec.Partitioner == "" {
 		notes = append(notes, "keys are assigned with the "+place+" partitioner")
 	}
@@ -116,7 +116,7 @@ const verifyInterval = time.Hour
 // monitoredFeed is a feed that periodically verifies the topic's retention and reports blocking transactions.
 type monitoredFeed struct {
 	source.Feed
-	connector  *Facts
+	connector  *Connector
 	verifiedAt time.Time
 	cancel     context.CancelFunc
 

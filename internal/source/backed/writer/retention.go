@@ -17,7 +17,7 @@ func limited(t *kafka.Topic) bool {
 
 // CheckRetention returns an error if Kafka may delete records from the topic, which would change the revisions of
 // events.
-func Keeps(name string, t *kafka.Topic) error {
+func CheckRetention(name string, t *kafka.Topic) error {
 	if policy := t.Settings["cleanup.policy"]; strings.Contains(policy, "compact") {
 		return errs.New(errs.Conflict, "Kafka topic %s is compacted (cleanup.policy=%s), which would delete events and change revisions; use another topic, or copy this one with a source", name, policy).
 			With("setting", "cleanup.policy")

@@ -215,9 +215,9 @@ func TestLargeTransaction(t *testing.T) {
 	k := newRig(t)
 	k.make(1, "retention.ms=-1", "retention.bytes=-1")
 	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
-	there, err := writer.New(backed.Place{ID: k.topic, Topic: k.topic}, of, nil)
+	there, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil)
 	must(t, err)
-	w, _, err := there.Take(within(t))
+	w, _, err := there.Acquire(within(t))
 	must(t, err)
 	defer w.Close()
 	all := make([]*event.Commit, 40)

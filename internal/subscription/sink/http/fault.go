@@ -16,8 +16,8 @@ import (
 
 // faults classifies HTTP status codes. All others are FaultUnclear.
 var faults = map[int]subscription.Fault{
-	http.StatusUnauthorized: subscription.FaultReceiver, http.StatusForbidden: subscription.FaultReceiver, http.StatusProxyAuthRequired: subscription.FaultReceiver,
-	http.StatusTooManyRequests: subscription.FaultReceiver, http.StatusInsufficientStorage: subscription.FaultReceiver,
+	http.StatusUnauthorized: subscription.FaultSink, http.StatusForbidden: subscription.FaultSink, http.StatusProxyAuthRequired: subscription.FaultSink,
+	http.StatusTooManyRequests: subscription.FaultSink, http.StatusInsufficientStorage: subscription.FaultSink,
 	http.StatusRequestEntityTooLarge: subscription.FaultSize, http.StatusGone: subscription.FaultStop,
 }
 
@@ -38,12 +38,12 @@ func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error
 	case isTimeout(resp.StatusCode) && events > 1:
 		f.Fault = subscription.FaultSize
 	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnclear:
-		f.Fault = subscription.FaultReceiver
+		f.Fault = subscription.FaultSink
 	}
 	if text := strings.TrimSpace(string(body)); text != "" && utf8.ValidString(text) {
 		words += ": " + text
 	}
-	f.Words = o.secrets.Cut(words)
+	f.Words = o.secrets.Redact(words)
 	if len(f.Words) > maxMessageBytes {
 		f.Words = strings.ToValidUTF8(f.Words[:maxMessageBytes], "") + "…"
 	}
@@ -68,7 +68,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 
 // requestFailure classifies a request that got no response. A request that was never sent is not the event's fault.
 func (o *Sink) requestFailure(err error, events int) error {
-	f := &subscription.Failure{Words: o.secrets.Cut(err.Error())}
+	f := &subscription.Failure{Words: o.secrets.Redact(err.Error())}
 	var dial *net.OpError
 	var name *net.DNSError
 	var certificate *tls.CertificateVerificationError
@@ -76,7 +76,7 @@ func (o *Sink) requestFailure(err error, events int) error {
 	var wait net.Error
 	switch {
 	case errors.As(err, &dial) && dial.Op == "dial", errors.As(err, &name), errors.As(err, &certificate), errors.As(err, &authority):
-		f.Fault = subscription.FaultReceiver
+		f.Fault = subscription.FaultSink
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &wait) && wait.Timeout():
 		o.client.renew()
 		if events > 1 {

@@ -211,9 +211,9 @@ func TestStatuses(t *testing.T) {
 	}{
 		{301, "", one, subscription.FaultStop, 0}, {308, "", one, subscription.FaultStop, 0}, {410, "", one, subscription.FaultStop, 0},
 		{400, "", one, subscription.FaultUnclear, 0}, {404, "", one, subscription.FaultUnclear, 0}, {422, "", one, subscription.FaultUnclear, 0}, {500, "", one, subscription.FaultUnclear, 0},
-		{401, "", one, subscription.FaultReceiver, 0}, {403, "", one, subscription.FaultReceiver, 0}, {407, "", one, subscription.FaultReceiver, 0},
-		{429, "7", one, subscription.FaultReceiver, 7 * time.Second}, {503, "7", one, subscription.FaultReceiver, 7 * time.Second}, {503, "", one, subscription.FaultUnclear, 0},
-		{429, "999999999", one, subscription.FaultReceiver, time.Hour}, {429, "soon", one, subscription.FaultReceiver, 0}, {429, "Wed, 21 Oct 2015 07:28:00 GMT", one, subscription.FaultReceiver, 0},
+		{401, "", one, subscription.FaultSink, 0}, {403, "", one, subscription.FaultSink, 0}, {407, "", one, subscription.FaultSink, 0},
+		{429, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "7", one, subscription.FaultSink, 7 * time.Second}, {503, "", one, subscription.FaultUnclear, 0},
+		{429, "999999999", one, subscription.FaultSink, time.Hour}, {429, "soon", one, subscription.FaultSink, 0}, {429, "Wed, 21 Oct 2015 07:28:00 GMT", one, subscription.FaultSink, 0},
 		{413, "", two, subscription.FaultSize, 0}, {413, "", one, subscription.FaultSize, 0}, {504, "", two, subscription.FaultSize, 0}, {504, "", one, subscription.FaultUnclear, 0},
 		{408, "", two, subscription.FaultSize, 0},
 	} {
@@ -243,7 +243,7 @@ func TestConnectionRefused(t *testing.T) {
 	var f *subscription.Failure
 	for _, url := range []string{"http://ada:hidden-word@" + l.Addr().String(), "http://nowhere.invalid"} {
 		o := open(t, url, `{}`, false)
-		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultReceiver || strings.Contains(err.Error(), "hidden") {
+		if err := o.Deliver(t.Context(), []subscription.Event{at(t, 1, `{}`)}); !errors.As(err, &f) || f.Fault != subscription.FaultSink || strings.Contains(err.Error(), "hidden") {
 			t.Errorf("%s: %+v", url, f)
 		}
 		if o.Reach(t.Context()) == nil {

@@ -117,7 +117,7 @@ func appendState(dst []byte, e *subscription.Event) []byte {
 func (o *Sink) custom(dst []byte, e *subscription.Event) ([]byte, error) {
 	var scope filter.Scope
 	scope.Set(&e.View, e.StateData())
-	body, err := o.body.Of(&scope)
+	body, err := o.body.Eval(&scope)
 	if err == nil && body.Kind == filter.None {
 		err = errors.New(o.body.Field() + ": the expression reads a field that the event does not have")
 	}

@@ -32,7 +32,7 @@ func (o *Sink) Reach(ctx context.Context) error {
 	}
 	conn, err := d.DialContext(ctx, "tcp", net.JoinHostPort(to.Hostname(), cmp.Or(to.Port(), port)))
 	if err != nil {
-		return errors.New(o.secrets.Cut(err.Error()))
+		return errors.New(o.secrets.Redact(err.Error()))
 	}
 	return conn.Close()
 }

@@ -28,8 +28,8 @@ func (k *kafkaFor) check(declared string, text func(resource.Text) (string, erro
 		defer r.Sink.Close()
 		return r.Sink.(*Sink).Check(ctx)
 	}
-	defer r.Ledger.Close()
-	return r.Ledger.(*Ledger).Check(ctx)
+	defer r.TxSink.Close()
+	return r.TxSink.(*TxSink).Check(ctx)
 }
 
 // TestCheck checks that unusable configurations are reported at apply time, and that the check creates nothing.
@@ -87,7 +87,7 @@ func TestPermissions(t *testing.T) {
 				t.Fatalf("the password is shown: %v", err)
 			}
 			var f *subscription.Failure
-			if want == "" && err == nil || want != "" && errors.As(err, &f) && f.Fault == subscription.FaultReceiver && strings.Contains(f.Words, want) {
+			if want == "" && err == nil || want != "" && errors.As(err, &f) && f.Fault == subscription.FaultSink && strings.Contains(f.Words, want) {
 				return
 			}
 			if time.Since(begun) > time.Minute {
@@ -121,8 +121,8 @@ func TestPermissions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.Ledger.Close()
-	s := &sink{Ledger: r.Ledger.(*Ledger), t: t, lane: subscription.Lane{Subscription: "a"}}
+	defer r.TxSink.Close()
+	s := &sink{TxSink: r.TxSink.(*TxSink), t: t, lane: subscription.Lane{Subscription: "a"}}
 	s.load()
 	for begun, n := time.Now(), 0; time.Since(begun) < 9*time.Second; n++ {
 		s.commit(fact{"A", "a", fmt.Sprint(n)})

@@ -119,7 +119,7 @@ func (p *checkpoint) row() (subscription.Row, error) {
 		if err := json.Unmarshal(value, &h); err != nil {
 			return row, fmt.Errorf("cannot parse record %s for a parked or failing stream: %w", key, err)
 		}
-		c.Holds[h.Place] = h.Hold
+		c.Holds[h.HoldKey] = h.Hold
 	}
 	row.Cursor = c.Encode()
 	return row, nil
@@ -127,7 +127,7 @@ func (p *checkpoint) row() (subscription.Row, error) {
 
 // hold is the value of a record that stores a single hold.
 type hold struct {
-	subscription.Place
+	subscription.HoldKey
 	subscription.Hold
 }
 

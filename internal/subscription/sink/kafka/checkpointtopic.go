@@ -23,7 +23,7 @@ var minimalSettings = map[string]string{"cleanup.policy": "compact"}
 
 // ensureCheckpointTopic creates the checkpoint topic if it is missing, and rejects one whose cleanup policy would lose
 // checkpoints.
-func (l *Ledger) ensureCheckpointTopic(ctx context.Context) error {
+func (l *TxSink) ensureCheckpointTopic(ctx context.Context) error {
 	name := l.to.Cursors
 	found, err := l.cluster.Topic(ctx, name)
 	if err == nil && found == nil {
@@ -42,10 +42,10 @@ func (l *Ledger) ensureCheckpointTopic(ctx context.Context) error {
 }
 
 func checkCheckpointTopic(name string, t *kafka.Topic) error {
-	f := &subscription.Failure{Fault: subscription.FaultReceiver}
+	f := &subscription.Failure{Fault: subscription.FaultSink}
 	switch {
 	case t == nil:
-		f.Fault, f.Words = subscription.FaultPassing, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
+		f.Fault, f.Words = subscription.FaultTransient, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
 	case t.Settings == nil:
 		f.Words = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
 			"the Kafka user lacks the DESCRIBE_CONFIGS permission on it", name)
@@ -67,7 +67,7 @@ const readTimeout = 2 * time.Minute
 // takeOver acquires a transactional ID and reads the lane's checkpoint up to the marker, which is the only proof that
 // earlier producers can write nothing more. It also writes markers to the given topics, in which those producers may
 // have written events.
-func (l *Ledger) takeOver(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *checkpoint, error) {
+func (l *TxSink) takeOver(ctx context.Context, id string, lane subscription.Lane, topics ...string) (Producer, *checkpoint, error) {
 	written, err := l.topics.allPartitions(ctx, topics)
 	if err != nil {
 		return nil, nil, err
@@ -85,10 +85,10 @@ func (l *Ledger) takeOver(ctx context.Context, id string, lane subscription.Lane
 	return p, found, nil
 }
 
-func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark, key string) (*checkpoint, error) {
+func (l *TxSink) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark, key string) (*checkpoint, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	r, err := l.cluster.Read(at.Topic, map[int32]kafka.Place{at.Number: kafka.Start})
+	r, err := l.cluster.Read(at.Topic, map[int32]kafka.Position{at.Number: kafka.Start})
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (l *Ledger) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark
 	for {
 		records, err := r.Next(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, &subscription.Failure{Fault: subscription.FaultReceiver, Words: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
+			return nil, &subscription.Failure{Fault: subscription.FaultSink, Words: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
 				"after offset %d; find it with `kafka-transactions.sh find-hanging` and end it with `abort`", at.Number, at.Topic, last)}
 		} else if err != nil {
 			return nil, err

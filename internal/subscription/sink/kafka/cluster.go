@@ -14,7 +14,7 @@ type Cluster interface {
 	// TakeOver corresponds to kafka.Cluster.TakeOver.
 	TakeOver(ctx context.Context, id string, written []kafka.Partition) (Producer, kafka.Mark, error)
 	// Read corresponds to kafka.Cluster.Read.
-	Read(topic string, from map[int32]kafka.Place) (Reader, error)
+	Read(topic string, from map[int32]kafka.Position) (Reader, error)
 	// Topic corresponds to kafka.Cluster.Topic.
 	Topic(ctx context.Context, name string) (*kafka.Topic, error)
 	// Create corresponds to kafka.Cluster.Create.
@@ -27,7 +27,7 @@ type Producer interface {
 	Commit(records []*kgo.Record) error
 	// Settled waits briefly for the previous transaction to complete.
 	Settled()
-	Over() bool
+	Expired() bool
 	Close()
 }
 
@@ -51,7 +51,7 @@ func (d configuredCluster) TakeOver(ctx context.Context, id string, written []ka
 	return p, mark, nil
 }
 
-func (d configuredCluster) Read(topic string, from map[int32]kafka.Place) (Reader, error) {
+func (d configuredCluster) Read(topic string, from map[int32]kafka.Position) (Reader, error) {
 	r, err := d.Cluster.Read(topic, from)
 	if err != nil {
 		return nil, err

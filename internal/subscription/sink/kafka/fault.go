@@ -29,15 +29,15 @@ var errorClasses = map[int16]errorClass{
 	kerr.InvalidRecord.Code:      {subscription.FaultEvent, "a compacted topic requires a record key"},
 	kerr.CorruptMessage.Code:     {subscription.FaultEvent, "a compacted topic requires a record key"},
 
-	kerr.InvalidTimestamp.Code:            {subscription.FaultReceiver, "check the clocks of this node and the brokers"},
-	kerr.UnsupportedForMessageFormat.Code: {subscription.FaultReceiver, hintCompression},
-	kerr.UnsupportedCompressionType.Code:  {subscription.FaultReceiver, hintCompression},
-	kerr.UnknownTopicOrPartition.Code:     {subscription.FaultReceiver, hintTopic},
-	kerr.UnknownTopicID.Code:              {subscription.FaultReceiver, hintTopic},
+	kerr.InvalidTimestamp.Code:            {subscription.FaultSink, "check the clocks of this node and the brokers"},
+	kerr.UnsupportedForMessageFormat.Code: {subscription.FaultSink, hintCompression},
+	kerr.UnsupportedCompressionType.Code:  {subscription.FaultSink, hintCompression},
+	kerr.UnknownTopicOrPartition.Code:     {subscription.FaultSink, hintTopic},
+	kerr.UnknownTopicID.Code:              {subscription.FaultSink, hintTopic},
 
-	kerr.TopicAuthorizationFailed.Code:           {subscription.FaultReceiver, hintPermissions},
-	kerr.TransactionalIDAuthorizationFailed.Code: {subscription.FaultReceiver, hintPermissions},
-	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultReceiver, hintPermissions},
+	kerr.TopicAuthorizationFailed.Code:           {subscription.FaultSink, hintPermissions},
+	kerr.TransactionalIDAuthorizationFailed.Code: {subscription.FaultSink, hintPermissions},
+	kerr.ClusterAuthorizationFailed.Code:         {subscription.FaultSink, hintPermissions},
 }
 
 // failure classifies an error by its Kafka error code, never by its text.
@@ -45,7 +45,7 @@ func (c *common) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Words: err.Error()}
 	var kafkaErr *kerr.Error
 	if errors.As(err, &kafkaErr) {
 		f.Code = strconv.Itoa(int(kafkaErr.Code))
@@ -57,7 +57,7 @@ func (c *common) failure(err error) error {
 			f.Fault = subscription.FaultEvent
 		}
 	}
-	f.Words = c.secrets.Cut(f.Words)
+	f.Words = c.secrets.Redact(f.Words)
 	return f
 }
 

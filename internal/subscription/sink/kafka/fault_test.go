@@ -23,14 +23,14 @@ func TestFaults(t *testing.T) {
 	}{
 		{"", kerr.MessageTooLarge, subscription.FaultSize, "max.message.bytes"},
 		{"", kerr.InvalidRecord, subscription.FaultEvent, "requires a record key"},
-		{"", kerr.InvalidTimestamp, subscription.FaultReceiver, "clock"},
+		{"", kerr.InvalidTimestamp, subscription.FaultSink, "clock"},
 		{", timestamp: time", kerr.InvalidTimestamp, subscription.FaultEvent, ""},
-		{"", kerr.UnsupportedForMessageFormat, subscription.FaultReceiver, "compression: none"},
-		{"", kerr.UnsupportedCompressionType, subscription.FaultReceiver, "compression: none"},
-		{"", kerr.TopicAuthorizationFailed, subscription.FaultReceiver, "needs Write and Describe"},
-		{"", kerr.NotEnoughReplicas, subscription.FaultReceiver, ""},
-		{"", kerr.RequestTimedOut, subscription.FaultReceiver, ""},
-		{"", errors.New("no route to pa55word"), subscription.FaultReceiver, "no route to ***"},
+		{"", kerr.UnsupportedForMessageFormat, subscription.FaultSink, "compression: none"},
+		{"", kerr.UnsupportedCompressionType, subscription.FaultSink, "compression: none"},
+		{"", kerr.TopicAuthorizationFailed, subscription.FaultSink, "needs Write and Describe"},
+		{"", kerr.NotEnoughReplicas, subscription.FaultSink, ""},
+		{"", kerr.RequestTimedOut, subscription.FaultSink, ""},
+		{"", errors.New("no route to pa55word"), subscription.FaultSink, "no route to ***"},
 	} {
 		s := k.subscription("topic: t" + c.declared)
 		common, err := newCommon(s, configuredCluster{})

@@ -43,7 +43,7 @@ func waitForTransactions(address string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	for {
-		p, _, err := c.Take(ctx, "first", nil)
+		p, _, err := c.Acquire(ctx, "first", nil)
 		if err == nil {
 			p.Close()
 		}
@@ -195,7 +195,7 @@ to:
 
 // sink is the TxSink under test, with one lane.
 type sink struct {
-	*Ledger
+	*TxSink
 	t    testing.TB
 	lane subscription.Lane
 	row  subscription.Row
@@ -210,19 +210,19 @@ func (k *kafkaFor) open(declared string) *sink {
 
 func (k *kafkaFor) openAs(lane subscription.Lane, declared string) *sink {
 	k.t.Helper()
-	s := &sink{Ledger: k.txSink(declared), t: k.t, lane: lane}
+	s := &sink{TxSink: k.txSink(declared), t: k.t, lane: lane}
 	s.load()
 	return s
 }
 
-func (k *kafkaFor) txSink(declared string) *Ledger {
+func (k *kafkaFor) txSink(declared string) *TxSink {
 	k.t.Helper()
 	r, err := Open(k.subscription(declared), plainText)
 	if err != nil {
 		k.t.Fatal(err)
 	}
-	k.t.Cleanup(r.Ledger.Close)
-	return r.Ledger.(*Ledger)
+	k.t.Cleanup(r.TxSink.Close)
+	return r.TxSink.(*TxSink)
 }
 
 func plainText(t resource.Text) (string, error) { return t.Value, nil }

@@ -15,7 +15,7 @@ type common struct {
 	to      *resource.Kafka
 	builder *recordBuilder
 	topics  *topics
-	secrets redact.Words
+	secrets redact.Redactor
 	at      *configuredCluster // nil if the cluster is simulated
 }
 
@@ -38,13 +38,13 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 	}
 	c.secrets, c.at = words, &d
 	if to.Exact() {
-		return subscription.Receiver{Ledger: newTxSink(c, d)}, nil
+		return subscription.Receiver{TxSink: newTxSink(c, d)}, nil
 	}
 	return subscription.Receiver{Sink: &Sink{common: c, turn: make(chan struct{}, 1)}}, nil
 }
 
 // New returns a TxSink that writes to the given cluster.
-func New(s *resource.Subscription, at Cluster) (*Ledger, error) {
+func New(s *resource.Subscription, at Cluster) (*TxSink, error) {
 	c, err := newCommon(s, at)
 	if err != nil {
 		return nil, err
@@ -69,13 +69,13 @@ func (c *common) Check(ctx context.Context) (notes []string, err error) {
 }
 
 // saslSecrets returns the credentials that must be redacted from errors.
-func saslSecrets(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Words, error) {
+func saslSecrets(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Redactor, error) {
 	var all []string
 	if s != nil {
 		for _, t := range []resource.Text{s.Password, s.Token} {
 			value, err := text(t)
 			if err != nil {
-				return redact.Words{}, err
+				return redact.Redactor{}, err
 			}
 			all = append(all, value)
 		}

@@ -85,7 +85,7 @@ var droppedMetadata = []string{metaPartition, metaOffset, kafka.OriginName, name
 func (m *recordBuilder) records(events []subscription.Event, more int, now time.Time) ([]*kgo.Record, error) {
 	room := make([]kgo.Record, len(events))
 	all := make([]*kgo.Record, 0, len(events)+more)
-	headers := kafka.NewRoom(len(events))
+	headers := kafka.NewHeaderArena(len(events))
 	var scope filter.Scope
 	for i := range events {
 		room[i].Timestamp = now
@@ -106,7 +106,7 @@ func (m *recordBuilder) records(events []subscription.Event, more int, now time.
 	return all, nil
 }
 
-func (m *recordBuilder) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, headers *kafka.Room) error {
+func (m *recordBuilder) fill(r *kgo.Record, e *subscription.Event, scope *filter.Scope, headers *kafka.HeaderArena) error {
 	var of eventwire.Recorded
 	if err := eventwire.AliasRecorded(e.Recorded, &of); err != nil {
 		return err
@@ -136,7 +136,7 @@ var errNone = errors.New("the expression reads a field that the event does not h
 
 // valueOf evaluates an expression that must have a value.
 func valueOf(x *filter.Value, scope *filter.Scope) (filter.Result, error) {
-	result, err := x.Of(scope)
+	result, err := x.Eval(scope)
 	if err == nil && result.Kind == filter.None {
 		err = errors.New(x.Field() + ": " + errNone.Error())
 	}
@@ -242,7 +242,7 @@ func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 
 // fillHeaders writes the event's CloudEvents attributes, followed by the headers of the Kafka record that it was
 // ingested from, if any.
-func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.Room) error {
+func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.HeaderArena) error {
 	origin := of.Metadata[kafka.OriginName]
 	others, broken := []kgo.RecordHeader(nil), error(nil)
 	if list := of.Metadata[kafka.HeadersName]; list != "" {
@@ -274,6 +274,6 @@ func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, r
 	}
 	// these described the original record
 	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...)
-	r.Headers = room.Take()
+	r.Headers = room.Acquire()
 	return nil
 }

@@ -45,7 +45,7 @@ const simEvents = 12
 type leader struct {
 	*kafkatest.Process
 	t      *testing.T
-	txSink *Ledger
+	txSink *TxSink
 	events []subscription.Event
 	done   bool
 }
@@ -168,7 +168,7 @@ func TestSimulation(t *testing.T) {
 				w := &simulation{kafkatest.NewWorld(first+i, map[string]int32{"target": 1, k.subscription("topic: target").To.Kafka.Cursors: partitions}), t, k, kind.topic, events}
 				defer w.Stop()
 				if w.Old = kind.old; *seed != 0 {
-					w.Say = t.Logf
+					w.Logf = t.Logf
 				}
 				w.Foreign = w.foreign
 				if seen := w.run(); strings.Join(seen, " ") != strings.Join(want, " ") {

@@ -16,7 +16,7 @@ import (
 )
 
 // TxSink writes a subscription's events to Kafka exactly once. It may be used by several lanes concurrently.
-type Ledger struct {
+type TxSink struct {
 	common
 	cluster Cluster
 	name    string // random writer ID that identifies this sink's checkpoint records
@@ -25,10 +25,10 @@ type Ledger struct {
 	lanes map[subscription.Lane]*laneState
 }
 
-var _ subscription.Ledger = (*Ledger)(nil)
+var _ subscription.TxSink = (*TxSink)(nil)
 
-func newTxSink(c common, at Cluster) *Ledger {
-	return &Ledger{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*laneState{}}
+func newTxSink(c common, at Cluster) *TxSink {
+	return &TxSink{common: c, cluster: at, name: rand.Text(), lanes: map[subscription.Lane]*laneState{}}
 }
 
 // laneState is the state of a lane whose transactional ID this sink has acquired. It is used by one goroutine at a
@@ -48,7 +48,7 @@ func (h *laneState) closeProducer() {
 	}
 }
 
-func (l *Ledger) lane(of subscription.Lane) *laneState {
+func (l *TxSink) lane(of subscription.Lane) *laneState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h := l.lanes[of]
@@ -63,7 +63,7 @@ func (l *Ledger) lane(of subscription.Lane) *laneState {
 }
 
 // Close closes the producers of all lanes.
-func (l *Ledger) Close() {
+func (l *TxSink) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.lanes {
@@ -72,12 +72,12 @@ func (l *Ledger) Close() {
 }
 
 // Load acquires the lane's transactional ID, fencing its previous owner, and returns the last committed row.
-func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+func (l *TxSink) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	row, err := l.load(ctx, lane, l.lane(lane))
 	return row, l.failure(err)
 }
 
-func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *laneState) (row subscription.Row, err error) {
+func (l *TxSink) load(ctx context.Context, lane subscription.Lane, h *laneState) (row subscription.Row, err error) {
 	h.closeProducer()
 	if err := h.fencing.wait(ctx); err != nil {
 		return row, err
@@ -108,7 +108,7 @@ func (l *Ledger) load(ctx context.Context, lane subscription.Lane, h *laneState)
 }
 
 // checkTopicID stops the lane if the destination topic has been recreated since the checkpoint was written.
-func (l *Ledger) checkTopicID(p *checkpoint, now *kafka.Topic) error {
+func (l *TxSink) checkTopicID(p *checkpoint, now *kafka.Topic) error {
 	if p.topic == [16]byte{} || p.topic == now.ID {
 		p.topic = now.ID
 		return nil
@@ -119,11 +119,11 @@ func (l *Ledger) checkTopicID(p *checkpoint, now *kafka.Topic) error {
 }
 
 // Commit writes the events' records and the next checkpoint in one transaction.
-func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	return l.failure(l.commit(ctx, lane, l.lane(lane), known, next, events))
 }
 
-func (l *Ledger) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
+func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
 	if h.producer == nil || h.checkpoint.Counter != known.Counter || h.checkpoint.Paused && len(events) > 0 || h.lost && !known.Lost {
 		return subscription.ErrMoved
 	}
@@ -176,15 +176,15 @@ const slowTransaction = 10 * time.Second
 
 // commitFailure classifies a failed transaction. If the Producer is no longer usable, it is closed, so that the ID is
 // acquired again.
-func (l *Ledger) commitFailure(h *laneState, err error, took time.Duration, events int) error {
-	over := h.producer.Over()
+func (l *TxSink) commitFailure(h *laneState, err error, took time.Duration, events int) error {
+	over := h.producer.Expired()
 	if over {
 		h.closeProducer()
 	}
 	l.topics.forget()
 	switch {
 	case errors.Is(err, kafka.ErrUnknown):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.secrets.Cut(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.secrets.Redact(err.Error()))
 	case !over:
 		return err
 	case took > slowTransaction && events > 1:
@@ -198,11 +198,11 @@ func (l *Ledger) commitFailure(h *laneState, err error, took time.Duration, even
 
 // Pause sets or clears the lane's pause flag. It takes over the transactional ID, which fences the lane's worker and
 // makes it reload the row.
-func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	return l.failure(l.pause(ctx, lane, paused))
 }
 
-func (l *Ledger) pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+func (l *TxSink) pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	if err := l.ensureCheckpointTopic(ctx); err != nil {
 		return err
 	}

@@ -242,7 +242,7 @@ func TestCheckpointTopicSettings(t *testing.T) {
 		}
 		_, err := k.txSink("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
 		var f *subscription.Failure
-		if !errors.As(err, &f) || f.Fault != subscription.FaultReceiver || !strings.Contains(f.Words, want) {
+		if !errors.As(err, &f) || f.Fault != subscription.FaultSink || !strings.Contains(f.Words, want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -262,9 +262,9 @@ func TestCheckpointTopicSettings(t *testing.T) {
 // TestManyHolds checks that many holds are stored as separate records, and that only the changed ones are written.
 func TestManyHolds(t *testing.T) {
 	lane := subscription.Lane{Subscription: "a", Shard: 1, Number: 2}
-	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.Place]subscription.Hold{}}
+	cursor := subscription.Cursor{Position: position.Position{Shard: 1, History: 2, Offset: 3}, Holds: map[subscription.HoldKey]subscription.Hold{}}
 	for i := range 1000 {
-		cursor.Holds[subscription.Place{Topic: "orders", Key: fmt.Sprint("order/", i)}] = subscription.Hold{Revision: uint64(i), Reason: strings.Repeat("x", 100)}
+		cursor.Holds[subscription.HoldKey{Topic: "orders", Key: fmt.Sprint("order/", i)}] = subscription.Hold{Revision: uint64(i), Reason: strings.Repeat("x", 100)}
 	}
 	now := &checkpoint{}
 	var topic []*kgo.Record
@@ -300,9 +300,9 @@ func TestManyHolds(t *testing.T) {
 	move(1001)
 	cursor.Position.Offset++
 	move(1)
-	delete(cursor.Holds, subscription.Place{Topic: "orders", Key: "order/7"})
+	delete(cursor.Holds, subscription.HoldKey{Topic: "orders", Key: "order/7"})
 	move(2)
-	cursor.Holds[subscription.Place{Topic: "orders", Key: "order/8", Alone: 5}] = subscription.Hold{Revision: 5}
+	cursor.Holds[subscription.HoldKey{Topic: "orders", Key: "order/8", Alone: 5}] = subscription.Hold{Revision: 5}
 	move(2)
 	clear(cursor.Holds)
 	move(1001)

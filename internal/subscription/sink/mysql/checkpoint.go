@@ -20,7 +20,7 @@ const cursors, deleted = "gesta_cursors", "gesta_deleted"
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
-func (l *Ledger) createInternalTables(ctx context.Context, s session) error {
+func (l *TxSink) createInternalTables(ctx context.Context, s session) error {
 	results, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
 		where table_schema = %s and table_name in ('%s', '%s')`, text(l.database), cursors, deleted))
 	if err != nil {
@@ -39,7 +39,7 @@ func (l *Ledger) createInternalTables(ctx context.Context, s session) error {
 }
 
 // internalDDL returns the statements that create the internal tables that are not listed in have.
-func (l *Ledger) internalDDL(have []string, maria bool) (all []string) {
+func (l *TxSink) internalDDL(have []string, maria bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
 	if !is(cursors) {
 		all = append(all, l.internalTableDDL(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
@@ -56,7 +56,7 @@ func (l *Ledger) internalDDL(have []string, maria bool) (all []string) {
 
 // internalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
 // because it is a reserved word.
-func (l *Ledger) internalTableDDL(name string, maria bool, columns string) string {
+func (l *TxSink) internalTableDDL(name string, maria bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
 	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", l.qualified(name), columns, options, binaryCollation[maria])
 }
@@ -80,7 +80,7 @@ func whereLane(lane subscription.Lane) string {
 }
 
 // ensure returns a statement that creates the lane's row if it is missing.
-func (l *Ledger) ensure(lane subscription.Lane) string {
+func (l *TxSink) ensure(lane subscription.Lane) string {
 	const insert = "insert into %s (subscription, shard, lane, `cursor`) values (%s, %d, %d, '') " +
 		"on duplicate key update lane = lane; "
 	return fmt.Sprintf(insert, l.qualified(cursors), text(lane.Subscription), lane.Shard, lane.Number)
@@ -89,7 +89,7 @@ func (l *Ledger) ensure(lane subscription.Lane) string {
 // lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
 // transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
 // finish.
-func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
+func (l *TxSink) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
 	how, first := " for update nowait; ", ""
 	if wait {
 		how, first = " for update; ", l.ensure(lane)
@@ -125,7 +125,7 @@ func (r *lockedRow) setCurrentMark(comment result) {
 
 // confirmLost verifies that the table has been dropped or replaced. During ALTER TABLE, MariaDB's catalog can briefly
 // omit the table. Reading from the table waits for the statement to finish.
-func (l *Ledger) confirmLost(ctx context.Context, s session, r *lockedRow) error {
+func (l *TxSink) confirmLost(ctx context.Context, s session, r *lockedRow) error {
 	_, err := s.query(ctx, "select 1 from "+l.target()+" limit 0")
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1146 {
@@ -151,7 +151,7 @@ func (r *lockedRow) moved(known subscription.Row, batch bool) error {
 // updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If a managed table has been
 // replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
 // have run, their locks prevent a replacement.
-func (l *Ledger) updateCheckpoint(lane subscription.Lane, next []byte, now sql.NullString) string {
+func (l *TxSink) updateCheckpoint(lane subscription.Lane, next []byte, now sql.NullString) string {
 	counter, mark := "counter + 1", "null"
 	if now.Valid {
 		mark = text(now.String)
@@ -165,7 +165,7 @@ func (l *Ledger) updateCheckpoint(lane subscription.Lane, next []byte, now sql.N
 }
 
 // handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
-func (l *Ledger) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
+func (l *TxSink) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
 	if l.to.OnLoss != "refill" {
 		return sqlsink.Lost(l.plan.Table, l.target(), !r.currentMark.Valid)
 	}
@@ -175,7 +175,7 @@ func (l *Ledger) handleLostTable(ctx context.Context, s session, lane subscripti
 }
 
 // Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
-func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)

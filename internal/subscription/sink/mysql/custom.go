@@ -68,7 +68,7 @@ func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 
 // prepareCalls has the server validate the custom statements. Each must be a single statement with one parameter per
 // argument.
-func (l *Ledger) prepareCalls(ctx context.Context, s session) ([]call, error) {
+func (l *TxSink) prepareCalls(ctx context.Context, s session) ([]call, error) {
 	if known := l.calls.Load(); known != nil {
 		return *known, nil
 	}
@@ -109,7 +109,7 @@ func (s session) parameters(ctx context.Context, statement string) (n int, err e
 	return n, err
 }
 
-func (l *Ledger) inStatement(s *sqlsink.Statement, err error) error {
+func (l *TxSink) inStatement(s *sqlsink.Statement, err error) error {
 	var f *subscription.Failure
 	if err = l.failure(err); errors.As(err, &f) {
 		f.Words = s.Field + ": " + f.Words

@@ -55,7 +55,7 @@ type requirement struct {
 }
 
 // requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
-func (l *Ledger) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
+func (l *TxSink) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
 	kinds := b.Kinds(l.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
 	all = make(map[string]*requirement, len(kinds))
 	for _, name := range kinds.Names() {
@@ -85,7 +85,7 @@ func (l *Ledger) requirements(t *table, b *sqlsink.Batch) (names []string, all m
 }
 
 // typeOf returns the type and comment for a new column, or "" if the type is not known yet.
-func (l *Ledger) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
+func (l *TxSink) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if w == nil {
 		w = &requirement{}
 	}
@@ -126,7 +126,7 @@ const options = " engine=InnoDB default charset=utf8mb4"
 
 // create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
 // column is not known yet.
-func (l *Ledger) create(names []string, wants map[string]*requirement, maria bool) string {
+func (l *TxSink) create(names []string, wants map[string]*requirement, maria bool) string {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
 		of := l.typeOf(&c, wants[c.Name], maria)
@@ -156,7 +156,7 @@ func notNull(of string) string { return strings.Replace(of, " comment ", " not n
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
-func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
+func (l *TxSink) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
 	case l.live != "" && !t.exists:
 		return l.copyTable()
@@ -177,7 +177,7 @@ func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 }
 
 // alter returns statements that add a batch's new columns and widen numeric ones.
-func (l *Ledger) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
+func (l *TxSink) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
 	var parts []string
 	added := 0
 	for _, name := range names {
@@ -210,7 +210,7 @@ func (c *column) holds(z numberSize) bool {
 }
 
 // column returns the configured definition of a column.
-func (l *Ledger) column(name string) sqlsink.Column {
+func (l *TxSink) column(name string) sqlsink.Column {
 	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
 		if c.Name == name {
 			return c
@@ -221,7 +221,7 @@ func (l *Ledger) column(name string) sqlsink.Column {
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events. Another worker may do the same concurrently.
-func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
+func (l *TxSink) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
 	t, err := l.read(ctx, s, l.name())
 	if err != nil {
 		return nil, err

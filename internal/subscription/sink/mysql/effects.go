@@ -14,7 +14,7 @@ import (
 
 // effects holds the result of mapping a batch of events: changes to the target table, or calls of custom statements.
 type effects struct {
-	*Ledger
+	*TxSink
 	events int
 	batch  *sqlsink.Batch
 	keys   [][]string
@@ -23,11 +23,11 @@ type effects struct {
 	parsed []call
 }
 
-func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
-	e = &effects{Ledger: l, events: len(events)}
+func (l *TxSink) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
+	e = &effects{TxSink: l, events: len(events)}
 	switch {
 	case len(events) == 0:
-	case l.plan.Own():
+	case l.plan.Custom():
 		e.calls, err = l.plan.Calls(events)
 	default:
 		if e.batch, err = l.plan.Touches(lane, events); err == nil {
@@ -62,7 +62,7 @@ func isName(s string) bool {
 // needed.
 func (e *effects) useCachedSchema(s session) bool {
 	if e.batch == nil {
-		own := e.Ledger.calls.Load()
+		own := e.TxSink.calls.Load()
 		if own != nil {
 			e.parsed = *own
 		}

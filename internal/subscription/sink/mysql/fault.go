@@ -18,12 +18,12 @@ var faults = map[subscription.Fault][]uint16{
 		1048, 1062, 1216, 1217, 1264, 1265, 1292, 1364, 1366, 1367, 1406, 1411, 1416, 1451, 1452, 1525, 1690,
 		3140, 3141, 3157, 3158, 3819, 4025, 4038,
 	},
-	subscription.FaultPassing: {
+	subscription.FaultTransient: {
 		1205, 1213, 1412, 1615, 3572,
 		1060, // another worker has added the column
 	},
 	subscription.FaultSize: {1153, 1317, 1969, 3024},
-	subscription.FaultReceiver: {
+	subscription.FaultSink: {
 		1021, 1030, 1036, 1040, 1041, 1044, 1045, 1046, 1049, 1053, 1054, 1064, 1114, 1129, 1130, 1136, 1142, 1143, 1146,
 		1180, 1203, 1226, 1227,
 		1290, 1305, 1370, 1419, 1665, 1698, 1792, 1836, 1927, 3100, 3159, 4031, 4161,
@@ -47,12 +47,12 @@ var faultOf = func() map[uint16]subscription.Fault {
 }()
 
 // failure classifies an error.
-func (l *Ledger) failure(err error) error {
+func (l *TxSink) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.secrets.Cut(oneLine)}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Words: l.pool.secrets.Redact(oneLine)}
 	var dbErr *driver.MySQLError
 	if !errors.As(err, &dbErr) {
 		if errors.Is(err, driver.ErrPktTooLarge) {
@@ -61,7 +61,7 @@ func (l *Ledger) failure(err error) error {
 		return f
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
-	f.Words = l.pool.secrets.Cut(dbErr.Message + l.hint(dbErr.Number))
+	f.Words = l.pool.secrets.Redact(dbErr.Message + l.hint(dbErr.Number))
 	if dbErr.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
@@ -77,7 +77,7 @@ func (l *Ledger) failure(err error) error {
 }
 
 // hint returns the remedy for an error number, if there is one.
-func (l *Ledger) hint(number uint16) string {
+func (l *TxSink) hint(number uint16) string {
 	switch number {
 	case 1044, 1142:
 		const grant = "; to grant access, run: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
@@ -92,7 +92,7 @@ func (l *Ledger) hint(number uint16) string {
 var quoted = regexp.MustCompile("['`]([^'`]+)['`]")
 
 // columnIn extracts the column name from an error message. The server does not report it in any other way.
-func (l *Ledger) columnIn(words string) (name string) {
+func (l *TxSink) columnIn(words string) (name string) {
 	t := l.known.Load()
 	if t == nil {
 		return ""

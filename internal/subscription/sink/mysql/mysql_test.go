@@ -146,7 +146,7 @@ func (d *database) expect(query, want string) {
 
 // sink is the TxSink under test, with one lane.
 type sink struct {
-	*Ledger
+	*TxSink
 	t    testing.TB
 	lane subscription.Lane
 	row  subscription.Row
@@ -164,12 +164,12 @@ func openAs(t testing.TB, url, declared string, lane subscription.Lane) *sink {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sink{Ledger: l, t: t, lane: lane}
+	s := &sink{TxSink: l, t: t, lane: lane}
 	s.load()
 	return s
 }
 
-func try(t testing.TB, url, declared string) (*Ledger, error) {
+func try(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
 	to := new(resource.MySQL)
 	if err := json.Unmarshal([]byte(declared), &to.Table); err != nil {
@@ -187,7 +187,7 @@ func try(t testing.TB, url, declared string) (*Ledger, error) {
 func (s *sink) load() {
 	s.t.Helper()
 	row, err := s.Load(s.t.Context(), s.lane)
-	for f := (*subscription.Failure)(nil); errors.As(err, &f) && f.Fault == subscription.FaultPassing; {
+	for f := (*subscription.Failure)(nil); errors.As(err, &f) && f.Fault == subscription.FaultTransient; {
 		row, err = s.Load(s.t.Context(), s.lane)
 	}
 	if err != nil {

@@ -224,7 +224,7 @@ func TestALockThatIsHeld(t *testing.T) {
 		if _, err := tx.Exec("update orders set total = 5 where id = 'b'"); err != nil {
 			t.Fatal(err)
 		}
-		failure(t, s.try(event{"", "a", `{"total": 2}`}, event{"", "b", `{}`}), subscription.FaultPassing, "1205")
+		failure(t, s.try(event{"", "a", `{"total": 2}`}, event{"", "b", `{}`}), subscription.FaultTransient, "1205")
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
@@ -306,8 +306,8 @@ func TestReadOnlyServer(t *testing.T) {
 		s.commit(event{"", "a", `{"total": 1}`})
 		db.exec("set global read_only = 1")
 		defer db.exec("set global read_only = 0")
-		failure(t, s.try(event{"", "a", `{"total": 1}`}), subscription.FaultReceiver, "1290")
-		failure(t, s.Reach(t.Context()), subscription.FaultReceiver, "1290")
+		failure(t, s.try(event{"", "a", `{"total": 1}`}), subscription.FaultSink, "1290")
+		failure(t, s.Reach(t.Context()), subscription.FaultSink, "1290")
 		if n := s.pools.Connections(); n != 0 {
 			t.Errorf("%d connections to the old server are kept", n)
 		}
@@ -335,7 +335,7 @@ func TestSettingsOfTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = l.Load(t.Context(), s.lane)
-		if f := failure(t, err, subscription.FaultReceiver, "1665"); !strings.Contains(f.Words, "set the server's binlog_format") {
+		if f := failure(t, err, subscription.FaultSink, "1665"); !strings.Contains(f.Words, "set the server's binlog_format") {
 			t.Error(f.Words)
 		}
 	})
@@ -366,7 +366,7 @@ func TestAColumnThatIsAltered(t *testing.T) {
 		s := open(t, db.url, orders)
 		s.commit(event{"", "a", `{"total": 1}`})
 		db.exec("alter table orders modify total text")
-		failure(t, s.try(event{"", "a", `{"total": "none"}`}), subscription.FaultPassing, "")
+		failure(t, s.try(event{"", "a", `{"total": "none"}`}), subscription.FaultTransient, "")
 		s.commit(event{"", "a", `{"total": "none"}`})
 		db.expect("select total from orders", "none")
 	})
@@ -404,7 +404,7 @@ func TestShardsShareConnections(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(l.Close)
-			s := &sink{Ledger: l, t: t, lane: subscription.Lane{Subscription: "orders-1", Shard: uint32(shard + 2)}}
+			s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: "orders-1", Shard: uint32(shard + 2)}}
 			all.Go(func() {
 				for n := 0; n < 20; {
 					row, err := l.Load(t.Context(), s.lane)
@@ -413,7 +413,7 @@ func TestShardsShareConnections(t *testing.T) {
 						err = s.try(event{"", fmt.Sprint("k", n%3), `{"total": 1}`}, event{"", fmt.Sprint("k", (n+1)%3), `{}`}, event{"", "z", `{"total": 2}`})
 					}
 					var f *subscription.Failure
-					if err != nil && (!errors.As(err, &f) || f.Fault != subscription.FaultPassing) {
+					if err != nil && (!errors.As(err, &f) || f.Fault != subscription.FaultTransient) {
 						t.Errorf("shard %d: %v", shard, err)
 						return
 					}

@@ -49,7 +49,7 @@ type Pools struct {
 type pool struct {
 	*sql.DB
 	user, database string
-	secrets        redact.Words
+	secrets        redact.Redactor
 	users          int
 	renewed        atomic.Int32
 
@@ -159,7 +159,7 @@ func (p *pool) detectServer(ctx context.Context, s session) (*serverInfo, error)
 		return nil, err
 	}
 	if least := minVersion[info.maria]; older(versionString, least) {
-		return nil, &subscription.Failure{Fault: subscription.FaultReceiver,
+		return nil, &subscription.Failure{Fault: subscription.FaultSink,
 			Words: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
 	p.info = info

@@ -10,7 +10,7 @@ import (
 
 // Reach validates the subscription against the database, using the delivery code. The server prepares the statements
 // that create tables and write rows, but executes none of them.
-func (l *Ledger) Reach(ctx context.Context) error {
+func (l *TxSink) Reach(ctx context.Context) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)
@@ -19,11 +19,11 @@ func (l *Ledger) Reach(ctx context.Context) error {
 	return l.failure(l.check(ctx, s))
 }
 
-func (l *Ledger) check(ctx context.Context, s session) error {
+func (l *TxSink) check(ctx context.Context, s session) error {
 	if err := s.run(ctx, begin+"rollback"); err != nil {
 		return err
 	}
-	if l.plan.Own() {
+	if l.plan.Custom() {
 		if _, err := l.prepareCalls(ctx, s); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (s session) prepareAll(ctx context.Context, statements []string) error {
 }
 
 // trialStatements returns the statements of a batch with placeholder values, for validation.
-func (l *Ledger) trialStatements(t *table) []string {
+func (l *TxSink) trialStatements(t *table) []string {
 	var names, set []string
 	for _, c := range append(l.plan.Keys[:len(l.plan.Keys):len(l.plan.Keys)], l.plan.Columns...) {
 		if !t.managed || t.find(c.Name) != nil {

@@ -18,10 +18,10 @@ import (
 // A rebuild copies the shadow table's rows into the live table instead of renaming it. This preserves the live table's
 // grants, views, foreign keys, triggers and any columns that other writers fill. Only rows that differ are written.
 
-var _ subscription.Rebuilder = (*Ledger)(nil)
+var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Shadow redirects the sink to a shadow table, which is created like the live table.
-func (l *Ledger) Shadow(name string) {
+func (l *TxSink) Shadow(name string) {
 	other := *l.plan
 	other.Table = l.database + "." + name
 	l.live, l.plan = l.name(), &other
@@ -29,12 +29,12 @@ func (l *Ledger) Shadow(name string) {
 
 // copyTable returns the statement that creates the shadow table. It gains new columns in the same way as the live
 // table.
-func (l *Ledger) copyTable() []string {
+func (l *TxSink) copyTable() []string {
 	return []string{fmt.Sprintf("create table if not exists %s like %s", l.target(), l.qualified(l.live))}
 }
 
 // Rebuildable checks that a rebuild is possible by creating and dropping a shadow table.
-func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
+func (l *TxSink) Rebuildable(ctx context.Context) (notes []string, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return nil, l.failure(err)
@@ -65,15 +65,15 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 		notes = append(notes, "the rebuild is blocked if it must delete a row that a foreign key references; see "+
 			quote(row[0].String)+"."+quote(row[1].String))
 	}
-	trial := Ledger{pool: l.pool, plan: l.plan, to: l.to, database: l.database}
+	trial := TxSink{pool: l.pool, plan: l.plan, to: l.to, database: l.database}
 	trial.Shadow("gesta_rebuild_trial")
 	return notes, l.failure(s.run(ctx, trial.copyTable()[0]+"; "+trial.drop()))
 }
 
-func (l *Ledger) drop() string { return "drop table if exists " + l.target() }
+func (l *TxSink) drop() string { return "drop table if exists " + l.target() }
 
 // Replace copies the shadow table's rows to the live table, while holding locks on the live checkpoints.
-func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
+func (l *TxSink) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return false, l.failure(err)
@@ -87,12 +87,12 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 	return done && err == nil, l.failure(err)
 }
 
-func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replacement) (done bool, err error) {
+func (l *TxSink) replace(ctx context.Context, s session, r *subscription.Replacement) (done bool, err error) {
 	p, err := l.progress(ctx, s, r, "")
 	if err != nil || p.Done {
 		return err == nil, err
 	}
-	if behind, err := p.Behind(); err != nil || behind > subscription.Soon {
+	if behind, err := p.Behind(); err != nil || behind > subscription.MaxSwitchLag {
 		return false, err
 	}
 	if _, err := l.planCopy(ctx, s, true); err != nil {
@@ -125,7 +125,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 }
 
 // progress reads the checkpoints of the live subscription and the rebuild.
-func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, how string) (*sqlsink.Progress, error) {
+func (l *TxSink) progress(ctx context.Context, s session, r *subscription.Replacement, how string) (*sqlsink.Progress, error) {
 	const both = "select subscription, concat(shard, '/', lane), `cursor`, table_name from %s " +
 		"where subscription in (%s, %s) and lane < %d order by subscription, shard, lane%s"
 	results, err := s.query(ctx, fmt.Sprintf(both, l.qualified(cursors), text(r.Live), text(r.Rebuilt), r.Lanes, how))
@@ -147,7 +147,7 @@ type copyPlan struct {
 
 // planCopy determines the columns to copy. If add is set, it adds or widens columns of a managed live table as needed.
 // Otherwise, it returns nil if that would be necessary, because DDL would end the transaction.
-func (l *Ledger) planCopy(ctx context.Context, s session, add bool) (*copyPlan, error) {
+func (l *TxSink) planCopy(ctx context.Context, s session, add bool) (*copyPlan, error) {
 	live, err := l.read(ctx, s, l.live)
 	if err != nil {
 		return nil, err
@@ -196,7 +196,7 @@ func (l *Ledger) planCopy(ctx context.Context, s session, add bool) (*copyPlan, 
 }
 
 // switchOver makes the live table equal to the shadow table and transfers the checkpoints.
-func (l *Ledger) switchOver(ctx context.Context, s session, both *copyPlan, r *subscription.Replacement) (bool, error) {
+func (l *TxSink) switchOver(ctx context.Context, s session, both *copyPlan, r *subscription.Replacement) (bool, error) {
 	w, live := &script{limit: maxPacketBytes}, l.qualified(l.live)
 	for _, statement := range merge(live, l.target(), both.keys, both.others) {
 		w.add(statement)
@@ -235,7 +235,7 @@ func merge(into, from string, keys, others []*column) (all []string) {
 }
 
 // Abandon drops the shadow table.
-func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
+func (l *TxSink) Abandon(ctx context.Context, subscription string) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)
@@ -249,7 +249,7 @@ func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 
 // retire returns a statement that pauses the rebuild's checkpoints, so that a late worker cannot recreate the shadow
 // table. The rows record which table received the data.
-func (l *Ledger) retire(subscription, into string) string {
+func (l *TxSink) retire(subscription, into string) string {
 	const pause = "update %s set counter = counter + 1, paused = true, `cursor` = '', table_name = %s, mark = null " +
 		"where subscription = %s"
 	return fmt.Sprintf(pause, l.qualified(cursors), text(into), text(subscription))

@@ -10,7 +10,7 @@ import (
 
 // recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again.
-func (l *Ledger) recheckFailure(ctx context.Context, s session, err error) error {
+func (l *TxSink) recheckFailure(ctx context.Context, s session, err error) error {
 	var f *subscription.Failure
 	known := l.known.Load()
 	if !errors.As(err, &f) || known == nil || !known.exists || !mayBeSchemaChange(f) {
@@ -27,7 +27,7 @@ func (l *Ledger) recheckFailure(ctx context.Context, s session, err error) error
 		return err // rejected by this package, and the column is unchanged
 	case l.validateTable(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
 		l.known.Store(now)
-		f.Fault = subscription.FaultPassing
+		f.Fault = subscription.FaultTransient
 	}
 	return err
 }

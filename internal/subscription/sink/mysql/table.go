@@ -72,19 +72,19 @@ func splitName(declared string) (database, name string) {
 }
 
 // qualified returns the quoted name of a table in the target table's database.
-func (l *Ledger) qualified(name string) string { return quote(l.database) + "." + quote(name) }
+func (l *TxSink) qualified(name string) string { return quote(l.database) + "." + quote(name) }
 
 // name returns the name of the target table, without its database.
-func (l *Ledger) name() string {
+func (l *TxSink) name() string {
 	_, name := splitName(l.plan.Table)
 	return name
 }
 
 // target returns the quoted, qualified name of the target table.
-func (l *Ledger) target() string { return l.qualified(l.name()) }
+func (l *TxSink) target() string { return l.qualified(l.name()) }
 
 // whereTable returns the WHERE clause that selects the target table in information_schema.
-func (l *Ledger) whereTable() string {
+func (l *TxSink) whereTable() string {
 	return " where table_schema = " + text(l.database) + " and table_name = " + text(l.name())
 }
 
@@ -132,7 +132,7 @@ func markIn(comment string) string {
 }
 
 // describe returns the catalog queries for a table.
-func (l *Ledger) describe(name string, maria bool) string {
+func (l *TxSink) describe(name string, maria bool) string {
 	at := func(schema, table string) string {
 		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(l.database), table, text(name))
 	}
@@ -158,7 +158,7 @@ func (l *Ledger) describe(name string, maria bool) string {
 }
 
 // read returns the description of a table in the target table's database.
-func (l *Ledger) read(ctx context.Context, s session, name string) (*table, error) {
+func (l *TxSink) read(ctx context.Context, s session, name string) (*table, error) {
 	results, err := s.query(ctx, l.describe(name, s.info.maria))
 	if err != nil {
 		return nil, err

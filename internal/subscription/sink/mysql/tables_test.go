@@ -26,7 +26,7 @@ func TestColumnTypesAreInferred(t *testing.T) {
 		// A dropped column is not recreated.
 		db.exec("alter table `Order Log` drop column later")
 		s.load()
-		failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultReceiver, "1054")
+		failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "1054")
 	})
 }
 
@@ -174,7 +174,7 @@ func TestIndexAddedLater(t *testing.T) {
 		s.commit(event{"", "a", `{"mail":"ann@example.com"}`})
 		db.exec("alter table t add unique index by_mail (mail(99))")
 		again := event{"", "b", `{"mail":"ann@example.com"}`}
-		failure(t, s.try(again), subscription.FaultPassing, "1690")
+		failure(t, s.try(again), subscription.FaultTransient, "1690")
 		s.load()
 		failure(t, s.try(again), subscription.FaultEvent, "1062")
 		s.load()
@@ -362,7 +362,7 @@ func TestReach(t *testing.T) {
 				if err != nil {
 					t.Errorf("%s: %v", c.declared, err)
 				}
-			} else if f := failure(t, err, subscription.FaultReceiver, c.code); !strings.Contains(f.Words, c.words) {
+			} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Words, c.words) {
 				t.Errorf("%s: %s", c.declared, f.Words)
 			}
 		}
@@ -373,7 +373,7 @@ func TestReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := failure(t, l.Reach(t.Context()), subscription.FaultReceiver, "1142"); !strings.Contains(f.Words, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
+		if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Words, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
 			t.Error(f.Words)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 )
 
 // TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
-type Ledger struct {
+type TxSink struct {
 	pools    *Pools
 	pool     *pool
 	url      string
@@ -28,11 +28,11 @@ type Ledger struct {
 	live string
 }
 
-var _ subscription.Ledger = (*Ledger)(nil)
+var _ subscription.TxSink = (*TxSink)(nil)
 
 // Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
 // first use. An error means that the definition is invalid.
-func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
+func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 	const at = "to.mysql"
 	to := s.To.MySQL
 	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
@@ -46,7 +46,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Ledger{pools: p, pool: of, url: url, to: to, plan: plan}
+	l := &TxSink{pools: p, pool: of, url: url, to: to, plan: plan}
 	if l.database, _ = splitName(plan.Table); l.database == "" {
 		l.database = of.database
 	}
@@ -60,9 +60,9 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 }
 
 // Close releases the sink's reference to the connection pool.
-func (l *Ledger) Close() { l.pools.release(l.url) }
+func (l *TxSink) Close() { l.pools.release(l.url) }
 
-func (l *Ledger) session(ctx context.Context) (session, error) {
+func (l *TxSink) session(ctx context.Context) (session, error) {
 	c, err := l.pool.Conn(ctx)
 	if err != nil {
 		return session{}, err
@@ -76,7 +76,7 @@ func (l *Ledger) session(ctx context.Context) (session, error) {
 
 // Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
 // FaultStop failure. Passing that row to Commit continues with the table in its current state.
-func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+func (l *TxSink) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return subscription.Row{}, l.failure(err)
@@ -86,7 +86,7 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription
 	return row, l.failure(err)
 }
 
-func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
+func (l *TxSink) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
 	if err := l.createInternalTables(ctx, s); err != nil {
 		return subscription.Row{}, err
 	}
@@ -100,14 +100,14 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 		l.calls.Store(nil)
 		err = s.run(ctx, "commit")
 	}
-	if err == nil && !r.Paused && !l.plan.Own() {
+	if err == nil && !r.Paused && !l.plan.Custom() {
 		_, err = l.prepare(ctx, s, nil)
 	}
 	return r.Row, err
 }
 
 // Commit writes the events and the next checkpoint in one transaction.
-func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
+func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
 	events []subscription.Event) error {
 	s, err := l.session(ctx)
 	if err != nil {
@@ -117,7 +117,7 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	return l.recheckFailure(ctx, s, l.failure(l.commit(ctx, s, lane, known, next, events)))
 }
 
-func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte,
+func (l *TxSink) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte,
 	events []subscription.Event) error {
 	if known.Lost {
 		l.known.Store(nil)
@@ -153,7 +153,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 }
 
 // lockAsync locks the row in the background, so that events can be mapped during the round trip.
-func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
+func (l *TxSink) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
 	var r *lockedRow
 	var err error
 	done := make(chan struct{})
@@ -169,7 +169,7 @@ func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lan
 }
 
 // finish runs the remaining statements of a batch and commits.
-func (l *Ledger) finish(ctx context.Context, s session, w *script) error {
+func (l *TxSink) finish(ctx context.Context, s session, w *script) error {
 	w.add("commit")
 	w.flush()
 	last := w.packets[len(w.packets)-1]
@@ -179,7 +179,7 @@ func (l *Ledger) finish(ctx context.Context, s session, w *script) error {
 	}
 	err := s.run(ctx, last)
 	if err != nil && outcomeUnknown(err) {
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Cut(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Redact(err.Error()))
 	}
 	*s.committed = err == nil
 	return err

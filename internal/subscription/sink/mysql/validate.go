@@ -13,7 +13,7 @@ import (
 
 // validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (l *Ledger) validateTable(ctx context.Context, s session, t *table) error {
+func (l *TxSink) validateTable(ctx context.Context, s session, t *table) error {
 	switch {
 	case !t.exists:
 		return nil
@@ -48,8 +48,8 @@ func (l *Ledger) validateTable(ctx context.Context, s session, t *table) error {
 }
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
-func (l *Ledger) configFailure(format string, args ...any) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
+func (l *TxSink) configFailure(format string, args ...any) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
 }
 
 // engine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
@@ -68,7 +68,7 @@ func sameNames(index, keys []string) bool {
 }
 
 // checkTransactional rejects a statement that refers to a non-transactional table.
-func (l *Ledger) checkTransactional(ctx context.Context, s session, who, statement string) error {
+func (l *TxSink) checkTransactional(ctx context.Context, s session, who, statement string) error {
 	results, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
 		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(l.database), engine))
 	if err != nil {

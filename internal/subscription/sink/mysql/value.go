@@ -94,7 +94,7 @@ func (c *column) format(v filter.Result) string {
 	case instant:
 		return c.formatTime(v.Text)
 	case date:
-		return sqlsink.Moment(v.Text, "2006-01-02")
+		return sqlsink.FormatTime(v.Text, "2006-01-02")
 	case set:
 		if v.Kind == filter.JSON {
 			var names []string
@@ -125,7 +125,7 @@ func (c *column) formatTime(s string) string {
 	if t, err := time.Parse("2006-01-02T15:04:05.999999999", s); err == nil {
 		return t.Format(layout)
 	}
-	return sqlsink.Moment(s, layout)
+	return sqlsink.FormatTime(s, layout)
 }
 
 // key returns the canonical text of a key value, so that values that are equal on the server have equal text.

@@ -21,7 +21,7 @@ var internalTables = []struct{ name, columns string }{
 }
 
 // internalDDL returns the statements that create the missing internal tables.
-func (l *Ledger) internalDDL(have *pgconn.Result) (all []query) {
+func (l *TxSink) internalDDL(have *pgconn.Result) (all []query) {
 	for i, t := range internalTables {
 		if have.Rows[0][i] == nil && (i == 0 || l.plan.Version != "") {
 			all = append(all, query{sql: fmt.Sprintf("create table if not exists %s (%s)", l.qualified(t.name), t.columns)})
@@ -30,13 +30,13 @@ func (l *Ledger) internalDDL(have *pgconn.Result) (all []query) {
 	return all
 }
 
-func (l *Ledger) internalTablesQuery() query {
+func (l *TxSink) internalTablesQuery() query {
 	return query{sql: "select to_regclass($1), to_regclass($2)", params: []param{text(l.qualified(internalTables[0].name)), text(l.qualified(internalTables[1].name))}}
 }
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
-func (l *Ledger) createInternalTables(ctx context.Context, s session) error {
+func (l *TxSink) createInternalTables(ctx context.Context, s session) error {
 	results, err := s.run(ctx, l.internalTablesQuery())
 	if err != nil || len(l.internalDDL(results[0])) == 0 {
 		return err
@@ -67,14 +67,14 @@ func laneParams(lane subscription.Lane) []param {
 const whereLane = " where subscription = $1 and shard = $2 and lane = $3"
 
 // ensure returns a statement that creates the lane's row if it is missing.
-func (l *Ledger) ensure(lane subscription.Lane) query {
+func (l *TxSink) ensure(lane subscription.Lane) query {
 	return query{sql: "insert into " + l.qualified(internalTables[0].name) + " (subscription, shard, lane) values ($1, $2, $3) on conflict do nothing", params: laneParams(lane)}
 }
 
 // lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
 // transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
 // finish.
-func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
+func (l *TxSink) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
 	forUpdate := " for update nowait"
 	if wait {
 		forUpdate = " for update"
@@ -96,7 +96,7 @@ func (l *Ledger) lock(ctx context.Context, s session, lane subscription.Lane, wa
 		return r, subscription.ErrMoved
 	}
 	r.table, r.oid, r.currentOID = string(rows[0][3]), string(rows[0][4]), string(now[0][0])
-	if l.plan.Own() {
+	if l.plan.Custom() {
 		r.oid = "" // custom statements have no single target table
 	}
 	r.Paused = string(rows[0][2]) == "t"
@@ -117,7 +117,7 @@ func (r *lockedRow) moved(known subscription.Row, batch bool) error {
 // updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If the table has been
 // replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
 // have run, their locks prevent a replacement.
-func (l *Ledger) updateCheckpoint(lane subscription.Lane, next []byte, table string) query {
+func (l *TxSink) updateCheckpoint(lane subscription.Lane, next []byte, table string) query {
 	return query{
 		sql: "update " + l.qualified(internalTables[0].name) + ` set counter = case when to_regclass($5)::oid::text is not distinct from nullif($6, '') then counter + 1 end,
 			cursor = $4, table_name = $5, table_oid = nullif($6, '')::oid` + whereLane,
@@ -132,7 +132,7 @@ func replaced(err error) bool {
 }
 
 // handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
-func (l *Ledger) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
+func (l *TxSink) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
 	if l.to.OnLoss == "refill" {
 		r.Counter, r.Cursor = r.Counter+1, nil
 		_, err := s.run(ctx, query{params: laneParams(lane),
@@ -143,7 +143,7 @@ func (l *Ledger) handleLostTable(ctx context.Context, s session, lane subscripti
 }
 
 // Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
-func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)

@@ -9,7 +9,7 @@ import (
 )
 
 // parameters returns the parameter types of the custom statements, asking the server if they are not cached.
-func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error) {
+func (l *TxSink) parameters(ctx context.Context, s session) (*[][]column, error) {
 	if known := l.paramTypes.Load(); known != nil {
 		return known, nil
 	}
@@ -32,7 +32,7 @@ func (l *Ledger) parameters(ctx context.Context, s session) (*[][]column, error)
 }
 
 // types looks up the encoding class of each parameter type OID.
-func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
+func (l *TxSink) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
 	paramTypes := make([][]column, len(all))
 	for i, oids := range all {
 		paramTypes[i] = make([]column, len(oids))
@@ -51,7 +51,7 @@ func (l *Ledger) types(ctx context.Context, s session, all [][]uint32) ([][]colu
 
 // Reach validates the subscription against the database, using the delivery code. It connects, creates any missing
 // tables, runs an empty batch and rolls everything back.
-func (l *Ledger) Reach(ctx context.Context) error {
+func (l *TxSink) Reach(ctx context.Context) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)
@@ -60,7 +60,7 @@ func (l *Ledger) Reach(ctx context.Context) error {
 	return l.failure(l.check(ctx, s))
 }
 
-func (l *Ledger) check(ctx context.Context, s session) error {
+func (l *TxSink) check(ctx context.Context, s session) error {
 	results, err := s.run(ctx, append(begin(), l.internalTablesQuery(), l.describe())...)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (l *Ledger) check(ctx context.Context, s session) error {
 	if _, err := s.run(ctx, append(l.internalDDL(results[len(results)-2]), query{sql: "select"})...); err != nil {
 		return l.addGrantHint(err)
 	}
-	if l.plan.Own() {
+	if l.plan.Custom() {
 		_, err := l.parameters(ctx, s)
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 // effects holds the result of mapping a batch of events: changes to the target table, or calls of custom statements.
 type effects struct {
-	*Ledger
+	*TxSink
 	events     int
 	batch      *sqlsink.Batch
 	keys       [][]string
@@ -24,11 +24,11 @@ type effects struct {
 	paramTypes *[][]column
 }
 
-func (l *Ledger) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
-	e = &effects{Ledger: l, events: len(events)}
+func (l *TxSink) effects(lane subscription.Lane, events []subscription.Event) (e *effects, err error) {
+	e = &effects{TxSink: l, events: len(events)}
 	switch {
 	case len(events) == 0:
-	case l.plan.Own():
+	case l.plan.Custom():
 		e.calls, err = l.plan.Calls(events)
 	default:
 		if e.batch, err = l.plan.Touches(lane, events); err == nil {
@@ -57,7 +57,7 @@ var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 // useCachedSchema loads the cached catalog data. It reports whether that is sufficient for the batch and no DDL is
 // needed.
 func (e *effects) useCachedSchema() bool {
-	e.table, e.paramTypes = e.known.Load(), e.Ledger.paramTypes.Load()
+	e.table, e.paramTypes = e.known.Load(), e.TxSink.paramTypes.Load()
 	if e.batch == nil {
 		return len(e.calls) == 0 || e.paramTypes != nil
 	}

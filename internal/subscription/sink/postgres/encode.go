@@ -55,7 +55,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 		if v.Kind == filter.Time {
 			return micros(v.Text), false, nil
 		}
-		return sqlsink.Moment(v.Text, inUTC), false, nil
+		return sqlsink.FormatTime(v.Text, inUTC), false, nil
 	case bytea:
 		if v.Kind == filter.Bytes {
 			return `\x` + hex.EncodeToString([]byte(v.Text)), false, nil

@@ -13,20 +13,20 @@ import (
 var faults = map[string]subscription.Fault{
 	"22": subscription.FaultEvent, "23": subscription.FaultEvent, "54000": subscription.FaultEvent, "44": subscription.FaultEvent,
 
-	"40001": subscription.FaultPassing, "40P01": subscription.FaultPassing, "55P03": subscription.FaultPassing, "26000": subscription.FaultPassing,
-	"42P05": subscription.FaultPassing, "25P03": subscription.FaultPassing,
+	"40001": subscription.FaultTransient, "40P01": subscription.FaultTransient, "55P03": subscription.FaultTransient, "26000": subscription.FaultTransient,
+	"42P05": subscription.FaultTransient, "25P03": subscription.FaultTransient,
 
 	"57014": subscription.FaultSize, // canceled, including by a timeout
 	"21000": subscription.FaultSize, // two different keys are equal on the server
 
-	"08": subscription.FaultReceiver, "28": subscription.FaultReceiver, "3D": subscription.FaultReceiver, "3F": subscription.FaultReceiver,
-	"42": subscription.FaultReceiver, "53": subscription.FaultReceiver, "57P": subscription.FaultReceiver, "58": subscription.FaultReceiver,
-	"25006": subscription.FaultReceiver,
+	"08": subscription.FaultSink, "28": subscription.FaultSink, "3D": subscription.FaultSink, "3F": subscription.FaultSink,
+	"42": subscription.FaultSink, "53": subscription.FaultSink, "57P": subscription.FaultSink, "58": subscription.FaultSink,
+	"25006": subscription.FaultSink,
 }
 
 func faultOf(e *pgconn.PgError) subscription.Fault {
 	if e.Code == "0A000" && e.Routine == "RevalidateCachedQuery" {
-		return subscription.FaultPassing
+		return subscription.FaultTransient
 	}
 	for n := len(e.Code); n >= 2; n-- {
 		if fault, ok := faults[e.Code[:n]]; ok {
@@ -37,15 +37,15 @@ func faultOf(e *pgconn.PgError) subscription.Fault {
 }
 
 // failure classifies an error. If the server is read-only, it also resets the pool's connections.
-func (l *Ledger) failure(err error) error {
+func (l *TxSink) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: l.pool.secrets.Cut(reason(err))}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Words: l.pool.secrets.Redact(reason(err))}
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
-		f.Words = l.pool.secrets.Cut(errorText(dbErr))
+		f.Words = l.pool.secrets.Redact(errorText(dbErr))
 	}
 	if f.Code == "42703" && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear

@@ -12,10 +12,10 @@ import (
 // disk is full.
 func TestFaults(t *testing.T) {
 	for fault, codes := range map[subscription.Fault][]string{
-		subscription.FaultEvent:   {"22001", "22003", "22P02", "22P05", "23502", "23503", "23505", "23514", "54000"},
-		subscription.FaultPassing: {"40001", "40P01", "55P03", "26000", "42P05"},
-		subscription.FaultSize:    {"57014"},
-		subscription.FaultReceiver: {
+		subscription.FaultEvent:     {"22001", "22003", "22P02", "22P05", "23502", "23503", "23505", "23514", "54000"},
+		subscription.FaultTransient: {"40001", "40P01", "55P03", "26000", "42P05"},
+		subscription.FaultSize:      {"57014"},
+		subscription.FaultSink: {
 			"08006", "25006", "28P01", "3D000", "3F000", "42501", "42703", "42804", "42P01", "42P10", "53100", "53200", "53300",
 			"57P01", "57P02", "57P03", "58030",
 		},
@@ -27,7 +27,7 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	altered := &pgconn.PgError{Code: "0A000", Routine: "RevalidateCachedQuery"}
-	if got := faultOf(altered); got != subscription.FaultPassing {
+	if got := faultOf(altered); got != subscription.FaultTransient {
 		t.Errorf("a column that was altered is fault %d", got)
 	}
 }

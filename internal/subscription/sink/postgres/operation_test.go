@@ -121,7 +121,7 @@ func TestAColumnThatIsAltered(t *testing.T) {
 	s := open(t, db.url, orders)
 	s.commit(event{"", "a", `{"total": 1}`})
 	db.exec("alter table orders alter total type text")
-	failure(t, s.try(event{"", "a", `{"total": "none"}`}), subscription.FaultPassing, "22P02")
+	failure(t, s.try(event{"", "a", `{"total": "none"}`}), subscription.FaultTransient, "22P02")
 	s.commit(event{"", "a", `{"total": "none"}`})
 	if got := db.rows("select total from orders"); got != `[{"total":"none"}]` {
 		t.Error(got)
@@ -151,7 +151,7 @@ func TestReadOnlyServer(t *testing.T) {
 	for f == nil { // until the server has reloaded its settings
 		f = fault()
 	}
-	if f.Fault != subscription.FaultReceiver || !strings.Contains(f.Words, "read only") {
+	if f.Fault != subscription.FaultSink || !strings.Contains(f.Words, "read only") {
 		t.Errorf("%+v", f)
 	}
 }
@@ -232,7 +232,7 @@ func TestShardsShareConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(l.Close)
-		s := &sink{Ledger: l, t: t, lane: subscription.Lane{Subscription: "orders-1", Shard: uint32(shard + 2)}}
+		s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: "orders-1", Shard: uint32(shard + 2)}}
 		all.Go(func() {
 			for n := 0; n < 20; {
 				row, err := l.Load(t.Context(), s.lane)
@@ -241,7 +241,7 @@ func TestShardsShareConnections(t *testing.T) {
 					err = s.try(event{"", fmt.Sprint("k", n%3), `{"total": 1}`}, event{"", fmt.Sprint("k", (n+1)%3), `{}`}, event{"", "z", `{"total": 2}`})
 				}
 				var f *subscription.Failure
-				if err != nil && (!errors.As(err, &f) || f.Fault != subscription.FaultPassing) {
+				if err != nil && (!errors.As(err, &f) || f.Fault != subscription.FaultTransient) {
 					t.Errorf("shard %d: %v", shard, err)
 					return
 				}

@@ -27,7 +27,7 @@ type Pools struct {
 type pool struct {
 	*pgxpool.Pool
 	user    string
-	secrets redact.Words
+	secrets redact.Redactor
 	users   int
 }
 
@@ -46,7 +46,7 @@ func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	}
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "cannot parse the database URL: %s", words.Redact(err.Error()))
 	}
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = defaultMaxConns
@@ -62,7 +62,7 @@ func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	}
 	opened, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Cut(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
 	}
 	of := &pool{Pool: opened, user: config.ConnConfig.User, secrets: words, users: 1}
 	if p.pools == nil {

@@ -83,7 +83,7 @@ func (d *database) rows(sql string) string {
 
 // sink is the TxSink under test, with one lane.
 type sink struct {
-	*Ledger
+	*TxSink
 	t    testing.TB
 	lane subscription.Lane
 	row  subscription.Row
@@ -101,12 +101,12 @@ func openAs(t testing.TB, url, declared string, lane subscription.Lane) *sink {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sink{Ledger: l, t: t, lane: lane}
+	s := &sink{TxSink: l, t: t, lane: lane}
 	s.load()
 	return s
 }
 
-func try(t testing.TB, url, declared string) (*Ledger, error) {
+func try(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
 	to := new(resource.Postgres)
 	if err := json.Unmarshal([]byte(declared), &to.Table); err != nil {

@@ -16,10 +16,10 @@ import (
 // grants, views, foreign keys, triggers, publications and any columns that other writers fill. Only rows that differ
 // are written.
 
-var _ subscription.Rebuilder = (*Ledger)(nil)
+var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Shadow redirects the sink to a shadow table, which is created like the live table.
-func (l *Ledger) Shadow(name string) {
+func (l *TxSink) Shadow(name string) {
 	other := *l.plan
 	if schema, _ := splitName(l.plan.Table); schema != "" {
 		name = schema + "." + name
@@ -30,7 +30,7 @@ func (l *Ledger) Shadow(name string) {
 
 // copyTable returns the statements that create the shadow table. It gains new columns in the same way as the live
 // table.
-func (l *Ledger) copyTable() []query {
+func (l *TxSink) copyTable() []query {
 	text := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 	mark := fmt.Sprintf("comment on table %s is %s", l.target(), text(managedComment))
 	markIfOurs := fmt.Sprintf("begin if obj_description(%s::regclass, 'pg_class') like 'Made by Gesta%%' then execute %s; end if; end",
@@ -42,7 +42,7 @@ func (l *Ledger) copyTable() []query {
 }
 
 // Rebuildable checks that a rebuild is possible by creating a shadow table and rolling back.
-func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
+func (l *TxSink) Rebuildable(ctx context.Context) (notes []string, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return nil, l.failure(err)
@@ -70,14 +70,14 @@ from pg_class c where c.oid = to_regclass($1)`})...)
 	if others := found[0][2]; others != nil {
 		notes = append(notes, fmt.Sprintf("the rebuild is blocked if it must delete a row that a foreign key references; see %s", others))
 	}
-	trial := Ledger{pool: l.pool, plan: l.plan, to: l.to}
+	trial := TxSink{pool: l.pool, plan: l.plan, to: l.to}
 	trial.Shadow("gesta_rebuild_trial")
 	_, err = s.run(ctx, trial.copyTable()...)
 	return notes, l.failure(l.addGrantHint(err))
 }
 
 // Replace copies the shadow table's rows to the live table, while holding locks on the live checkpoints.
-func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
+func (l *TxSink) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return false, l.failure(err)
@@ -87,12 +87,12 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 	return done, l.failure(err)
 }
 
-func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replacement) (done bool, err error) {
+func (l *TxSink) replace(ctx context.Context, s session, r *subscription.Replacement) (done bool, err error) {
 	p, err := l.progress(ctx, s, r, "")
 	if err != nil || p.Done {
 		return err == nil, err
 	}
-	if behind, err := p.Behind(); err != nil || behind > subscription.Soon {
+	if behind, err := p.Behind(); err != nil || behind > subscription.MaxSwitchLag {
 		return false, err
 	}
 	cursors := l.qualified(internalTables[0].name)
@@ -123,7 +123,7 @@ func (l *Ledger) replace(ctx context.Context, s session, r *subscription.Replace
 }
 
 // progress reads the checkpoints of the live subscription and the rebuild.
-func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replacement, lock string) (*sqlsink.Progress, error) {
+func (l *TxSink) progress(ctx context.Context, s session, r *subscription.Replacement, lock string) (*sqlsink.Progress, error) {
 	results, err := s.run(ctx, query{params: []param{text(r.Live), text(r.Rebuilt), number(r.Lanes)},
 		sql: "select subscription, shard, lane, encode(cursor, 'hex'), table_name from " + l.qualified(internalTables[0].name) +
 			" where subscription in ($1, $2) and lane < $3 order by subscription, shard, lane" + lock})
@@ -143,7 +143,7 @@ func (l *Ledger) progress(ctx context.Context, s session, r *subscription.Replac
 
 // switchOver returns the statements that make the live table equal to the shadow table, transfer the checkpoints and
 // drop the shadow table.
-func (l *Ledger) switchOver(live, rebuilt *table, r *subscription.Replacement) []query {
+func (l *TxSink) switchOver(live, rebuilt *table, r *subscription.Replacement) []query {
 	keys, others, added := l.columnsToCopy(live, rebuilt)
 	var all []query
 	for _, c := range added {
@@ -166,7 +166,7 @@ func (l *Ledger) switchOver(live, rebuilt *table, r *subscription.Replacement) [
 
 // columnsToCopy returns the columns to copy from the shadow table. added lists those that must first be added to a
 // managed live table.
-func (l *Ledger) columnsToCopy(live, rebuilt *table) (keys, others, added []*column) {
+func (l *TxSink) columnsToCopy(live, rebuilt *table) (keys, others, added []*column) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		named := func(of sqlsink.Column) bool { return of.Name == c.name }
@@ -199,7 +199,7 @@ func merge(into, from string, keys, others []*column) (all []query) {
 }
 
 // Abandon drops the shadow table.
-func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
+func (l *TxSink) Abandon(ctx context.Context, subscription string) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)
@@ -213,7 +213,7 @@ func (l *Ledger) Abandon(ctx context.Context, subscription string) error {
 
 // dropShadow returns statements that drop the shadow table and pause its checkpoints, so that a late worker cannot
 // recreate it. The rows record which table received the data.
-func (l *Ledger) dropShadow(subscription, into string) []query {
+func (l *TxSink) dropShadow(subscription, into string) []query {
 	return []query{
 		{params: []param{text(subscription), text(into)}, sql: "update " + l.qualified(internalTables[0].name) +
 			" set counter = counter + 1, paused = true, cursor = '', table_name = $2, table_oid = null where subscription = $1"},

@@ -33,7 +33,7 @@ func shadow(t *testing.T, url, declared, name string) *sink {
 		t.Fatal(err)
 	}
 	l.Shadow(name)
-	s := &sink{Ledger: l, t: t, lane: subscription.Lane{Subscription: name, Shard: 1}}
+	s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: name, Shard: 1}}
 	s.load()
 	return s
 }
@@ -112,7 +112,7 @@ func TestRebuildIsBehind(t *testing.T) {
 	last.Wait()
 
 	live.load()
-	live.next = 2 * subscription.Soon
+	live.next = 2 * subscription.MaxSwitchLag
 	live.reach(event{"", "a", `{}`})
 	s = shadow(t, db.url, orders, "orders_rebuild2")
 	s.reach(event{"", "a", `{}`})

@@ -13,12 +13,12 @@ import (
 // recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
 // which the server reports for only a few errors.
-func (l *Ledger) recheckFailure(ctx context.Context, s session, e *effects, err error) error {
+func (l *TxSink) recheckFailure(ctx context.Context, s session, e *effects, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && e.events == 1 {
 		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
 	}
-	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultPassing || f.Fault == subscription.FaultSize {
+	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize {
 		return err
 	}
 	s.rollback()
@@ -26,7 +26,7 @@ func (l *Ledger) recheckFailure(ctx context.Context, s session, e *effects, err 
 	case replacedTable:
 		return subscription.ErrMoved
 	case columnsChanged:
-		f.Fault = subscription.FaultPassing
+		f.Fault = subscription.FaultTransient
 		return f
 	}
 	if f.Fault == subscription.FaultEvent && f.Column == "" && e.batch != nil && e.events == 1 {
@@ -45,7 +45,7 @@ const (
 )
 
 // detectSchemaChange rereads the catalog and compares it with the cache. A replaced table is left for Load to handle.
-func (l *Ledger) detectSchemaChange(ctx context.Context, s session) schemaChange {
+func (l *TxSink) detectSchemaChange(ctx context.Context, s session) schemaChange {
 	if paramTypes := l.paramTypes.Swap(nil); paramTypes != nil {
 		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(paramTypes, now) {
 			return columnsChanged

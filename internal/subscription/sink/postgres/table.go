@@ -57,7 +57,7 @@ func splitName(declared string) (schema, name string) {
 }
 
 // qualified returns the quoted name of a table in the target table's schema.
-func (l *Ledger) qualified(name string) string {
+func (l *TxSink) qualified(name string) string {
 	if schema, _ := splitName(l.plan.Table); schema != "" {
 		return quote(schema) + "." + quote(name)
 	}
@@ -65,7 +65,7 @@ func (l *Ledger) qualified(name string) string {
 }
 
 // target returns the quoted name of the target table.
-func (l *Ledger) target() string {
+func (l *TxSink) target() string {
 	_, name := splitName(l.plan.Table)
 	return l.qualified(name)
 }
@@ -97,7 +97,7 @@ select c.oid::text, a.attname, format_type(a.atttypid, -1), case t.typtype when 
 from pg_class c left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped left join pg_type t on t.oid = a.atttypid
 where c.oid = to_regclass($1) order by a.attnum`
 
-func (l *Ledger) describe() query { return describeTable(l.target()) }
+func (l *TxSink) describe() query { return describeTable(l.target()) }
 
 func describeTable(name string) query {
 	return query{sql: describe, params: []param{text(name)}}
@@ -140,7 +140,7 @@ const managedComment = "Made by Gesta, which adds columns as events bring them u
 
 // create returns the statements that create the table, with the columns whose types are known. It returns nil if the
 // type of a key column is not known yet.
-func (l *Ledger) create(seen sqlsink.Kinds) []query {
+func (l *TxSink) create(seen sqlsink.Kinds) []query {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
 		of := typeOf(&c, seen[c.Name])
@@ -170,7 +170,7 @@ func (l *Ledger) create(seen sqlsink.Kinds) []query {
 
 // add returns a statement that adds a batch's new columns. A column without a configured type gets the type of its
 // first value.
-func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
+func (l *TxSink) add(t *table, seen sqlsink.Kinds) []query {
 	var add []string
 	for _, name := range seen.Names() {
 		c := sqlsink.Column{Name: name}
@@ -189,7 +189,7 @@ func (l *Ledger) add(t *table, seen sqlsink.Kinds) []query {
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events.
-func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
+func (l *TxSink) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
 	t := l.known.Load()
 	if t == nil || t.oid == "" {
 		results, err := s.run(ctx, l.describe())
@@ -209,7 +209,7 @@ func (l *Ledger) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*tab
 	return t, nil
 }
 
-func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch) []query {
+func (l *TxSink) neededDDL(t *table, b *sqlsink.Batch) []query {
 	switch {
 	case l.live != "" && t.oid == "":
 		return l.copyTable()
@@ -231,7 +231,7 @@ func (l *Ledger) neededDDL(t *table, b *sqlsink.Batch) []query {
 
 // runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
 // the table already exists.
-func (l *Ledger) runDDL(ctx context.Context, s session, create bool, change []query) (*table, error) {
+func (l *TxSink) runDDL(ctx context.Context, s session, create bool, change []query) (*table, error) {
 	results, err := s.run(ctx, append(begin(), l.tableLock(), l.describe())...)
 	if err != nil {
 		return nil, err
@@ -248,6 +248,6 @@ func (l *Ledger) runDDL(ctx context.Context, s session, create bool, change []qu
 
 // tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
 // writes if the table has a version column.
-func (l *Ledger) tableLock() query {
+func (l *TxSink) tableLock() query {
 	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + l.target())}}
 }

@@ -37,7 +37,7 @@ func TestColumnTypesAreInferred(t *testing.T) {
 	// A dropped column is not recreated.
 	db.exec(`alter table "Order Log" drop column later`)
 	s.load()
-	failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultReceiver, "42703")
+	failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "42703")
 }
 
 func TestARowForEachEvent(t *testing.T) {
@@ -247,7 +247,7 @@ func TestReach(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", c.declared, err)
 			}
-		} else if f := failure(t, err, subscription.FaultReceiver, c.code); !strings.Contains(f.Words, c.words) {
+		} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Words, c.words) {
 			t.Errorf("%s: %s", c.declared, f.Words)
 		}
 	}
@@ -259,7 +259,7 @@ func TestReach(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := failure(t, l.Reach(t.Context()), subscription.FaultReceiver, "42501"); !strings.Contains(f.Words, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
+	if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "42501"); !strings.Contains(f.Words, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
 		t.Error(f.Words)
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
-type Ledger struct {
+type TxSink struct {
 	pools *Pools
 	pool  *pool
 	url   string
@@ -30,11 +30,11 @@ type Ledger struct {
 	live string
 }
 
-var _ subscription.Ledger = (*Ledger)(nil)
+var _ subscription.TxSink = (*TxSink)(nil)
 
 // Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
 // first use. An error means that the definition is invalid.
-func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
+func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 	const at = "to.postgres"
 	to := s.To.Postgres
 	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
@@ -48,20 +48,20 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Ledger{pools: p, pool: of, url: url, to: to, plan: plan}, nil
+	return &TxSink{pools: p, pool: of, url: url, to: to, plan: plan}, nil
 }
 
 // Close releases the sink's reference to the connection pool.
-func (l *Ledger) Close() { l.pools.release(l.url) }
+func (l *TxSink) Close() { l.pools.release(l.url) }
 
-func (l *Ledger) session(ctx context.Context) (session, error) {
+func (l *TxSink) session(ctx context.Context) (session, error) {
 	c, err := l.pool.Acquire(ctx)
 	return session{c}, err
 }
 
 // Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
 // FaultStop failure. Passing that row to Commit continues with the table in its current state.
-func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+func (l *TxSink) Load(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
 	s, err := l.session(ctx)
 	if err != nil {
 		return subscription.Row{}, l.failure(err)
@@ -71,7 +71,7 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (subscription
 	return row, l.failure(err)
 }
 
-func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
+func (l *TxSink) load(ctx context.Context, s session, lane subscription.Lane) (subscription.Row, error) {
 	if err := l.createInternalTables(ctx, s); err != nil {
 		return subscription.Row{}, err
 	}
@@ -88,14 +88,14 @@ func (l *Ledger) load(ctx context.Context, s session, lane subscription.Lane) (s
 		l.paramTypes.Store(nil)
 		_, err = s.run(ctx, query{sql: "commit"})
 	}
-	if err == nil && !r.Paused && !l.plan.Own() && r.currentOID == "" {
+	if err == nil && !r.Paused && !l.plan.Custom() && r.currentOID == "" {
 		_, err = l.prepare(ctx, s, nil)
 	}
 	return r.Row, err
 }
 
 // Commit writes the events and the next checkpoint in one transaction.
-func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	s, err := l.session(ctx)
 	if err != nil {
 		return l.failure(err)
@@ -105,7 +105,7 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	return l.recheckFailure(ctx, s, e, l.failure(err))
 }
 
-func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) (*effects, error) {
+func (l *TxSink) commit(ctx context.Context, s session, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) (*effects, error) {
 	if known.Lost {
 		l.known.Store(nil)
 	}
@@ -134,7 +134,7 @@ func (l *Ledger) commit(ctx context.Context, s session, lane subscription.Lane, 
 }
 
 // lockAsync locks the row in the background, so that events can be mapped during the round trip.
-func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
+func (l *TxSink) lockAsync(ctx context.Context, s session, lane subscription.Lane) (wait func() (*lockedRow, error)) {
 	var r *lockedRow
 	var err error
 	done := make(chan struct{})
@@ -150,11 +150,11 @@ func (l *Ledger) lockAsync(ctx context.Context, s session, lane subscription.Lan
 }
 
 // finish runs the statements of a batch and commits.
-func (l *Ledger) finish(ctx context.Context, s session, all []query) error {
+func (l *TxSink) finish(ctx context.Context, s session, all []query) error {
 	results, err := s.run(ctx, append(all, query{sql: "commit"})...)
 	switch {
 	case err != nil && outcomeUnknown(err):
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Cut(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, l.pool.secrets.Redact(err.Error()))
 	case replaced(err):
 		return subscription.ErrMoved
 	case err != nil:
@@ -167,7 +167,7 @@ func (l *Ledger) finish(ctx context.Context, s session, all []query) error {
 }
 
 // addGrantHint adds the required GRANT statement to a permission error.
-func (l *Ledger) addGrantHint(err error) error {
+func (l *TxSink) addGrantHint(err error) error {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
 		schema, _ := splitName(l.plan.Table)

@@ -188,8 +188,8 @@ func (w *writer) lacks(s *shape) bool {
 
 // tryWrite runs the statements of an empty batch, so that the server checks names, privileges and the key's unique
 // index.
-func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
-	e := effects{Ledger: l, table: t}
+func (l *TxSink) tryWrite(ctx context.Context, s session, t *table) error {
+	e := effects{TxSink: l, table: t}
 	w := writer{target: l.target(), table: t, keys: e.keyColumns(), batch: &sqlsink.Batch{}}
 	var set []int
 	for i, c := range l.plan.Columns {
@@ -204,7 +204,7 @@ func (l *Ledger) tryWrite(ctx context.Context, s session, t *table) error {
 }
 
 // assumeText returns the column kinds to use when no events are available.
-func (l *Ledger) assumeText() sqlsink.Kinds {
+func (l *TxSink) assumeText() sqlsink.Kinds {
 	k := sqlsink.Kinds{}
 	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
 		k[c.Name] = filter.Text

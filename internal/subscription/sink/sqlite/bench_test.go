@@ -16,7 +16,7 @@ import (
 // throughput relative to the loop.
 func BenchmarkUpsert(b *testing.B) {
 	const batch, keys, rounds = 1000, 50_000, 20
-	files := &Files{Folder: b.TempDir()}
+	files := &Files{Dir: b.TempDir()}
 	s := open(b, files, orders, "o")
 	bare, err := sql.Open("sqlite", dataSourceName(filepath.Join(b.TempDir(), "bare.db"), url.Values{"_txlock": {"immediate"}, "_pragma": {"journal_mode(wal)", "synchronous(full)"}}))
 	if err != nil {

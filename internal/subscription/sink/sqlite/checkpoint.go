@@ -42,7 +42,7 @@ const whereLane = " where subscription = ?1 and shard = ?2 and lane = ?3"
 func laneArgs(lane subscription.Lane) []any { return []any{lane.Subscription, lane.Shard, lane.Number} }
 
 // lock returns the lane's row, creating it if necessary, and the description of the target table.
-func (l *Ledger) lock(ctx context.Context, tx *sql.Tx, lane subscription.Lane) (*lockedRow, *table, error) {
+func (l *TxSink) lock(ctx context.Context, tx *sql.Tx, lane subscription.Lane) (*lockedRow, *table, error) {
 	if err := createInternalTables(ctx, tx); err != nil {
 		return nil, nil, err
 	}
@@ -63,7 +63,7 @@ func (r *lockedRow) moved(known subscription.Row, t *table, batch bool) bool {
 }
 
 // Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
-func (l *Ledger) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
 	return l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if _, _, err := l.lock(ctx, tx, lane); err != nil {
 			return err

@@ -14,7 +14,7 @@ import (
 // faults classifies primary result codes. All others are FaultSink.
 var faults = map[int]subscription.Fault{
 	lib.SQLITE_CONSTRAINT: subscription.FaultEvent, lib.SQLITE_MISMATCH: subscription.FaultEvent, lib.SQLITE_TOOBIG: subscription.FaultEvent,
-	lib.SQLITE_BUSY: subscription.FaultPassing, lib.SQLITE_LOCKED: subscription.FaultPassing, lib.SQLITE_SCHEMA: subscription.FaultPassing,
+	lib.SQLITE_BUSY: subscription.FaultTransient, lib.SQLITE_LOCKED: subscription.FaultTransient, lib.SQLITE_SCHEMA: subscription.FaultTransient,
 }
 
 // columnInMessage extracts the table and column from an error message. SQLite does not report them in any other way.
@@ -26,7 +26,7 @@ func failure(err error, running bool) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultReceiver, Words: err.Error()}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Words: err.Error()}
 	var dbErr *driver.Error
 	if !errors.As(err, &dbErr) {
 		return f

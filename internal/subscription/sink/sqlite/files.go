@@ -23,7 +23,7 @@ var settings = url.Values{"_txlock": {"immediate"}, "_pragma": {
 // Files manages the SQLite files in a directory. Each file is opened once and shared by all its writers.
 type Files struct {
 	// Dir is the directory. It is created together with the first file.
-	Folder string
+	Dir string
 
 	mu   sync.Mutex
 	open map[string]*file
@@ -74,16 +74,16 @@ func (f *Files) acquire(name string) (*file, error) {
 		of.users++
 		return of, nil
 	}
-	if f.Folder == "" {
+	if f.Dir == "" {
 		return nil, errs.New(errs.Invalid, "no directory is configured for SQLite files; use the sqlite setting").With("field", "to.sqlite.file")
 	}
 	if name == "" || name != filepath.Base(name) || name == "." || name == ".." {
 		return nil, errs.New(errs.Invalid, "to.sqlite.file is %.80q; it must be a file name without a directory", name).With("field", "to.sqlite.file")
 	}
-	if err := os.MkdirAll(f.Folder, 0o750); err != nil {
+	if err := os.MkdirAll(f.Dir, 0o750); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot create the directory for SQLite files: %w", err)
 	}
-	of := &file{path: filepath.Join(f.Folder, name), users: 1}
+	of := &file{path: filepath.Join(f.Dir, name), users: 1}
 	var err error
 	if of.DB, err = sql.Open("sqlite", dataSourceName(of.path, settings)); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot open %s: %w", of.path, err)
@@ -142,7 +142,7 @@ func (f *Files) release(name string) {
 
 // Reader opens a file read-only, for a program that embeds the node. Close it before closing the node.
 func (f *Files) Reader(name string) (*sql.DB, error) {
-	return sql.Open("sqlite", dataSourceName(filepath.Join(f.Folder, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
+	return sql.Open("sqlite", dataSourceName(filepath.Join(f.Dir, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
 }
 
 // Size returns the disk usage of the open files, including their write-ahead logs.

@@ -17,10 +17,10 @@ import (
 // A rebuild copies the shadow table's rows into the live table instead of renaming it. This preserves the live table's
 // indexes, views, triggers and any columns that other writers fill. Only rows that differ are written.
 
-var _ subscription.Rebuilder = (*Ledger)(nil)
+var _ subscription.Rebuilder = (*TxSink)(nil)
 
 // Shadow redirects the sink to a shadow table, which is created like the live table.
-func (l *Ledger) Shadow(name string) {
+func (l *TxSink) Shadow(name string) {
 	other := *l.plan
 	other.Table = name
 	l.live, l.plan = l.plan.Table, &other
@@ -28,13 +28,13 @@ func (l *Ledger) Shadow(name string) {
 
 // copyTable creates the shadow table. The live table's indexes and triggers are not copied, so they apply only during
 // the switch.
-func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
+func (l *TxSink) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	live, err := describe(ctx, tx, l.live)
 	if err != nil {
 		return nil, err
 	}
 	if !live.exists {
-		return nil, &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.live, Words: "no such table: " + quote(l.live)}
+		return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: l.live, Words: "no such table: " + quote(l.live)}
 	}
 	var strict bool
 	const ofTable = "select strict from pragma_table_list where schema = 'main' and name = ? collate nocase"
@@ -68,12 +68,12 @@ func (l *Ledger) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	return l.describe(ctx, tx)
 }
 
-func (l *Ledger) hasColumn(columns []sqlsink.Column, name string) bool {
+func (l *TxSink) hasColumn(columns []sqlsink.Column, name string) bool {
 	return slices.ContainsFunc(columns, func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) })
 }
 
 // Rebuildable checks that a rebuild is possible by creating a shadow table and rolling back.
-func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
+func (l *TxSink) Rebuildable(ctx context.Context) (notes []string, err error) {
 	var unfit error
 	err = l.transaction(ctx, false, func(tx *sql.Tx) error {
 		if err := createInternalTables(ctx, tx); err != nil {
@@ -95,7 +95,7 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 		case triggers.Valid:
 			notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", quote(l.plan.Table), triggers.String))
 		}
-		trial := Ledger{files: l.files, file: l.file, to: l.to, plan: l.plan}
+		trial := TxSink{files: l.files, file: l.file, to: l.to, plan: l.plan}
 		trial.Shadow("gesta_rebuild_trial")
 		_, err = trial.copyTable(ctx, tx)
 		return err
@@ -105,12 +105,12 @@ func (l *Ledger) Rebuildable(ctx context.Context) (notes []string, err error) {
 
 // Replace copies the shadow table's rows to the live table. It blocks the live subscription once the rebuild has almost
 // caught up.
-func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
+func (l *TxSink) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
 	p, err := l.replace(ctx, &r)
 	if err != nil || p.Done {
 		return err == nil, err
 	}
-	if behind, err := p.Behind(); err != nil || behind > subscription.Soon {
+	if behind, err := p.Behind(); err != nil || behind > subscription.MaxSwitchLag {
 		return false, err
 	}
 	defer l.file.hold(r.Live)()
@@ -119,7 +119,7 @@ func (l *Ledger) Replace(ctx context.Context, r subscription.Replacement) (done 
 }
 
 // replace performs the switch if the rebuild has caught up.
-func (l *Ledger) replace(ctx context.Context, r *subscription.Replacement) (p *sqlsink.Progress, err error) {
+func (l *TxSink) replace(ctx context.Context, r *subscription.Replacement) (p *sqlsink.Progress, err error) {
 	err = l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if p, err = l.progress(ctx, tx, r); err != nil || p.Done {
 			return err
@@ -142,7 +142,7 @@ func (l *Ledger) replace(ctx context.Context, r *subscription.Replacement) (p *s
 }
 
 // progress reads the checkpoints of the live subscription and the rebuild.
-func (l *Ledger) progress(ctx context.Context, tx *sql.Tx, r *subscription.Replacement) (*sqlsink.Progress, error) {
+func (l *TxSink) progress(ctx context.Context, tx *sql.Tx, r *subscription.Replacement) (*sqlsink.Progress, error) {
 	found, err := tx.QueryContext(ctx, `select subscription, shard || '/' || lane, cursor, coalesce(table_name, '') from gesta_cursors
 		where subscription in (?, ?) and lane < ?`, r.Live, r.Rebuilt, r.Lanes)
 	if err != nil {
@@ -162,7 +162,7 @@ func (l *Ledger) progress(ctx context.Context, tx *sql.Tx, r *subscription.Repla
 }
 
 // switchOver makes the live table equal to the shadow table, transfers the checkpoints and drops the shadow table.
-func (l *Ledger) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
+func (l *TxSink) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
 	keys, others, err := l.columnsToCopy(ctx, tx, live, rebuilt)
 	if err != nil {
 		return err
@@ -191,7 +191,7 @@ func (l *Ledger) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *tabl
 }
 
 // columnsToCopy returns the columns to copy from the shadow table. It adds missing ones to a managed live table.
-func (l *Ledger) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
+func (l *TxSink) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		switch {
@@ -227,7 +227,7 @@ func merge(into, from string, keys, others []*column) (all []string) {
 }
 
 // Abandon drops the shadow table.
-func (l *Ledger) Abandon(ctx context.Context, sub string) error {
+func (l *TxSink) Abandon(ctx context.Context, sub string) error {
 	return l.transaction(ctx, true, func(tx *sql.Tx) error {
 		if err := createInternalTables(ctx, tx); err != nil {
 			return err
@@ -238,7 +238,7 @@ func (l *Ledger) Abandon(ctx context.Context, sub string) error {
 
 // dropShadow drops the shadow table and pauses its checkpoints, so that a late worker cannot recreate it. The rows
 // record which table received the data.
-func (l *Ledger) dropShadow(ctx context.Context, tx *sql.Tx, sub, into string) error {
+func (l *TxSink) dropShadow(ctx context.Context, tx *sql.Tx, sub, into string) error {
 	_, err := tx.ExecContext(ctx, `update gesta_cursors set counter = counter + 1, paused = 1, cursor = x'', table_name = ?2, mark = null
 		where subscription = ?1`, sub, into)
 	if err != nil {

@@ -32,7 +32,7 @@ func shadow(t *testing.T, files *Files, declared, name string) *sink {
 		t.Fatal(err)
 	}
 	l.Shadow(name)
-	s := &sink{Ledger: l, t: t, lane: subscription.Lane{Subscription: name, Shard: 1}}
+	s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: name, Shard: 1}}
 	s.load()
 	return s
 }
@@ -47,7 +47,7 @@ func (s *sink) replace(want bool) {
 
 // TestRebuild rebuilds a table twice, and checks that it gets the rebuilt rows and keeps its dependent objects.
 func TestRebuild(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	live := open(t, files, orders, "o")
 	paid := []event{{"", "007", `{"total": 1}`}, {"", "b", `{"total": 2}`}, {"", "d", `{"total": 4.5}`}}
 	live.reach(paid...)
@@ -92,7 +92,7 @@ func TestRebuild(t *testing.T) {
 
 // TestRebuildIsBehind checks that the live table is blocked briefly for the last events.
 func TestRebuildIsBehind(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	live := open(t, files, orders, "o")
 	live.reach(event{"", "a", `{}`}, event{"", "b", `{}`})
 	s := shadow(t, files, orders, "orders_rebuild")
@@ -123,7 +123,7 @@ func TestRebuildOfOtherTables(t *testing.T) {
 		"the user's": `{"table": "u", "upsert": {"id": "key"}, "columns": {"total": "data.total"}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			files := &Files{Folder: t.TempDir()}
+			files := &Files{Dir: t.TempDir()}
 			all := []event{{"", "007", `{"total": 1}`}, {"", "b", `{"total": 2}`}, {"Gone", "b", `{}`}}
 			table := "t"
 			if name == "the user's" {
@@ -148,7 +148,7 @@ func TestRebuildOfOtherTables(t *testing.T) {
 }
 
 func TestNotRebuildable(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	live := open(t, files, orders, "o")
 	live.exec(`drop table "Order s"`)
 	if _, err := live.Rebuildable(t.Context()); errs.CodeOf(err) != errs.Invalid {

@@ -18,14 +18,14 @@ import (
 
 // sink is the TxSink under test, with one lane.
 type sink struct {
-	*Ledger
+	*TxSink
 	t    testing.TB
 	lane subscription.Lane
 	row  subscription.Row
 	next uint64
 }
 
-func try(t testing.TB, files *Files, declared string) (*Ledger, error) {
+func try(t testing.TB, files *Files, declared string) (*TxSink, error) {
 	t.Helper()
 	to := &resource.SQLite{File: "a b%?#.db"}
 	if err := json.Unmarshal([]byte(declared), &to.Table); err != nil {
@@ -44,7 +44,7 @@ func open(t testing.TB, files *Files, declared, sub string) *sink {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sink{Ledger: l, t: t, lane: subscription.Lane{Subscription: sub, Shard: 1}}
+	s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: sub, Shard: 1}}
 	s.load()
 	return s
 }
@@ -140,7 +140,7 @@ func failure1(t testing.TB, err error, fault subscription.Fault, column string) 
 const orders = `{"table": "Order s", "upsert": {"id": "key"}, "columns": {"total": "data.total", "paid_at": "recorded"}, "delete": "type == \"Gone\""}`
 
 func TestUpsert(t *testing.T) {
-	s := open(t, &Files{Folder: filepath.Join(t.TempDir(), "new")}, orders, "o")
+	s := open(t, &Files{Dir: filepath.Join(t.TempDir(), "new")}, orders, "o")
 	if got := s.rows(`select count(*) from "Order s"`); got != "{0}" {
 		t.Errorf("the table is there from the start: %s", got)
 	}
@@ -162,7 +162,7 @@ func TestUpsert(t *testing.T) {
 }
 
 func TestARowForEachEvent(t *testing.T) {
-	s := open(t, &Files{Folder: t.TempDir()}, `{"table": "log"}`, "o")
+	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "log"}`, "o")
 	s.commit(event{"A", "k", `{"n": 1.0}`}, event{"B", "k", "text"})
 	want := `{1, 1, "orders", "k", 1, "e1", "A", 0, "2026-01-02T03:04:05.123456Z", interface {}(nil), "", "", "[\"eu\"]", "{}", "{\"n\": 1.0}"}`
 	if got := s.rows("select * from log"); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, `"text"}`) {
@@ -172,7 +172,7 @@ func TestARowForEachEvent(t *testing.T) {
 
 // TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
 func TestRemovedStreams(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	lines := open(t, files, `{"table": "lines", "upsert": {"id": {"value": "key", "type": "integer"}, "line": "data.line"}, "columns": {"n": "data.n"}}`, "lines")
 	log := open(t, files, `{"table": "log"}`, "log")
 	for _, s := range []*sink{lines, log} {
@@ -189,7 +189,7 @@ func TestRemovedStreams(t *testing.T) {
 }
 
 func TestMembers(t *testing.T) {
-	s := open(t, &Files{Folder: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"Gone\""}`, "o")
+	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"Gone\""}`, "o")
 	s.commit(event{"", "", `{"key": {"id": 7}, "after": {"id": 7, "a": 1}}`}, event{"", "", `{"key": {"id": 7}, "after": {"b": "x"}, "unchanged": ["a"]}`})
 	if got := s.rows("select id, a, b from t"); got != `{"7", 1, "x"}` {
 		t.Error(got)
@@ -199,7 +199,7 @@ func TestMembers(t *testing.T) {
 }
 
 func TestExistingTables(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, `{"table": "log"}`, "x")
 	s.exec(`create table customers (id text primary key, name text not null, mail text unique, n integer, check (n is null or n > 0));
 		create table bad (id decimal primary key); create table whole (id integer primary key, v int); create table plain (id text, v int)`)
@@ -246,7 +246,7 @@ func TestExistingTables(t *testing.T) {
 
 // TestPeek checks that Peek creates no file and sees the committed checkpoint.
 func TestPeek(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	lane := subscription.Lane{Subscription: "s", Shard: 1}
 	l, err := try(t, files, `{"table":"orders"}`)
 	if err != nil {
@@ -255,7 +255,7 @@ func TestPeek(t *testing.T) {
 	if row, err := l.Peek(t.Context(), lane); err != nil || row.Counter != 0 || len(row.Cursor) > 0 {
 		t.Errorf("without a file: %+v %v", row, err)
 	}
-	if made, err := os.ReadDir(files.Folder); err != nil || len(made) > 0 {
+	if made, err := os.ReadDir(files.Dir); err != nil || len(made) > 0 {
 		t.Errorf("it made %v %v", made, err)
 	}
 	s := open(t, files, `{"table":"orders"}`, "s")
@@ -269,7 +269,7 @@ func TestPeek(t *testing.T) {
 }
 
 func TestStatements(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	open(t, files, `{"table": "log"}`, "x").exec("create table totals (id text primary key, total any) strict")
 	s := open(t, files, `{"statements": {"Placed": {"sql": "insert into totals values ($1, $2)", "args": ["key", "data.total"]}, "Added": {"sql": "update totals set total = total + ?2 where id = ?1", "args": ["key", "data.n"]}}}`, "s")
 	s.commit(event{"Placed", "a", `{"total": 1.5}`}, event{"Added", "a", `{"n": 2}`}, event{"Other", "a", `{}`})
@@ -282,7 +282,7 @@ func TestStatements(t *testing.T) {
 }
 
 func TestVersion(t *testing.T) {
-	s := open(t, &Files{Folder: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"v": "data.v", "a": "data.a"}, "version": "v", "delete": "type == \"Gone\""}`, "o")
+	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"v": "data.v", "a": "data.a"}, "version": "v", "delete": "type == \"Gone\""}`, "o")
 	s.commit(event{"", "", `{"id": 1, "v": 5, "a": 1}`})
 	s.commit(event{"", "", `{"id": 1, "v": 4, "a": 2}`})
 	if got := s.rows("select v, a from t"); got != "{5, 1}" {
@@ -300,7 +300,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTwoWorkersAndAPause(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	old, replacement := open(t, files, orders, "o"), open(t, files, orders, "o")
 	old.commit(event{"", "a", `{}`})
 	if err := replacement.try(); !errors.Is(err, subscription.ErrMoved) {
@@ -322,7 +322,7 @@ func TestTwoWorkersAndAPause(t *testing.T) {
 }
 
 func TestATableThatIsLost(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	s.commit(event{"", "a", `{}`})
 	for _, lose := range []string{`drop table "Order s"`, `create table "Order s" (id text primary key, total any, paid_at text)`} {
@@ -356,7 +356,7 @@ func TestATableThatIsLost(t *testing.T) {
 }
 
 func TestAnotherProgramHoldsTheFile(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	other, err := sql.Open("sqlite", dataSourceName(s.file.path, map[string][]string{"_txlock": {"immediate"}}))
 	if err != nil {
@@ -368,7 +368,7 @@ func TestAnotherProgramHoldsTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.exec("pragma busy_timeout = 10")
-	failure1(t, s.try(event{"", "a", `{}`}), subscription.FaultPassing, "")
+	failure1(t, s.try(event{"", "a", `{}`}), subscription.FaultTransient, "")
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
@@ -376,7 +376,7 @@ func TestAnotherProgramHoldsTheFile(t *testing.T) {
 }
 
 func TestWALIsTruncated(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	for range 20 {
 		s.commit(event{"", "a", `{"total": "` + strings.Repeat("x", 1<<16) + `"}`})
@@ -390,7 +390,7 @@ func TestWALIsTruncated(t *testing.T) {
 
 func TestInvalidFiles(t *testing.T) {
 	for _, name := range []string{"", "..", "../x.db", "a/b.db"} {
-		if _, err := (&Files{Folder: t.TempDir()}).acquire(name); err == nil {
+		if _, err := (&Files{Dir: t.TempDir()}).acquire(name); err == nil {
 			t.Errorf("%q is a file's name", name)
 		}
 	}
@@ -400,7 +400,7 @@ func TestInvalidFiles(t *testing.T) {
 }
 
 func TestManagedTableColumns(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a"}}`, "o").commit(event{"E", "1", `{"a": 1, "b": 2}`})
 	more := open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a", "b": "data.b"}}`, "o")
 	more.commit(event{"E", "2", `{"a": 1, "b": 2}`})
@@ -408,14 +408,14 @@ func TestManagedTableColumns(t *testing.T) {
 		t.Errorf("newly configured column: %s, want %s", got, want)
 	}
 	more.exec("alter table t drop column b")
-	failure1(t, more.try(event{"E", "3", `{"b": 3}`}), subscription.FaultReceiver, "")
+	failure1(t, more.try(event{"E", "3", `{"b": 3}`}), subscription.FaultSink, "")
 	if err := more.Reach(t.Context()); err == nil {
 		t.Error("want a failure for a dropped column")
 	}
 }
 
 func TestFileRemovedMeanwhile(t *testing.T) {
-	files := &Files{Folder: t.TempDir()}
+	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	s.commit(event{"Placed", "1", `{"total": 1}`})
 	for _, part := range []string{"", "-wal", "-shm"} {

@@ -47,7 +47,7 @@ var (
 	checks = regexp.MustCompile(`(?i)\bcheck\s*\(`)
 )
 
-func (l *Ledger) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
+func (l *TxSink) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
 	return describe(ctx, tx, l.plan.Table)
 }
 
@@ -97,7 +97,7 @@ func typeOf(c *sqlsink.Column) string {
 }
 
 // ensureTable creates the table, or adds the columns that are new in the definition or the batch, if permitted.
-func (l *Ledger) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
+func (l *TxSink) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
 	if err := checkFieldNames(names); err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (l *Ledger) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*
 
 // add records a column in gesta_columns and creates it if it is missing. A column that was recorded earlier has been
 // dropped by the user and is not recreated.
-func (l *Ledger) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
+func (l *TxSink) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
 	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
 	if err != nil || t.find(c.Name) != nil {
 		return false, err
@@ -165,7 +165,7 @@ func checkFieldNames(names []string) error {
 	return nil
 }
 
-func (l *Ledger) create() string {
+func (l *TxSink) create() string {
 	var columns, keys []string
 	for _, c := range l.plan.Keys {
 		of := typeOf(&c)
@@ -181,13 +181,13 @@ func (l *Ledger) create() string {
 }
 
 // checkKeys rejects a table whose key column would convert the values that it is given.
-func (l *Ledger) checkKeys(t *table) error {
+func (l *TxSink) checkKeys(t *table) error {
 	for _, k := range l.plan.Keys {
 		c := t.find(k.Name)
 		if c == nil || t.mark != "" || c.affinity == text || c.affinity == blob || c.affinity == integer && (k.Whole || k.Type != "") {
 			continue
 		}
-		return &subscription.Failure{Fault: subscription.FaultReceiver, Table: l.plan.Table, Column: k.Name, Words: fmt.Sprintf(
+		return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Column: k.Name, Words: fmt.Sprintf(
 			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
 	}
 	return nil

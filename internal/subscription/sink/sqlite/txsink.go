@@ -17,7 +17,7 @@ import (
 )
 
 // TxSink writes a subscription's events to a file. It may be used by several lanes, whose batches are serialized.
-type Ledger struct {
+type TxSink struct {
 	files *Files
 	file  *file
 	to    *resource.SQLite
@@ -26,10 +26,10 @@ type Ledger struct {
 	live string
 }
 
-var _ subscription.Ledger = (*Ledger)(nil)
+var _ subscription.TxSink = (*TxSink)(nil)
 
 // Open returns the sink for a subscription. An error means that the definition is invalid or the directory is unusable.
-func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
+func (f *Files) Open(s *resource.Subscription) (*TxSink, error) {
 	to := s.To.SQLite
 	plan, err := sqlsink.Compile(&to.Table, "to.sqlite", s.WithState)
 	if err != nil {
@@ -44,15 +44,15 @@ func (f *Files) Open(s *resource.Subscription) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Ledger{files: f, file: of, to: to, plan: plan}, nil
+	return &TxSink{files: f, file: of, to: to, plan: plan}, nil
 }
 
 // Close releases the sink's reference to the file.
-func (l *Ledger) Close() { l.files.release(l.to.File) }
+func (l *TxSink) Close() { l.files.release(l.to.File) }
 
 // transaction runs f while holding the file's write lock. It commits if keep is set and f succeeds, and rolls back
 // otherwise.
-func (l *Ledger) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) error) error {
+func (l *TxSink) transaction(ctx context.Context, keep bool, f func(tx *sql.Tx) error) error {
 	if err := l.file.reopenIfReplaced(ctx); err != nil {
 		return failure(err, false)
 	}
@@ -81,7 +81,7 @@ func commitFailure(err error) error {
 }
 
 // Load returns the lane's row. It also returns the row with a FaultStop failure.
-func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
+func (l *TxSink) Load(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	var lost error
 	err = l.transaction(ctx, true, func(tx *sql.Tx) error {
 		r, t, err := l.lock(ctx, tx, lane)
@@ -102,7 +102,7 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscrip
 				return err
 			}
 		}
-		if !l.plan.Own() {
+		if !l.plan.Custom() {
 			_, err = l.ensureTable(ctx, tx, nil)
 		}
 		row = r.Row
@@ -115,7 +115,7 @@ func (l *Ledger) Load(ctx context.Context, lane subscription.Lane) (row subscrip
 }
 
 // Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.
-func (l *Ledger) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
+func (l *TxSink) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	if _, err := os.Stat(l.file.path); errors.Is(err, fs.ErrNotExist) {
 		return row, nil
 	}
@@ -133,13 +133,13 @@ func (l *Ledger) Peek(ctx context.Context, lane subscription.Lane) (row subscrip
 }
 
 // Commit writes the events and the next checkpoint in one transaction.
-func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
 	var batch *sqlsink.Batch
 	var calls []sqlsink.Call
 	var err error
 	switch {
 	case len(events) == 0:
-	case l.plan.Own():
+	case l.plan.Custom():
 		calls, err = l.plan.Calls(events)
 	default:
 		batch, err = l.plan.Touches(lane, events)
@@ -177,13 +177,13 @@ func (l *Ledger) Commit(ctx context.Context, lane subscription.Lane, known subsc
 }
 
 // Reach validates the subscription against the file, using the delivery code, and rolls everything back.
-func (l *Ledger) Reach(ctx context.Context) error {
+func (l *TxSink) Reach(ctx context.Context) error {
 	return l.transaction(ctx, false, func(tx *sql.Tx) error {
 		if err := createInternalTables(ctx, tx); err != nil {
 			return err
 		}
 		w := &writer{ctx: ctx, tx: tx, plan: l.plan, statements: map[string]*sql.Stmt{}}
-		if l.plan.Own() {
+		if l.plan.Custom() {
 			return w.tryCalls()
 		}
 		t, err := l.ensureTable(ctx, tx, nil)

@@ -69,7 +69,7 @@ func (c *column) write(v filter.Result) (any, error) {
 			return v.Text == "true", nil
 		}
 	case filter.Time:
-		return sqlsink.Moment(v.Text, sortable), nil
+		return sqlsink.FormatTime(v.Text, sortable), nil
 	case filter.Number:
 		if c.affinity != text && c.affinity != blob {
 			return number(v.Text, c.affinity == float), nil

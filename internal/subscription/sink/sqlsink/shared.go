@@ -28,7 +28,7 @@ func ReadKey(text string) (key []string) {
 
 // FormatTime reformats an RFC 3339 time in UTC, truncated to microseconds as databases store it. It returns other
 // strings unchanged.
-func Moment(s, layout string) string {
+func FormatTime(s, layout string) string {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
 		return s
@@ -84,6 +84,6 @@ func Lost(table, target string, gone bool) *subscription.Failure {
 
 // Missing returns the failure for a table that does not exist and may not be created.
 func Missing(table, target string) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultReceiver, Table: table,
+	return &subscription.Failure{Fault: subscription.FaultSink, Table: table,
 		Words: "table " + target + " does not exist; create it, or remove no_create"}
 }

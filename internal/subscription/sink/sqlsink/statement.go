@@ -71,7 +71,7 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 		for _, s := range list {
 			call := Call{Statement: s, Args: make([]filter.Result, len(s.args))}
 			for a, arg := range s.args {
-				if call.Args[a], err = arg.Of(&m.scope); err != nil {
+				if call.Args[a], err = arg.Eval(&m.scope); err != nil {
 					return nil, Refuse("", err)
 				}
 			}
@@ -82,4 +82,4 @@ func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 }
 
 // Custom reports whether the plan consists of custom statements.
-func (p *Plan) Own() bool { return p.statements != nil }
+func (p *Plan) Custom() bool { return p.statements != nil }

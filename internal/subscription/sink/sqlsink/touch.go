@@ -49,7 +49,7 @@ type mapping struct {
 
 type expression struct{ *filter.Value }
 
-func (e expression) of(m *mapping) (filter.Result, error) { return e.Of(&m.scope) }
+func (e expression) of(m *mapping) (filter.Result, error) { return e.Eval(&m.scope) }
 
 type shard struct{}
 
@@ -240,7 +240,7 @@ func (m *mapping) values() (values []filter.Result, err error) {
 
 // appendFields adds the fields of the columns object to values. It skips key columns, which already have their values.
 func (m *mapping) appendFields(values []filter.Result) ([]filter.Result, error) {
-	object, err := m.members.Of(&m.scope)
+	object, err := m.members.Eval(&m.scope)
 	switch {
 	case err != nil:
 		return nil, Refuse("", err)
@@ -271,7 +271,7 @@ func (m *mapping) omitUnchanged(values []filter.Result) error {
 	if m.unchanged == nil || !m.scope.Mentions(`"unchanged"`) {
 		return nil
 	}
-	names, err := m.unchanged.Of(&m.scope)
+	names, err := m.unchanged.Eval(&m.scope)
 	if err != nil {
 		return Refuse("", err)
 	}
