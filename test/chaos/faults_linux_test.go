@@ -70,7 +70,7 @@ func (r *round) slow(n *node, by time.Duration) {
 func (r *round) unsynced(n *node, group uint32) {
 	folder, stopped := "shards/0001", "shard 1 stopped"
 	if group == 0 {
-		folder, stopped = "meta", "the meta group stopped"
+		folder, stopped = "meta", "meta group stopped"
 	}
 	n.fault("fail sync %s/%s/* EIO 1", n.data, folder)
 	if group == 0 {
