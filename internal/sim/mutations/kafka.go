@@ -5,8 +5,8 @@ var Kafka = []Mutation{
 	{
 		Rule: "kafka: a transaction whose commit request was retried is treated as committed",
 		File: "internal/kafka/producer.go",
-		Old:  "	if p.lost.Load() { // an answer came after",
-		New:  "	if false { // an answer came after",
+		Old:  "	if p.lost.Load() { // the response arrived only after",
+		New:  "	if false { // the response arrived only after",
 		Test: producers, Why: elsewhere,
 	},
 	{
@@ -39,7 +39,7 @@ var Kafka = []Mutation{
 	},
 	{
 		Rule: "sink kafka: the checkpoint is read before the transactional ID is fenced",
-		File: "internal/subscription/sink/kafka/cursors.go",
+		File: "internal/subscription/sink/kafka/checkpointtopic.go",
 		Old: `	p, mark, err := l.cluster.TakeOver(ctx, id, append(written, at))
 	if err != nil {
 		return nil, nil, err
@@ -60,7 +60,7 @@ var Kafka = []Mutation{
 	},
 	{
 		Rule: "sink kafka: the checkpoint is read only up to the first marker",
-		File: "internal/subscription/sink/kafka/cursors.go",
+		File: "internal/subscription/sink/kafka/checkpointtopic.go",
 		Old:  "if last = one.Offset; mark.Is(one) {",
 		New:  "if last = one.Offset; one.Attrs.IsControl() {",
 		Test: sinks, Why: elsewhere,
@@ -68,28 +68,28 @@ var Kafka = []Mutation{
 	{
 		Rule: "backed: a new leader validates appends before the log has caught up",
 		File: "internal/source/backed/core.go",
-		Old:  "	c.phase, c.awaited = marked, marks",
-		New:  "	c.phase, c.awaited = marked, nil",
+		Old:  "	c.phase, c.awaited = catchingUp, marks",
+		New:  "	c.phase, c.awaited = catchingUp, nil",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: markers from another writer are accepted",
 		File: "internal/source/backed/core.go",
-		Old:  "capture.Mark{Part: m.Part, Writer: m.Writer}]; !ok || epoch < m.Epoch {",
-		New:  "capture.Mark{Part: m.Part, Writer: m.Writer}]; !ok && epoch < m.Epoch {",
+		Old:  "source.Mark{Part: m.Part, Writer: m.Writer}]; !ok || epoch < m.Epoch {",
+		New:  "source.Mark{Part: m.Part, Writer: m.Writer}]; !ok && epoch < m.Epoch {",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: the writer continues after an unknown outcome",
 		File: "internal/source/backed/core.go",
-		Old:  "	case over || errors.Is(err, ErrUnknown):\n		c.giveUp(now, err)",
+		Old:  "	case over || errors.Is(err, ErrUnknown):\n		c.abandonWriter(now, err)",
 		New:  "	case over || errors.Is(err, ErrUnknown):",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: an append is no longer tracked as in flight after its deadline",
 		File: "internal/source/backed/core.go",
-		Old:  "	if a.state != written && !a.unsure && !a.came {",
+		Old:  "	if a.state != written && !a.maybeWritten && !a.readBack {",
 		New:  "	if true {",
 		Test: topics, Why: elsewhere,
 	},
@@ -107,30 +107,30 @@ var Kafka = []Mutation{
 	{
 		Rule: "backed: conditional appends are not serialized",
 		File: "internal/source/backed/core.go",
-		Old:  "		if l.busy > 0 && !(l.free && a.free) || c.under[a.name] != nil {",
-		New:  "		if c.under[a.name] != nil {",
+		Old:  "		if l.busy > 0 && !(l.unconditional && a.unconditional) || c.inFlight[a.identity] != nil {",
+		New:  "		if c.inFlight[a.identity] != nil {",
 		Test: topics, Why: elsewhere,
 	},
 	{
 		Rule: "backed: a decision's reply and state are not logged before its event is written",
 		File: "internal/source/backed/core.go",
-		Old:  "	case a.Commit.LeavesBeside():\n",
+		Old:  "	case a.Commit.HasDecisionData():\n",
 		New:  "	case false:\n",
 		Test: topics + "/decisions", Why: elsewhere,
 	},
 	{
 		Rule: "backed: the state of a decision is used despite an interleaved write",
 		File: "internal/shard/build.go",
-		Old:  "	if beside.State != nil && beside.Revision == revision {",
-		New:  "	if beside.State != nil {",
-		Test: "./internal/shard -run TestBesideComesWithItsEvent", Why: elsewhere,
+		Old:  "	if attached.State != nil && attached.Revision == revision {",
+		New:  "	if attached.State != nil {",
+		Test: "./internal/shard -run TestAttachmentsFollowTheirEvent", Why: elsewhere,
 	},
 	{
 		Rule: "backed: attempted IDs expire as early as other IDs",
-		File: "internal/shard/judge.go",
+		File: "internal/shard/validate.go",
 		Old:  "same && (expected || t.call.Try)",
 		New:  "same && expected",
-		Test: "./internal/shard -run TestTriedIdsStayKnown", Why: elsewhere,
+		Test: "./internal/shard -run TestTriedIDsStayKnown", Why: elsewhere,
 	},
 }
 

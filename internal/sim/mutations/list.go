@@ -16,8 +16,8 @@ var List = []Mutation{
 	{
 		Rule: "durable: an entry is acknowledged before it is synced",
 		File: "internal/seglog/append.go",
-		Old:  "	if err := t.file.f.SyncData(); err != nil {\n		return l.poison(\"sync \"+t.file.path, err)\n	}\n	t.took(",
-		New:  "	t.took(",
+		Old:  "	if err := t.file.f.SyncData(); err != nil {\n		return l.poison(\"sync \"+t.file.path, err)\n	}\n	t.advance(",
+		New:  "	t.advance(",
 	},
 	{
 		Rule: "durable: data recovered from the page cache after a restart is not rewritten",
@@ -28,8 +28,8 @@ var List = []Mutation{
 	{
 		Rule: "vote: term and vote are sent before they are synced",
 		File: "internal/replica/state.go",
-		Old:  "s.dead = s.file.SyncData()",
-		New:  "s.dead = nil",
+		Old:  "s.failed = s.file.SyncData()",
+		New:  "s.failed = nil",
 	},
 	{
 		Rule: "vote: the hard state is not saved with a new term",
@@ -134,8 +134,8 @@ var List = []Mutation{
 	{
 		Rule: "histories: entries of one term are not compared",
 		File: "internal/replica/compare.go",
-		Old:  "func unlike(a, b uint32) bool { return ",
-		New:  "func unlike(a, b uint32) bool { return false && ",
+		Old:  "func fingerprintsDiffer(a, b uint32) bool { return ",
+		New:  "func fingerprintsDiffer(a, b uint32) bool { return false && ",
 	},
 	{
 		Rule: "salvage: a sole voter continues with a truncated log",
@@ -188,7 +188,7 @@ var List = []Mutation{
 	{
 		Rule: "confirm: a sole voter responds before it knows the commit index",
 		File: "internal/replica/replica.go",
-		Old:  "		if r.newest != r.term {",
+		Old:  "		if r.appliedTerm != r.term {",
 		New:  "	if false {",
 	},
 	{
@@ -205,19 +205,19 @@ var List = []Mutation{
 	},
 	{
 		Rule: "validate: conditions are checked against applied state, ignoring proposed entries",
-		File: "internal/shard/judge.go",
+		File: "internal/shard/validate.go",
 		Old:  "		if h, ok := c.proposed.head(s.Topic, s.Key); ok {",
 		New:  "		if h, ok := c.proposed.head(s.Topic, s.Key); false && ok {",
 	},
 	{
 		Rule: "validate: ids in memory are not consulted",
-		File: "internal/shard/judge.go",
-		Old:  "	if o, same, any := c.known(t); any {",
-		New:  "	if o, same, any := c.known(t); false && any {",
+		File: "internal/shard/validate.go",
+		Old:  "	if o, same, any := c.findDuplicate(t); any {",
+		New:  "	if o, same, any := c.findDuplicate(t); false && any {",
 	},
 	{
 		Rule: "validate: ids in flight are not consulted",
-		File: "internal/shard/judge.go",
+		File: "internal/shard/validate.go",
 		Old:  "		if _, flying := c.proposed.ids[h]; flying {",
 		New:  "		if _, flying := c.proposed.ids[h]; false && flying {",
 	},
@@ -282,12 +282,12 @@ var List = []Mutation{
 	{
 		Rule: "segments: a fetched file is used before it is synced",
 		File: "internal/shard/fetch.go",
-		Old:  "	return storing(errors.Join(w.file.SyncData(), w.file.Close()), w.path)",
-		New:  "	return storing(w.file.Close(), w.path)",
+		Old:  "	return diskError(errors.Join(w.file.SyncData(), w.file.Close()), w.path)",
+		New:  "	return diskError(w.file.Close(), w.path)",
 	},
 	{
 		Rule: "removals: removed events are returned while the files still contain them",
-		File: "internal/shard/lost.go",
+		File: "internal/shard/removalstate.go",
 		Old:  "	return i > 0 && l.hidden[i-1].Gone.Has(offset)",
 		New:  "	return false && l.hidden[i-1].Gone.Has(offset)",
 	},
@@ -302,12 +302,12 @@ var List = []Mutation{
 	{
 		Rule: "removals: a file takes the newest removal's generation, regardless of which removal lists its events",
 		File: "internal/shard/compact.go",
-		Old:  "		removal := l.due(list.Segment)",
+		Old:  "		removal := l.newestFor(list.Segment)",
 		New:  "		removal := l.at",
 	},
 	{
 		Rule: "removals: pending work is taken from the state recorded when a removal was applied",
-		File: "internal/shard/loadlost.go",
+		File: "internal/shard/loadremovals.go",
 		Old:  "kept && l.Segment >= r.Entry && generation < l.Removal {",
 		New:  "kept && l.Segment >= r.Entry && generation < l.Removal && false {",
 	},
@@ -316,7 +316,7 @@ var List = []Mutation{
 		File: "internal/replica/snapshot.go",
 		Old:  "s.log.Compacted()+1, s.broken)",
 		New:  "s.broken)",
-		Test: "./internal/shard -run TestCompactedSegmentsGoAsFiles",
+		Test: "./internal/shard -run TestCompactedSegmentsAreSentAsFiles",
 		Why:  "simulations with removals are long, and only one in several hundred has a replica with so little lag",
 	},
 	{
@@ -337,10 +337,10 @@ var List = []Mutation{
 	},
 	{
 		Rule: "removals: a log is repaired without the removal that its new segment depends on",
-		File: "internal/shard/mend.go",
+		File: "internal/shard/repair.go",
 		Old:  "range append(r.unsealed, g) {",
 		New:  "range []seglog.Gap{g} {",
-		Test: "./internal/shard -run TestMendWhatOthersRemoved",
+		Test: "./internal/shard -run TestRepairOfRemovedSegment",
 		Why:  "it requires losing the same tail before it is sealed",
 	},
 	{
@@ -348,7 +348,7 @@ var List = []Mutation{
 		File: "internal/shard/manifest.go",
 		Old:  "return err == nil && r.Entry >= first, err",
 		New:  "return err == nil && r.Entry > 0, err",
-		Test: "./internal/shard -run TestOfferSaysTheBeginning",
+		Test: "./internal/shard -run TestOfferCoversLogStart",
 		Why:  "a log is trimmed before the removal record is sealed only when the disk is full",
 	},
 	{
@@ -364,7 +364,7 @@ var List = []Mutation{
 		File: "internal/replica/doubt.go",
 		Old:  "return d.left && !d.complete(own)",
 		New:  "return false",
-		Test: "./internal/shard -run TestTwoThatLeft",
+		Test: "./internal/shard -run TestTwoReplicasLeave",
 		Why:  "shards do not move in single-group simulations",
 	},
 	{
@@ -388,7 +388,7 @@ var List = []Mutation{
 	{
 		Rule: "schemas: a reopened shard forgets the schema version recorded in its log",
 		File: "internal/shard/schemas.go",
-		Old:  "		c.noteSchemas(event.SchemasIn(v.Topic, v.Key, v.ID))",
+		Old:  "		c.recordSchemaVersion(event.SchemasIn(v.Topic, v.Key, v.ID))",
 		New:  "		_ = v",
 	},
 }
