@@ -151,7 +151,7 @@ func (d *deployment) node(i int, peers, env []string) {
 	if len(peers) > 1 {
 		args = append(args, "--peer-listen", peers[i], "--join", strings.Join(peers, ","), "--founders", strconv.Itoa(len(peers)))
 	}
-	d.nodes = append(d.nodes, &process{t: d.t, what: "gesta", ready: "are served", args: args, env: append([]string{"COS_ADDRESS=" + host, "COS_PORT=" + port}, env...)})
+	d.nodes = append(d.nodes, &process{t: d.t, what: "gesta", ready: "serving Chief of State clients", args: args, env: append([]string{"COS_ADDRESS=" + host, "COS_PORT=" + port}, env...)})
 	conn, err := grpc.NewClient(at, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
 		d.t.Fatal(err)
