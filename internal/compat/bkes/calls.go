@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// callWithin is how long a record may take to reach Kafka: clients set no deadlines.
+	// callTimeout bounds a call, including the write to Kafka, because clients set no deadlines.
 	callWithin = time.Minute
-	// comesWithin is how long a record may take from Kafka to here that a caller has seen there already.
+	// ingestTimeout is how long to wait for the ingestion of a record that the caller has already seen in Kafka.
 	comesWithin = 500 * time.Millisecond
 )
 
@@ -29,7 +29,7 @@ type service struct {
 	door *Door
 }
 
-// Start adds the first record of a key.
+// Start appends the first record of a key.
 func (s *service) Start(ctx context.Context, q *bkespb.StartRequest) (*bkespb.StartReply, error) {
 	stored, wrong := s.door.add(ctx, q.GetKey(), q.GetValue(), 0)
 	if wrong != nil {
@@ -38,7 +38,7 @@ func (s *service) Start(ctx context.Context, q *bkespb.StartRequest) (*bkespb.St
 	return &bkespb.StartReply{Reply: &bkespb.StartReply_Success{Success: stored}}, nil
 }
 
-// Add adds a record to a key that has as many as order says.
+// Add appends a record if the key's current record count equals the request's order.
 func (s *service) Add(ctx context.Context, q *bkespb.AddRequest) (*bkespb.AddReply, error) {
 	var stored *bkespb.StoreSuccess
 	wrong := s.door.mayAdd(ctx, q)
@@ -51,7 +51,7 @@ func (s *service) Add(ctx context.Context, q *bkespb.AddRequest) (*bkespb.AddRep
 	return &bkespb.AddReply{Reply: &bkespb.AddReply_Success{Success: stored}}, nil
 }
 
-// Retrieve gives all records of a key.
+// Retrieve returns all records of a key.
 func (s *service) Retrieve(ctx context.Context, q *bkespb.RetrieveRequest) (*bkespb.RetrieveReply, error) {
 	all, err := s.door.records(ctx, q.GetKey())
 	if err != nil {
@@ -60,13 +60,13 @@ func (s *service) Retrieve(ctx context.Context, q *bkespb.RetrieveRequest) (*bke
 	return &bkespb.RetrieveReply{Reply: &bkespb.RetrieveReply_Success{Success: &bkespb.StoredRecords{Records: all}}}, nil
 }
 
-// errorOf is an error as clients know it.
+// errorOf converts err to a BKES error.
 func errorOf(err error) *bkespb.Error {
 	e := errs.As(err)
 	switch e.Code {
 	case errs.Conflict, errs.NotFound, errs.Invalid, errs.TooLarge:
 		return &bkespb.Error{Type: bkespb.Error_USER, Error: valid(e.Message)}
-	case errs.UnknownOutcome: // there are no ids to try again with
+	case errs.UnknownOutcome: // the protocol has no IDs for a safe retry
 		return &bkespb.Error{Type: bkespb.Error_SERVER, Error: "Kafka did not respond in time, and the record may have been written; retrieve the key before adding it again", Cause: string(e.Code)}
 	}
 	return &bkespb.Error{Type: bkespb.Error_SERVER, Error: valid(e.Message), Cause: string(e.Code)}
@@ -74,15 +74,15 @@ func errorOf(err error) *bkespb.Error {
 
 func valid(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
-// keyOf is the key of the stream with a key's records.
+// keyOf returns the stream key for a Kafka record key.
 func keyOf(key []byte) string {
 	if key == nil {
-		key = []byte{} // a record without a key is another thing
+		key = []byte{} // nil would mean a record without a key
 	}
 	return kafka.Key(key, -1)
 }
 
-// mayAdd refuses what can never be added: a key's first record is for Start.
+// validateAdd rejects an Add with order 0, because a key's first record must be written with Start.
 func (d *Door) mayAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
 	if q.GetOrder() > 0 {
 		return nil
@@ -94,7 +94,7 @@ func (d *Door) mayAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
 	return errorOf(refused(q.GetKey(), 0, head.Revision, false))
 }
 
-// refused says that a key has another number of records than was expected.
+// conflictError returns BKES's error for a key whose record count differs from the expected one.
 func refused(key []byte, expected, actual uint64, starts bool) error {
 	k := valid(string(key))
 	switch {
@@ -108,7 +108,7 @@ func refused(key []byte, expected, actual uint64, starts bool) error {
 	return errs.New(errs.Conflict, "Could not add records because there are currently %d records instead of %d for key: '%s'", actual, expected, k)
 }
 
-// add appends a record to a key that has as many as order says.
+// add appends a record if the key has exactly order records.
 func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkespb.StoreSuccess, *bkespb.Error) {
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
@@ -118,7 +118,7 @@ func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkesp
 	}
 	at, err := d.append(ctx, commit)
 	if actual, conflicts := actualOf(err); conflicts && actual < order && d.comes(ctx, key, order) {
-		at, err = d.append(ctx, commit) // the caller had seen in Kafka what was on its way here
+		at, err = d.append(ctx, commit) // the records that the caller saw in Kafka have now been ingested
 	}
 	if actual, conflicts := actualOf(err); conflicts {
 		return nil, errorOf(refused(key, order, actual, order == 0))
@@ -133,7 +133,7 @@ func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkesp
 	return &bkespb.StoreSuccess{Partition: r.GetPartition(), Offset: r.GetOffset(), Timestamp: r.GetTimestamp()}, nil
 }
 
-// commit is a record as an event, which asks for its place in Kafka and has the original's header there.
+// commit builds the commit for a record. Its metadata requests the record's Kafka offset and sets BKES's order header.
 func (d *Door) commit(key, value []byte, order uint64) (*event.Commit, error) {
 	return event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
 		Topic: d.s.name(), Key: keyOf(key), Expect: event.Expect{Kind: event.Exact, Revision: order},
@@ -144,7 +144,7 @@ func (d *Door) commit(key, value []byte, order uint64) (*event.Commit, error) {
 	}}}, d.limits, func() string { return rand.Text() })
 }
 
-// append gives the revision of what it appended.
+// append appends a commit and returns the new revision.
 func (d *Door) append(ctx context.Context, commit *event.Commit) (uint64, error) {
 	o, _, err := d.Gate().Append(ctx, d.Caller(ctx), commit)
 	if err != nil {
@@ -153,7 +153,7 @@ func (d *Door) append(ctx context.Context, commit *event.Commit) (uint64, error)
 	return o.Streams[0].LastRevision, nil
 }
 
-// actualOf is how many records a key has for which another number was expected.
+// actualRevision returns the key's actual record count if err is a revision conflict.
 func actualOf(err error) (actual uint64, conflicts bool) {
 	if errs.CodeOf(err) != errs.Conflict {
 		return 0, false
@@ -162,7 +162,7 @@ func actualOf(err error) (actual uint64, conflicts bool) {
 	return actual, bad == nil
 }
 
-// comes waits a moment for a key to have so many records.
+// awaitRecords waits up to ingestTimeout for a key to have the given number of records, and reports whether it does.
 func (d *Door) comes(ctx context.Context, key []byte, records uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, comesWithin)
 	defer cancel()
@@ -170,7 +170,7 @@ func (d *Door) comes(ctx context.Context, key []byte, records uint64) bool {
 	return err == nil
 }
 
-// record is the one of a revision.
+// record returns the key's record at a revision.
 func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb.Record, error) {
 	all, err := d.read(ctx, key, event.ReadSpec{From: event.Point{Kind: event.Number, Number: revision}, Limit: 1})
 	if err != nil {
@@ -182,7 +182,7 @@ func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb
 	return all[0], nil
 }
 
-// records are all of a key.
+// records returns all records of a key.
 func (d *Door) records(ctx context.Context, key []byte) ([]*bkespb.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, callWithin)
 	defer cancel()
@@ -221,14 +221,14 @@ func (d *Door) read(ctx context.Context, key []byte, spec event.ReadSpec) (all [
 	}
 }
 
-// recordFields is what a record takes in a reply beside its value, at most.
+// recordOverhead is the maximum encoded size of a record in a reply, excluding its value.
 const recordFields = 48
 
 func tooMuch(key []byte, most int) error {
 	return errs.New(errs.Unavailable, "records of key '%s' exceed %d bytes, the default client message limit; raise the client's limit and the server's --reply-bytes", valid(string(key)), most)
 }
 
-// recordOf is an event as clients know it. What nobody knows of its place is −1.
+// recordOf converts an event to a BKES record. An unknown partition or offset is -1.
 func recordOf(recorded []byte) (*bkespb.Record, error) {
 	var e eventwire.Recorded
 	if err := eventwire.DecodeRecorded(recorded, &e); err != nil {

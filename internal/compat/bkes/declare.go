@@ -13,20 +13,20 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// tryAgain is the pause before something is tried or looked at once more.
+// retryInterval is the delay between retries and between polls.
 const tryAgain = 100 * time.Millisecond
 
-// errReading says that all is well, and takes time.
+// errLoading indicates that the initial read of the topic is progressing normally.
 var errReading = errors.New("initial read is in progress")
 
-// declaration is the topic as a resource.
+// topicResource is the JSON form of the topic's resource.
 type declaration struct {
 	Kind  string              `json:"kind"`
 	Name  string              `json:"name"`
 	Kafka resource.KafkaTopic `json:"kafka"`
 }
 
-// follow has the topic declared, and waits until everything is here that Kafka has. It tries as long as ctx lasts.
+// load applies the topic resource and waits until ingestion has caught up with Kafka. It retries until ctx is done.
 func (d *Door) follow(ctx context.Context) error {
 	for said := ""; ; {
 		err := d.declare(ctx)
@@ -56,8 +56,8 @@ func pause(ctx context.Context) error {
 	}
 }
 
-// declare has the topic declared as the settings say. What places keys stays as it was: it is the original's for a topic that nobody has
-// written to, and else what its records say.
+// applyTopic applies the topic resource described by the settings. An existing resource keeps its partitioner. A new
+// one uses BKES's partitioner if the Kafka topic is empty; otherwise the partitioner is inferred from the records.
 func (d *Door) declare(ctx context.Context) error {
 	if d.declared {
 		return nil
@@ -104,7 +104,7 @@ func (d *Door) declare(ctx context.Context) error {
 	return nil
 }
 
-// caughtUp reports what is missing until everything has come in.
+// checkCaughtUp returns nil once ingestion has caught up, and otherwise an error that describes its status.
 func (d *Door) caughtUp(ctx context.Context) error {
 	all, err := gestav1.NewSourcesClient(d.Gate().As(self())).ListSources(ctx, &gestav1.ListSourcesRequest{})
 	if err != nil {

@@ -1,9 +1,9 @@
-// Package bkes is the door of BKES: records are added to a key of a Kafka topic if the caller knows how many there are, and all records of a key
-// are had at once.
+// Package bkes implements the BKES API. Clients append records to a key of a Kafka topic with optimistic concurrency
+// control on the record count, and retrieve all records of a key in one call.
 //
-// The topic stays the source of truth, whoever else writes to it. The door declares a topic here that has its truth there, and opens its port
-// when that was read to its end. All nodes and clusters with the same topic share one transactional id, so that one of them writes at a time: a
-// second instance follows, and takes over when it is called.
+// Kafka remains the source of truth, even if other producers write to the topic. The server creates a Kafka-backed
+// topic and opens its port once that topic has caught up. All nodes and clusters that use the same topic share one
+// transactional ID, so only one writes at a time. A second instance follows the topic and takes over when it is called.
 //
-// A record's order is its revision. The door keeps nothing of its own.
+// A record's order corresponds to its revision. The server stores no state of its own.
 package bkes

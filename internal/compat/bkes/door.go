@@ -16,32 +16,32 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// Topic is the one of Kafka that a node follows.
+// Topic tracks the initial load of the Kafka topic that the node serves.
 type Topic struct {
 	s     *Settings
 	log   *slog.Logger
-	waits atomic.Pointer[error] // why it has not been read to its end
-	whole chan struct{}         // closed when it has
+	waits atomic.Pointer[error] // why the topic has not caught up yet
+	whole chan struct{}         // closed once it has caught up
 }
 
-// New returns a topic that is not followed yet.
+// New returns a Topic. Loading starts when its server is opened.
 func New(s *Settings, log *slog.Logger) *Topic {
 	return &Topic{s: s, log: log, whole: make(chan struct{})}
 }
 
-// Door serves clients of BKES.
+// Server serves the BKES API.
 type Door struct {
 	*rpc.Server
 	*Topic
 	limits *limits.Limits
 
-	declared bool // by the task alone
+	declared bool // accessed only by the load goroutine
 	life     context.Context
 	end      context.CancelFunc
 	tasks    sync.WaitGroup
 }
 
-// Door returns the topic's door, which does not serve yet. There is one.
+// NewServer returns the topic's server, which has not been started. Call it only once.
 func (t *Topic) Door(o rpc.Options) *Door {
 	d := &Door{Server: rpc.New(o), Topic: t, limits: o.Limits}
 	d.life, d.end = context.WithCancel(context.Background())
@@ -49,12 +49,12 @@ func (t *Topic) Door(o rpc.Options) *Door {
 	return d
 }
 
-// self is who declares the topic: no client does.
+// internalCaller returns the identity with which the server applies the topic resource.
 func self() gateway.Caller {
 	return gateway.Caller{Name: "bkes", Local: true, Identity: authz.Server()}
 }
 
-// Open begins to follow the topic.
+// Open starts loading the topic.
 func (d *Door) Open(g *gateway.Gateway) {
 	d.Server.Open(g)
 	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
@@ -65,7 +65,8 @@ func (d *Door) Open(g *gateway.Gateway) {
 	})
 }
 
-// Serve answers once the topic has been read to its end. Until then connections are refused, which is how callers and probes know.
+// Serve accepts connections once the topic has caught up. Until then the port is closed, which signals to clients and
+// probes that the server is not ready.
 func (d *Door) Serve(l net.Listener) error {
 	at := l.Addr().String()
 	if err := l.Close(); err != nil {
@@ -84,7 +85,7 @@ func (d *Door) Serve(l net.Listener) error {
 	return d.Server.Serve(l)
 }
 
-// listen takes the address again. A connection of somebody else may have its port for a moment.
+// listen binds the address again. It retries, because another connection may be using the port temporarily.
 func (d *Door) listen(at string) (net.Listener, error) {
 	for {
 		l, err := net.Listen("tcp", at)
@@ -98,7 +99,7 @@ func (d *Door) listen(at string) (net.Listener, error) {
 	}
 }
 
-// Check says why the port is not open yet.
+// Check returns the readiness check, which explains why the port is not open yet.
 func (t *Topic) Check() gateway.Check {
 	c := gateway.Check{Name: "kafka_topic"}
 	select {
@@ -113,7 +114,7 @@ func (t *Topic) Check() gateway.Check {
 	return c
 }
 
-// Close lets calls finish.
+// Close stops loading and waits for in-flight calls.
 func (d *Door) Close(ctx context.Context) error {
 	d.end()
 	err := d.Server.Close(ctx)

@@ -11,18 +11,18 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Settings are what the environment variables of BKES ask for.
+// Settings is the configuration parsed from the BKES environment variables.
 type Settings struct {
-	Topic    string   // in Kafka
+	Topic    string   // Kafka topic name
 	Brokers  []string // HOST:PORT
 	Addr     string   // HOST:PORT
-	Data     string   // the data folder
-	LogLevel string   // of node.Config; empty: nobody says
-	// ReplyBytes is how much Retrieve gives at most; clients in Java refuse more than 4 MiB.
+	Data     string   // data directory
+	LogLevel string   // as in node.Config; empty if unset
+	// ReplyBytes limits the size of a Retrieve reply. Java clients reject more than 4 MiB.
 	ReplyBytes int
 }
 
-// ParseSettings reads variables as os.Environ gives them. The error is invalid, and names the variable.
+// ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.
 func ParseSettings(vars []string) (s Settings, err error) {
 	v := environ.New(vars)
 	var missing []string
@@ -51,7 +51,7 @@ func ParseSettings(vars []string) (s Settings, err error) {
 	return s, nil
 }
 
-// brokers reads a list; 9092 is the usual port.
+// brokers parses a comma-separated list of addresses. The default port is 9092.
 func brokers(text string) (all []string, err error) {
 	for one := range strings.SplitSeq(text, ",") {
 		if one = strings.TrimSpace(one); one == "" {
@@ -71,7 +71,7 @@ func brokers(text string) (all []string, err error) {
 	return all, nil
 }
 
-// level is the first one in a filter of Rust's, such as warn,bkes=debug.
+// level returns the first log level in a RUST_LOG filter such as warn,bkes=debug.
 func level(filter string) string {
 	for _, word := range strings.FieldsFunc(filter, func(r rune) bool { return r == ',' || r == '=' }) {
 		if known := environ.New([]string{"level=" + word}).Level("level"); known != "" {
@@ -81,7 +81,7 @@ func level(filter string) string {
 	return ""
 }
 
-// name is that of the topic here: the one in Kafka, as far as names allow.
+// name returns the Gesta topic name: the Kafka topic name, adapted to Gesta's naming rules.
 func (s *Settings) name() string {
 	if name := strings.ToLower(s.Topic); event.CheckTopic(name) == nil {
 		return name

@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	// largestAnswer is more than the 4 MiB that a state may have, for what is around it.
+	// maxResponseBytes allows for a state of 4 MiB plus the enclosing message.
 	largestAnswer = 5 << 20
-	// reconnectWithin is how long a handler that has come back waits for calls, at most.
+	// maxReconnectDelay bounds the backoff between attempts to reconnect to a handler.
 	reconnectWithin = time.Second
-	// connectWithin is how long a connection by HTTP may take.
+	// connectTimeout bounds the TCP and TLS handshakes of an HTTP connection.
 	connectWithin = 5 * time.Second
 )
 
-// Address is HOST:PORT.
+// Address returns the handler's address as HOST:PORT.
 func (h Handler) Address() string { return net.JoinHostPort(h.Host, strconv.Itoa(h.Port)) }
 
-// Dial returns a connection to a handler that speaks gRPC; it connects with the first call. No proxy of the environment is asked: handlers
-// are the deployment's own.
+// Dial returns a gRPC connection to the handler, which is established on the first call. Proxy environment variables
+// are ignored, because handlers are part of the deployment.
 func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
 	safety := insecure.NewCredentials()
 	if h.TLS {
@@ -39,7 +39,7 @@ func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
 	how := []grpc.DialOption{
 		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithTransportCredentials(safety),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(largestAnswer), grpc.ForceCodecV2(newHandlerCodec())),
-		grpc.WithIdleTimeout(0), // so that a handler that is away is known to be before the next call
+		grpc.WithIdleTimeout(0), // stay connected, to detect an outage before the next call
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: reconnectWithin / 10, Multiplier: 1.6, Jitter: 0.2, MaxDelay: reconnectWithin},
 			MinConnectTimeout: 5 * time.Second,
@@ -48,12 +48,13 @@ func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
 	if k.Enabled {
 		how = append(how, grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: k.Time, Timeout: k.Timeout, PermitWithoutStream: k.WithoutCalls}))
 	}
-	// The name is looked up at each attempt: a handler may come back at another address, and gRPC would not ask again for half a minute.
+	// The passthrough scheme resolves the name on every attempt. A handler may restart at another address, and gRPC's
+	// DNS resolver would not look it up again for 30 seconds.
 	return grpc.NewClient("passthrough:///"+h.Address(), how...)
 }
 
-// Client returns a client for a handler that speaks HTTP, which keeps so many connections between calls, and what its URLs begin with. It asks no
-// proxy either, and takes a redirect for an answer.
+// Client returns an HTTP client for the handler that keeps up to maxIdle idle connections, and the handler's base URL.
+// The client ignores proxy environment variables and does not follow redirects.
 func (h Handler) Client(kept int) (c *http.Client, base string) {
 	base = "http://" + h.Address()
 	if h.TLS {

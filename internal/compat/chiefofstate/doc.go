@@ -1,9 +1,13 @@
-// Package chiefofstate lets a node take the place of Chief of State: its ports, its protocol, its environment variables and its
-// management calls, so that an application's handlers, clients and read sides stay as they are.
+// Package chiefofstate lets a Gesta node act as a drop-in replacement for Chief of State. The node serves the same
+// ports, protocol and management calls and reads the same environment variables, so an application's handlers, clients
+// and read sides need no changes.
 //
-// It translates, and nothing else. An entity of Chief of State is an entity of the kind Topic; its write handler stands in the
-// place of a handler of Gesta's own; a read side is a subscription, with a lane for each tag.
+// The packages below this one only translate. A Chief of State entity is a Gesta entity of kind [Topic], the write
+// handler is attached as that kind's handler, and a read side is a subscription with one lane per tag.
+//
+// This package holds the shared [Settings]. Start reading at package writeside for commands, readside for event
+// delivery, and journal for importing existing data.
 package chiefofstate
 
-// Topic is where the entities' events are.
+// Topic is the name of the entity kind, and of the topic that stores its events.
 const Topic = "chief-of-state"

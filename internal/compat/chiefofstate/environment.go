@@ -13,14 +13,14 @@ import (
 
 const readSideVariable = "COS_READ_SIDE_CONFIG__"
 
-// listens are the variables that become the addresses of the doors.
+// listenConfig collects the variables that determine the listen addresses.
 type listens struct {
 	protocol         string
 	address, webHost string
 	port, webPort    int
 }
 
-// addresses are those of gRPC and HTTP.
+// addresses returns the gRPC and HTTP listen addresses. The address of a disabled protocol is empty.
 func (l listens) addresses() (grpc, web string) {
 	if l.protocol != "http" {
 		grpc = net.JoinHostPort(l.address, strconv.Itoa(l.port))
@@ -31,10 +31,10 @@ func (l listens) addresses() (grpc, web string) {
 	return grpc, web
 }
 
-// variable puts what a variable says where it belongs.
+// A setter parses the value of an environment variable and stores the result.
 type variable func(value string) error
 
-// variables are those that have an effect.
+// setters returns the setter of each supported environment variable.
 func (s *Settings) variables(l *listens) map[string]variable {
 	w, j, k, c := &s.WriteSide, &s.Journal, &s.Keepalive, &s.Compaction
 	return map[string]variable{
@@ -91,8 +91,9 @@ func (s *Settings) variables(l *listens) map[string]variable {
 	}
 }
 
-// ParseSettings reads variables as os.Environ gives them. What is not set, or set to nothing, has its default. Those that have no effect
-// here are ignored by name, sorted: whatever else begins with COS_ is accepted. The error is invalid, and names the variable.
+// ParseSettings parses variables in the format of os.Environ. Unset and empty variables take their defaults. It also
+// returns the sorted names of the variables that have no effect, including any unknown variable with the prefix COS_.
+// An error has code errs.Invalid and names the variable.
 func ParseSettings(environ []string) (s Settings, ignored []string, err error) {
 	s = defaults()
 	l := listens{protocol: "grpc", address: "0.0.0.0", port: 9000, webHost: "0.0.0.0", webPort: 9001}
@@ -128,9 +129,9 @@ func ParseSettings(environ []string) (s Settings, ignored []string, err error) {
 	return s, slices.Compact(ignored), nil
 }
 
-// dead are names without COS_ that say nothing here.
+// ignoredVariables lists Chief of State variables that lack the COS_ prefix and have no effect in Gesta.
 var dead = []string{"JAVA_OPTS", "TRACE_HOST", "TRACE_PORT"}
 
-// serviceLink matches what Kubernetes puts into each container for a service called cos, and Docker for a linked container.
+// serviceLink matches the variables that Kubernetes injects for a service named cos, and Docker for a linked container.
 var serviceLink = regexp.MustCompile(
 	`^COS_(\w+_)?(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)=|^COS_(\w+_)?PORT=\w+://`)

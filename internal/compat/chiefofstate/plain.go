@@ -2,7 +2,7 @@ package chiefofstate
 
 import "strings"
 
-// Plain has a question mark for each character of a text that headers cannot have.
+// Plain returns text with every character outside printable ASCII replaced by '?', for use as a header value.
 func Plain(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {

@@ -2,20 +2,20 @@ package chiefofstate
 
 import "time"
 
-// Settings are what the environment variables of Chief of State ask for.
+// Settings is the configuration parsed from Chief of State's environment variables.
 type Settings struct {
-	ServiceName string // names the deployment; outside of Kubernetes, its DNS name has the addresses of all nodes
-	Kubernetes  bool   // nodes are pods with AppLabel
+	ServiceName string // deployment name; outside Kubernetes, a DNS name that resolves to all nodes
+	Kubernetes  bool   // discover nodes as the pods labeled AppLabel
 	AppLabel    string
-	PodIP       string // this node's own address; may be empty
-	Replicas    int    // how many nodes form a new cluster
+	PodIP       string // this node's address; may be empty
+	Replicas    int    // number of nodes that bootstrap a new cluster
 
-	GRPC string // HOST:PORT; empty: not served
-	HTTP string // HOST:PORT; empty: not served
+	GRPC string // HOST:PORT; empty if disabled
+	HTTP string // HOST:PORT; empty if disabled
 
-	CommandTimeout time.Duration // how long a caller waits for a command, queue included
-	Tags           int           // COS_NUM_SHARDS: into how many parts entities fall for read sides
-	Subscriptions  bool          // serve Subscribe and its like
+	CommandTimeout time.Duration // total time allowed for a command, including queueing
+	Tags           int           // COS_NUM_SHARDS: number of entity partitions for read sides
+	Subscriptions  bool          // enable the Subscribe and Unsubscribe calls
 
 	WriteSide  WriteSide
 	ReadSides  ReadSides
@@ -23,49 +23,49 @@ type Settings struct {
 	Keepalive  Keepalive
 	Journal    Journal
 
-	LogLevel  string // of node.Config; empty: as the node has it
-	LogFormat string // of node.Config; empty: as the node has it
-	Telemetry bool   // false: no traces and metrics are pushed, whatever OTEL_ variables ask for
+	LogLevel  string // as in node.Config; empty keeps the node's setting
+	LogFormat string // as in node.Config; empty keeps the node's setting
+	Telemetry bool   // if false, no traces or metrics are pushed, regardless of OTEL_ variables
 }
 
-// Handler is where a handler listens.
+// Handler describes how to connect to an application's write or read handler.
 type Handler struct {
 	Host string
 	Port int
-	TLS  bool // verified against the system's roots
-	HTTP bool // HTTP with JSON rather than gRPC
+	TLS  bool // use TLS, verified against the system's root certificates
+	HTTP bool // use HTTP with JSON instead of gRPC
 }
 
-// WriteSide is what decides commands.
+// WriteSide configures the write handler, which decides commands.
 type WriteSide struct {
 	Handler
-	Timeout time.Duration // of each call of the handler
+	Timeout time.Duration // for each call to the handler
 
-	Validate bool // only Events and States are accepted, which are full names of messages
+	Validate bool // accept only the full message names listed in Events and States
 	Events   []string
 	States   []string
 
-	Propagated []string // names of headers that HandleCommand gets, as they were written
-	Persisted  []string // names of headers that events keep, as they were written
+	Propagated []string // headers forwarded to HandleCommand, spelled as configured
+	Persisted  []string // headers stored with events, spelled as configured
 }
 
-// ReadSides is where read sides are defined.
+// ReadSides specifies where the read side definitions come from.
 type ReadSides struct {
 	Enabled bool
-	Config  string // a file or a folder; empty: Variables count
-	// Variables are those that begin with COS_READ_SIDE_CONFIG__, by the rest of their names: HOST__ID.
+	Config  string // a file or directory; if empty, Variables is used
+	// Variables holds the COS_READ_SIDE_CONFIG__ variables, keyed by the rest of the name, such as HOST__ID.
 	Variables map[string]string
 }
 
-// Compaction says which events entities lose.
+// Compaction configures the deletion of an entity's old events.
 type Compaction struct {
-	Deletes bool // COS_JOURNAL_LOGICAL_DELETION: some are deleted
-	Off     bool // COS_DISABLE_SNAPSHOT: none are, all the same
-	Every   int  // events from one snapshot to the next
-	Retain  int  // snapshots that are kept
+	Deletes bool // COS_JOURNAL_LOGICAL_DELETION: delete old events
+	Off     bool // COS_DISABLE_SNAPSHOT: overrides Deletes
+	Every   int  // number of events between snapshots
+	Retain  int  // number of snapshots to retain
 }
 
-// Behind is how many newer events each entity keeps behind the oldest one that it has; 0: it keeps all.
+// Behind returns the number of events that each entity retains after its oldest one, or 0 if all events are retained.
 func (c *Compaction) Behind() int {
 	if !c.Deletes || c.Off {
 		return 0
@@ -73,7 +73,7 @@ func (c *Compaction) Behind() int {
 	return c.Every * c.Retain
 }
 
-// Keepalive asks for HTTP/2 pings on connections to handlers.
+// Keepalive configures HTTP/2 pings on connections to handlers.
 type Keepalive struct {
 	Enabled      bool
 	Time         time.Duration
@@ -81,9 +81,9 @@ type Keepalive struct {
 	WithoutCalls bool
 }
 
-// Journal is the PostgreSQL database in which Chief of State kept events.
+// Journal identifies the PostgreSQL database in which Chief of State stored its events.
 type Journal struct {
-	Given    bool // COS_DB_HOST is set: there may be one
+	Given    bool // COS_DB_HOST is set, so a journal may exist
 	Host     string
 	Port     int
 	Database string
@@ -92,7 +92,7 @@ type Journal struct {
 	Password string
 }
 
-// defaults are those of release 2.5.
+// defaults returns the default settings of Chief of State 2.5.
 func defaults() Settings {
 	return Settings{
 		ServiceName: "chiefofstate", Replicas: 1, CommandTimeout: 5 * time.Second, Tags: 9,

@@ -11,10 +11,10 @@ import (
 	"unicode"
 )
 
-// errNoEffect is of a value that Chief of State starts with, and that means nothing here: the default holds.
+// errNoEffect marks a value that Chief of State accepts but that has no meaning in Gesta. The default applies instead.
 var errNoEffect = errors.New("has no effect")
 
-// longest is what longer durations are taken for.
+// maxDuration is the limit to which parsed durations are clamped.
 const longest = 10 * 365 * 24 * time.Hour
 
 func verbatim(at *string) variable { return func(v string) error { *at = v; return nil } }
@@ -23,7 +23,7 @@ func text(at *string) variable {
 	return func(v string) error { *at = strings.TrimSpace(v); return nil }
 }
 
-// choice takes one of the words, in any case.
+// choice returns a setter that accepts a key of words, ignoring case.
 func choice[T any](at *T, words map[string]T) variable {
 	return func(v string) error {
 		one, known := words[strings.ToLower(strings.TrimSpace(v))]
@@ -47,7 +47,7 @@ func boolean(at *bool) variable {
 	return choice(at, map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false})
 }
 
-// lenient is true unless it is false.
+// trueUnlessFalse returns a setter that treats every value except "false" as true.
 func lenient(at *bool) variable {
 	return func(v string) error { *at = !strings.EqualFold(strings.TrimSpace(v), "false"); return nil }
 }
@@ -89,7 +89,7 @@ func positive(at *int) variable {
 	}
 }
 
-// The most events from one snapshot to the next, and the most snapshots: more are taken for these.
+// Larger snapshot intervals and counts are clamped to these limits.
 const (
 	mostEvery  = 1_000_000
 	mostRetain = 100
@@ -103,7 +103,7 @@ func atMost(at *int, most int) variable {
 	}
 }
 
-// units are those of durations.
+// units maps duration suffixes to their values.
 var units = map[string]time.Duration{
 	"ns": time.Nanosecond, "nano": time.Nanosecond, "nanos": time.Nanosecond, "nanosecond": time.Nanosecond, "nanoseconds": time.Nanosecond,
 	"us": time.Microsecond, "micro": time.Microsecond, "micros": time.Microsecond, "microsecond": time.Microsecond, "microseconds": time.Microsecond,
@@ -118,7 +118,7 @@ func seconds(at *time.Duration) variable { return duration(at, time.Second) }
 
 func milliseconds(at *time.Duration) variable { return duration(at, time.Millisecond) }
 
-// duration reads a number with its unit, or of the given one.
+// duration returns a setter for a number with an optional unit, which defaults to defaultUnit.
 func duration(at *time.Duration, bare time.Duration) variable {
 	return func(v string) error {
 		v = strings.TrimSpace(v)
@@ -139,7 +139,7 @@ func duration(at *time.Duration, bare time.Duration) variable {
 	}
 }
 
-// level takes the levels of the original's logger for those of the node.
+// level returns a setter that maps Chief of State's log levels to the node's.
 func level(at *string) variable {
 	return mapped(at, map[string]string{
 		"trace": "debug", "all": "debug", "debug": "debug", "info": "info", "warn": "warn", "warning": "warn", "error": "error", "off": "error",
@@ -150,7 +150,7 @@ func style(at *string) variable {
 	return mapped(at, map[string]string{"json": "json", "standard": "text", "simple": "text"})
 }
 
-// mapped leaves what it does not know without effect.
+// mapped is like choice, but returns errNoEffect for an unknown value.
 func mapped(at *string, words map[string]string) variable {
 	return func(v string) error {
 		if choice(at, words)(v) != nil {

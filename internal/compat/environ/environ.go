@@ -1,7 +1,7 @@
-// Package environ reads the environment variables of other products.
+// Package environ provides helpers for parsing the environment variables of the products that Gesta emulates.
 //
-// It passes over what Kubernetes puts into each container for a service of the product's name (GOETHE_PORT=tcp://10.0.0.7:1337), and what is
-// set to nothing. It knows no product.
+// It ignores empty variables and the service links that Kubernetes injects into each container, such as
+// GOETHE_PORT=tcp://10.0.0.7:1337. It contains nothing specific to one product.
 package environ
 
 import (
@@ -11,10 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Variables are those that are set, by their names.
+// Variables maps the names of set variables to their values.
 type Variables map[string]string
 
-// New takes them as os.Environ gives them.
+// New parses variables in the format of os.Environ.
 func New(environ []string) Variables {
 	v := Variables{}
 	for _, pair := range environ {
@@ -28,7 +28,7 @@ func New(environ []string) Variables {
 	return v
 }
 
-// First gives the value of the first of the names that is set, and which it was; empty: none is.
+// First returns the value and name of the first listed variable that is set, or empty strings if none is.
 func (v Variables) First(names ...string) (value, name string) {
 	for _, name := range names {
 		if value, set := v[name]; set {
@@ -38,7 +38,8 @@ func (v Variables) First(names ...string) (value, name string) {
 	return "", ""
 }
 
-// Port reads a port; usual: none of the names is set. The error is invalid, and names the variable.
+// Port parses the first listed variable that is set as a port, or returns fallback if none is. An error has code
+// errs.Invalid and names the variable.
 func (v Variables) Port(usual int, names ...string) (int, error) {
 	value, name := v.First(names...)
 	if name == "" {
@@ -51,12 +52,12 @@ func (v Variables) Port(usual int, names ...string) (int, error) {
 	return int(port), nil
 }
 
-// levels are the names that other products have for what a node logs.
+// levels maps the log levels of other products to the node's.
 var levels = map[string]string{
 	"trace": "debug", "debug": "debug", "info": "info", "warn": "warn", "warning": "warn", "error": "error", "fatal": "error", "panic": "error", "off": "error",
 }
 
-// Level reads a log level in the node's words; empty: none of the names is set to one.
+// Level returns the node log level for the first listed variable that is set, or "" if it is not a known level.
 func (v Variables) Level(names ...string) string {
 	value, _ := v.First(names...)
 	return levels[strings.ToLower(value)]

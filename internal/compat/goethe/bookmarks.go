@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// saveEvery is how much of what a consumer confirmed a crash may forget.
+	// saveInterval is how often checkpoints are saved, which bounds the acknowledgments lost in a crash.
 	saveEvery = time.Second
-	// saveWithin bounds the writing of a cursor.
+	// saveTimeout bounds a cursor write.
 	saveWithin = 5 * time.Second
 )
 
-// self is who keeps cursors: consumers need no right to.
+// internalCaller returns the identity that accesses cursors, so that consumers need no permission for them.
 func self() gateway.Caller {
 	return gateway.Caller{Name: "goethe", Local: true, Identity: authz.Server()}
 }
 
-// bookmarks are how far consumers are that have streams here.
+// checkpoints caches the positions of the consumers connected to this node, and saves them as cursors.
 type bookmarks struct {
 	cursors gestav1.CursorsClient
 
@@ -33,21 +33,21 @@ type bookmarks struct {
 	all map[string]*bookmark
 }
 
-// bookmark is how far a consumer is in a topic: its streams here share it. The last one to confirm wins.
+// checkpoint is a consumer's position in a topic, shared by its streams on this node. The last acknowledgment wins.
 type bookmark struct {
 	name    string
-	streams int           // guarded by bookmarks.mu
-	turn    chan struct{} // holds one value: who has it reads or writes the cursor
+	streams int           // guarded by checkpoints.mu
+	turn    chan struct{} // semaphore held while reading or writing the cursor
 
 	mu       sync.Mutex
-	at, kept position.Position // behind the event confirmed last, and what the cursor says
+	at, kept position.Position // position after the last acknowledged event, and the cursor's value
 }
 
 func newBookmarks(g *gateway.Gateway) *bookmarks {
 	return &bookmarks{cursors: gestav1.NewCursorsClient(g.As(self())), all: map[string]*bookmark{}}
 }
 
-// take gives a consumer's bookmark to a stream, which releases it.
+// acquire returns the named checkpoint. The caller must release it.
 func (k *bookmarks) take(name string) *bookmark {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -67,7 +67,7 @@ func (k *bookmarks) release(b *bookmark) {
 	k.forget(b)
 }
 
-// forget drops a bookmark that nobody needs any more. k.mu is held.
+// evict removes a checkpoint if it is saved and no stream uses it. The caller must hold k.mu.
 func (k *bookmarks) forget(b *bookmark) {
 	if _, unsaved := b.unsaved(); b.streams == 0 && !unsaved {
 		delete(k.all, b.name)
@@ -80,21 +80,22 @@ func (b *bookmark) unsaved() (at position.Position, is bool) {
 	return b.at, b.at != b.kept
 }
 
-// confirm notes that a consumer has had what is before a position.
+// ack records that the consumer has acknowledged all events before at.
 func (b *bookmark) confirm(at position.Position) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.at = at
 }
 
-// saved notes what the cursor says now.
+// markSaved records the cursor's new value.
 func (b *bookmark) saved(at position.Position) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.kept = at
 }
 
-// found notes where the cursor is, and gives what counts: what was confirmed here since is newer.
+// merge records the position read from the cursor and returns the effective position. An unsaved local acknowledgment
+// takes precedence, because it is newer.
 func (b *bookmark) found(at position.Position) position.Position {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -113,7 +114,8 @@ func (b *bookmark) begin(ctx context.Context) error {
 	}
 }
 
-// where is the position behind the event that the consumer confirmed last, here or at another node; zero: there is none.
+// load returns the position after the consumer's last acknowledged event on any node, or the zero position if there is
+// none.
 func (k *bookmarks) where(ctx context.Context, b *bookmark) (at position.Position, err error) {
 	if at, unsaved := b.unsaved(); unsaved {
 		return at, nil
@@ -135,12 +137,13 @@ func (k *bookmarks) where(ctx context.Context, b *bookmark) (at position.Positio
 	return b.found(at), nil
 }
 
-// save writes what was confirmed, if that is not written yet.
+// save writes the checkpoint to its cursor if it has changed.
 func (k *bookmarks) save(ctx context.Context, b *bookmark) error {
 	if _, unsaved := b.unsaved(); !unsaved {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin) // also for consumers that have left
+	// save even if the consumer has disconnected
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveWithin)
 	defer cancel()
 	if err := b.begin(ctx); err != nil {
 		return err
@@ -157,21 +160,22 @@ func (k *bookmarks) save(ctx context.Context, b *bookmark) error {
 	return nil
 }
 
-// run writes now and then, one after the other, what was confirmed. It returns with ctx.
+// run saves changed checkpoints every saveInterval until ctx is done.
 func (k *bookmarks) run(ctx context.Context) {
 	tick := time.NewTicker(saveEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			_ = k.saveAll(ctx) // the next time, or the end of the stream, tries again
+			_ = k.saveAll(ctx) // retried on the next tick or when the stream ends
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// saveAll writes all that was confirmed. What cannot be written, and whose streams have ended, is forgotten unless that may pass.
+// saveAll saves all changed checkpoints. One that fails with a permanent error is not retried, and is evicted if no
+// stream uses it.
 func (k *bookmarks) saveAll(ctx context.Context) (all error) {
 	for _, b := range k.list() {
 		err := k.save(ctx, b)

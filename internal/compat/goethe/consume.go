@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	// A consumer at the end waits for the next event before its stream ends, since it opens another one at once. The more there are, the
-	// longer each waits, so that they open no more than 500 streams a second together, until each waits for mostWait.
+	// At the end of a topic, a stream waits for a new event before it ends, because the consumer reconnects
+	// immediately. The wait grows with the number of waiting consumers, which keeps reconnections under 500 per second
+	// until it reaches maxWait.
 	leastWait = 100 * time.Millisecond
 	mostWait  = 2 * time.Second
 	waitEach  = 2 * time.Millisecond
 )
 
-// turns is a stream on which a consumer and the server take turns.
+// session is a Consume stream, on which the server's events alternate with the consumer's acknowledgments.
 type turns struct {
 	*Door
 	stream          goethepb.Goethe_ConsumeServer
@@ -33,16 +34,17 @@ type turns struct {
 	consumer, topic string
 	mark            *bookmark
 	feed            feed
-	last            position.Position // behind the event that was sent last
+	last            position.Position // position after the last event sent
 }
 
-// message is what a client sent, or how its stream ended.
+// message is a cursor received from the client, or the error that ended the stream.
 type message struct {
 	cursor *goethepb.Cursor
 	err    error
 }
 
-// receive takes messages until the stream or ctx ends: the node can stop while a client says nothing.
+// receive forwards the stream's messages to a channel until the stream or ctx ends. This lets the node shut down while
+// a client is idle.
 func receive(ctx context.Context, stream goethepb.Goethe_ConsumeServer) <-chan message {
 	in := make(chan message)
 	go func() {
@@ -62,7 +64,7 @@ func receive(ctx context.Context, stream goethepb.Goethe_ConsumeServer) <-chan m
 	return in
 }
 
-// take waits for a message that says whose it is.
+// nextCursor waits for the next message and checks that it names a consumer and a topic.
 func take(ctx context.Context, in <-chan message) (*goethepb.Cursor, error) {
 	select {
 	case m := <-in:
@@ -75,7 +77,7 @@ func take(ctx context.Context, in <-chan message) (*goethepb.Cursor, error) {
 	}
 }
 
-// consume gives a consumer one event after another.
+// consume serves a Consume stream until it ends or the node drains.
 func (d *Door) consume(stream goethepb.Goethe_ConsumeServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
@@ -85,7 +87,7 @@ func (d *Door) consume(stream goethepb.Goethe_ConsumeServer) error {
 	case d.Draining().Err() != nil && stream.Context().Err() == nil:
 		return gateway.ErrDraining()
 	case errors.Is(err, io.EOF), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return nil // the client has gone
+		return nil // the client has disconnected
 	}
 	return err
 }
@@ -101,7 +103,7 @@ func (d *Door) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer) 
 	defer d.marks.release(t.mark)
 	err = t.run(ctx, first.GetCurrentEvent().GetId())
 	if unsaved := d.marks.save(ctx, t.mark); unsaved != nil && errors.Is(err, errEnd) {
-		return unsaved // who opens again would begin at an earlier event
+		return unsaved // a reconnecting consumer would restart at an earlier event
 	}
 	if errors.Is(err, errEnd) {
 		return status.Errorf(codes.ResourceExhausted, "no more events in topic: %s", t.topic)
@@ -148,7 +150,7 @@ func (t *turns) run(ctx context.Context, id string) error {
 	}
 }
 
-// next waits for an event, the longer the more consumers do.
+// next waits for an event. The timeout grows with the number of waiting consumers.
 func (t *turns) next(ctx context.Context) (fact, error) {
 	patience := min(max(leastWait, time.Duration(t.waiting.Add(1))*waitEach), mostWait)
 	defer t.waiting.Add(-1)
@@ -158,7 +160,7 @@ func (t *turns) next(ctx context.Context) (fact, error) {
 	return t.feed.next(ctx, patience)
 }
 
-// answer takes the client's next cursor, which confirms the event that it names; none: nothing is confirmed.
+// awaitAck receives the client's next cursor and acknowledges the event that it names, if any.
 func (t *turns) answer(ctx context.Context) error {
 	busy := time.AfterFunc(restAfter, t.feed.rest)
 	c, err := take(ctx, t.in)
@@ -183,8 +185,8 @@ func (t *turns) answer(ctx context.Context) error {
 	return nil
 }
 
-// begin finds where the stream begins: at the event with the id or the next one after it; else at the one that was confirmed last, else at the
-// first. errEnd: there can be none yet.
+// startPoint returns where the stream starts. With an ID, that is the event with that ID or the next one. Otherwise it
+// is the last acknowledged event, or the first event. It returns errEnd if the ID is beyond the end of the log.
 func (t *turns) begin(ctx context.Context, id string) (from event.Point, err error) {
 	if id != "" {
 		p, err := parsePlace(id)
@@ -205,7 +207,7 @@ func (t *turns) begin(ctx context.Context, id string) (from event.Point, err err
 	return after(at), nil
 }
 
-// place makes a starting point of an id's place.
+// resolve converts a parsed ID to a starting point.
 func (t *turns) place(ctx context.Context, p place) (from event.Point, err error) {
 	if !p.time.IsZero() {
 		if wait := time.Until(p.time); wait > 0 {
@@ -232,7 +234,7 @@ func (t *turns) place(ctx context.Context, p place) (from event.Point, err error
 	return after(at), nil
 }
 
-// patiently tries again what has no leader for a moment.
+// withRetry calls do, retrying transient errors for up to leaderTimeout.
 func patiently(ctx context.Context, do func() error) error {
 	for until := time.Now().Add(logWithin); ; {
 		err := do()

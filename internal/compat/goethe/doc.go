@@ -1,9 +1,11 @@
-// Package goethe is the door of Goethe: its clients produce events and consume them by cursors that the server keeps.
+// Package goethe implements the Goethe API. Clients produce events and consume them with server-side cursors. Start
+// reading at [Server].
 //
-// An event's id is its offset, as 19 digits, so ids are the same at every node, and in bytes have the log's order. What a client gives as an id
-// and no event has stands for the next event after it: a number for a time in nanoseconds, as the original's ids were, or a date.
+// An event's ID is its offset, padded to 19 digits, so IDs are the same on every node and sort in log order. An ID that
+// matches no event selects the next event after it. Clients may also pass a date, or a time in nanoseconds, which is
+// the ID format of Goethe itself.
 //
-// How far a consumer is, is a cursor of the cluster. What it confirms is kept in memory, and written once a second and before its stream ends:
-// who opens again, at any node, begins at the event that was confirmed last. After a crash a consumer may see again what it confirmed in the
-// last second.
+// A consumer's position is stored as a cluster cursor. Acknowledgments are buffered in memory and saved once per second
+// and before a stream ends, so a consumer that reconnects to any node resumes at its last acknowledged event. After a
+// crash, events acknowledged in the last second may be redelivered.
 package goethe

@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	// mostStreams of a connection are open at once: a program may have a stream for each of its many consumers.
+	// maxStreams limits concurrent streams per connection. A program may open one for each of many consumers.
 	mostStreams = 2048
-	// largest is the largest message that the original takes.
+	// maxMessageBytes is Goethe's message size limit.
 	largest = 4 * limits.MiB
 )
 
-// Door serves clients of Goethe.
+// Server serves the Goethe API.
 type Door struct {
 	*rpc.Server
 	limits  *limits.Limits
 	metrics *Metrics
 	marks   *bookmarks   // set by Open
-	waiting atomic.Int64 // consumers
+	waiting atomic.Int64 // number of consumers waiting for an event
 
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 }
 
-// New returns a door that does not serve yet. What happens there is counted in m.
+// New returns a server that has not been started. It records its metrics in m.
 func New(o rpc.Options, m *Metrics) *Door {
 	o.Status = statusOf
 	o.MaxClientStreams, o.Window, o.MaxRecvSize = mostStreams, 64*limits.KiB, max(largest, o.Limits.EventBytes+8*limits.KiB)
@@ -44,7 +44,7 @@ func New(o rpc.Options, m *Metrics) *Door {
 	return d
 }
 
-// Open lets calls through.
+// Open starts accepting calls.
 func (d *Door) Open(g *gateway.Gateway) {
 	ctx, stop := context.WithCancel(context.Background())
 	d.marks, d.stop = newBookmarks(g), stop
@@ -53,7 +53,7 @@ func (d *Door) Open(g *gateway.Gateway) {
 	d.Server.Open(g)
 }
 
-// Close lets what is under way finish, and keeps how far consumers are.
+// Close waits for in-flight calls and saves all checkpoints.
 func (d *Door) Close(ctx context.Context) error {
 	err := d.Server.Close(ctx)
 	if d.stop == nil {
@@ -69,7 +69,7 @@ type service struct {
 	door *Door
 }
 
-// Consume gives a consumer the events of a topic.
+// Consume streams a topic's events to a consumer.
 func (s *service) Consume(stream goethepb.Goethe_ConsumeServer) error {
 	call := s.door.metrics.call("Consume", "bidi_stream")
 	err := statusOf(s.door.consume(&countedStream{stream, call}))
@@ -77,7 +77,7 @@ func (s *service) Consume(stream goethepb.Goethe_ConsumeServer) error {
 	return err
 }
 
-// Produce adds an event to a topic.
+// Produce appends an event to a topic.
 func (s *service) Produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event, error) {
 	call := s.door.metrics.call("Produce", "unary")
 	call.received()
@@ -91,15 +91,15 @@ func (s *service) Produce(ctx context.Context, e *goethepb.Event) (*goethepb.Eve
 }
 
 const (
-	// produceWithin is for clients that do not say how long they wait.
+	// produceTimeout applies if the client sets no deadline.
 	produceWithin = time.Minute
-	// eventType is that of all events that come through the door.
+	// eventType is the type of all events produced through this API.
 	eventType = "GoetheEvent"
 )
 
 func newID() string { return rand.Text() }
 
-// produce stores an event. Where the node has no room for it, it waits, since clients do not try again.
+// produce appends an event. It retries while the node is busy, because Goethe clients do not.
 func (d *Door) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event, error) {
 	topic := e.GetTopic().GetId()
 	if topic == "" {

@@ -14,36 +14,36 @@ import (
 )
 
 const (
-	// readAgain is the pause before a read is begun once more whose log was not to be had.
+	// retryInterval is the delay between attempts while the log is unavailable.
 	readAgain = 50 * time.Millisecond
-	// logWithin is how long a log is waited for that has no leader.
+	// leaderTimeout is how long to wait for the log to have a leader.
 	logWithin = 30 * time.Second
-	// restAfter is how long a consumer may think before what was read for it is dropped.
+	// idleTimeout is how long a consumer may take to acknowledge before its read-ahead is released.
 	restAfter = time.Second
 )
 
-// errEnd: there is no event left.
+// errEnd indicates the end of a topic.
 var errEnd = errors.New("no more events")
 
-// feed gives the events of a topic, one by one. While its consumer is busy for long it holds nothing.
+// feed reads a topic one event at a time. It releases its reader and buffer while the consumer is slow.
 type feed struct {
 	gate *gateway.Gateway
 	who  gateway.Caller
-	spec event.ReadSpec // From is where the next read begins
+	spec event.ReadSpec // From is where the next read starts
 
-	mu     sync.Mutex // between next and rest
+	mu     sync.Mutex // serializes next and release
 	reader event.Reader
 	batch  event.Batch
-	live   bool // everything has been read that there was
+	live   bool // the reader has caught up
 }
 
-// fact is an event, valid until the next one is asked for, and the position behind it.
+// feedEvent is an event's payload and the position after it. It is valid until the next call to next.
 type fact struct {
 	data []byte
 	at   position.Position
 }
 
-// next gives the next event. When there is none, it waits for one as long as patience, and returns errEnd.
+// next returns the next event. At the end of the topic it waits up to timeout, and then returns errEnd.
 func (f *feed) next(ctx context.Context, patience time.Duration) (fact, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -54,7 +54,7 @@ func (f *feed) next(ctx context.Context, patience time.Duration) (fact, error) {
 			return e, err
 		}
 		f.drop()
-		if errs.CodeOf(err) == errs.NotFound { // there is no such topic yet
+		if errs.CodeOf(err) == errs.NotFound { // the topic does not exist yet
 			return e, pause(ctx, patience, errEnd)
 		}
 		if !passing(err) || time.Now().After(until) {
@@ -66,7 +66,7 @@ func (f *feed) next(ctx context.Context, patience time.Duration) (fact, error) {
 	}
 }
 
-// pause waits, and then returns what comes next.
+// sleep waits for d and returns result, or returns the error of ctx if it is done first.
 func pause(ctx context.Context, d time.Duration, then error) error {
 	select {
 	case <-time.After(d):
@@ -76,7 +76,7 @@ func pause(ctx context.Context, d time.Duration, then error) error {
 	}
 }
 
-// look reads on until there is an event.
+// read returns the next event, opening a reader if necessary.
 func (f *feed) look(ctx context.Context, patience time.Duration) (e fact, err error) {
 	if f.reader == nil {
 		if f.reader, err = f.gate.Read(ctx, f.who, 0, f.spec); err != nil {
@@ -91,7 +91,7 @@ func (f *feed) look(ctx context.Context, patience time.Duration) (e fact, err er
 	return f.pop()
 }
 
-// fill takes the next batch.
+// fill reads the next batch.
 func (f *feed) fill(ctx context.Context, patience time.Duration) error {
 	wait := ctx
 	if f.live {
@@ -113,7 +113,7 @@ func (f *feed) fill(ctx context.Context, patience time.Duration) error {
 	return nil
 }
 
-// pop gives the first event of the batch.
+// pop removes and returns the first event of the batch.
 func (f *feed) pop() (e fact, err error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(f.batch.Events[0], &v); err != nil {
@@ -134,7 +134,7 @@ func after(at position.Position) event.Point {
 	return event.Point{Kind: event.AtPosition, Position: at}
 }
 
-// rest gives back what is held; the next event is read anew.
+// release closes the reader and drops buffered events. The next call to next reads them again.
 func (f *feed) rest() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -11,19 +11,19 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// digits is the length of an id. The original's are nanoseconds since 1970.
+// idDigits is the length of an ID. Goethe's own IDs are nanoseconds since 1970.
 const digits = 19
 
-// idOf is the id of the event at an offset.
+// idOf returns the ID of the event at an offset.
 func idOf(offset uint64) string { return fmt.Sprintf("%0*d", digits, offset) }
 
-// place is what an id stands for: the first event at or after an offset, or recorded at or after a time.
+// parsedID selects the first event at or after an offset or a recorded time.
 type place struct {
 	offset uint64
-	time   time.Time // zero: offset counts
+	time   time.Time // if zero, offset applies
 }
 
-// parsePlace reads an id, which no event needs to have: a number, a date, or a time as RFC 3339 writes it.
+// parseID parses a number, a date or an RFC 3339 time. The ID need not belong to an event.
 func parsePlace(id string) (place, error) {
 	if strings.Trim(id, "0123456789") != "" {
 		point, err := event.ParsePoint("time:"+id, false)
@@ -32,10 +32,10 @@ func parsePlace(id string) (place, error) {
 		}
 		return place{time: point.Time}, nil
 	}
-	// In the order of bytes, a longer id is after the one that it begins with.
+	// In byte order, a longer ID sorts after its prefix.
 	longer := len(id) > digits
 	id = (id + strings.Repeat("0", digits))[:digits]
-	n, _ := strconv.ParseUint(id, 10, 64) // 19 digits fit
+	n, _ := strconv.ParseUint(id, 10, 64) // 19 digits always fit in a uint64
 	if longer {
 		n++
 	}

@@ -14,21 +14,21 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// mostConsumers bounds how many are looked at for one scrape.
+// maxConsumers limits the consumers reported per scrape.
 const mostConsumers = 1000
 
 var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Number of events in the topic that the consumer has not acknowledged.", []string{"consumer", "topic"}, nil)
 
-// lag finds how far consumers are behind when somebody asks: all that have a cursor, whatever node they use. Those whose names are so long
-// that their cursor's name is a hash are left out.
+// lagCollector computes consumer lag at scrape time for every consumer with a cursor, on any node. It omits consumers
+// whose cursor names are hashed because of their length.
 type lag struct {
-	gate atomic.Pointer[gateway.Gateway] // nil: the node does not serve yet
+	gate atomic.Pointer[gateway.Gateway] // nil until the node is serving
 
 	mu    sync.Mutex
-	known map[string]reached // by the cursor's name
+	known map[string]reached // by cursor name
 }
 
-// reached is the revision of the event at which a cursor is.
+// cursorRevision caches the revision that corresponds to a cursor position.
 type reached struct {
 	at       string
 	revision uint64
@@ -36,10 +36,10 @@ type reached struct {
 
 func (l *lag) gateway() *gateway.Gateway { return l.gate.Load() }
 
-// Describe names the metric.
+// Describe implements prometheus.Collector.
 func (l *lag) Describe(to chan<- *prometheus.Desc) { to <- lagDesc }
 
-// Collect looks at each consumer.
+// Collect reports the lag of each consumer.
 func (l *lag) Collect(to chan<- prometheus.Metric) {
 	g := l.gateway()
 	if g == nil {
@@ -81,7 +81,7 @@ func (l *lag) Collect(to chan<- prometheus.Metric) {
 	l.known = next
 }
 
-// revisionAt finds the revision of the event before a position; 0: it is not to be had.
+// revisionAt returns the revision of the event before a position, or 0 if it cannot be read.
 func revisionAt(ctx context.Context, g *gateway.Gateway, topic, token string) uint64 {
 	at, err := position.Parse(token)
 	if err != nil || at.Offset == 0 {

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// answerWithin bounds a scrape.
+	// scrapeTimeout bounds a scrape.
 	answerWithin = 10 * time.Second
-	// mostTopics is how many topics have a counter of their own.
+	// maxTopics limits the number of distinct topic labels.
 	mostTopics = 1000
-	// others is the name under which events of further topics are counted.
+	// overflowLabel is the label for all topics beyond maxTopics.
 	others = "(others)"
 )
 
-// Metrics are those of the original, under its names, and the door where Prometheus gets them.
+// Metrics records Goethe's metrics under their original names and serves them to Prometheus.
 type Metrics struct {
 	events                   *prometheus.CounterVec
 	appendSeconds            prometheus.Histogram
@@ -37,14 +37,15 @@ type Metrics struct {
 	in, out                  *prometheus.CounterVec
 
 	mu     sync.Mutex
-	topics map[string]bool // that have a counter
+	topics map[string]bool // topics that have their own label
 
 	lag     lag
 	private bool
 	server  *http.Server
 }
 
-// NewMetrics returns metrics that are all zero. Private: while the cluster is closed, only who may observe gets them.
+// NewMetrics returns a new set of metrics. If private is set, scraping requires the observe permission in enforced
+// mode.
 func NewMetrics(private bool) *Metrics {
 	m := &Metrics{topics: map[string]bool{}, private: private}
 	r := prometheus.NewRegistry()
@@ -92,7 +93,7 @@ func (m *Metrics) serve(all http.Handler) {
 	m.server = &http.Server{Handler: routes, ReadTimeout: answerWithin, WriteTimeout: answerWithin, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 }
 
-// allow refuses who may not observe, where that matters.
+// authorize checks the observe permission if the metrics are private.
 func (m *Metrics) allow(r *http.Request) error {
 	g := m.lag.gateway()
 	if !m.private || g == nil {
@@ -106,7 +107,7 @@ func (m *Metrics) allow(r *http.Request) error {
 	return g.Allow(who, authz.Observe, nil)
 }
 
-// Serve answers on l until Close, and closes it.
+// Serve accepts connections on l until Close is called, then closes l.
 func (m *Metrics) Serve(l net.Listener) error {
 	if err := m.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -114,12 +115,12 @@ func (m *Metrics) Serve(l net.Listener) error {
 	return nil
 }
 
-// Open lets consumers' lag be found.
+// Open enables the consumer lag metric.
 func (m *Metrics) Open(g *gateway.Gateway) { m.open(g) }
 
 func (m *Metrics) open(g *gateway.Gateway) { m.lag.gate.Store(g) }
 
-// Close lets answers finish; when ctx ends first, it cuts them off.
+// Close waits for in-flight requests, and aborts them if ctx is done first.
 func (m *Metrics) Close(ctx context.Context) error {
 	err := m.server.Shutdown(ctx)
 	if err != nil {
@@ -128,7 +129,7 @@ func (m *Metrics) Close(ctx context.Context) error {
 	return err
 }
 
-// appended counts an event that was to be stored.
+// observeAppend records an append attempt.
 func (m *Metrics) appended(topic string, took time.Duration, err error) {
 	m.appends.Inc()
 	m.appendSeconds.Observe(took.Seconds())
@@ -139,7 +140,7 @@ func (m *Metrics) appended(topic string, took time.Duration, err error) {
 	m.events.WithLabelValues(m.label(topic)).Inc()
 }
 
-// label is the name under which a topic is counted.
+// label returns the label value for a topic.
 func (m *Metrics) label(topic string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -150,7 +151,7 @@ func (m *Metrics) label(topic string) string {
 	return topic
 }
 
-// opened counts a consumer's stream for which a beginning was looked for.
+// observeOpen records the lookup of a stream's starting point.
 func (m *Metrics) opened(took time.Duration, err error) {
 	m.iterators.Inc()
 	m.iteratorSeconds.Observe(took.Seconds())
@@ -159,7 +160,7 @@ func (m *Metrics) opened(took time.Duration, err error) {
 	}
 }
 
-// call counts what happens to a call.
+// call records the metrics of one RPC.
 type call struct {
 	m      *Metrics
 	labels []string
@@ -177,7 +178,7 @@ func (c *call) end(err error) {
 	c.m.handled.WithLabelValues(append(c.labels[:len(c.labels):len(c.labels)], status.Code(err).String())...).Inc()
 }
 
-// countedStream counts messages.
+// countedStream counts the messages sent and received on a stream.
 type countedStream struct {
 	goethepb.Goethe_ConsumeServer
 	call *call

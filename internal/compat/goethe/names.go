@@ -9,10 +9,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Shared is the topic with the events of all topics whose names none can have here: there, the name is the key.
+// Shared is the topic that stores all Goethe topics whose names are invalid in Gesta, with the name as the stream key.
 const Shared = "goethe"
 
-// streamOf is where the events of a topic are.
+// streamOf returns the Gesta topic and key that store a Goethe topic.
 func streamOf(topic string) (name, key string) {
 	if event.CheckTopic(topic) == nil {
 		return topic, ""
@@ -20,10 +20,10 @@ func streamOf(topic string) (name, key string) {
 	return Shared, topic
 }
 
-// cursors begins the names of all cursors that are kept for consumers.
+// cursorPrefix starts the name of every consumer cursor.
 const cursors = "goethe."
 
-// cursorOf names the cursor of a consumer in a topic. Names that are long together are distinguished by their hash.
+// cursorOf returns the cursor name for a consumer and topic. It uses a hash if the combined name is too long.
 func cursorOf(consumer, topic string) string {
 	name := cursors + escape(consumer) + "." + escape(topic)
 	if event.CheckTopic(name) == nil {
@@ -33,7 +33,7 @@ func cursorOf(consumer, topic string) string {
 	return cursors + hex.EncodeToString(sum[:])
 }
 
-// escape leaves small letters, digits and hyphens, and writes every other byte as an underscore and two digits.
+// escape keeps lowercase letters, digits and hyphens, and encodes any other byte as an underscore and two hex digits.
 func escape(s string) string {
 	var b strings.Builder
 	for _, c := range []byte(s) {
@@ -47,7 +47,7 @@ func escape(s string) string {
 	return b.String()
 }
 
-// ownerOf tells whose a cursor is; false where the name is a hash, or nobody's.
+// parseCursorName is the inverse of cursorOf. It returns false for hashed names and for other cursors.
 func ownerOf(cursor string) (consumer, topic string, ok bool) {
 	rest, ours := strings.CutPrefix(cursor, cursors)
 	one, other, whole := strings.Cut(rest, ".")

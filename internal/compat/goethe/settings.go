@@ -7,18 +7,18 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/environ"
 )
 
-// Settings are what the environment variables of Goethe ask for.
+// Settings is the configuration parsed from Goethe's environment variables.
 type Settings struct {
 	GRPC     string // HOST:PORT
 	Metrics  string // HOST:PORT
-	Data     string // the data folder; empty: nobody says
-	LogLevel string // of node.Config; empty: nobody says
+	Data     string // data directory; empty if unset
+	LogLevel string // as in node.Config; empty if unset
 }
 
-// Folder is where the original keeps its data when nobody says.
+// Folder is Goethe's default data directory.
 const Folder = "/var/lib/goethe/data"
 
-// ParseSettings reads variables as os.Environ gives them. The error is invalid, and names the variable.
+// ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.
 func ParseSettings(vars []string) (s Settings, err error) {
 	v := environ.New(vars)
 	port, err := v.Port(1337, "GOETHE_PORT", "PORT")

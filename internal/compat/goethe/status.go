@@ -10,7 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// statusOf is an error as clients know it: they look at the code alone, and take RESOURCE_EXHAUSTED for the end of a topic.
+// statusOf converts err to a gRPC status. Goethe clients check only the code and treat RESOURCE_EXHAUSTED as the end of
+// a topic, so overload maps to UNAVAILABLE.
 func statusOf(err error) error {
 	if s, is := status.FromError(err); is {
 		return s.Err()
@@ -32,7 +33,7 @@ func statusOf(err error) error {
 	return status.Error(code, e.Message)
 }
 
-// passing reports whether what failed may succeed a moment later. A node that stops is not waited for.
+// isTransient reports whether a retry may succeed soon. Errors from a draining node are not retried.
 func passing(err error) bool {
 	e := errs.As(err)
 	switch e.Code {

@@ -1,12 +1,12 @@
-// Command cosbank is an application of Chief of State, for tests: a write handler, a read side and a client, each a process of its own, as
-// deployments have them. It knows the protocol, and nothing of Gesta.
+// Command cosbank is a sample Chief of State application for tests. It provides a write handler, a read side and a
+// client, which run as separate processes as in a real deployment. It uses only the Chief of State protocol.
 //
-//	cosbank writeside ADDR                decides and folds
-//	cosbank readside ADDR FILE            appends a line to the file for each event
+//	cosbank writeside ADDR                decides commands and folds events
+//	cosbank readside ADDR FILE            appends one line per event to FILE
 //	cosbank open|credit|debit ID AMOUNT   sends a command
-//	cosbank get ID                        asks for a state
+//	cosbank get ID                        prints an account's state
 //
-// The last two go to COS, 127.0.0.1:9000 unless it is set.
+// The last two connect to the address in COS (default 127.0.0.1:9000).
 package main
 
 import (
@@ -61,7 +61,7 @@ func run(args []string) error {
 	return errors.New("usage: cosbank writeside|readside|open|credit|debit|get …")
 }
 
-// serve answers until it is asked to end.
+// serve runs a gRPC server until SIGINT or SIGTERM.
 func serve(addr string, register func(*grpc.Server)) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -76,7 +76,7 @@ func serve(addr string, register func(*grpc.Server)) error {
 	return s.Serve(l)
 }
 
-// ask sends a command, or asks for a state when there is none.
+// call sends a command, or gets the state if command is empty, and prints the result.
 func ask(id, command string, amount uint64) error {
 	conn, err := grpc.NewClient(cmp.Or(os.Getenv("COS"), "127.0.0.1:9000"), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
@@ -102,10 +102,10 @@ func ask(id, command string, amount uint64) error {
 	return nil
 }
 
-// events are what commands cause.
+// events maps each command to the event that it produces.
 var events = map[string]string{"open": "AccountOpened", "credit": "AccountCredited", "debit": "AccountDebited"}
 
-// pack makes a message of the package bank.v1 with an amount, its field 1.
+// pack returns a bank.v1 message with amount in field 1.
 func pack(name string, amount uint64) *anypb.Any {
 	m := &anypb.Any{TypeUrl: "type.googleapis.com/bank.v1." + name}
 	if amount > 0 {
@@ -120,7 +120,7 @@ func unpack(m *anypb.Any) uint64 {
 	return amount
 }
 
-// name is that of a message of the package.
+// name returns the name of a bank.v1 message without its package.
 func name(m *anypb.Any) string { return m.GetTypeUrl()[len("type.googleapis.com/bank.v1."):] }
 
 // accounts is the write handler.
@@ -128,7 +128,7 @@ type accounts struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
-// HandleCommand refuses what an account does not have. To credit nothing changes nothing.
+// HandleCommand validates a command against the account. A zero credit or debit produces no event.
 func (accounts) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	command, amount := name(q.GetCommand()), unpack(q.GetCommand())
 	opened := q.GetPriorEventMeta().GetRevisionNumber() > 0
@@ -145,7 +145,7 @@ func (accounts) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) 
 	return &cospb.HandleCommandResponse{Event: pack(events[command], amount)}, nil
 }
 
-// HandleEvent folds.
+// HandleEvent applies an event to the balance.
 func (accounts) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	amount := unpack(q.GetEvent())
 	switch name(q.GetEvent()) {
@@ -157,13 +157,13 @@ func (accounts) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*co
 	return &cospb.HandleEventResponse{ResultingState: pack("Account", amount)}, nil
 }
 
-// statement is a read side that writes down what it gets.
+// statement is a read side that logs events to a file.
 type statement struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 	file *os.File
 }
 
-// HandleReadSide writes a line.
+// HandleReadSide appends one line for the event.
 func (s statement) HandleReadSide(_ context.Context, q *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
 	_, err := fmt.Fprintf(s.file, "%s %d %s %d %d\n", q.GetMeta().GetEntityId(), q.GetMeta().GetRevisionNumber(), name(q.GetEvent()), unpack(q.GetEvent()), unpack(q.GetState()))
 	return &cospb.HandleReadSideResponse{Successful: err == nil}, err

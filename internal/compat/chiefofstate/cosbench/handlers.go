@@ -8,38 +8,38 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// writes is a write handler: a command is its event, and an event the state.
+// echoHandler is a write handler that returns each command as its event, and each event as the state.
 type writes struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
-// HandleCommand gives the command back.
+// HandleCommand returns the command as the event.
 func (writes) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
 }
 
-// HandleEvent gives the event back.
+// HandleEvent returns the event as the state.
 func (writes) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
 }
 
-// reads is a read side that does nothing with what it gets.
+// discardHandler is a read side that discards its events.
 type reads struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 }
 
-// HandleReadSide accepts.
+// HandleReadSide always succeeds.
 func (reads) HandleReadSide(context.Context, *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
 	return &cospb.HandleReadSideResponse{Successful: true}, nil
 }
 
-// proxy stands where Chief of State does.
+// proxy is a stateless substitute for Chief of State, used as a baseline.
 type proxy struct {
 	cospb.UnimplementedChiefOfStateServiceServer
 	handler cospb.WriteSideHandlerServiceClient
 }
 
-// ProcessCommand makes the two calls, each time as for a new entity.
+// ProcessCommand calls HandleCommand and HandleEvent as if the entity were new.
 func (p proxy) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandRequest) (*cospb.ProcessCommandResponse, error) {
 	meta := &cospb.MetaData{EntityId: q.GetEntityId()}
 	decided, err := p.handler.HandleCommand(ctx, &cospb.HandleCommandRequest{Command: q.GetCommand(), PriorState: &anypb.Any{}, PriorEventMeta: meta})

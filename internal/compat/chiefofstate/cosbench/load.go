@@ -17,37 +17,37 @@ import (
 )
 
 const (
-	callersEach  = 64  // that share a connection
-	commandBytes = 256 // of the payload, which does not compress
+	callersEach  = 64  // callers that share a connection
+	commandBytes = 256 // size of the incompressible payload
 )
 
-// load is what callers do.
+// load describes a benchmark workload.
 type load struct {
 	addr              string
 	callers, entities int
 	warmup, measure   time.Duration
-	count             int64 // of commands; 0: as many as the time allows
+	count             int64 // number of commands; 0 runs for the configured duration
 
 	sent    atomic.Int64
-	from    time.Time // what begins earlier is not measured
+	from    time.Time // commands that start earlier are not measured
 	command *anypb.Any
 }
 
-// result is what they came to.
+// result is the outcome of a benchmark run.
 type result struct {
 	Rate     float64 `json:"commands_per_second"`
 	P50      float64 `json:"p50_ms"`
 	P99      float64 `json:"p99_ms"`
-	Answered int64   `json:"answered"` // the warm-up's, too
+	Answered int64   `json:"answered"` // includes the warm-up
 }
 
-// caller sends its next command when the last one is answered, to entities that nobody else uses.
+// caller sends one command at a time to its own set of entities.
 type caller struct {
 	*load
 	client   cospb.ChiefOfStateServiceClient
 	number   int
 	answered int64
-	took     []time.Duration // of those that began and ended in the measured time
+	took     []time.Duration // latencies of the measured commands
 }
 
 func (l *load) run(ctx context.Context) (result, error) {
@@ -67,17 +67,17 @@ func (l *load) run(ctx context.Context) (result, error) {
 		defer conn.Close()
 		callers[i] = &caller{load: l, client: cospb.NewChiefOfStateServiceClient(conn), number: i}
 	}
-	if err := callers[0].one(ctx); err != nil { // which waits until there is somebody to answer
+	if err := callers[0].one(ctx); err != nil { // waits until the server is ready
 		return result{}, err
 	}
 	return l.together(ctx, callers)
 }
 
-// together has all callers work at once, until the time is over or enough is sent.
+// runCallers runs all callers concurrently until the duration or the command count is reached.
 func (l *load) together(ctx context.Context, callers []*caller) (result, error) {
 	began := time.Now()
 	l.from = began
-	over := func() bool { return l.sent.Add(1) >= l.count } // one was sent before
+	over := func() bool { return l.sent.Add(1) >= l.count } // run has already sent one
 	if l.count == 0 {
 		l.from = began.Add(l.warmup)
 		until := l.from.Add(l.measure)
@@ -96,7 +96,7 @@ func (l *load) together(ctx context.Context, callers []*caller) (result, error) 
 	return sum(callers, time.Since(l.from)), errors.Join(failed...)
 }
 
-// one sends a command and waits for its answer.
+// send sends one command and waits for the response.
 func (c *caller) one(ctx context.Context) error {
 	own := int(c.answered) % (c.entities / c.callers)
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)

@@ -1,9 +1,9 @@
-// Command cosbench is what Chief of State is measured with, each part a process of its own, as deployments have them. It knows the
-// protocol, and nothing of Gesta.
+// Command cosbench benchmarks a Chief of State server. Its components run as separate processes, as in a real
+// deployment, and use only the Chief of State protocol.
 //
-//	cosbench handler ADDR                  a write handler and a read handler that cost as little as they can
-//	cosbench proxy ADDR HANDLER            makes the two calls of the write handler that a command takes, and stores nothing
-//	cosbench commands ADDR [flags]         sends commands from many callers, and prints a JSON object
+//	cosbench handler ADDR                  runs minimal write and read handlers
+//	cosbench proxy ADDR HANDLER            calls the write handler twice per command and stores nothing
+//	cosbench commands ADDR [flags]         sends commands concurrently and prints the results as JSON
 package main
 
 import (
@@ -56,7 +56,7 @@ func run(ctx context.Context, args []string) error {
 	return errors.New("usage: cosbench handler ADDR | proxy ADDR HANDLER | commands ADDR [flags]")
 }
 
-// commands prints what callers came to.
+// commands runs the workload and prints the results.
 func commands(ctx context.Context, addr string, args []string) error {
 	l := load{addr: addr}
 	set := flag.NewFlagSet("cosbench commands", flag.ContinueOnError)
@@ -78,7 +78,7 @@ func commands(ctx context.Context, addr string, args []string) error {
 	return json.NewEncoder(os.Stdout).Encode(r)
 }
 
-// serve answers until it is asked to end.
+// serve runs a gRPC server until ctx is done.
 func serve(ctx context.Context, addr string, register func(*grpc.Server)) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// allowance is the time for a command: its context ends after left, and each call of the write handler may take so long.
+// timeBudget holds a command's time limits. ctx is canceled after remaining, and each call to the write handler is
+// limited to callTimeout.
 type allowance struct {
 	ctx        context.Context
 	each, left time.Duration
 }
 
-// call is the context of one call, whose deadline the write handler is told.
+// callContext returns the context for one call. Its deadline is propagated to the write handler.
 func (a allowance) call() (context.Context, context.CancelFunc) {
 	if a.each < a.left {
 		return context.WithTimeout(a.ctx, a.each)
@@ -19,11 +20,12 @@ func (a allowance) call() (context.Context, context.CancelFunc) {
 	return told{a.ctx, time.Now().Add(a.each)}, func() {}
 }
 
-// told says a deadline that needs no timer: the context ends before, with the command's time.
+// deadlineContext reports a deadline without starting a timer. None is needed, because the parent context is canceled
+// earlier, when the command times out.
 type told struct {
 	context.Context
 	deadline time.Time
 }
 
-// Deadline is that of context.Context.
+// Deadline implements context.Context.
 func (t told) Deadline() (time.Time, bool) { return t.deadline, true }

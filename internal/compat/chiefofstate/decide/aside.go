@@ -9,18 +9,19 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// Aside is what a client's request says beside its command.
+// Aside holds the request headers that accompany a command. It is encoded in entity.Call.Aside.
 type Aside struct {
-	// Propagated go to HandleCommand, Persisted into the meta of what it decides, Trace to every call.
+	// Propagated headers are sent to HandleCommand, Persisted headers are stored in the metadata of the resulting
+	// events, and Trace headers are sent with every call.
 	Propagated, Persisted, Trace []*cospb.Header
 }
 
-// lists are the headers by their fields on the wire.
+// lists returns the header lists in the order of their wire field numbers.
 func (a *Aside) lists() [3]*[]*cospb.Header {
 	return [3]*[]*cospb.Header{&a.Propagated, &a.Persisted, &a.Trace}
 }
 
-// encode gives what a call has aside; nothing for a request without such headers.
+// encode returns the wire encoding of a, which is empty if there are no headers.
 func (a *Aside) encode() (b []byte, err error) {
 	for i, list := range a.lists() {
 		for _, h := range *list {

@@ -10,10 +10,10 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// commandType is the type of a payload that is the whole Any of a command.
+// commandType is the type of a payload that contains a command's entire Any message.
 const commandType = "google.protobuf.Any"
 
-// Command is a call that has an entity's command decided, and wants the state after it.
+// Command returns a call that executes a command on an entity and requests the resulting state.
 func Command(id string, what *anypb.Any, aside *Aside) (*entity.Call, error) {
 	data, err := proto.Marshal(what)
 	if err != nil {
@@ -26,8 +26,8 @@ func Command(id string, what *anypb.Any, aside *Aside) (*entity.Call, error) {
 	}, err
 }
 
-// commandOf is the command that a call brings: as Command made it, or the message alone, from who speaks Gesta's own
-// protocol.
+// commandOf extracts the command from c. The payload is either an Any built by Command, or a bare message sent by a
+// native Gesta client.
 func commandOf(c *entity.Command) (*anypb.Any, error) {
 	command := &anypb.Any{}
 	switch {

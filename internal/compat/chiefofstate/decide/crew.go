@@ -7,19 +7,19 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
-// mostWaiting is how many goroutines wait for a task at most.
+// maxIdleWorkers limits the number of goroutines waiting for a task.
 const mostWaiting = 1024
 
-// crew does tasks beside each other. Its goroutines wait for the next ones: the calls that they make need deep stacks,
-// which take a tenth of all time to grow when each task has a goroutine of its own.
+// workerPool runs tasks concurrently and reuses its goroutines. Handler calls need deep stacks, and growing a new stack
+// for every task takes a tenth of the total time.
 type crew struct {
 	do      func(*entity.Task)
 	waiting chan *entity.Task
-	left    <-chan struct{} // closed when nothing more is wanted
+	left    <-chan struct{} // closed when the attachment ends
 
 	idle    atomic.Int32
 	mu      sync.Mutex
-	over    bool // nothing is begun any more
+	over    bool // no new workers may start
 	running sync.WaitGroup
 }
 
@@ -52,7 +52,7 @@ func (c *crew) work(t *entity.Task) {
 	}
 }
 
-// leave waits until all have ended.
+// close prevents new workers from starting and waits for the running ones to exit.
 func (c *crew) leave() {
 	c.mu.Lock()
 	c.over = true

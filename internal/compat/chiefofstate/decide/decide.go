@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
-// answer does a task: it has one command, or asks for the state.
+// runTask executes a task, which either has one command or requests the state.
 func (s *seat) answer(t *entity.Task) *entity.Result {
 	if len(t.Commands) == 0 && !t.WantState {
-		return &entity.Result{} // what was wanted no longer is
+		return &entity.Result{} // the task's request was withdrawn
 	}
 	prior, err := priorOf(t)
 	if err != nil {
@@ -33,7 +33,8 @@ func (s *seat) answer(t *entity.Task) *entity.Result {
 	return &entity.Result{Decisions: []entity.Decision{d}}
 }
 
-// priorOf is the state before a task: that of its newest event, or of an entity without events.
+// priorState returns the state that a task starts from: the state after the entity's latest event, or the empty state
+// if it has no events.
 func priorOf(t *entity.Task) (*cospb.StateWrapper, error) {
 	switch {
 	case t.Revision == 0:
@@ -50,7 +51,7 @@ func priorOf(t *entity.Task) (*cospb.StateWrapper, error) {
 	return w, nil
 }
 
-// decide has a command decided on a state, within its client's time.
+// decide decides a command against the prior state, within the client's deadline.
 func (s *seat) decide(id string, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
@@ -69,7 +70,7 @@ func (s *seat) decide(id string, prior *cospb.StateWrapper, c *entity.Command) (
 	return d, err
 }
 
-// ask asks the write handler what a command causes, and folds that.
+// callHandler calls HandleCommand and then folds each resulting event into the state.
 func (s *seat) ask(allowed allowance, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
 	aside, err := decodeAside(c.Aside)
 	if err != nil {
@@ -107,7 +108,7 @@ func (s *seat) ask(allowed allowance, prior *cospb.StateWrapper, c *entity.Comma
 	return d, err
 }
 
-// eventsOf are those that the write handler decided. One without type and value is none.
+// eventsOf returns the events of a response, skipping those with neither a type nor a value.
 func eventsOf(r *cospb.HandleCommandResponse) (events []*anypb.Any) {
 	all := r.GetEvents()
 	if len(all) == 0 {
@@ -121,7 +122,7 @@ func eventsOf(r *cospb.HandleCommandResponse) (events []*anypb.Any) {
 	return events
 }
 
-// fold asks what an event makes of a state.
+// fold calls HandleEvent and returns the state after e.
 func (s *seat) fold(allowed allowance, prior *cospb.StateWrapper, e *anypb.Any, aside *Aside) (*cospb.StateWrapper, error) {
 	meta := &cospb.MetaData{
 		EntityId: prior.GetMeta().GetEntityId(), RevisionNumber: prior.GetMeta().GetRevisionNumber() + 1,
@@ -142,7 +143,7 @@ func (s *seat) fold(allowed allowance, prior *cospb.StateWrapper, e *anypb.Any, 
 	return &cospb.StateWrapper{State: r.GetResultingState(), Meta: meta}, nil
 }
 
-// add puts an event and the state after it behind those of a decision.
+// appendEvent appends an event and its resulting state to a decision.
 func add(d *entity.Decision, what *anypb.Any, after *cospb.StateWrapper) error {
 	e, err := proto.Marshal(record.Event("", what, after.GetMeta()))
 	if err != nil {

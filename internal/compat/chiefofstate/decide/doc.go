@@ -1,10 +1,10 @@
-// Package decide stands in the place of a handler of Gesta's own, and has an application's write handler decide.
+// Package decide adapts a Chief of State write handler to Gesta's entity handler interface. Start reading at [Serve].
 //
-// A task is one command and the state before it, with the meta of its event. The write handler is asked what the command
-// causes, and then once for each event what that makes of the state; each event is folded on the one before it, and all
-// are stored, with their states, or none. Events that are stored are never given to the write handler again: every state
-// is in the log.
+// Each task consists of one command and the prior state, including the metadata of the latest event. The adapter calls
+// HandleCommand to obtain the events, and then HandleEvent once per event, folding each into the previous state. The
+// events and their states are stored atomically. Stored events are never replayed to the write handler, because every
+// state is in the log.
 //
-// A command is decided within its caller's time, or not at all: when that is over, the answer is a definite one, and
-// what the write handler says afterwards counts for nothing.
+// A command is decided within the caller's deadline or not at all. After the deadline the caller receives a definite
+// failure, and a late response from the write handler is discarded.
 package decide

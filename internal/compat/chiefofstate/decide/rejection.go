@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// The details of a rejection that have gRPC's code, and the whole google.rpc.Status in base64.
+// These rejection details carry the gRPC code and the base64-encoded google.rpc.Status.
 const (
 	codeDetail   = "grpc_code"
 	statusDetail = "grpc_status"
@@ -23,7 +23,7 @@ func errNoState() error {
 	return status.Error(codes.InvalidArgument, "event handler replied with empty state")
 }
 
-// rejected is the decision that answers a command with an error.
+// rejected returns a decision that rejects a command with err.
 func rejected(err error) entity.Decision {
 	s := status.Convert(err)
 	d := entity.Decision{
@@ -36,8 +36,8 @@ func rejected(err error) entity.Decision {
 	return d
 }
 
-// StatusOf is the status with which the write handler, or what stands here in its name, has answered a command; nil: the
-// error is another one.
+// StatusOf returns the status with which the write handler or this adapter rejected a command, or nil if err is not
+// such a rejection.
 func StatusOf(err error) *status.Status {
 	e := errs.As(err)
 	code, bad := strconv.ParseUint(e.Details[codeDetail], 10, 32)
@@ -48,5 +48,5 @@ func StatusOf(err error) *status.Status {
 	if data, err := base64.StdEncoding.DecodeString(told); told != "" && err == nil && proto.Unmarshal(data, whole) == nil {
 		return status.FromProto(whole)
 	}
-	return status.New(codes.Code(code), e.Message) // there was no room for all of it
+	return status.New(codes.Code(code), e.Message) // the full status was too large for the details
 }

@@ -12,24 +12,25 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
 )
 
-// Margin is how much longer than its client a call waits: so the answer that its time is over is a definite one.
+// Margin is added to the client's deadline to obtain the call's deadline, so that a timeout is reported as a definite
+// failure instead of an unknown outcome.
 const Margin = 250 * time.Millisecond
 
-// ErrLate answers a command whose time was over before anything of it was stored.
+// ErrLate returns the error for a command that timed out before anything was stored.
 func ErrLate(id string, within time.Duration) error {
 	return status.Error(codes.Internal, fmt.Sprintf(late+"[%s] after [%d ms]. Nothing was stored, and nothing will be: try again",
 		id, within.Milliseconds()))
 }
 
-// late begins the text of ErrLate, which clients know.
+// timeoutPrefix starts the message of ErrLate. Clients match on it.
 const late = "Ask timed out on "
 
-// IsLate reports whether a status is that of ErrLate.
+// IsLate reports whether s was created by ErrLate.
 func IsLate(s *status.Status) bool {
 	return s.Code() == codes.Internal && strings.HasPrefix(s.Message(), late)
 }
 
-// names are those of the messages that are allowed; nil: all.
+// allowList is a set of permitted message names. A nil list permits all.
 type names map[string]bool
 
 func allowed(validate bool, list []string) names {
@@ -43,7 +44,7 @@ func allowed(validate bool, list []string) names {
 	return all
 }
 
-// check refuses a message that is not among those allowed.
+// check returns an error if the type of m is not permitted.
 func (n names) check(what string, m *anypb.Any) error {
 	if n == nil || n[record.Name(m.GetTypeUrl())] {
 		return nil

@@ -15,22 +15,22 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Attach lets a handler serve; the gateway does.
+// Attach registers a handler. The gateway provides the implementation.
 type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error)
 
 const (
-	// again is the pause before an attachment that was refused, or ended, is made once more.
+	// attachRetryInterval is the delay before reattaching after an attachment fails or ends.
 	again = 200 * time.Millisecond
-	// atOnce is how many entities may have a command in the write handler's hands, and how many commands it may be given.
+	// maxInFlight limits both the entities with a command in progress and the commands given to the handler.
 	atOnce = 16_384
-	// idle is for how long the state of an entity that nobody asks for stays in memory, if there is room.
+	// idleTimeout is how long an unused entity's state stays cached, memory permitting.
 	idle = 24 * time.Hour
-	// slowest is the time after which the dispatcher gives a task up: a command's own time is over before, in all but
-	// very long settings.
+	// taskTimeout is how long the dispatcher waits for a task. The command timeout expires first unless it is
+	// configured to be very long.
 	slowest = 5 * time.Minute
 )
 
-// hello says what is served.
+// hello returns the handshake that describes the entity kind.
 func hello() *gestav1.Hello {
 	return &gestav1.Hello{
 		Protocol: entity.Protocol, Service: chiefofstate.Topic, Credit: atOnce,
@@ -42,14 +42,14 @@ func hello() *gestav1.Hello {
 	}
 }
 
-// Serve keeps a write handler in the place of the kind's handler until ctx ends.
+// Serve keeps h attached as the handler of the entity kind until ctx is done.
 func Serve(ctx context.Context, h writehandler.Handler, of *chiefofstate.Settings, attach Attach, log *slog.Logger) {
 	w := &of.WriteSide
 	events, states := allowed(w.Validate, w.Events), allowed(w.Validate, w.States)
 	for told := ""; ctx.Err() == nil; {
 		s := &seat{handler: h, within: of.CommandTimeout, each: w.Timeout, events: events, states: states, log: log, attached: make(chan struct{}), ended: make(chan error, 1)}
 		err := s.serve(ctx, attach)
-		// What is unavailable is the node's matter: it stops, or has no leader yet.
+		// Unavailable is not logged: it means that the node is shutting down or has no leader yet.
 		if err != nil && errs.CodeOf(err) != errs.Unavailable && err.Error() != told && ctx.Err() == nil {
 			told = err.Error()
 			log.Warn("failed to attach the write handler; retrying", "reason", err)
@@ -63,16 +63,16 @@ func Serve(ctx context.Context, h writehandler.Handler, of *chiefofstate.Setting
 	}
 }
 
-// seat is one attachment.
+// session is one attachment of the write handler. It implements entity.Handler.
 type seat struct {
 	handler        writehandler.Handler
-	within         time.Duration // for a command, its wait included
-	each           time.Duration // for a call of the write handler
+	within         time.Duration // for a whole command, including queueing
+	each           time.Duration // for each call to the write handler
 	events, states names
 	log            *slog.Logger
 
-	ctx      context.Context  // of the attachment: the dispatcher has no other way to say that it ends
-	out      *entity.Attached // set when attached is closed
+	ctx      context.Context  // the attachment's lifetime; the dispatcher passes no context
+	out      *entity.Attached // set before attached is closed
 	attached chan struct{}
 	ended    chan error
 	crew     crew
@@ -99,16 +99,16 @@ func (s *seat) serve(ctx context.Context, attach Attach) error {
 	return err
 }
 
-// Stateless says that the states are kept for the write handler.
+// Stateless indicates that the server stores states on behalf of the write handler.
 func (s *seat) Stateless() {}
 
-// OneByOne says that a task has one command: the next is decided on what this one leads to.
+// OneByOne indicates that each task has one command, so that the next command sees its result.
 func (s *seat) OneByOne() {}
 
-// FoldsOnce says that the write handler is not asked about stored events.
+// FoldsOnce indicates that stored events are never replayed to the write handler.
 func (s *seat) FoldsOnce() {}
 
-// Send takes a frame; its tasks are done beside each other.
+// Send starts the tasks of a frame, which run concurrently.
 func (s *seat) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
 		s.log.Error("server rejected a decision", "entity", fault.Key, "error", fault.Err)
@@ -121,7 +121,7 @@ func (s *seat) Send(f entity.Frame) {
 	}
 }
 
-// End ends the attachment.
+// End terminates the attachment.
 func (s *seat) End(err error) {
 	select {
 	case s.ended <- err:
@@ -129,7 +129,8 @@ func (s *seat) End(err error) {
 	}
 }
 
-// do answers a task. A part of a history asks for the next: what is stored before the newest state is of no use here.
+// do executes a task and reports its result. A partial history is only acknowledged, to request the next part, because
+// only the latest state is needed.
 func (s *seat) do(t *entity.Task) {
 	select {
 	case <-s.attached:
@@ -142,7 +143,7 @@ func (s *seat) do(t *entity.Task) {
 	}
 	r := s.answer(t)
 	if s.ctx.Err() != nil {
-		return // the write handler may not have been heard out: the task goes to who takes the place next
+		return // the call may have been interrupted; the task is redelivered to the next attachment
 	}
 	r.TaskID = t.ID
 	s.out.Results([]*entity.Result{r}, 1)

@@ -12,21 +12,21 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// statesAtOnce is how many states are asked for at a time. Each may have 4 MiB, twice.
+// maxConcurrentStates limits concurrent state requests. Each holds two states of up to 4 MiB.
 const statesAtOnce = 16
 
-// Comparison is what a journal and the log have in common.
+// Comparison summarizes the data verified to be the same in the journal and the log.
 type Comparison struct {
 	Entities int64
 	Events   int64
-	// States are those that Chief of State had kept as snapshots, and that are the same.
+	// States counts the Chief of State snapshots that match the imported state.
 	States int64
-	// Lost are entities of which only a snapshot was left, and no event. There is nothing by which they could come.
+	// Lost counts the entities that have a snapshot but no events, and so cannot be imported.
 	Lost int64
 }
 
-// Compare finds out whether everything has arrived: each entity up to its last revision, as many events, and the
-// states of which there are snapshots. Errors: errs.Corrupt for a difference.
+// Compare verifies an import by checking each entity's last revision, the total event count, and every state that has a
+// snapshot. It returns errs.Corrupt on a mismatch.
 func (j *Journal) Compare(ctx context.Context, p *Plan, with Log, step Step) (c Comparison, err error) {
 	if c.Entities, err = j.compareEntities(ctx, p, with); err != nil {
 		return c, err
@@ -82,7 +82,7 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int
 	return n, reading(rows.Err())
 }
 
-// compareStates asks for each state of which Chief of State had a snapshot.
+// compareStates compares each Chief of State snapshot with the imported state.
 func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Comparison, step Step) error {
 	if !j.tables["state_snapshot"] {
 		return nil
@@ -119,7 +119,7 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Compa
 			continue
 		}
 		if proto.Unmarshal(payload, &s.state) != nil {
-			continue // the event's own state has come
+			continue // the state stored with the event was imported instead
 		}
 		c.States++
 		w.run(func() error { return s.compare(ctx, with) })
@@ -132,7 +132,7 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Compa
 	return reading(rows.Err())
 }
 
-// snapshot is a state that Chief of State had kept.
+// snapshot is a row of Chief of State's state_snapshot table.
 type snapshot struct {
 	entity   string
 	revision uint64
@@ -151,7 +151,7 @@ func (s *snapshot) compare(ctx context.Context, with Log) error {
 	return nil
 }
 
-// watch runs some things at a time and keeps the first error.
+// limitedGroup runs functions with bounded concurrency and records the first error.
 type watch struct {
 	ctx   context.Context
 	room  chan struct{}

@@ -1,18 +1,18 @@
-// Package journal brings what Chief of State kept in PostgreSQL into Gesta: every event that is still there, with
-// its revision, its time and the state after it, and how far each read side was.
+// Package journal imports a Chief of State journal from PostgreSQL: every remaining event with its revision, time and
+// resulting state, and the offsets of each read side.
 //
-// It promises that nothing is written to the database, that no handler is asked about anything, and that an import
-// which was broken off at any moment goes on where it was: events come in the journal's order, so the newest one in
-// the log says how far it is. What it reads is one moment of the database, and it refuses while Chief of State runs,
-// whose later writes would be lost.
+// The import never writes to the database or calls a handler. It can be resumed after any interruption: events are
+// appended in journal order, so the latest event in the log marks the progress. It reads one consistent snapshot of the
+// database and refuses to run while Chief of State is running, because later writes would be lost.
 //
-// It knows the log by the small interface Log alone.
+// An import calls [Open], [Journal.Plan], [Journal.Begin], [Sender.Import] and [Journal.Compare]. It accesses Gesta
+// only through the [Log] interface.
 package journal
 
-// Marks is the topic that says whether an import is under way: one is, unless its newest event is Ended.
+// Marks is the topic of import markers. An import is in progress if its latest event is not of type Ended.
 const Marks = "chief-of-state.import"
 
-// The types of the events in Marks.
+// These are the event types in Marks.
 const (
 	Began = "ImportBegan"
 	Ended = "ImportEnded"

@@ -12,43 +12,45 @@ import (
 )
 
 const (
-	// underWay is how many events may be sent and not answered: enough to fill the server's batches. After a break
-	// so many are compared with what has arrived.
+	// maxInFlight limits unacknowledged events, and is large enough to fill the server's batches. A resumed import
+	// rechecks this many events before the latest one in the log.
 	underWay = 2048
-	// togetherMost and togetherBytes bound the events of one entity that go in one commit.
+	// maxCommitEvents and maxCommitBytes limit the events of one entity that are grouped into a commit.
 	togetherMost, togetherBytes = 128, 256 << 10
 )
 
-// Log is where the entities' events go.
+// Log is the destination of an import.
 type Log interface {
-	// Newest is the newest event of all; its revision is 0 when there is none. ours: Append has brought it.
+	// Newest returns the latest event of any entity, with revision 0 if there is none. ours reports whether Append
+	// wrote it.
 	Newest(ctx context.Context) (entity string, revision uint64, ours bool, err error)
-	// Revision is that of an entity's newest event; 0: it has none.
+	// Revision returns the revision of an entity's latest event, or 0 if it has none.
 	Revision(ctx context.Context, entity string) (uint64, error)
-	// Append puts events of one entity on their way, behind all that were given before, and gives what waits until
-	// they are durable. The first of them follows the entity's newest, or is the first that it has.
+	// Append sends events of one entity, ordered after all earlier calls, and returns a function that waits until they
+	// are durable. The first event must follow the entity's latest event, if it has one.
 	Append(ctx context.Context, events []*Row) (wait func() error)
-	// Entities gives all that have events, in the byte order of their ids.
+	// Entities yields all entities that have events, in byte order of their IDs.
 	Entities(ctx context.Context) iter.Seq2[Entity, error]
-	// Events counts all that there are.
+	// Events returns the total number of events.
 	Events(ctx context.Context) (int64, error)
-	// State is an entity's state after an event.
+	// State returns an entity's state at a revision.
 	State(ctx context.Context, entity string, revision uint64) (*cospb.StateWrapper, error)
 }
 
-// Entity is one with events.
+// Entity identifies an entity that has events.
 type Entity struct {
 	ID       string
-	Revision uint64 // of its newest event
+	Revision uint64 // of its latest event
 }
 
-// Begin finds out where the log is. Errors: errs.Conflict when it has events of somebody else.
+// Begin returns a Sender that resumes after any earlier import. It returns errs.Conflict if the log has events that did
+// not come from this journal.
 func (j *Journal) Begin(ctx context.Context, p *Plan, to Log) (*Sender, error) {
 	s := &Sender{journal: j, plan: p, to: to, met: map[string]uint64{}}
 	return s, s.begin(ctx)
 }
 
-// Import sends what the log does not have yet, and waits until it is durable. It gives how many events went now.
+// Import sends the events that the log lacks, waits until they are durable, and returns their number.
 func (s *Sender) Import(ctx context.Context, step Step) (sent int64, err error) {
 	s.step = step
 	err = s.journal.Rows(ctx, s.behind, s.plan.Without, func(r *Row) error { return s.take(ctx, r) })
@@ -58,35 +60,35 @@ func (s *Sender) Import(ctx context.Context, step Step) (sent int64, err error) 
 	return s.sent, err
 }
 
-// Sender sends events in the journal's order.
+// Sender appends events to the log in journal order.
 type Sender struct {
 	journal *Journal
 	plan    *Plan
 	to      Log
 	step    Step
-	behind  int64 // what the log has for sure
+	behind  int64 // all events up to this ordering are known to be imported
 
-	// Whole: the log has the journal's newest event already.
+	// Whole reports whether the log already has the journal's latest event.
 	Whole bool
 
-	compare int               // how many events are still to be compared with what the log has
-	met     map[string]uint64 // the newest revision that the log had of the entities among them
-	group   []*Row            // events of one entity, to be sent together
+	compare int               // number of events still to be checked against the log
+	met     map[string]uint64 // latest revision in the log of each entity checked so far
+	group   []*Row            // events of one entity, pending as one commit
 	bytes   int
 	flights []flight
-	flying  int // events
+	flying  int // number of unacknowledged events
 	sent    int64
 }
 
-// flight is a commit that was sent.
+// pendingCommit is a commit that has been sent but not acknowledged.
 type flight struct {
 	events int
-	last   int64 // ordering
+	last   int64 // ordering of its last event
 	wait   func() error
 }
 
-// begin finds where an earlier import was. Events arrive in their order unless a leader falls; so those near the
-// newest one are compared.
+// begin finds where an earlier import stopped. A failover can disturb the order in which events arrive, so the events
+// near the latest one are checked individually.
 func (s *Sender) begin(ctx context.Context) error {
 	entity, revision, ours, err := s.to.Newest(ctx)
 	if err != nil || revision == 0 {
@@ -134,11 +136,11 @@ func (s *Sender) take(ctx context.Context, r *Row) error {
 	if !s.plan.pause[r.Ordering] {
 		return nil
 	}
-	// A read side's cursor comes to stand here: what it has handled must all be before what it has not.
+	// A read side's cursor will be placed here, so all events that it has handled must precede all that it has not.
 	return s.settle(ctx)
 }
 
-// settle waits until everything is there.
+// flush sends the pending events and waits until all commits are durable.
 func (s *Sender) settle(ctx context.Context) error {
 	if err := s.send(ctx); err != nil {
 		return err
@@ -146,7 +148,7 @@ func (s *Sender) settle(ctx context.Context) error {
 	return s.wait(0)
 }
 
-// arrived reports whether an event came with an earlier import.
+// alreadyImported reports whether an earlier import wrote r.
 func (s *Sender) arrived(ctx context.Context, r *Row) (there bool, err error) {
 	if s.compare == 0 {
 		return false, nil
@@ -177,7 +179,7 @@ func (s *Sender) send(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// wait waits until no more than so many events are under way.
+// wait blocks until at most limit events are in flight.
 func (s *Sender) wait(most int) error {
 	for s.flying > most {
 		f := s.flights[0]

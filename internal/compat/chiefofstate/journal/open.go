@@ -18,27 +18,27 @@ import (
 )
 
 const (
-	// oldest is the version of the tables whose payloads are those of today.
+	// minVersion is the oldest schema version that uses the current payload format.
 	oldest = 5
-	// connectTimeout is how long the database may take to answer the first time.
+	// connectTimeout bounds the initial connection to the database.
 	connectTimeout = 10 * time.Second
 	application    = "gesta import-journal"
 )
 
-// Journal is one moment of a journal.
+// Journal is a consistent, read-only snapshot of a Chief of State journal.
 type Journal struct {
 	conn   *pgx.Conn
 	tx     pgx.Tx
 	schema string
-	// Version is that of the tables.
+	// Version is the schema version.
 	Version int
-	// First and Last are the places of the oldest and the newest event; zero: there is none.
+	// First and Last are the orderings of the oldest and latest events, or zero if the journal is empty.
 	First, Last int64
 	tables      map[string]bool
 }
 
-// Open looks at a journal as it is now. Errors: errs.Unavailable when the database does not answer; errs.Invalid for
-// what must be set in another way; errs.NotFound when there is no journal; errs.Unsupported when it is too old.
+// Open takes a snapshot of a journal. It returns errs.Unavailable if the database is unreachable, errs.Invalid if the
+// settings are wrong, errs.NotFound if there is no journal, and errs.Unsupported if its schema is too old.
 func Open(ctx context.Context, from chiefofstate.Journal) (*Journal, error) {
 	conn, err := connect(ctx, from)
 	if err != nil {
@@ -52,14 +52,15 @@ func Open(ctx context.Context, from chiefofstate.Journal) (*Journal, error) {
 	return j, nil
 }
 
-// Close ends the look.
+// Close releases the snapshot and the connection.
 func (j *Journal) Close() {
 	ctx, enough := context.WithTimeout(context.Background(), time.Second)
 	defer enough()
-	_ = j.conn.Close(ctx) // nothing was written that could be lost
+	_ = j.conn.Close(ctx) // the transaction is read-only
 }
 
-// Look says whether there is a journal with events. Errors: those of Open, but for errs.NotFound and errs.Unsupported.
+// Look reports whether a journal with events exists. It returns the errors of Open, except errs.NotFound and
+// errs.Unsupported.
 func Look(ctx context.Context, from chiefofstate.Journal) (found bool, err error) {
 	j, err := Open(ctx, from)
 	switch errs.CodeOf(err) {
@@ -84,7 +85,7 @@ func connect(ctx context.Context, from chiefofstate.Journal) (*pgx.Conn, error) 
 		return nil, errs.New(errs.Invalid, "invalid database address; check COS_DB_HOST, COS_DB_PORT and COS_DB_NAME")
 	}
 	config.ConnectTimeout = connectTimeout
-	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // nothing stays behind in the sessions of a pooler
+	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // leave no prepared statements in a pooler's sessions
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, unconnected(ctx, from, err)
@@ -92,8 +93,8 @@ func connect(ctx context.Context, from chiefofstate.Journal) (*pgx.Conn, error) 
 	return conn, nil
 }
 
-// unconnected says why there is no connection, and what to look at. The driver's own text repeats each address it
-// tried.
+// connectError converts a connection failure to an error that names the settings to check. It omits the driver's
+// message, which repeats every address that was tried.
 func unconnected(ctx context.Context, from chiefofstate.Journal, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -113,7 +114,7 @@ func unconnected(ctx context.Context, from chiefofstate.Journal, err error) erro
 	return errs.New(errs.Unavailable, "%s refused the connection: %s", at, refusal.Message)
 }
 
-// root is why a connection fails, without the addresses that the driver repeats.
+// rootCause returns the underlying cause of a connection failure, without the driver's list of addresses.
 func root(err error) string {
 	var network *net.OpError
 	if errors.As(err, &network) {
@@ -126,7 +127,7 @@ func root(err error) string {
 	return text
 }
 
-// reading gives an error of the database a code.
+// dbError assigns an error code to a database error.
 func reading(err error) error {
 	var refusal *pgconn.PgError
 	switch {
@@ -146,7 +147,7 @@ func (j *Journal) open(ctx context.Context, schema string) (err error) {
 	if j.tx, err = j.conn.BeginTx(ctx, snapshot); err != nil {
 		return err
 	}
-	// The import may wait for its server for as long as that takes.
+	// Disable timeouts, because the import may wait indefinitely for the Gesta server.
 	if _, err = j.tx.Exec(ctx, "SELECT set_config('statement_timeout', '0', true), "+
 		"set_config('idle_in_transaction_session_timeout', '0', true)"); err != nil {
 		return err
@@ -161,15 +162,15 @@ func (j *Journal) open(ctx context.Context, schema string) (err error) {
 		nil, &j.First, &j.Last)
 }
 
-// askTables finds the tables of today, and the journal of the first releases.
+// tablesQuery finds the current tables and the journal table of early releases.
 const askTables = `SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 	WHERE c.relkind IN ('r', 'p', 'v') AND (c.relname IN
 		('event_journal', 'event_tag', 'state_snapshot', 'read_side_offsets', 'read_sides', 'cos_migrations')
 		OR c.relname = 'journal' AND EXISTS (
 			SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attname = 'persistence_id'))`
 
-// findTables looks for the schema. Chief of State makes one without quotes, so that capitals in its name are small
-// ones in the database.
+// findTables locates the journal's schema. It also tries the lowercase name, because Chief of State creates the schema
+// without quoting it.
 func (j *Journal) findTables(ctx context.Context, schema string) error {
 	rows, err := j.tx.Query(ctx, askTables)
 	if err != nil {
@@ -207,7 +208,7 @@ func (j *Journal) findTables(ctx context.Context, schema string) error {
 	return errs.New(errs.NotFound, "Chief of State journal not found in this database; check COS_DB_HOST, COS_DB_NAME and COS_DB_SCHEMA")
 }
 
-// findVersion reads the version of the tables. Where Chief of State has not noted one, the tables tell.
+// findVersion reads the schema version, or infers it from the tables if none is recorded.
 func (j *Journal) findVersion(ctx context.Context) error {
 	if j.tables["cos_migrations"] {
 		if err := j.row(ctx, "SELECT coalesce(max(version_number), 0) FROM "+j.table("cos_migrations"), nil,
@@ -233,8 +234,8 @@ func tooOld(what string) error {
 
 func (j *Journal) table(name string) string { return pgx.Identifier{j.schema, name}.Sanitize() }
 
-// kept is the condition on rows j that are to come: those that are not deleted, and the last one of an entity that
-// has no other, since it has the entity's state.
+// importFilter returns the SQL condition that selects the rows j to import: rows that are not deleted, plus an entity's
+// last row even if deleted, because it holds the entity's state.
 func (j *Journal) kept() string {
 	return "(NOT j.deleted OR NOT EXISTS (SELECT FROM " + j.table("event_journal") +
 		" n WHERE n.persistence_id = j.persistence_id AND n.sequence_number > j.sequence_number))"

@@ -7,34 +7,34 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// mostFaults is how many entities with a fault are named; more are counted.
+// maxFaults limits how many entities with undecodable events are named in an error.
 const mostFaults = 20
 
-// mostGaps bounds the entities of which an event is missing between others: more than that is no journal.
+// maxGaps limits the number of entities with missing revisions. A journal with more is considered corrupt.
 const mostGaps = 10_000
 
-// Plan is what there is to import.
+// Plan describes the data to import.
 type Plan struct {
 	Events    int64
 	Entities  int64
 	ReadSides []*ReadSide
-	// Without are the entities that are left out because somebody says so.
+	// Without lists the entities that the operator excluded.
 	Without []string
-	// Gaps are entities of which an event is missing between others: only what is behind it comes, from this
-	// revision on.
+	// Gaps maps each entity with missing revisions to the first revision after its last gap. Only events from that
+	// revision on are imported.
 	Gaps map[string]uint64
-	// LeftOut are the events before the gaps.
+	// LeftOut counts the events skipped because they precede a gap.
 	LeftOut int64
 
-	last  int64          // the place of the newest
-	pause map[int64]bool // the places of read sides, where everything must have arrived before more is sent
+	last  int64          // ordering of the latest event to import
+	pause map[int64]bool // read side checkpoints, at which the sender must flush before continuing
 }
 
-// Step says how far something is: a number of events, and the share of the whole.
+// Step is a progress callback. It receives an event count and the fraction completed.
 type Step func(events int64, share float64)
 
-// Plan reads everything once, so that what cannot come is known before anything is written. tags is COS_NUM_SHARDS
-// as it will be. The error of events that cannot be read is errs.Invalid and names them.
+// Plan scans the whole journal, so that problems are found before anything is written. tags is the value of
+// COS_NUM_SHARDS after the import. If events cannot be decoded, it returns an errs.Invalid error that lists them.
 func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Step) (*Plan, error) {
 	p := &Plan{Without: without, pause: map[int64]bool{}}
 	var err error
@@ -76,13 +76,12 @@ func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Ste
 	return p, err
 }
 
-// share is how much of the journal is before a place.
+// progress returns the fraction of the journal up to an ordering.
 func (j *Journal) share(ordering int64) float64 {
 	return float64(ordering-j.First+1) / float64(j.Last-j.First+1)
 }
 
-// gaps finds the entities of which an event is missing between others, and the first revision behind the last such
-// place.
+// gaps returns, for each entity with missing revisions, the first revision after its last gap.
 func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64, error) {
 	rows, err := j.tx.Query(ctx, `SELECT persistence_id, max(sequence_number) FROM (
 		SELECT persistence_id, sequence_number,
@@ -108,7 +107,7 @@ func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64
 	return found, reading(rows.Err())
 }
 
-// faults are events that cannot be read: the first of each of the first entities.
+// faults collects the first undecodable event of up to maxFaults entities.
 type faults struct {
 	entities map[string]bool
 	text     string

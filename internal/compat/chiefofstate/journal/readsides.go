@@ -9,26 +9,26 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ReadSide is how far a read side was.
+// ReadSide is the progress of a read side.
 type ReadSide struct {
 	Name string
-	// Places has one for each tag of now: the newest event that is handled with all before it.
+	// Places holds the checkpoint of each current tag: the latest event that was handled along with all earlier ones.
 	Places []Place
-	// Paused are the tags that somebody has paused, of all that there are.
+	// Paused reports, for each tag, whether it is paused.
 	Paused []bool
 
-	handled map[int]int64 // by the tag under which events were stored
-	ended   []bool        // the tag has an event that is not handled
+	handled map[int]int64 // offsets, by the tag under which the events were stored
+	ended   []bool        // by tag: an unhandled event has been seen
 }
 
-// Place is an event; a zero one stands before all events.
+// Place identifies an event in the journal. The zero value precedes all events.
 type Place struct {
 	Ordering int64
 	Entity   string
 	Revision uint64
 }
 
-// ReadSides reads which there are. Their places are found by passing every event to follow.
+// ReadSides returns the journal's read sides. Plan computes their Places by passing every event to advance.
 func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) {
 	var all []*ReadSide
 	byName := map[string]*ReadSide{}
@@ -45,7 +45,7 @@ func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) 
 	if j.tables["read_side_offsets"] {
 		err := j.each(ctx, "SELECT projection_name, projection_key, current_offset FROM "+
 			j.table("read_side_offsets")+" ORDER BY 1, 2", []any{&name, &key, &offset}, func() {
-			at, _ := strconv.ParseInt(offset, 10, 64) // what is no number says nothing, and all comes again
+			at, _ := strconv.ParseInt(offset, 10, 64) // an invalid offset counts as 0, so all events are redelivered
 			of(name).handled[tagOf(&key)] = at
 		})
 		if err != nil {
@@ -72,8 +72,8 @@ func (j *Journal) each(ctx context.Context, query string, into []any, row func()
 	return reading(err)
 }
 
-// follow takes the next event. An event was handled if the read side was behind it with the tag under which it was
-// stored: so nothing is lost when COS_NUM_SHARDS was changed, and as little as possible comes twice.
+// advance updates the checkpoint of tag with the next event. An event counts as handled if the read side's offset for
+// the event's stored tag has reached it. This loses no events if COS_NUM_SHARDS has changed, and minimizes redelivery.
 func (s *ReadSide) follow(r *Row, tag int) {
 	if s.ended[tag] {
 		return
@@ -89,7 +89,7 @@ func (s *ReadSide) follow(r *Row, tag int) {
 	s.Places[tag] = Place{r.Ordering, r.Entity, r.Revision}
 }
 
-// Tag is that of an entity's events: Java's String.hashCode, and the remainder without its sign.
+// Tag returns an entity's tag: the absolute value of Java's String.hashCode modulo tags.
 func Tag(entity string, tags int) int {
 	hash := int32(0)
 	for _, unit := range utf16.Encode([]rune(entity)) {
@@ -99,5 +99,5 @@ func Tag(entity string, tags int) int {
 	return max(tag, -tag)
 }
 
-// String is for messages.
+// String formats p for messages.
 func (p Place) String() string { return fmt.Sprintf("revision %d of %q", p.Revision, p.Entity) }

@@ -21,29 +21,29 @@ const (
 	eventName  = "chief_of_state.v1.EventWrapper"
 )
 
-// Row is an event of the journal, with the state after it.
+// Row is a journal event with its resulting state.
 type Row struct {
-	Ordering int64 // its place in the journal
+	Ordering int64 // position in the journal
 	Entity   string
 	Revision uint64
-	First    bool // no event of the entity before it is kept
-	Tag      int  // under which read sides got it; -1: not known
+	First    bool // the entity's first retained event
+	Tag      int  // tag under which the event was stored; -1 if unknown
 	*cospb.EventWrapper
-	// Fault is why the event cannot be read; then there is none.
+	// Fault is set if the event cannot be decoded. EventWrapper must not be used in that case.
 	Fault error
 }
 
-// Size is about how many bytes it takes.
+// Size returns the approximate size of r in bytes.
 func (r *Row) Size() int { return proto.Size(r.EventWrapper) }
 
-// askRows reads the tag of an event as it was stored: that number depends on the COS_NUM_SHARDS of its time.
+// rowsQuery reads each event with its stored tag, which depends on COS_NUM_SHARDS at the time it was written.
 const askRows = `SELECT ordering, persistence_id, sequence_number, coalesce(write_timestamp, 0),
 	event_ser_id, event_ser_manifest, event_payload, %s, NOT coalesce(sequence_number > 1 AND (SELECT NOT b.deleted
 		FROM %s b WHERE b.persistence_id = j.persistence_id AND b.sequence_number = j.sequence_number - 1), false)
 	FROM %[2]s j WHERE ordering > $1 AND persistence_id <> ALL ($2) AND %[3]s ORDER BY ordering`
 
-// Rows gives the events behind a place, in the journal's order, but for those of some entities. An error of take
-// ends it.
+// Rows calls visit for each event after the given ordering, in journal order, except for the excluded entities. It
+// stops at the first error.
 func (j *Journal) Rows(ctx context.Context, behind int64, without []string, take func(*Row) error) error {
 	tag := "NULL"
 	if j.tables["event_tag"] {
@@ -66,7 +66,7 @@ func (j *Journal) Rows(ctx context.Context, behind int64, without []string, take
 	return reading(rows.Err())
 }
 
-// texts is a list that is never NULL.
+// nonNil returns a copy of all that is never encoded as SQL NULL.
 func texts(all []string) []string { return append([]string{}, all...) }
 
 func readRow(rows pgx.Rows) (*Row, error) {
@@ -97,7 +97,8 @@ func readRow(rows pgx.Rows) (*Row, error) {
 	return &r, nil
 }
 
-// tagOf reads a tag. Java's remainder may have a sign, which no read side's worker has.
+// tagOf parses a tag, returning -1 if it is missing or invalid. Java's remainder can be negative, but read side workers
+// use only non-negative tags, so the sign is dropped.
 func tagOf(text *string) int {
 	if text == nil {
 		return -1
@@ -109,7 +110,7 @@ func tagOf(text *string) int {
 	return max(n, -n)
 }
 
-// complete gives an event's meta what the row knows and old releases may have left out.
+// fillMeta fills in metadata that old releases may have omitted, using the row's columns.
 func (r *Row) complete(written time.Time) {
 	if r.Meta == nil {
 		r.Meta = &cospb.MetaData{}
@@ -120,10 +121,10 @@ func (r *Row) complete(written time.Time) {
 	}
 }
 
-// longestName is the longest entity id that stands in the ids of its events: those may have 256 bytes.
+// maxEntityIDLen is the longest entity ID embedded verbatim in an event ID, which is limited to 256 bytes.
 const longestName = 200
 
-// EventID names an event. It is the same with every import.
+// EventID returns a deterministic event ID, which is the same in every import.
 func EventID(entity string, revision uint64) string {
 	if len(entity) > longestName {
 		hash := sha256.Sum256([]byte(entity))

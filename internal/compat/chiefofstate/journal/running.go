@@ -6,18 +6,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// askWriters finds the sessions that have the journal open for writing. Everybody may see locks.
+// writersQuery counts the sessions that hold a write lock on the journal. Locks are visible to all users.
 const askWriters = `SELECT count(DISTINCT pid) FROM pg_locks WHERE relation = $1::regclass AND granted
 	AND mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
 	AND pid <> pg_backend_pid() AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
 
-// askSessions finds those that Chief of State keeps open while it runs, even when nothing happens. What others do in
-// their sessions is hidden from ordinary users, but Chief of State is the same user.
+// sessionsQuery counts the sessions that Chief of State keeps open even when idle. Ordinary users cannot inspect other
+// users' sessions, but the import connects as Chief of State's user.
 const askSessions = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()
 	AND usename = current_user AND pid <> pg_backend_pid() AND application_name = 'PostgreSQL JDBC Driver'`
 
-// CheckStopped fails as long as Chief of State can be seen to run. Errors: errs.Conflict. sure: the sessions that
-// look like its own are known to be another program's.
+// CheckStopped returns errs.Conflict if Chief of State appears to be running. Set ignoreSessions if the open JDBC
+// sessions are known to belong to another program.
 func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
 	var writers, sessions int
 	if err := j.row(ctx, askWriters, []any{j.table("event_journal")}, &writers); err != nil {
@@ -38,7 +38,7 @@ func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
 	return nil
 }
 
-// CheckUnchanged ends the look, and fails when the journal has grown since it began. Errors: errs.Conflict.
+// CheckUnchanged releases the snapshot and returns errs.Conflict if the journal has grown since Open.
 func (j *Journal) CheckUnchanged(ctx context.Context) error {
 	if err := j.tx.Rollback(ctx); err != nil {
 		return reading(err)

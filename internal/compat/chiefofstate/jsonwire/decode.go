@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// Unmarshal reads a message; members that it does not have are passed over.
+// Unmarshal decodes JSON into m, ignoring unknown members.
 func Unmarshal(data []byte, m proto.Message) error {
 	if err := cost.CheckJSON(data, cost.MaxMessage, ""); err != nil {
 		return err
@@ -90,7 +90,7 @@ func readValue(data []byte, f protoreflect.FieldDescriptor, fresh func() protore
 		v = fresh()
 		return v, readOwn(data, v.Message())
 	case protoreflect.BoolKind:
-		switch string(data) { // as lenient as Chief of State
+		switch string(data) { // accept the same values as Chief of State
 		case "true", `"true"`, "1":
 			return protoreflect.ValueOfBool(true), nil
 		}
@@ -112,7 +112,7 @@ func readValue(data []byte, f protoreflect.FieldDescriptor, fresh func() protore
 	return protoreflect.ValueOfBytes(b), err
 }
 
-// readOwn reads a message that may have a form of its own.
+// readNested decodes a nested message, handling the string encodings of Any and Timestamp.
 func readOwn(data []byte, m protoreflect.Message) error {
 	name := m.Descriptor().FullName()
 	if name != anyName && name != timeName {

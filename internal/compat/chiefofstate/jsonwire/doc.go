@@ -1,7 +1,7 @@
-// Package jsonwire has Chief of State's messages as JSON, as its doors and its handlers speak it over HTTP.
+// Package jsonwire implements the JSON encoding that Chief of State uses over HTTP, for both clients and handlers.
 //
-// Members have the fields' names, and what is empty is left out. An Any is the whole message in base64, as bytes are; a
-// time is ISO 8601 in UTC, with 0, 3, 6 or 9 digits of a second.
+// Members use the Protobuf field names, and empty fields are omitted. Bytes are base64-encoded, and so is an entire Any
+// message. Timestamps are ISO 8601 in UTC, with 0, 3, 6 or 9 fractional digits.
 package jsonwire
 
 import (
@@ -15,12 +15,12 @@ const (
 	timeName = "google.protobuf.Timestamp"
 )
 
-// decodeBase64 reads base64 with and without padding.
+// decodeBase64 decodes base64 with or without padding.
 func decodeBase64(text string) ([]byte, error) {
 	return base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
 }
 
-// timeText is how a time is written.
+// formatTime formats t with 0, 3, 6 or 9 fractional digits, using the fewest that lose no precision.
 func timeText(t time.Time) string {
 	digits := ""
 	switch n := t.Nanosecond(); {

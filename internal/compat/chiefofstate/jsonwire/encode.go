@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// Marshal writes a message.
+// Marshal returns the JSON encoding of m.
 func Marshal(m proto.Message) ([]byte, error) {
 	return appendMessage(make([]byte, 0, 64+2*proto.Size(m)), m.ProtoReflect())
 }
@@ -100,12 +100,12 @@ func appendBytes(b, data []byte) []byte {
 func appendText(b []byte, text string) []byte {
 	quoted, err := json.Marshal(text)
 	if err != nil {
-		panic(err) // a text always encodes
+		panic(err) // encoding a string cannot fail
 	}
 	return append(b, quoted...)
 }
 
-// Object writes an object with one text.
+// Object returns a JSON object with a single string member.
 func Object(name, text string) []byte {
 	return append(appendText(append(appendText([]byte{'{'}, name), ':'), text), '}')
 }

@@ -1,9 +1,9 @@
-// Package live gives clients the events of entities as they are stored, with the state after each.
+// Package live streams entity events to clients as they are committed, each with its resulting state.
 //
-// A subscription begins when its client is told that it holds, and ends with its client, or when somebody ends it by its
-// id, at whatever node. Nothing of it is kept. It promises every event from its beginning on, of each entity in order;
-// when the log moves to another node in between it goes on where it was. A slow client holds up itself alone.
+// A subscription starts when the client is notified that it is established. It ends when the client disconnects or when
+// it is canceled by ID on any node. Subscriptions are not persistent. Each receives every event from its start, in
+// order per entity, and resumes at its position after a failover. A slow client delays only itself.
 //
-// How a subscription is ended: each reads a stream of its own beside the events, named by its id, and the one event that
-// is ever appended there is its end.
+// To support cancellation, each subscription also follows a control stream keyed by its ID. Any event appended to that
+// stream ends the subscription.
 package live

@@ -20,35 +20,35 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// Topic has a stream for each subscription that was ended by its id.
+// Topic contains one control stream for each subscription that was canceled by ID.
 const Topic = chiefofstate.Topic + ".subscriptions"
 
-// errEnded ends a subscription that somebody ended by its id.
+// errCanceled ends a subscription that was canceled by ID.
 var errEnded = errors.New("subscription was canceled")
 
-// Event is an event as subscribers get it, with the state after it.
+// Event is an event and its resulting state, as delivered to subscribers.
 type Event struct {
 	Event, State *anypb.Any
 	Meta         *cospb.MetaData
 }
 
-// Feed has the events of a node's cluster.
+// Feed serves live subscriptions through a node's gateway.
 type Feed struct {
 	Gate   *gateway.Gateway
 	Limits *limits.Limits
-	Self   gateway.Caller // who keeps what is between subscriptions: no client does
+	Self   gateway.Caller // internal identity that reads and writes the control streams
 }
 
-// NewID makes up the id of a subscription: a UUID.
+// NewID returns a random UUID for use as a subscription ID.
 func NewID() string {
 	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
+	_, _ = rand.Read(b[:]) // never fails
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// Subscribe gives the events of an entity, or, without its id, of all. Hold is called when no event will be missed any
-// more. It returns nil when the subscription was ended by its id.
+// Subscribe calls send for each new event of an entity, or of all entities if entity is empty. It calls onReady once no
+// later event can be missed. It returns nil if the subscription is canceled by ID.
 func (f *Feed) Subscribe(ctx context.Context, who gateway.Caller, entity, id string, hold func() error, send func(*Event) error) error {
 	if err := event.CheckKey(id, f.Limits); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (f *Feed) Subscribe(ctx context.Context, who gateway.Caller, entity, id str
 	ctx, end := context.WithCancelCause(ctx)
 	over := f.awaitEnd(ctx, id, end)
 	defer func() { end(nil); <-over.known }()
-	select { // who is told that it holds can end it
+	select { // cancellation must work before the client is notified
 	case <-over.held:
 	case <-ctx.Done():
 		return ended(context.Cause(ctx))
@@ -75,13 +75,13 @@ func (f *Feed) Subscribe(ctx context.Context, who gateway.Caller, entity, id str
 	return ended(events.run(ctx))
 }
 
-// watch is a look-out for the end of a subscription.
+// cancelWatch tracks the goroutine that follows a subscription's control stream.
 type watch struct {
-	held  chan struct{} // closed when the end will not be missed
-	known chan struct{} // closed when nobody looks any more
+	held  chan struct{} // closed once a cancellation cannot be missed
+	known chan struct{} // closed when the goroutine exits
 }
 
-// awaitEnd ends a subscription when somebody does so by its id.
+// watchCancel starts a goroutine that calls end when the subscription is canceled by ID.
 func (f *Feed) awaitEnd(ctx context.Context, id string, end context.CancelCauseFunc) watch {
 	w := watch{make(chan struct{}), make(chan struct{})}
 	ends := follower{
@@ -103,7 +103,7 @@ func ended(err error) error {
 	return err
 }
 
-// complete adds the state to an event; nil for the end of an entity.
+// withState returns an event with its resulting state, or nil for a tombstone.
 func (f *Feed) complete(ctx context.Context, who gateway.Caller, v *eventwire.View) (*Event, error) {
 	if string(v.Type) == event.Tombstone {
 		return nil, nil
@@ -126,7 +126,7 @@ func (f *Feed) complete(ctx context.Context, who gateway.Caller, v *eventwire.Vi
 	return &Event{Event: record.Any(e), State: w.GetState(), Meta: w.GetMeta()}, nil
 }
 
-// End ends the subscriptions of an id, at all nodes. There need not be any.
+// End cancels the subscriptions with the given ID on all nodes. It succeeds even if there are none.
 func (f *Feed) End(ctx context.Context, id string) error {
 	commit, err := event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
 		Topic: Topic, Key: id, Events: []event.Event{{Type: "Unsubscribed"}},

@@ -10,22 +10,22 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// readAgain is the pause before a read is begun once more whose log was not to be had.
+// readRetryInterval is the delay before retrying a read while the log is unavailable.
 const readAgain = 50 * time.Millisecond
 
-// follower reads what comes.
+// follower tails new events.
 type follower struct {
 	gate *gateway.Gateway
 	who  gateway.Caller
 	spec event.ReadSpec
-	// hold is called once, when everything that comes from then on will be read.
+	// onReady is called once, when all later events are guaranteed to be read.
 	hold func() error
-	// take is called with each event.
+	// onEvent is called for each event.
 	take func(*eventwire.View) error
 	held bool
 }
 
-// run reads from now on until ctx ends, or something is wrong that time does not heal.
+// run reads from the current end of the log until ctx is done or a permanent error occurs.
 func (f *follower) run(ctx context.Context) error {
 	f.spec.From, f.spec.Follow, f.spec.Quiet = event.Point{Kind: event.End}, true, true
 	for {
@@ -35,7 +35,7 @@ func (f *follower) run(ctx context.Context) error {
 		}
 		switch errs.CodeOf(err) {
 		case errs.Unavailable, errs.NoLeader, errs.Busy:
-		case errs.NotFound: // the topic is being made
+		case errs.NotFound: // the topic is being created
 		default:
 			return err
 		}

@@ -1,9 +1,10 @@
-// Package opening keeps the doors of Chief of State closed as long as its entities may have events that this cluster does not have: they are
-// in the journal of the original, an import has not ended, or the volume with them is missing. A command that came before them would find an
-// entity without its past.
+// Package opening delays the Chief of State servers while entities may have events that this cluster lacks: the events
+// are still in the PostgreSQL journal, an import is incomplete, or the data volume is missing. A command accepted too
+// early would run against an entity without its history.
 //
-// It promises that doors open once, and not before the log, read by this node, says that nothing is missing. Where the entities have events,
-// and no import is under way, the journal is not asked, and may be gone. Nothing is written, here or there.
+// The servers open once, and only after this node has read the log and found nothing missing. If entities have events
+// and no import is in progress, the journal is not queried and need not exist. The package writes to neither the log
+// nor the journal.
 //
-// It does not know what a journal is: whoever makes an Opening brings the question.
+// The caller supplies the journal check in [Options], so the package does not depend on PostgreSQL.
 package opening

@@ -7,27 +7,27 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Door answers at an address of a node.
+// Server serves one of a node's listen addresses.
 type Door interface {
 	Serve(l net.Listener) error
 	Open(g *gateway.Gateway)
 	Close(ctx context.Context) error
 }
 
-// held is a door that opens later than its node.
+// delayedServer wraps a server that opens later than its node.
 type held struct {
 	Door
 	p     *Opening
-	ended chan struct{} // nil: Open was not called
+	ended chan struct{} // closed when Open's goroutine exits; nil until Open is called
 }
 
-// Hold returns a door that opens when all events are here. All are held before the node starts.
+// Hold wraps a server so that it opens only when no events are missing. Call it before the node starts.
 func (p *Opening) Hold(d Door) Door {
 	p.closed.Add(1)
 	return &held{Door: d, p: p}
 }
 
-// Open opens the door when it may.
+// Open returns immediately, and opens the wrapped server once no events are missing.
 func (h *held) Open(g *gateway.Gateway) {
 	h.ended = make(chan struct{})
 	h.p.begin(g)
@@ -44,7 +44,7 @@ func (h *held) Open(g *gateway.Gateway) {
 	}()
 }
 
-// Close closes the door, also one that did not open.
+// Close closes the wrapped server, even if it never opened.
 func (h *held) Close(ctx context.Context) error {
 	h.p.end()
 	if h.ended != nil {
@@ -53,14 +53,14 @@ func (h *held) Close(ctx context.Context) error {
 	return h.Door.Close(ctx)
 }
 
-// SetReady has a door tell its clients whether the node is ready.
+// SetReady forwards the node's readiness to the wrapped server, if it supports that.
 func (h *held) SetReady(ready bool) {
 	if d, ok := h.Door.(interface{ SetReady(bool) }); ok {
 		d.SetReady(ready)
 	}
 }
 
-// Connections returns how many clients are connected.
+// Connections returns the number of connected clients.
 func (h *held) Connections() int {
 	if d, ok := h.Door.(interface{ Connections() int }); ok {
 		return d.Connections()

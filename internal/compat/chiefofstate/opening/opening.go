@@ -17,40 +17,41 @@ import (
 )
 
 const (
-	// lookAgain is the rest between two looks at the log, which an import may end at any moment.
+	// pollInterval is the delay between checks of the log, since an import may finish at any time.
 	lookAgain = time.Second
-	// askAgain is the rest between two questions to the database.
+	// journalInterval is the minimum delay between queries of the journal.
 	askAgain = 2 * time.Second
-	// sayAgain is how often the log repeats what the doors wait for.
+	// logInterval is how often an unchanged reason for waiting is logged again.
 	sayAgain = time.Minute
 )
 
-// Options say what is asked.
+// Options configures the checks.
 type Options struct {
-	// Marks is the topic whose newest event is of the type Ended, unless an import is under way.
+	// Marks is the topic of import markers. An import is in progress if its latest event is not of type Ended.
 	Marks, Ended string
-	// Journal reports whether there is a journal with events; nil: there is none. It is asked only when the entities have no events.
+	// Journal reports whether a journal with events exists. It is called only if no entity has events, and is nil if no
+	// journal is configured.
 	Journal func(ctx context.Context) (bool, error)
 	Logger  *slog.Logger
 }
 
-// Opening decides when doors open.
+// Opening decides when the servers may open.
 type Opening struct {
 	o      Options
-	why    atomic.Pointer[string] // what they wait for
-	closed atomic.Int64           // doors that are held and not open yet
-	open   chan struct{}          // closed when they may open
-	asked  time.Time              // when the journal was, last
+	why    atomic.Pointer[string] // why the servers are waiting
+	closed atomic.Int64           // number of held servers that have not opened yet
+	open   chan struct{}          // closed when the servers may open
+	asked  time.Time              // time of the last journal query
 	told   string
 	toldAt time.Time
 
 	once  sync.Once
-	ctx   context.Context // ends with the first door that closes
+	ctx   context.Context // canceled when the first server closes
 	stop  context.CancelFunc
 	looks sync.WaitGroup
 }
 
-// New returns an opening that holds no doors yet.
+// New returns an Opening that holds no servers yet.
 func New(o Options) *Opening {
 	p := &Opening{o: o, open: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())
@@ -58,7 +59,7 @@ func New(o Options) *Opening {
 	return p
 }
 
-// Check is what the node's readiness says of the doors.
+// Check returns the readiness check, which fails until all held servers are open.
 func (p *Opening) Check() gateway.Check {
 	if p.closed.Load() == 0 {
 		return gateway.Check{Name: "chief-of-state", OK: true}
@@ -66,12 +67,12 @@ func (p *Opening) Check() gateway.Check {
 	return gateway.Check{Name: "chief-of-state", Reason: *p.why.Load()}
 }
 
-// begin looks until the doors may open, or end.
+// start begins polling, unless it has already begun.
 func (p *Opening) begin(g *gateway.Gateway) {
 	p.once.Do(func() { p.looks.Go(func() { p.look(p.ctx, g) }) })
 }
 
-// end waits until nobody looks any more.
+// shutdown stops polling and waits for the goroutine to exit.
 func (p *Opening) end() {
 	p.stop()
 	p.looks.Wait()
@@ -97,9 +98,9 @@ func (p *Opening) look(ctx context.Context, g *gateway.Gateway) {
 	}
 }
 
-// missing says what the doors wait for; empty: nothing.
+// waitReason returns the reason why the servers cannot open yet, or "" if they can.
 func (p *Opening) missing(ctx context.Context, g *gateway.Gateway) string {
-	// A new cluster knows that there is no topic before its first shard can take any event.
+	// Check the log first: a new cluster reports a missing topic even before its first shard can accept events.
 	if _, err := newest(ctx, g, event.ReadSpec{Scope: event.ScopeAll}); err != nil {
 		return "log is not ready: " + err.Error()
 	}
@@ -120,7 +121,7 @@ func (p *Opening) missing(ctx context.Context, g *gateway.Gateway) string {
 	return p.ask(ctx)
 }
 
-// ask asks the journal, now and then.
+// checkJournal queries the journal at most once per journalInterval and returns the reason to wait, if any.
 func (p *Opening) ask(ctx context.Context) string {
 	if !p.asked.IsZero() && time.Since(p.asked) < askAgain {
 		return *p.why.Load()
@@ -141,7 +142,7 @@ func ofTopic(name string) event.ReadSpec {
 	return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(name)}
 }
 
-// newest is the type of the newest event; empty: there is none.
+// latestType returns the type of the latest event in the scope of spec, or "" if there is none.
 func newest(ctx context.Context, g *gateway.Gateway, of event.ReadSpec) (string, error) {
 	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
 	r, err := g.Read(ctx, gateway.Caller{Name: "chief-of-state", Local: true}, gateway.FirstShard, of)

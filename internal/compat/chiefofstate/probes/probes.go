@@ -1,11 +1,12 @@
-// Package probes answers where deployments of Chief of State ask after a node: on its management port.
+// Package probes serves the health and membership endpoints of Chief of State's management port.
 //
-//	/ready                 200 when the node serves, else 500 and why not
-//	/alive, /startup       200 as long as the process answers
-//	/cluster/members       the nodes
-//	/bootstrap/seed-nodes  the nodes, as those of the original ask for them
+//	/ready                 200 if the node is ready, otherwise 500 with the reason
+//	/alive, /startup       200 while the process is responsive
+//	/cluster/members       the cluster's nodes
+//	/bootstrap/seed-nodes  the nodes, in Chief of State's bootstrap format
 //
-// In a closed cluster, why a node does not serve, and which others there are, is for who may observe; probes get the names of the checks.
+// In enforced mode, the reasons and the node list require the observe permission. Other callers see only the names of
+// the failing checks.
 package probes
 
 import (
@@ -24,22 +25,22 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// answerWithin bounds a request and its answer.
+// requestTimeout bounds reading a request and writing its response.
 const answerWithin = 10 * time.Second
 
-// Starting says whether the node serves, and why not.
+// Starting reports whether the node is ready, with the results of its checks.
 type Starting interface {
 	Ready() (bool, []gateway.Check)
 }
 
-// Door answers probes.
+// Server serves the probe endpoints.
 type Door struct {
 	starting Starting
 	gate     atomic.Pointer[gateway.Gateway]
 	server   *http.Server
 }
 
-// New returns a door that does not serve yet. It asks starting until it is opened.
+// New returns a server that has not been started. It obtains the node's readiness from starting.
 func New(starting Starting) *Door {
 	d := &Door{starting: starting}
 	routes := http.NewServeMux()
@@ -56,7 +57,7 @@ func New(starting Starting) *Door {
 	return d
 }
 
-// Serve answers on l until Close, and closes it.
+// Serve accepts connections on l until Close is called, then closes l.
 func (d *Door) Serve(l net.Listener) error {
 	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -64,10 +65,10 @@ func (d *Door) Serve(l net.Listener) error {
 	return nil
 }
 
-// Open lets the door ask the gateway.
+// Open gives the server access to the gateway.
 func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
-// Close lets answers finish; when ctx ends first, it cuts them off.
+// Close waits for in-flight requests, and aborts them if ctx is done first.
 func (d *Door) Close(ctx context.Context) error {
 	err := d.server.Shutdown(ctx)
 	if err != nil {
@@ -76,7 +77,8 @@ func (d *Door) Close(ctx context.Context) error {
 	return err
 }
 
-// caller finds out who asks, and whether the one may observe. Before there is a gateway, everybody may.
+// caller authenticates the request and reports whether it has the observe permission. Before Open, every request has
+// it.
 func (d *Door) caller(r *http.Request) (who gateway.Caller, observes bool) {
 	g := d.gate.Load()
 	if g == nil {
@@ -108,14 +110,14 @@ func (d *Door) ready(w http.ResponseWriter, r *http.Request) {
 	http.Error(w, "Not Healthy: "+strings.Join(why, "; "), http.StatusInternalServerError)
 }
 
-// member is a node as the original describes it.
+// member describes a node in Chief of State's JSON format.
 type member struct {
 	Node   string `json:"node"`
 	UID    string `json:"nodeUid,omitempty"`
 	Status string `json:"status"`
 }
 
-// nodes are those of the cluster, this one's address, and what cannot be reached.
+// nodes is the cluster membership as seen by this node.
 type nodes struct {
 	self, leader string
 	members      []member
@@ -158,7 +160,7 @@ func (d *Door) nodes(r *http.Request) (n nodes, err error) {
 	return n, nil
 }
 
-// address is where the other nodes reach one; a node that is alone has none, and goes by its name.
+// address returns a URL with the node's peer address, or with its ID for a standalone node.
 func address(n *gestav1.ClusterNode) string {
 	if n.GetPeerAddress() == "" {
 		return "gesta://" + n.GetNodeId()

@@ -11,14 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// keptState is the state that entities are loaded from once events are deleted.
+// snapshotType is the type of the snapshots from which entities are loaded after compaction.
 const keptState = record.StateType + "/0"
 
-// always is how long events wait for a read side where some are deleted: none misses any.
+// unlimitedHold is the retention hold of read sides when compaction is enabled, so that they miss no events.
 const always = resource.Duration(10 * 365 * 24 * time.Hour)
 
-// compact has the entities' topic keep as much as the settings say. Where they delete nothing, it keeps everything again, unless somebody has declared
-// another rule.
+// addCompaction adds the entity topic's retention policy to q. If the settings disable compaction, it removes the
+// policy set earlier, but leaves any other policy in place.
 func (c *declaring) compact(ctx context.Context, q *gestav1.ApplyResourcesRequest) error {
 	list, err := c.resources.ListResources(ctx, &gestav1.ListResourcesRequest{Kind: resource.KindTopic})
 	if err != nil {

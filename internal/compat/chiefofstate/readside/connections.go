@@ -9,11 +9,11 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 )
 
-// mostTags is how many tags share a connection to a handler: enough that their calls leave together, and fewer than the calls that a server takes
-// on a connection at a time, so that none waits for the answer to another.
+// maxTagsPerConn is the number of tags that share a connection. It is high enough to batch their writes, and below a
+// server's limit on concurrent streams, so that no call waits for another.
 const mostTags = 32
 
-// connections are those to read handlers.
+// connPool shares gRPC connections to read handlers.
 type connections struct {
 	keepalive chiefofstate.Keepalive
 
@@ -21,14 +21,14 @@ type connections struct {
 	all []*connection
 }
 
-// connection is one that several tags use.
+// connection is a reference-counted connection shared by several tags.
 type connection struct {
 	*grpc.ClientConn
 	to   chiefofstate.Handler
 	tags int
 }
 
-// take gives a connection to a handler, until it is given back.
+// acquire returns a connection to a handler. The caller must release it.
 func (c *connections) take(to chiefofstate.Handler) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,7 +47,7 @@ func (c *connections) take(to chiefofstate.Handler) (*connection, error) {
 	return one, nil
 }
 
-// give takes a connection back; with its last tag it is closed.
+// release returns a connection to the pool, and closes it when its last tag is released.
 func (c *connections) give(one *connection) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// self is who declares read sides.
+	// callerName is the internal caller that applies the read side subscriptions.
 	self = "chief-of-state"
-	// declareAgain is the pause before a declaration that failed is made once more.
+	// applyRetryInterval is the delay between attempts to apply the resources.
 	declareAgain = 200 * time.Millisecond
-	// between is the pause between the tries that a policy counts, forever that without a policy.
+	// policyRetryInterval is the delay between delivery attempts under a failure policy, and defaultRetryInterval the
+	// delay without one.
 	between = "5s"
 	forever = "1s"
 )
 
-// Spec is a read side as a subscription is declared: its name is the read side's id.
+// Spec returns the subscription that implements the read side. Its resource name is the read side's ID.
 func (d *Definition) Spec(tags int) *resource.Subscription {
 	s := &resource.Subscription{
 		Topic: chiefofstate.Topic, From: "start", Lanes: tags, Order: resource.Strict, WithState: true, StartPaused: !d.AutoStart, Disabled: !d.Enabled,
@@ -49,7 +50,7 @@ func (d *Definition) Spec(tags int) *resource.Subscription {
 	return s
 }
 
-// keepDeclaring declares the read sides, however long it takes.
+// applyWithRetry applies the read side subscriptions, retrying until it succeeds or ctx is done.
 func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
 	conn := g.As(gateway.Caller{Name: self, Local: true, Identity: authz.Server()})
 	c := declaring{ReadSides: r, resources: gestav1.NewResourcesClient(conn), subscriptions: gestav1.NewSubscriptionsClient(conn)}
@@ -58,7 +59,8 @@ func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
 		if err == nil {
 			return
 		}
-		if ctx.Err() == nil && err.Error() != told && errs.CodeOf(err) != errs.Conflict { // other nodes declare the same
+		// conflicts are expected: other nodes apply the same resources
+		if ctx.Err() == nil && err.Error() != told && errs.CodeOf(err) != errs.Conflict {
 			r.log.Warn("failed to apply read side subscriptions; retrying", "error", err)
 			told = err.Error()
 		}
@@ -69,7 +71,7 @@ func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
 	}
 }
 
-// declaring has what is defined hold.
+// reconciler makes the cluster's subscriptions match the read side definitions.
 type declaring struct {
 	*ReadSides
 	resources     gestav1.ResourcesClient
@@ -81,7 +83,8 @@ func (c *declaring) declare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	q := &gestav1.ApplyResourcesRequest{Force: true, Expect: &list.Change} // a handler may come up later than its read side
+	// force, because a handler may start after its read side
+	q := &gestav1.ApplyResourcesRequest{Force: true, Expect: &list.Change}
 	for i := range c.all {
 		spec, err := c.next(ctx, &c.all[i], list.GetResources())
 		if err != nil {
@@ -109,7 +112,7 @@ func (c *declaring) declare(ctx context.Context) error {
 	return err
 }
 
-// add adds a declaration. JSON is YAML, too.
+// addSubscription adds a subscription to q. It is encoded as JSON, which is valid YAML.
 func add(q *gestav1.ApplyResourcesRequest, name string, spec *resource.Subscription) error {
 	text, err := json.Marshal(struct {
 		Kind string `json:"kind"`
@@ -120,7 +123,7 @@ func add(q *gestav1.ApplyResourcesRequest, name string, spec *resource.Subscript
 	return err
 }
 
-// read gives a subscription that is a read side; nil: it is none.
+// parseReadSide returns the subscription in r, or nil if r is not a read side.
 func read(r *gestav1.Resource) *resource.Subscription {
 	body, err := resource.Parse(resource.KindSubscription, r.GetSpecJson())
 	if err != nil {
@@ -132,7 +135,7 @@ func read(r *gestav1.Resource) *resource.Subscription {
 	return nil
 }
 
-// next is how a read side is to be declared, when some are.
+// desiredSpec returns the subscription to apply for d, given the existing subscriptions.
 func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Resource) (*resource.Subscription, error) {
 	spec := d.Spec(c.tags)
 	if c.behind > 0 {
@@ -146,18 +149,19 @@ func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Re
 	if was == nil {
 		return nil, errs.New(errs.Exists, "subscription %s already exists and is not a read side; delete it, or use another read side ID", d.ID)
 	}
-	spec.From, spec.StartPaused = was.From, was.StartPaused // which mean nothing for one that is there
+	spec.From, spec.StartPaused = was.From, was.StartPaused // these only affect a new subscription
 	if was.Lanes == spec.Lanes {
 		return spec, nil
 	}
 	var err error
 	if spec.From, err = c.lowest(ctx, d.ID); spec.From == was.From {
-		spec.From = "time:1970-01-01" // another way to say start: a place that is declared anew is what has the lanes begin anew
+		spec.From = "time:1970-01-01" // equivalent to "start"; the lanes restart only if From changes
 	}
 	return spec, err
 }
 
-// lowest is the place up to which all tags of a read side are handled: entities have other tags when their number is another one.
+// minCheckpoint returns the position up to which all tags of a read side have been handled. Delivery restarts there
+// when the number of tags changes, because entities then move between tags.
 func (c *declaring) lowest(ctx context.Context, name string) (from string, err error) {
 	list, err := c.subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: name})
 	if err != nil {
@@ -165,7 +169,8 @@ func (c *declaring) lowest(ctx context.Context, name string) (from string, err e
 	}
 	var first *gestav1.SubscriptionLane
 	for _, l := range list.GetLanes() {
-		reads := l.GetState() != "paused" && l.GetLag() > 0 && l.GetWaitingSince() == nil // it has not met what waits, or the end
+		// the lane has reached neither a pending event nor the end
+		reads := l.GetState() != "paused" && l.GetLag() > 0 && l.GetWaitingSince() == nil
 		if l.GetPosition() == "" || reads {
 			return "", errs.New(errs.Unavailable, "COS_NUM_SHARDS changed, but the checkpoint of read side %s for tag %d is not known yet: %s", name, l.GetLane(), l.GetReason())
 		}
@@ -179,8 +184,8 @@ func (c *declaring) lowest(ctx context.Context, name string) (from string, err e
 	return "pos:" + first.GetPosition(), nil
 }
 
-// gone is how a read side is to be declared that has no definition any more; nil: it has one, or is declared so. Who wants a read handler beside
-// those of the deployment gives its subscription another name than the read side's id.
+// disabledSpec returns a disabled copy of a read side that is no longer defined, or nil if r needs no change. A
+// subscription whose name differs from its read side ID was created by an operator and is left alone.
 func (c *declaring) gone(r *gestav1.Resource) *resource.Subscription {
 	defined := slices.ContainsFunc(c.all, func(d Definition) bool { return d.ID == r.GetName() })
 	spec := read(r)
@@ -191,5 +196,5 @@ func (c *declaring) gone(r *gestav1.Resource) *resource.Subscription {
 	return spec
 }
 
-// String is for log lines.
+// String formats d for log messages.
 func (d *Definition) String() string { return fmt.Sprintf("%s at %s", d.ID, d.Address()) }

@@ -9,17 +9,17 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Definition is a read side as a deployment defines it.
+// Definition is the configuration of one read side.
 type Definition struct {
 	ID string
 	chiefofstate.Handler
-	Timeout   time.Duration // 0: an answer may take as long as it takes
-	AutoStart bool          // a new one begins at once
+	Timeout   time.Duration // 0 means no timeout
+	AutoStart bool          // a new read side starts unpaused
 	Enabled   bool
-	Policy    string // one of the policies; empty: what fails is tried for ever
+	Policy    string // failure policy; if empty, failed events are retried forever
 }
 
-// The policies: what becomes of an event that the handler refuses.
+// The failure policies determine how an event that the handler rejects is treated.
 const (
 	stop       = "STOP"
 	skip       = "SKIP"
@@ -29,9 +29,9 @@ const (
 
 var idForm = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?$`)
 
-const longestID = 128 // as names of subscriptions
+const longestID = 128 // the limit for subscription names
 
-// check refuses what cannot work. The error says what is wrong of it, and not where it stands.
+// check validates d. The caller adds the definition's location to the error.
 func (d *Definition) check() error {
 	switch {
 	case d.ID == "":
@@ -46,7 +46,7 @@ func (d *Definition) check() error {
 	return nil
 }
 
-// policy reads one of the four, in any case.
+// parsePolicy parses a failure policy, ignoring case.
 func policy(text string) (string, error) {
 	switch p := strings.ToUpper(strings.TrimSpace(text)); p {
 	case "", stop, skip, replaySkip, replayStop:
@@ -55,7 +55,7 @@ func policy(text string) (string, error) {
 	return "", errs.New(errs.Invalid, "invalid failurePolicy %.60q: must be %s, %s, %s or %s", text, stop, skip, replaySkip, replayStop)
 }
 
-// protocol reads whether a handler speaks HTTP.
+// parseProtocol parses a protocol name and reports whether it is HTTP.
 func protocol(text string) (http bool, err error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "", "grpc":

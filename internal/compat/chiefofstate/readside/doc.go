@@ -1,13 +1,14 @@
-// Package readside gives an application's read handlers the events of Chief of State's entities.
+// Package readside delivers Chief of State entity events to an application's read handlers.
 //
-// A read side is a subscription, and nothing else: with a strict order, a lane for each tag, and a receiver that calls HandleReadSide.
-// So its place, its pauses and what it could not deliver are where those of all subscriptions are.
+// A read side is an ordinary subscription with strict ordering, one lane per tag, and a sink that calls HandleReadSide.
+// Its checkpoints, pause state and parked events are stored like those of any other subscription. Start reading at
+// [New] for configuration and [Open] for delivery.
 //
-// # What it promises
+// # Guarantees
 //
-//   - Read sides are declared as the deployment defines them, by each node that starts. One whose definition is gone is disabled, and
-//     goes on from its place when that comes back.
-//   - A handler gets each event at least once, those of an entity in their order, with the state after it as it was stored.
-//   - A failure policy decides about answers of the handler. One that cannot be reached is waited for, whatever is set.
-//   - ReadSideManagerService, which the original's command line speaks, acts on the same subscriptions as `gesta subscriptions`.
+//   - Each node applies the deployment's read side definitions at startup. A read side whose definition is removed is
+//     disabled, and resumes from its checkpoint if the definition is restored.
+//   - A handler receives each event at least once, in order per entity, with the resulting state as it was stored.
+//   - The failure policy applies only to handler responses. An unreachable handler is retried under every policy.
+//   - ReadSideManagerService, which Chief of State's CLI uses, manages the same subscriptions as `gesta subscriptions`.
 package readside

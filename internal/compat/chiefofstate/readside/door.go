@@ -8,31 +8,31 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Door answers at an address of a node.
+// Server serves one of a node's listen addresses.
 type Door interface {
 	Serve(l net.Listener) error
 	Open(g *gateway.Gateway)
 	Close(ctx context.Context) error
 }
 
-// beside is a door that has the read sides declared when it opens.
+// wrappedServer applies the read side subscriptions when the server opens.
 type beside struct {
 	Door
 	all    *ReadSides
 	opened atomic.Bool
 }
 
-// Beside returns a door with which read sides begin: their events are all there when clients are served.
+// Wrap returns a server that starts the read sides when it opens. By then all of their events have been imported.
 func (r *ReadSides) Beside(d Door) Door { return &beside{Door: d, all: r} }
 
-// Open lets calls through.
+// Open starts the read sides and opens the wrapped server.
 func (b *beside) Open(g *gateway.Gateway) {
 	b.opened.Store(true)
 	b.all.open(g)
 	b.Door.Open(g)
 }
 
-// Close lets what is under way finish.
+// Close stops applying subscriptions and closes the wrapped server.
 func (b *beside) Close(ctx context.Context) error {
 	if b.opened.Load() {
 		b.all.close()
@@ -40,14 +40,14 @@ func (b *beside) Close(ctx context.Context) error {
 	return b.Door.Close(ctx)
 }
 
-// SetReady has a door tell its clients whether the node is ready.
+// SetReady forwards the node's readiness to the wrapped server, if it supports that.
 func (b *beside) SetReady(ready bool) {
 	if d, ok := b.Door.(interface{ SetReady(bool) }); ok {
 		d.SetReady(ready)
 	}
 }
 
-// Connections returns how many clients are connected.
+// Connections returns the number of connected clients.
 func (b *beside) Connections() int {
 	if d, ok := b.Door.(interface{ Connections() int }); ok {
 		return d.Connections()

@@ -19,13 +19,14 @@ import (
 )
 
 const (
-	// mostFiles and mostBytes bound what is read of a folder that was surely not meant.
+	// These limits bound the work done if the wrong directory is configured.
 	mostFiles = 10_000
 	mostBytes = 1 << 20
 	deepest   = 32
 )
 
-// Definitions are the read sides of a deployment, in the order in which they are found. The error is invalid, and says where it stands.
+// Definitions loads a deployment's read sides in discovery order. An error has code errs.Invalid and includes the
+// location of the problem.
 func Definitions(s *chiefofstate.ReadSides) ([]Definition, error) {
 	if !s.Enabled {
 		return nil, nil
@@ -41,7 +42,7 @@ func Definitions(s *chiefofstate.ReadSides) ([]Definition, error) {
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			continue // every readable file counts
+			continue // skip unreadable files
 		}
 		some, err := parse(text)
 		if err != nil {
@@ -56,8 +57,9 @@ func Definitions(s *chiefofstate.ReadSides) ([]Definition, error) {
 	return all, nil
 }
 
-// filesIn gives a file, or all files of a folder at any depth. A mounted ConfigMap has them several times: in a folder that begins with two
-// dots, and by links into that; the links come first, since they lead to what holds now.
+// filesIn returns path if it is a file, or else all files below it. A mounted ConfigMap exposes each file both in a
+// directory whose name starts with ".." and through a symlink. The symlinks are listed first, because they point to the
+// current version.
 func filesIn(path string) (files []string, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -71,7 +73,7 @@ func filesIn(path string) (files []string, err error) {
 	return w.files, err
 }
 
-// walk goes through folders, also by links, once through each.
+// walker traverses directories, following symlinks and visiting each directory once.
 type walk struct {
 	seen  map[string]bool
 	files []string
@@ -92,7 +94,7 @@ func (w *walk) folder(path string, depth int) error {
 		at := filepath.Join(path, e.Name())
 		info, err := os.Stat(at)
 		switch {
-		case err != nil: // a link that leads nowhere
+		case err != nil: // dangling symlink
 		case info.IsDir():
 			if err := w.folder(at, depth+1); err != nil {
 				return err
@@ -114,7 +116,7 @@ func order(name string) int {
 	return 0
 }
 
-// parse reads the documents of a file.
+// parse decodes each YAML document of a file as a definition.
 func parse(text []byte) (all []Definition, err error) {
 	if len(text) > mostBytes {
 		return nil, fmt.Errorf("file exceeds the limit of %d bytes", mostBytes)
@@ -138,7 +140,7 @@ func parse(text []byte) (all []Definition, err error) {
 	}
 }
 
-// define reads a document. What it has besides is passed over.
+// parseDefinition decodes one YAML document, ignoring unknown fields.
 func define(n *yaml.Node) (d Definition, err error) {
 	if n.Kind != yaml.MappingNode {
 		return d, errors.New("a definition must be a mapping with readSideId, host and port")
@@ -163,7 +165,7 @@ func define(n *yaml.Node) (d Definition, err error) {
 	return d, d.check()
 }
 
-// field gives what sets one of the fields; nil: there is none by that name.
+// setter returns the function that sets the named field, or nil if there is no such field.
 func (d *Definition) field(name string) func(string) error {
 	boolean := func(into *bool) func(string) error {
 		return func(text string) error { return truth(name, text, into) }

@@ -13,13 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// hanging finds calls whose handler is gone without a word: an answer may take as long as it takes. Servers allow a ping every five minutes.
+// defaultKeepalive detects handlers that disappear silently, since calls may have no timeout. gRPC servers allow one
+// ping every five minutes.
 var hanging = chiefofstate.Keepalive{Enabled: true, Time: 6 * time.Minute, Timeout: 20 * time.Second}
 
-// probeFor is how long a handler may take to accept a connection before it counts as away.
+// probeTimeout is how long a handler may take to accept a connection before it is considered unreachable.
 const probeFor = 3 * time.Second
 
-// overGRPC is a read handler that speaks gRPC.
+// grpcHandler implements handler over gRPC.
 type overGRPC struct {
 	conn   *connection
 	from   *connections
@@ -45,14 +46,15 @@ func (h *overGRPC) handle(ctx context.Context, q *cospb.HandleReadSideRequest, h
 	switch s := status.Convert(err); s.Code() {
 	case codes.OK:
 		return r.GetSuccessful(), nil
-	case codes.Unavailable, codes.Canceled, codes.Unimplemented: // a server that ends cancels its calls; one without the service is another
+	// a stopping server cancels its calls; Unimplemented means that a different server has the address
+	case codes.Unavailable, codes.Canceled, codes.Unimplemented:
 		return false, away(s.Code().String(), err)
 	default:
 		return false, refused(s.Code().String(), s.Message())
 	}
 }
 
-// answers makes a connection, which counts once the server has said something.
+// reachable opens a new connection and reports whether the server completes the handshake.
 func (h *overGRPC) answers(ctx context.Context) bool {
 	conn, err := h.conn.to.Dial(chiefofstate.Keepalive{})
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 
 const (
 	mostAnswer = 1 << 20
-	mostTold   = 200 // bytes of a failure's text
-	kept       = 64  // that are kept between calls
+	mostTold   = 200 // bytes of an error response to report
+	kept       = 64  // idle connections kept for reuse
 )
 
-// overHTTP is a read handler that speaks HTTP with JSON.
+// httpHandler implements handler over HTTP with JSON.
 type overHTTP struct {
 	client *http.Client
 	base   string
@@ -58,7 +58,8 @@ func (h *overHTTP) handle(ctx context.Context, q *cospb.HandleReadSideRequest, h
 	return judge(answer.StatusCode, text)
 }
 
-// judge reads an answer. Only 200 is success; what a proxy says in the place of a handler is not the handler's.
+// parseResponse interprets an HTTP response. Only 200 is a success. Statuses that typically come from a proxy mean that
+// the handler is unreachable.
 func judge(code int, text []byte) (successful bool, err error) {
 	switch code {
 	case http.StatusOK:
@@ -73,7 +74,7 @@ func judge(code int, text []byte) (successful bool, err error) {
 	return false, refused(fmt.Sprint(code), fmt.Sprintf("%d %s: %.*s", code, http.StatusText(code), mostTold, text))
 }
 
-// answers asks for something that no handler takes for an event: whatever the answer is, somebody is there.
+// reachable sends "OPTIONS *", which no handler can mistake for an event, and reports whether any response arrives.
 func (h *overHTTP) answers(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeFor)
 	defer cancel()

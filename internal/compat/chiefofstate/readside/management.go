@@ -16,31 +16,32 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// management is ReadSideManagerService. A shard number is a tag, and a lane.
+// management implements ReadSideManagerService. Its shard numbers are tags, which correspond to lanes.
 type management struct {
 	cospb.UnimplementedReadSideManagerServiceServer
 	door   Server
-	within time.Duration // for a call: without a majority of its nodes the cluster does not answer, and clients may wait for ever
+	within time.Duration // per call; a cluster without a quorum does not respond, and clients may set no deadline
 }
 
-// answerIn is how long a call may take. A pause waits for receivers, and a skip for the handler to let go.
+// managementTimeout bounds a management call. A pause waits for the sinks, and a skip waits for the current handler
+// call.
 const answerIn = 30 * time.Second
 
-// errOutside is what the original says to a tag that there is not.
+// errUnknownTag is the error that Chief of State returns for a tag that is out of range.
 var errOutside = status.Error(codes.Unknown, "Application error processing RPC")
 
 func (m *management) subscriptions(ctx context.Context) gestav1.SubscriptionsClient {
 	return gestav1.NewSubscriptionsClient(m.door.Gate().As(m.door.Caller(ctx)))
 }
 
-// target is what a call is about.
+// target is the read side or lane that a call addresses.
 type target struct {
 	there bool    // the read side is defined and enabled, and has the tag
-	lane  *uint32 // nil: all of them
-	why   error   // it is not there
+	lane  *uint32 // nil means all lanes
+	why   error   // set if found is false
 }
 
-// look finds what a call is about; a nil tag stands for all.
+// lookup resolves the target of a call. A nil tag selects all lanes.
 func (m *management) look(ctx context.Context, id string, tag *uint64) (t target, err error) {
 	resources := gestav1.NewResourcesClient(m.door.Gate().As(m.door.Caller(ctx)))
 	r, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: resource.KindSubscription, Name: id})
@@ -60,7 +61,7 @@ func (m *management) look(ctx context.Context, id string, tag *uint64) (t target
 	return target{there: true, lane: &lane}, nil
 }
 
-// find is look where what is not there is an error.
+// find is like lookup, but returns an error if the target does not exist.
 func (m *management) find(ctx context.Context, id string, tag *uint64) (lane *uint32, err error) {
 	t, err := m.look(ctx, id, tag)
 	if err == nil {
@@ -69,7 +70,7 @@ func (m *management) find(ctx context.Context, id string, tag *uint64) (lane *ui
 	return t.lane, err
 }
 
-// internal is any failure that the original has no word for.
+// internalError converts an error that has no Chief of State equivalent to INTERNAL.
 func internal(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return status.Error(codes.Internal, "timed out waiting for the cluster; check that a majority of its nodes is running, and retry")
@@ -95,13 +96,13 @@ func (m *management) offsets(ctx context.Context, id string, tag *uint64) ([]*co
 	return all, nil
 }
 
-// GetLatestOffset says how far all tags are.
+// GetLatestOffset returns the offsets of all tags.
 func (m *management) GetLatestOffset(ctx context.Context, q *cospb.GetLatestOffsetRequest) (*cospb.GetLatestOffsetResponse, error) {
 	all, err := m.offsets(ctx, q.GetReadSideId(), nil)
 	return &cospb.GetLatestOffsetResponse{Offsets: all}, err
 }
 
-// GetLatestOffsetByShard says how far one tag is.
+// GetLatestOffsetByShard returns the offset of one tag.
 func (m *management) GetLatestOffsetByShard(ctx context.Context, q *cospb.GetLatestOffsetByShardRequest) (*cospb.GetLatestOffsetByShardResponse, error) {
 	all, err := m.offsets(ctx, q.GetReadSideId(), &q.ClusterShardNumber)
 	if err != nil || len(all) == 0 {
@@ -124,13 +125,13 @@ func (m *management) restart(ctx context.Context, id string, tag *uint64) (bool,
 	return true, nil
 }
 
-// RestartReadSide delivers everything again.
+// RestartReadSide redelivers all events.
 func (m *management) RestartReadSide(ctx context.Context, q *cospb.RestartReadSideRequest) (*cospb.RestartReadSideResponse, error) {
 	done, err := m.restart(ctx, q.GetReadSideId(), nil)
 	return &cospb.RestartReadSideResponse{Successful: done}, err
 }
 
-// RestartReadSideByShard delivers everything of a tag again.
+// RestartReadSideByShard redelivers all events of one tag.
 func (m *management) RestartReadSideByShard(ctx context.Context, q *cospb.RestartReadSideByShardRequest) (*cospb.RestartReadSideByShardResponse, error) {
 	done, err := m.restart(ctx, q.GetReadSideId(), &q.ClusterShardNumber)
 	return &cospb.RestartReadSideByShardResponse{Successful: done}, err
@@ -150,31 +151,32 @@ func (m *management) pause(ctx context.Context, id string, tag *uint64, paused b
 	return true, nil
 }
 
-// PauseReadSide has all tags wait.
+// PauseReadSide pauses all tags.
 func (m *management) PauseReadSide(ctx context.Context, q *cospb.PauseReadSideRequest) (*cospb.PauseReadSideResponse, error) {
 	done, err := m.pause(ctx, q.GetReadSideId(), nil, true)
 	return &cospb.PauseReadSideResponse{Successful: done}, err
 }
 
-// PauseReadSideByShard has one tag wait.
+// PauseReadSideByShard pauses one tag.
 func (m *management) PauseReadSideByShard(ctx context.Context, q *cospb.PauseReadSideByShardRequest) (*cospb.PauseReadSideByShardResponse, error) {
 	done, err := m.pause(ctx, q.GetReadSideId(), &q.ClusterShardNumber, true)
 	return &cospb.PauseReadSideByShardResponse{Successful: done}, err
 }
 
-// ResumeReadSide has all tags go on.
+// ResumeReadSide resumes all tags.
 func (m *management) ResumeReadSide(ctx context.Context, q *cospb.ResumeReadSideRequest) (*cospb.ResumeReadSideResponse, error) {
 	done, err := m.pause(ctx, q.GetReadSideId(), nil, false)
 	return &cospb.ResumeReadSideResponse{Successful: done}, err
 }
 
-// ResumeReadSideByShard has one tag go on.
+// ResumeReadSideByShard resumes one tag.
 func (m *management) ResumeReadSideByShard(ctx context.Context, q *cospb.ResumeReadSideByShardRequest) (*cospb.ResumeReadSideByShardResponse, error) {
 	done, err := m.pause(ctx, q.GetReadSideId(), &q.ClusterShardNumber, false)
 	return &cospb.ResumeReadSideByShardResponse{Successful: done}, err
 }
 
-// skip passes over what fails, where something does, and answers when that is done. As in the original it is no error to name what there is not.
+// skip skips the failing event of each selected lane that has one, and waits for completion. As in Chief of State, an
+// unknown read side or tag is not an error.
 func (m *management) skip(ctx context.Context, id string, tag *uint64) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.within)
 	defer cancel()
@@ -190,7 +192,8 @@ func (m *management) skip(ctx context.Context, id string, tag *uint64) (bool, er
 	return m.skipAll(ctx, id)
 }
 
-// skipAll passes over what the handler has refused. Where it cannot be reached no event is to blame: one that brings it down is skipped by its tag.
+// skipAll skips the events that the handler rejected. It ignores lanes whose handler is unreachable, because the event
+// is not known to be at fault. An event that crashes the handler must be skipped by its tag.
 func (m *management) skipAll(ctx context.Context, id string) (bool, error) {
 	list, err := m.subscriptions(ctx).ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: id})
 	if err != nil {
@@ -220,13 +223,13 @@ func (m *management) skipIn(ctx context.Context, id string, lane uint32) (bool, 
 	return true, nil
 }
 
-// SkipOffset passes over what fails in any tag.
+// SkipOffset skips the failing event of every tag.
 func (m *management) SkipOffset(ctx context.Context, q *cospb.SkipOffsetRequest) (*cospb.SkipOffsetResponse, error) {
 	done, err := m.skip(ctx, q.GetReadSideId(), nil)
 	return &cospb.SkipOffsetResponse{Successful: done}, err
 }
 
-// SkipOffsetByShard passes over what fails in one tag.
+// SkipOffsetByShard skips the failing event of one tag.
 func (m *management) SkipOffsetByShard(ctx context.Context, q *cospb.SkipOffsetByShardRequest) (*cospb.SkipOffsetByShardResponse, error) {
 	done, err := m.skip(ctx, q.GetReadSideId(), &q.ClusterShardNumber)
 	return &cospb.SkipOffsetByShardResponse{Successful: done}, err

@@ -12,21 +12,21 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// ReadSides are those of a deployment.
+// ReadSides manages the read sides of a deployment.
 type ReadSides struct {
 	enabled bool
 	all     []Definition
 	tags    int
-	behind  int // newer events that entities keep behind their oldest one; 0: they keep all
+	behind  int // events that each entity retains after its oldest one; 0 retains all
 	log     *slog.Logger
 
 	mu    sync.Mutex
-	doors int // that are open
+	doors int // number of open servers
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
 }
 
-// New reads the definitions. The error is invalid, and says where it stands.
+// New loads the read side definitions. An error has code errs.Invalid and includes the location of the problem.
 func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 	all, err := Definitions(&s.ReadSides)
 	if err == nil && s.ReadSides.Enabled && len(all) == 0 {
@@ -35,21 +35,21 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, behind: s.Compaction.Behind(), log: log}, err
 }
 
-// Server is a gRPC door of a node.
+// Registrar is a gRPC server on which the management service can be registered.
 type Server interface {
 	grpc.ServiceRegistrar
 	Gate() *gateway.Gateway
 	Caller(ctx context.Context) gateway.Caller
 }
 
-// Register has a door manage read sides, if these are enabled. It does not serve yet.
+// Register registers ReadSideManagerService if read sides are enabled. Call it before the server starts.
 func (r *ReadSides) Register(d Server) {
 	if r.enabled {
 		cospb.RegisterReadSideManagerServiceServer(d, &management{door: d, within: answerIn})
 	}
 }
 
-// open counts a door in; with the first one the read sides are declared.
+// open registers an open server. The first call starts applying the read side subscriptions.
 func (r *ReadSides) open(g *gateway.Gateway) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,7 +60,7 @@ func (r *ReadSides) open(g *gateway.Gateway) {
 	}
 }
 
-// close counts a door out that was open.
+// close unregisters an open server. The last call stops the background goroutine.
 func (r *ReadSides) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

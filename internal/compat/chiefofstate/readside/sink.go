@@ -17,19 +17,20 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// handler is a way to a read handler.
+// handler is a client for a read handler.
 type handler interface {
-	// handle asks it once. An error is about the way there, or the handler's own, and a *subscription.Failure says which.
+	// handle makes one call. It returns a *subscription.Failure that distinguishes transport errors from handler
+	// errors.
 	handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (successful bool, err error)
-	// answers reports whether somebody is there at all.
+	// reachable reports whether the handler accepts connections.
 	answers(ctx context.Context) bool
 	close()
 }
 
-// header goes along with a call.
+// header is a request header sent to the handler.
 type header struct{ name, value string }
 
-// sink delivers to a read handler.
+// sink delivers events to a read handler.
 type sink struct {
 	handler
 	id      string
@@ -37,7 +38,7 @@ type sink struct {
 	timeout time.Duration
 }
 
-// Open is the subscription.Factory for `to: {chief_of_state: …}`. The handler is reached when there is an event for it.
+// Open returns the subscription.Factory for `to: {chief_of_state: …}`. Its sinks connect on the first delivery.
 func Open(k chiefofstate.Keepalive) subscription.Factory {
 	if !k.Enabled {
 		k = hanging
@@ -57,14 +58,14 @@ func Open(k chiefofstate.Keepalive) subscription.Factory {
 	}
 }
 
-// Close lets go of connections.
+// Close releases the sink's connections.
 func (o *sink) Close() { o.close() }
 
-// Deliver hands over events one by one.
+// Deliver sends the events one at a time.
 func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	for i := range events {
 		if string(events[i].View.Type) == event.Tombstone {
-			continue // the handlers do not know that an entity can be deleted
+			continue // Chief of State handlers have no concept of entity deletion
 		}
 		if err := o.one(ctx, &events[i]); err != nil {
 			return err
@@ -99,7 +100,7 @@ func (o *sink) one(ctx context.Context, e *subscription.Event) error {
 	return err
 }
 
-// late says what it means that there was no answer in time: of a handler that is there, it is about the event.
+// timeoutFailure classifies a timeout. It is attributed to the event if the handler is still reachable.
 func (o *sink) late(ctx context.Context) error {
 	words := fmt.Sprintf("no response within %s", o.timeout)
 	if o.answers(ctx) {
@@ -108,20 +109,20 @@ func (o *sink) late(ctx context.Context) error {
 	return away("timeout", errors.New(words+", and new connections fail"))
 }
 
-// refused is an answer of the handler: the policy decides.
+// eventFailure returns a failure caused by the event, to which the failure policy applies.
 func refused(code, words string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Words: words}
 }
 
-// unreachable begins what is said of a handler that is away.
+// unreachablePrefix starts the message of every transient failure.
 const unreachable = "the handler cannot be reached: "
 
-// away is what keeps events from the handler: it is tried again, however long that takes.
+// transientFailure returns a failure to reach the handler, which is retried indefinitely.
 func away(code string, err error) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Words: unreachable + err.Error()}
 }
 
-// request is what a handler gets of an event: meta is that of the state, as it was stored.
+// request builds the handler request for an event. Its metadata comes from the stored state.
 func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, trace []header, err error) {
 	var of eventwire.Event
 	if err := eventwire.AliasEvent(e.View.Event, &of); err != nil {

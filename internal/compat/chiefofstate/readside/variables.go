@@ -10,8 +10,8 @@ import (
 
 const prefix = "COS_READ_SIDE_CONFIG__"
 
-// fromVariables reads definitions as deployments had them before there were files: a variable for each setting, SETTING__ID. Of truths
-// only true and false are known, in any case.
+// fromVariables parses the legacy format, which has one variable per setting, named SETTING__ID. Only "true" and
+// "false" are recognized as booleans, ignoring case.
 func fromVariables(all map[string]string) (found []Definition, err error) {
 	byID := map[string]*Definition{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -41,7 +41,7 @@ func wrong(name, format string, args ...any) error {
 	return errs.New(errs.Invalid, "variable "+strings.ReplaceAll(prefix+name, "%", "%%")+": "+format, args...).With("field", prefix+name)
 }
 
-// variable takes one setting.
+// setVariable applies one setting.
 func (d *Definition) variable(setting, value string) error {
 	is := func(word string) bool { return strings.EqualFold(strings.TrimSpace(value), word) }
 	switch setting {

@@ -1,7 +1,8 @@
-// Package record says how Gesta keeps what Chief of State knows of an event.
+// Package record maps Chief of State events and states to their stored form in Gesta.
 //
-// An event's type is the full name of its message, its data the message. A state is kept as Chief of State stores it, a
-// StateWrapper: the meta of the event before it is a part of it, since the next command's handler is given both.
+// An event's type is the full name of its Protobuf message, and its data is the encoded message. A state is stored as a
+// StateWrapper, as in Chief of State. The wrapper includes the metadata of the preceding event, because the handler of
+// the next command receives both.
 package record
 
 import (
@@ -17,26 +18,27 @@ import (
 )
 
 const (
-	// Protobuf is the media type of all data.
+	// Protobuf is the content type of all events and states.
 	Protobuf = "application/protobuf"
 	// StateType is the type of every state.
 	StateType = "chief_of_state.v1.StateWrapper"
 
 	prefix = "type.googleapis.com/"
-	// typeURL is the metadata of an event whose type URL does not follow from its type.
+	// typeURL is the metadata key for a type URL that cannot be derived from the event type.
 	typeURL = "type_url"
-	// unnamed is the type of an event whose type URL names no message.
+	// unnamed is the event type used when the type URL contains no usable message name.
 	unnamed     = "google.protobuf.Any"
 	longestType = 256
 )
 
-// Name is the full name of the message that a type URL means: what is behind the last slash.
+// Name returns the full message name in a type URL, which is the part after the last slash.
 func Name(url string) string { return url[strings.LastIndexByte(url, '/')+1:] }
 
-// URL is the type URL that a message's full name has by default.
+// URL returns the default type URL for a full message name.
 func URL(name string) string { return prefix + name }
 
-// Type is what a message is called among events and commands: by its full name, where it has one.
+// Type returns the event or command type for a message: its full name if that is a valid type, otherwise
+// google.protobuf.Any.
 func Type(what *anypb.Any) string {
 	name := Name(what.GetTypeUrl())
 	if name == "" || len(name) > longestType || !utf8.ValidString(name) || strings.HasPrefix(name, "gesta.") {
@@ -45,7 +47,8 @@ func Type(what *anypb.Any) string {
 	return name
 }
 
-// Event is how an event is appended. Its time is that of its meta; text headers are metadata, so that other tools see them.
+// Event converts a Chief of State event to a Gesta event. The time comes from meta. String headers become metadata, so
+// that other tools can read them.
 func Event(id string, what *anypb.Any, meta *cospb.MetaData) *gestav1.Event {
 	e := &gestav1.Event{
 		Id: id, Type: Type(what), ContentType: Protobuf, Data: what.GetValue(), Time: meta.GetRevisionDate(), Metadata: headers(meta),
@@ -56,7 +59,7 @@ func Event(id string, what *anypb.Any, meta *cospb.MetaData) *gestav1.Event {
 	return e
 }
 
-// headers are the texts among them; of a repeated one all values, as HTTP joins them.
+// headers returns the string headers in meta. Repeated values are joined with commas, as in HTTP.
 func headers(meta *cospb.MetaData) map[string]string {
 	all := map[string]string{}
 	for _, h := range meta.GetHeaders() {
@@ -72,7 +75,7 @@ func headers(meta *cospb.MetaData) map[string]string {
 	return all
 }
 
-// Any is the event as its handler made it.
+// Any reconstructs the message that the handler returned. It is the inverse of Event.
 func Any(e *gestav1.Event) *anypb.Any {
 	url, given := e.GetMetadata()[typeURL]
 	if !given {
@@ -81,13 +84,13 @@ func Any(e *gestav1.Event) *anypb.Any {
 	return &anypb.Any{TypeUrl: url, Value: e.GetData()}
 }
 
-// State is how a state is carried.
+// State encodes a state and its metadata as a snapshot.
 func State(state *anypb.Any, meta *cospb.MetaData) (*handling.State, error) {
 	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(&cospb.StateWrapper{State: state, Meta: meta})
 	return &handling.State{Payload: handling.Payload{ContentType: Protobuf, Type: StateType, Data: data}}, err
 }
 
-// ReadState reads a state that State made, or that Chief of State stored.
+// ReadState decodes a state encoded by State or stored by Chief of State.
 func ReadState(data []byte) (*cospb.StateWrapper, error) {
 	w := &cospb.StateWrapper{}
 	return w, proto.Unmarshal(data, w)

@@ -1,8 +1,8 @@
-// Package writehandler asks an application's write handler: what a command causes, and what an event makes of a state.
+// Package writehandler is the client for an application's write handler, which decides commands and folds events.
 //
-// The address is the deployment's own: calls go there directly, whatever proxy the environment names. Errors are gRPC
-// statuses, as the application's clients are to see them: a handler's own with its details, and UNAVAILABLE for one that
-// cannot be reached. By HTTP a handler cannot choose a code, and every failure is INTERNAL.
+// Handlers are part of the deployment, so calls ignore proxy environment variables. Errors are gRPC statuses that can
+// be returned to the application's clients: the handler's own status with its details, or UNAVAILABLE if it is
+// unreachable. An HTTP handler cannot choose a code, so all of its failures are INTERNAL.
 package writehandler
 
 import (
@@ -12,18 +12,18 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// Handler is a write handler, which learns of ctx's deadline. Headers go along with a call as they are; those of a trace that are among the others go
-// once.
+// Handler calls a write handler and propagates the deadline of ctx. Headers are forwarded unchanged. A trace header
+// that also appears in headers is sent only once.
 type Handler interface {
-	// HandleCommand asks what a command causes.
+	// HandleCommand returns the events that a command produces.
 	HandleCommand(ctx context.Context, q *cospb.HandleCommandRequest, headers, trace []*cospb.Header) (*cospb.HandleCommandResponse, error)
-	// HandleEvent asks what an event makes of a state.
+	// HandleEvent returns the state that results from applying an event.
 	HandleEvent(ctx context.Context, q *cospb.HandleEventRequest, trace []*cospb.Header) (*cospb.HandleEventResponse, error)
-	// Close gives the connections up.
+	// Close releases the connections.
 	Close() error
 }
 
-// New returns the write handler of a deployment. It is reached when it is asked.
+// New returns a client for the deployment's write handler. It connects on the first call.
 func New(s *chiefofstate.Settings) (Handler, error) {
 	if s.WriteSide.HTTP {
 		return newHTTP(&s.WriteSide), nil

@@ -10,14 +10,14 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// detailsKey is the trailer in which a handler sends its error with details.
+// detailsKey is the trailer in which a handler sends its detailed error status.
 const detailsKey = "grpc-status-details-bin"
 
-// mismatch begins gRPC's message when the code in that trailer is not the code of the call, which it then replaces.
+// mismatchPrefix starts the error that gRPC substitutes when the code in that trailer differs from the call's code.
 const mismatch = "grpc-status-details-bin mismatch: grpc-status="
 
-// failure is a handler's error as clients are to see it. The code is that of the call, also where the details name
-// another.
+// clientError converts a handler's error to the status returned to clients. The call's code takes precedence over the
+// code in the details trailer.
 func failure(err error, trailer metadata.MD) error {
 	if err == nil {
 		return nil
@@ -37,7 +37,7 @@ func failure(err error, trailer metadata.MD) error {
 	return status.ErrorProto(told)
 }
 
-// codeOf is the code that gRPC's messages call by a name.
+// codeOf returns the gRPC code with the given name, or codes.Unknown.
 func codeOf(name string) codes.Code {
 	for c := codes.Canceled; c <= codes.Unauthenticated; c++ {
 		if c.String() == name {

@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// overGRPC is a write handler that speaks gRPC.
+// grpcHandler implements Handler over gRPC.
 type overGRPC struct {
 	conn   *grpc.ClientConn
 	client cospb.WriteSideHandlerServiceClient

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// outgoing puts headers into a call's metadata, in their order.
+// outgoing adds the headers to the outgoing metadata of ctx, preserving their order.
 func outgoing(ctx context.Context, headers, trace []*cospb.Header) context.Context {
 	if len(headers)+len(trace) == 0 {
 		return ctx
@@ -24,7 +24,7 @@ func outgoing(ctx context.Context, headers, trace []*cospb.Header) context.Conte
 	return metadata.NewOutgoingContext(ctx, sent)
 }
 
-// merged puts the headers of a trace behind the others, unless they are among them.
+// mergeHeaders returns headers followed by the trace headers that it does not already contain.
 func merged(headers, trace []*cospb.Header) []*cospb.Header {
 	all := slices.Clip(headers)
 	for _, t := range trace {

@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	// mostAnswer is what an answer may have: two messages of 4 MiB, an event and what is around it, in base64.
+	// maxResponseBytes allows for two base64-encoded messages of 4 MiB plus the enclosing JSON.
 	mostAnswer = 16 << 20
-	// mostTold is how much of a failure's text clients are told, in characters.
+	// maxErrorRunes limits how much of an error response is passed on to clients.
 	mostTold    = 200
-	connections = 1024 // that are kept between calls
+	connections = 1024 // idle connections kept for reuse
 )
 
-// overHTTP is a write handler that speaks HTTP with JSON.
+// httpHandler implements Handler over HTTP with JSON.
 type overHTTP struct {
 	client *http.Client
 	base   string
@@ -56,7 +56,7 @@ func (h *overHTTP) HandleEvent(
 	return r, h.post(ctx, "event", "handleEvent", trace, q, r)
 }
 
-// post asks, and reads the answer into r. What is the kind of handler that messages name.
+// post sends q and decodes the response into r. kind names the handler in error messages.
 func (h *overHTTP) post(ctx context.Context, what, path string, headers []*cospb.Header, q, r proto.Message) error {
 	body, err := jsonwire.Marshal(q)
 	if err != nil {
@@ -71,7 +71,7 @@ func (h *overHTTP) post(ctx context.Context, what, path string, headers []*cospb
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set("User-Agent", "gesta")
-	post.Header["Idempotency-Key"] = nil // not sent: it lets the client ask again when a connection that it had kept turns out to be closed
+	post.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if an idle connection turns out to be closed
 	answer, err := h.client.Do(post)
 	if err != nil {
 		return internal(what, reason(err))
@@ -110,7 +110,7 @@ func textOf(h *cospb.Header) string {
 	return chiefofstate.Plain(h.GetStringValue())
 }
 
-// beginning is as much of a text as clients are told.
+// truncate returns the first maxErrorRunes characters of text.
 func beginning(text []byte) string {
 	r := []rune(string(text[:min(len(text), 4*mostTold)]))
 	return string(r[:min(len(r), mostTold)])

@@ -1,3 +1,6 @@
-// Package writeside is Chief of State's own door: clients send commands to entities and ask for their states as they
-// always did, and the application's write handler decides.
+// Package writeside serves Chief of State's client API over gRPC and HTTP. Clients send commands to entities, read
+// their states and subscribe to their events. The application's write handler decides the commands, through package
+// decide.
+//
+// Start reading at [WriteSide], which holds the logic shared by both protocols.
 package writeside

@@ -3,7 +3,7 @@ package writeside
 import (
 	"context"
 
-	_ "google.golang.org/grpc/encoding/gzip" // clients may compress what they send
+	_ "google.golang.org/grpc/encoding/gzip" // accept compressed requests
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -11,14 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// Door serves clients by gRPC. More services may be registered on it before it serves.
+// Server serves the gRPC API. Other services may be registered on it before Serve is called.
 type Door struct {
 	*rpc.Server
 	side   *WriteSide
 	limits *limits.Limits
 }
 
-// GRPC returns a door that does not serve yet.
+// GRPC returns a gRPC server that has not been started.
 func (w *WriteSide) GRPC(o rpc.Options) *Door {
 	o.Status, o.Foreign = statusOf, true
 	d := &Door{Server: rpc.New(o), side: w, limits: o.Limits}
@@ -26,13 +26,13 @@ func (w *WriteSide) GRPC(o rpc.Options) *Door {
 	return d
 }
 
-// Open lets calls through, and has the write handler decide.
+// Open attaches the write handler and starts accepting calls.
 func (d *Door) Open(g *gateway.Gateway) {
 	d.side.open(g)
 	d.Server.Open(g)
 }
 
-// Close lets what is under way finish.
+// Close waits for in-flight calls and stops the server.
 func (d *Door) Close(ctx context.Context) error {
 	err := d.Server.Close(ctx)
 	if d.Gate() != nil {

@@ -20,12 +20,12 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// tryAgain is the pause before a call is made once more that came to nothing because no node could take it.
+// retryInterval is the delay before retrying a call that no node could accept.
 const tryAgain = 50 * time.Millisecond
 
 func errNoID() error { return status.Error(codes.InvalidArgument, "empty entity ID") }
 
-// process has a command decided, and gives the state after it.
+// process executes a command and returns the entity's resulting state.
 func (e *WriteSide) process(
 	ctx context.Context, who gateway.Caller, id string, command *anypb.Any, r request,
 ) (*cospb.StateWrapper, error) {
@@ -46,18 +46,18 @@ func (e *WriteSide) process(
 			Aside: first.Aside, ReturnState: true, Deadline: until,
 		}
 		o, err := e.execute(ctx, who, call)
-		first.ID = cmp.Or(first.ID, o.id) // one that was sent to another node has got one
+		first.ID = cmp.Or(first.ID, o.id) // a forwarded command has been assigned an ID
 		return o.Outcome, first.ID, err
 	})
 }
 
-// named is what became of a call, and its id.
+// callResult is the outcome of a call, with its command ID.
 type named struct {
 	entity.Outcome
 	id string
 }
 
-// execute is the gateway's ExecuteOne, but for the deadline: it is the call's, and not that of ctx.
+// execute is like the gateway's ExecuteOne, but uses the call's deadline instead of that of ctx.
 func (e *WriteSide) execute(ctx context.Context, who gateway.Caller, c *entity.Call) (named, error) {
 	done := make(chan struct{})
 	c.Done = func(*entity.Call) { close(done) }
@@ -66,16 +66,16 @@ func (e *WriteSide) execute(ctx context.Context, who gateway.Caller, c *entity.C
 	case <-done:
 	case <-ctx.Done():
 		c.Cancel()
-		return named{}, ctx.Err() // the call is still the gateway's
+		return named{}, ctx.Err() // the gateway still owns c
 	}
 	err := c.Err
 	if err == nil && c.Outcome.State == nil {
-		err = e.gate.CompleteState(ctx, c) // of a repeat
+		err = e.gate.CompleteState(ctx, c) // the outcome of a duplicate has no state
 	}
 	return named{c.Outcome, c.ID}, err
 }
 
-// state tells what an entity amounts to.
+// state returns an entity's current state.
 func (e *WriteSide) state(ctx context.Context, who gateway.Caller, id string) (*cospb.StateWrapper, error) {
 	if id == "" {
 		return nil, errNoID()
@@ -89,8 +89,9 @@ func (e *WriteSide) state(ctx context.Context, who gateway.Caller, id string) (*
 	})
 }
 
-// within makes a call in its client's time. It makes it again while no node can take it, and when nobody knows what
-// became of it, if it has an id. Once nobody knew, only a success is certain: a failure would speak of the last try alone.
+// withRetry calls try until it succeeds or the client's time runs out. It retries while no node can accept the call,
+// and after an unknown outcome if the call has a command ID. After an unknown outcome only success is conclusive: a
+// later failure describes just that attempt, so the unknown outcome is reported instead.
 func (e *WriteSide) within(
 	ctx context.Context, id string, try func(until time.Time) (o entity.Outcome, called string, err error),
 ) (*cospb.StateWrapper, error) {
@@ -125,18 +126,18 @@ func (e *WriteSide) within(
 	}
 }
 
-// cameToNothing tells that no node could take a call, and one may soon.
+// isRetryable reports whether a call had no effect because no node could accept it, and may succeed soon.
 func cameToNothing(err error) bool {
 	e := errs.As(err)
 	return e.Code == errs.NoLeader || e.Code == errs.Unavailable && !stops(e)
 }
 
-// stops tells that this node stops: its clients go to another one.
+// isDraining reports whether e means that this node is shutting down, so that clients must use another one.
 func stops(e *errs.Error) bool { return e.Details["reason"] == "draining" }
 
 func stateOf(o *entity.Outcome) (*cospb.StateWrapper, error) {
 	if o.State == nil {
-		return nil, status.Error(codes.NotFound, "") // the entity was deleted since
+		return nil, status.Error(codes.NotFound, "") // the entity has since been deleted
 	}
 	w, err := record.ReadState(o.State.Data)
 	if err != nil {

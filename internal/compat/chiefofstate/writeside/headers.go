@@ -11,33 +11,34 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// commandID is the request header that makes a command safe to repeat: of those with one id, an entity takes one.
+// commandIDHeader makes a command idempotent: an entity executes only one command with a given ID.
 const commandID = "x-command-id"
 
-// traces are the headers of the ways in which traces are told on.
+// traceHeaders lists the headers of the supported trace propagation formats.
 var traces = []string{
 	"traceparent", "tracestate", "baggage", "b3", "x-b3-traceid", "x-b3-spanid", "x-b3-parentspanid", "x-b3-sampled", "x-b3-flags",
 }
 
-// request has the headers of a client's request, by names in small letters.
+// request provides the headers of a client request, by lowercase name.
 type request interface {
 	values(name string) []string
-	// binary tells that values of names that end in -bin are bytes.
+	// binary reports whether headers with the suffix -bin contain raw bytes.
 	binary() bool
 }
 
-// overGRPC is a request's metadata.
+// grpcHeaders implements request for gRPC metadata.
 type overGRPC metadata.MD
 
 func (m overGRPC) values(name string) []string { return m[name] }
 func (m overGRPC) binary() bool                { return true }
 
-// asideOf are the headers that go to the write handler, and those that are kept.
+// commandHeaders selects the request headers to forward to the write handler and to store with the events.
 func asideOf(s *chiefofstate.WriteSide, r request) *decide.Aside {
 	return &decide.Aside{Propagated: pick(r, s.Propagated), Persisted: pick(r, s.Persisted), Trace: pick(r, traces)}
 }
 
-// pick gives the headers of some names, in the order of these and then of the values. The names stay as they are written.
+// selectHeaders returns the named headers, ordered as in names and then as in the request. Keys are spelled as in
+// names.
 func pick(r request, names []string) (all []*cospb.Header) {
 	for _, name := range names {
 		lower := strings.ToLower(name)
@@ -52,7 +53,7 @@ func pick(r request, names []string) (all []*cospb.Header) {
 	return all
 }
 
-// one is a header's first value; empty: there is none.
+// firstValue returns the first value of a header, or "" if it is absent.
 func one(r request, name string) string {
 	if all := r.values(name); len(all) > 0 {
 		return all[0]

@@ -11,13 +11,13 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// service is ChiefOfStateService.
+// service implements ChiefOfStateService.
 type service struct {
 	cospb.UnimplementedChiefOfStateServiceServer
 	door *Door
 }
 
-// ProcessCommand has a command decided.
+// ProcessCommand executes a command and returns the resulting state.
 func (s *service) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandRequest) (*cospb.ProcessCommandResponse, error) {
 	headers, _ := metadata.FromIncomingContext(ctx)
 	w, err := s.door.side.process(ctx, s.door.Caller(ctx), q.GetEntityId(), q.GetCommand(), overGRPC(headers))
@@ -27,7 +27,7 @@ func (s *service) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandReq
 	return &cospb.ProcessCommandResponse{State: w.GetState(), Meta: w.GetMeta()}, nil
 }
 
-// GetState tells what an entity amounts to.
+// GetState returns an entity's current state.
 func (s *service) GetState(ctx context.Context, q *cospb.GetStateRequest) (*cospb.GetStateResponse, error) {
 	w, err := s.door.side.state(ctx, s.door.Caller(ctx), q.GetEntityId())
 	if err != nil {
@@ -36,8 +36,8 @@ func (s *service) GetState(ctx context.Context, q *cospb.GetStateRequest) (*cosp
 	return &cospb.GetStateResponse{State: w.GetState(), Meta: w.GetMeta()}, nil
 }
 
-// detailsKey is the trailer with a whole google.rpc.Status. Chief of State sends it with every failure of an entity; gRPC
-// sends it by itself when there are details.
+// detailsKey is the trailer that carries an encoded google.rpc.Status. Chief of State sends it with every entity error,
+// whereas gRPC adds it only if the status has details.
 const detailsKey = "grpc-status-details-bin"
 
 func detailed(ctx context.Context, err error) error {
@@ -47,7 +47,8 @@ func detailed(ctx context.Context, err error) error {
 	}
 	whole, bad := proto.Marshal(s.Proto())
 	if bad == nil {
-		_ = grpc.SetTrailer(ctx, metadata.Pairs(detailsKey, string(whole))) // it fails for callers in this process, who see the error
+		// fails for in-process callers, which receive the error directly
+		_ = grpc.SetTrailer(ctx, metadata.Pairs(detailsKey, string(whole)))
 	}
 	return err
 }

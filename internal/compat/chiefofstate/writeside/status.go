@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// statusOf is an error as Chief of State's clients know it.
+// statusOf converts err to the gRPC status that Chief of State clients expect.
 func statusOf(err error) error {
 	if s := decide.StatusOf(err); s != nil {
 		return s.Err()

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// Subscribe gives the events of one entity as they are stored.
+// Subscribe streams one entity's events as they are committed.
 func (s *service) Subscribe(q *cospb.SubscribeRequest, stream grpc.ServerStreamingServer[cospb.SubscribeResponse]) error {
 	if err := s.subscribes(); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (s *service) Subscribe(q *cospb.SubscribeRequest, stream grpc.ServerStreami
 	})
 }
 
-// SubscribeAll gives the events of all entities as they are stored.
+// SubscribeAll streams the events of all entities as they are committed.
 func (s *service) SubscribeAll(q *cospb.SubscribeAllRequest, stream grpc.ServerStreamingServer[cospb.SubscribeAllResponse]) error {
 	if err := s.subscribes(); err != nil {
 		return err
@@ -38,12 +38,12 @@ func (s *service) SubscribeAll(q *cospb.SubscribeAllRequest, stream grpc.ServerS
 	})
 }
 
-// Unsubscribe ends the subscriptions of an id.
+// Unsubscribe cancels all subscriptions with the given ID.
 func (s *service) Unsubscribe(ctx context.Context, q *cospb.UnsubscribeRequest) (*cospb.UnsubscribeResponse, error) {
 	return &cospb.UnsubscribeResponse{SubscriptionId: q.GetSubscriptionId()}, s.unsubscribe(ctx, q.GetSubscriptionId())
 }
 
-// UnsubscribeAll does the same.
+// UnsubscribeAll is equivalent to Unsubscribe.
 func (s *service) UnsubscribeAll(ctx context.Context, q *cospb.UnsubscribeAllRequest) (*cospb.UnsubscribeAllResponse, error) {
 	return &cospb.UnsubscribeAllResponse{SubscriptionId: q.GetSubscriptionId()}, s.unsubscribe(ctx, q.GetSubscriptionId())
 }
@@ -59,8 +59,8 @@ func (s *service) feed() *live.Feed {
 	return &live.Feed{Gate: s.door.Gate(), Limits: s.door.limits, Self: self()}
 }
 
-// subscribe sends events until the client leaves, or the subscription or the node ends. The client gets the headers when
-// it holds.
+// subscribe sends events until the client disconnects, the subscription is canceled or the node shuts down. It sends
+// the response headers once the subscription is established.
 func (s *service) subscribe(stream grpc.ServerStream, entity, id string, send func(*live.Event) error) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()

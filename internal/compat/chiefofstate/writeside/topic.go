@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// declareAgain is the pause before the topic is declared once more.
+// applyRetryInterval is the delay between attempts to apply the topic resources.
 const declareAgain = 200 * time.Millisecond
 
-// topics says that nobody but the write handler adds events. With the first declaration the cluster also begins to keep
-// the states between the events of one command.
+// topicResources returns the YAML of the required topics. Only the write handler may append to the entity topic. The
+// first apply also makes the cluster start storing the intermediate states of commands with multiple events.
 func topics(s *chiefofstate.Settings) string {
 	text := "kind: topic\nname: " + chiefofstate.Topic + "\nwriters: handler\n"
 	if s.Subscriptions {
@@ -23,7 +23,8 @@ func topics(s *chiefofstate.Settings) string {
 	return text
 }
 
-// declare has the topic declared, however long it takes: commands with several events wait for it.
+// applyTopics applies the topic resources, retrying until it succeeds or ctx is done. Commands with multiple events
+// wait for it.
 func (w *WriteSide) declare(ctx context.Context, g *gateway.Gateway) {
 	resources := gestav1.NewResourcesClient(g.As(self()))
 	q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Name: "chief-of-state", Text: []byte(topics(w.settings))}}}

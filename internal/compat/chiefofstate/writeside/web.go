@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// What a slow or silent client may cost.
+	// These limits bound the resources that a slow or idle client can hold.
 	headerIn    = 5 * time.Second
 	bodyIn      = 30 * time.Second
 	idleFor     = 2 * time.Minute
 	mostHeaders = 64 * limits.KiB
 )
 
-// Web serves clients by HTTP with JSON.
+// Web serves the HTTP/JSON API.
 type Web struct {
 	side   *WriteSide
 	o      rpc.Options
@@ -30,7 +30,7 @@ type Web struct {
 	opened atomic.Bool
 }
 
-// HTTP returns a door that does not serve yet. Of the options it heeds those that the node gives.
+// HTTP returns an HTTP server that has not been started. It uses only the options that the node sets.
 func (w *WriteSide) HTTP(o rpc.Options) *Web {
 	o.Foreign = true
 	d := &Web{side: w, o: o}
@@ -40,7 +40,7 @@ func (w *WriteSide) HTTP(o rpc.Options) *Web {
 	return d
 }
 
-// Serve answers on l until Close; it closes l. It returns nil after Close.
+// Serve accepts connections on l until Close is called, then closes l and returns nil.
 func (d *Web) Serve(l net.Listener) error {
 	err := tlsmux.ServeHTTP(d.server, l, d.o.Plain)
 	if errors.Is(err, http.ErrServerClosed) {
@@ -49,13 +49,13 @@ func (d *Web) Serve(l net.Listener) error {
 	return err
 }
 
-// Open lets calls through, and has the write handler decide.
+// Open attaches the write handler and starts accepting calls.
 func (d *Web) Open(g *gateway.Gateway) {
 	d.side.open(g)
 	d.opened.Store(true)
 }
 
-// Close lets what is under way finish. When ctx ends first, it is cut off.
+// Close waits for in-flight requests, and aborts them if ctx is done first.
 func (d *Web) Close(ctx context.Context) error {
 	err := d.server.Shutdown(ctx)
 	if err != nil {

@@ -22,18 +22,18 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// mostBody is what a request may have: a message of 4 MiB in base64, and what is around it.
+// maxBodyBytes allows for a base64-encoded message of 4 MiB plus the enclosing JSON.
 const mostBody = 8 * limits.MiB
 
 const typeJSON = "application/json"
 
-// overHTTP is a request's headers: all are texts.
+// httpHeaders implements request for HTTP headers, whose values are always strings.
 type overHTTP http.Header
 
 func (h overHTTP) values(name string) []string { return http.Header(h).Values(name) }
 func (h overHTTP) binary() bool                { return false }
 
-// routes finds calls by their paths as they were sent: an id may have slashes and dots, if they are encoded.
+// routes returns the request router. It matches the escaped path, so an entity ID may contain encoded slashes and dots.
 func (d *Web) routes() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, one := range []struct {
@@ -63,7 +63,7 @@ func (d *Web) routes() http.Handler {
 	})
 }
 
-// between is the one part of a path that stands between two texts, decoded.
+// pathSegment returns the single unescaped path segment between before and after.
 func between(path, before, after string) (id string, ok bool) {
 	path, begins := strings.CutPrefix(path, before)
 	path, ends := strings.CutSuffix(path, after)
@@ -102,7 +102,7 @@ func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
 	answer(w, s, err)
 }
 
-// caller finds out who calls. In a closed cluster, what does not hold is refused here.
+// caller authenticates the request. In enforced mode it rejects invalid credentials.
 func (d *Web) caller(r *http.Request) (who gateway.Caller, err error) {
 	who.Addr = r.RemoteAddr
 	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
@@ -112,14 +112,14 @@ func (d *Web) caller(r *http.Request) (who gateway.Caller, err error) {
 	return who, err
 }
 
-// counted is a body whose bytes are counted as they come among those that all requests of the node have in memory.
+// meteredBody is a request body that charges the bytes read to the node's request memory budget.
 type counted struct {
 	io.ReadCloser
-	memory *gateway.Memory // nil: no limit
+	memory *gateway.Memory // nil means unlimited
 	taken  int
 }
 
-// Read is that of io.Reader; busy when there is no room.
+// Read implements io.Reader. It returns errs.Busy when the budget is exhausted.
 func (c *counted) Read(b []byte) (int, error) {
 	n, err := c.ReadCloser.Read(b)
 	if c.memory == nil || n == 0 {
@@ -138,7 +138,7 @@ func (c *counted) free() {
 	}
 }
 
-// read takes a request's body, or says with which status it is refused.
+// decodeRequest decodes the request body into q. On failure it returns the HTTP status to respond with.
 func read(r *http.Request, q *cospb.ProcessCommandRequest) (int, error) {
 	body, err := io.ReadAll(r.Body)
 	large := (*http.MaxBytesError)(nil)
@@ -162,7 +162,7 @@ func read(r *http.Request, q *cospb.ProcessCommandRequest) (int, error) {
 	return 0, nil
 }
 
-// answer sends a state, or why there is none.
+// writeResponse writes the state s, or err if it is not nil.
 func answer(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err)
@@ -174,13 +174,13 @@ func answer(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
 		return
 	}
 	w.Header().Set("Content-Type", typeJSON)
-	_, _ = w.Write(body) // who does not take it has gone
+	_, _ = w.Write(body) // a write error means that the client has disconnected
 }
 
-// codeHeader has the number of gRPC's code: the status is 500 whatever it is.
+// codeHeader carries the numeric gRPC code, because the HTTP status is 500 for every code.
 const codeHeader = "Grpc-Status"
 
-// fail answers with a status of gRPC in the words of Chief of State.
+// writeError writes a gRPC status in Chief of State's JSON error format.
 func fail(w http.ResponseWriter, as int, err error) {
 	s := status.Convert(err)
 	text := code.Code(s.Code()).String() + ": " + s.Message()

@@ -14,7 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// WriteSide is what clients ask, through one door or several. Its errors are gRPC statuses, as clients know them.
+// WriteSide executes client requests for one or more servers. It returns errors as the gRPC statuses that Chief of
+// State clients expect.
 type WriteSide struct {
 	settings *chiefofstate.Settings
 	handler  writehandler.Handler
@@ -22,17 +23,17 @@ type WriteSide struct {
 
 	mu    sync.Mutex
 	gate  *gateway.Gateway
-	doors int // that are open
+	doors int // number of open servers
 	stop  context.CancelFunc
-	tasks sync.WaitGroup // beside the doors
+	tasks sync.WaitGroup // background goroutines
 }
 
-// self is who asks for what no client does.
+// internalCaller returns the identity for operations that the server performs on its own behalf.
 func self() gateway.Caller {
 	return gateway.Caller{Name: "chief-of-state", Local: true, Identity: authz.Server()}
 }
 
-// New returns the write side of a deployment. The doors are made of it.
+// New returns the write side of a deployment. Use its GRPC and HTTP methods to create servers.
 func New(s *chiefofstate.Settings, log *slog.Logger) (*WriteSide, error) {
 	h, err := writehandler.New(s)
 	if err != nil {
@@ -41,7 +42,7 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*WriteSide, error) {
 	return &WriteSide{settings: s, handler: h, log: log}, nil
 }
 
-// open counts a door in; with the first one the write handler takes its place.
+// open registers an open server. The first call attaches the write handler.
 func (w *WriteSide) open(g *gateway.Gateway) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -58,7 +59,7 @@ func (w *WriteSide) open(g *gateway.Gateway) {
 	})
 }
 
-// close counts a door out that was open; with the last one the write handler leaves.
+// close unregisters an open server. The last call detaches the write handler.
 func (w *WriteSide) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,9 +1,10 @@
-// Command goethecall is a client of Goethe, for the pages of the documentation and to try a server by hand:
+// Command goethecall is a Goethe client for documentation examples and manual testing:
 //
 //	goethecall produce TOPIC PAYLOAD
 //	goethecall consume TOPIC CONSUMER [ID]
 //
-// The server listens at GOETHE_SERVER, or else at localhost:1337. Consuming prints and confirms every event until there is none left.
+// It connects to GOETHE_SERVER (default localhost:1337). The consume command prints and acknowledges each event until
+// it reaches the end of the topic.
 package main
 
 import (
@@ -62,7 +63,7 @@ func consume(ctx context.Context, client goethepb.GoetheClient, cursor *goethepb
 			fmt.Printf("%s  %s\n", cursor.GetCurrentEvent().GetId(), cursor.GetCurrentEvent().GetPayload())
 		}
 	}
-	if status.Code(err) == codes.ResourceExhausted { // the end
+	if status.Code(err) == codes.ResourceExhausted { // end of the topic
 		return nil
 	}
 	return err

@@ -1,6 +1,6 @@
-// Package journaltest makes journals as Chief of State leaves them in PostgreSQL, for tests: its tables, its
-// payloads, and what years of use do to them. It writes to the schema that it is given, and knows nothing of who
-// reads it.
+// Package journaltest creates Chief of State journals in PostgreSQL for tests. It reproduces the tables, the payloads
+// and the irregularities of a long-running deployment. It writes only to the given schema and is independent of the
+// importer.
 package journaltest
 
 import (
@@ -19,25 +19,25 @@ import (
 )
 
 const (
-	// Newest is the version of the tables since release 0.8.1 with paused read sides.
+	// Newest is the latest schema version since release 0.8.1. It supports paused read sides.
 	Newest = 6
-	// serializer is the number that Chief of State gives its own payloads.
+	// serializer is the serializer ID of Chief of State's payloads.
 	serializer = 5001
 )
 
-// Journal is one that is being made.
+// Journal builds a test journal.
 type Journal struct {
 	// Shards is COS_NUM_SHARDS; it may be changed between events.
 	Shards int
-	// Now is the time of the next event; each takes it a moment on.
+	// Now is the simulated clock. Each event advances it.
 	Now time.Time
 
 	db     *pgx.Conn
 	schema string
-	states map[string]*cospb.EventWrapper // the newest event of each entity
+	states map[string]*cospb.EventWrapper // the latest event of each entity
 }
 
-// tables are made as Chief of State makes them at its first start; %s is the schema.
+// tables is the DDL that Chief of State runs on first start; %s is the schema.
 const tables = `
 CREATE SCHEMA IF NOT EXISTS %[1]s;
 CREATE TABLE %[1]s.event_journal (
@@ -65,7 +65,7 @@ const readSides = `CREATE TABLE %[1]s.read_sides (
 	projection_name VARCHAR(255) NOT NULL, projection_key VARCHAR(255) NOT NULL, paused BOOLEAN NOT NULL,
 	last_updated BIGINT NOT NULL, PRIMARY KEY (projection_name, projection_key));`
 
-// New makes the tables of a version in a schema, which is written as SQL has it.
+// New creates the tables of the given version. schema must be an SQL identifier, quoted if necessary.
 func New(ctx context.Context, db *pgx.Conn, schema string, version int) (*Journal, error) {
 	j := &Journal{Shards: 9, Now: time.Date(2023, 5, 1, 8, 0, 0, 123456789, time.UTC), db: db, schema: schema,
 		states: map[string]*cospb.EventWrapper{}}
@@ -85,25 +85,25 @@ func New(ctx context.Context, db *pgx.Conn, schema string, version int) (*Journa
 	return j, nil
 }
 
-// SQL does anything else to the database.
+// SQL executes arbitrary statements.
 func (j *Journal) SQL(ctx context.Context, text string) error {
 	_, err := j.db.Exec(ctx, text, pgx.QueryExecModeSimpleProtocol)
 	return err
 }
 
-// Write stores an event with the state after it, as a command that was accepted does.
+// Write stores an event and its resulting state, as an accepted command would.
 func (j *Journal) Write(ctx context.Context, entity string, event, state *anypb.Any, headers ...*cospb.Header) error {
 	return j.WriteAll(ctx, []Entry{{entity, event, state, headers}})
 }
 
-// Entry is an event that is to be stored.
+// Entry is an event to store.
 type Entry struct {
 	Entity       string
 	Event, State *anypb.Any
 	Headers      []*cospb.Header
 }
 
-// insert stores events in their order, each with its tag.
+// insert stores events in order, each with its tag.
 const insert = `WITH given AS (SELECT * FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[], $5::text[])
 		WITH ORDINALITY AS e (id, revision, written, payload, tag, place)),
 	stored AS (INSERT INTO %[1]s.event_journal (persistence_id, sequence_number, writer, write_timestamp, adapter_manifest,
@@ -112,7 +112,7 @@ const insert = `WITH given AS (SELECT * FROM unnest($1::text[], $2::bigint[], $3
 		RETURNING ordering, persistence_id, sequence_number)
 	INSERT INTO %[1]s.event_tag SELECT ordering, tag FROM stored JOIN given ON id = persistence_id AND revision = sequence_number`
 
-// WriteAll stores events one after another, and is quick with many.
+// WriteAll stores events in order with a single statement.
 func (j *Journal) WriteAll(ctx context.Context, entries []Entry) error {
 	var (
 		ids, tags          []string
@@ -138,7 +138,7 @@ func (j *Journal) WriteAll(ctx context.Context, entries []Entry) error {
 	return err
 }
 
-// Snapshot stores an entity's newest state as one.
+// Snapshot stores an entity's latest state as a snapshot.
 func (j *Journal) Snapshot(ctx context.Context, entity string) error {
 	w := j.states[entity]
 	payload, err := proto.Marshal(&cospb.StateWrapper{State: w.GetResultingState(), Meta: w.GetMeta()})
@@ -151,7 +151,7 @@ func (j *Journal) Snapshot(ctx context.Context, entity string) error {
 	return err
 }
 
-// Compact deletes what compaction does below a revision: the events before it, and the event itself by a mark.
+// Compact simulates compaction: it deletes the events before revision and marks the event at revision as deleted.
 func (j *Journal) Compact(ctx context.Context, entity string, revision int) error {
 	_, err := j.db.Exec(ctx, fmt.Sprintf("DELETE FROM %s.event_journal WHERE persistence_id = $1 AND "+
 		"sequence_number < $2", j.schema), entity, revision)
@@ -162,13 +162,13 @@ func (j *Journal) Compact(ctx context.Context, entity string, revision int) erro
 	return err
 }
 
-// Skip leaves a hole in the order of events, as a write that failed does.
+// Skip leaves a gap in the ordering sequence, as a failed write would.
 func (j *Journal) Skip(ctx context.Context, places int) error {
 	return j.SQL(ctx, fmt.Sprintf("SELECT nextval('%s.event_journal_ordering_seq') FROM generate_series(1, %d)",
 		j.schema, places))
 }
 
-// Handled says up to which place of the journal a read side has handled a tag.
+// Handled records a read side's offset for a tag.
 func (j *Journal) Handled(ctx context.Context, readSide string, tag int, ordering int64) error {
 	_, err := j.db.Exec(ctx, fmt.Sprintf("INSERT INTO %s.read_side_offsets VALUES ($1, $2, $3, 'SEQ', FALSE, $4)",
 		j.schema),
@@ -176,21 +176,21 @@ func (j *Journal) Handled(ctx context.Context, readSide string, tag int, orderin
 	return err
 }
 
-// Pause says whether a tag of a read side is paused.
+// Pause records whether a tag of a read side is paused.
 func (j *Journal) Pause(ctx context.Context, readSide string, tag int, paused bool) error {
 	_, err := j.db.Exec(ctx, fmt.Sprintf("INSERT INTO %s.read_sides VALUES ($1, $2, $3, $4)", j.schema), readSide,
 		fmt.Sprint(tag), paused, j.Now.UnixMilli())
 	return err
 }
 
-// Tag is the one of an entity's events: Java's String.hashCode, without its sign after the division.
+// Tag returns an entity's tag: the absolute value of Java's String.hashCode, modulo shards.
 func Tag(entity string, shards int) int {
 	hash := int32(0)
 	for _, unit := range utf16.Encode([]rune(entity)) {
 		hash = 31*hash + int32(unit)
 	}
 	if hash < 0 {
-		hash = -hash // the lowest number stays as it is, as in Java
+		hash = -hash // MinInt32 stays negative, as in Java
 	}
 	return int(hash) % shards
 }

@@ -11,32 +11,33 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// Any makes an event or a state: a text under the prefix that Chief of State's handlers mostly use.
+// Any returns an event or state that wraps a string, with the default type URL prefix.
 func Any(text string) *anypb.Any {
 	a, err := anypb.New(wrapperspb.String(text))
 	if err != nil {
-		panic(err) // a text is always written
+		panic(err) // encoding a string cannot fail
 	}
 	return a
 }
 
-// Text is a header.
+// Text returns a string header.
 func Text(key, value string) *cospb.Header {
 	return &cospb.Header{Key: key, Value: &cospb.Header_StringValue{StringValue: value}}
 }
 
-// Bytes is a header whose name ends in -bin.
+// Bytes returns a binary header, whose name should end in -bin.
 func Bytes(key string, value []byte) *cospb.Header {
 	return &cospb.Header{Key: key, Value: &cospb.Header_BytesValue{BytesValue: value}}
 }
 
-// OddIDs are entity ids that are no plain words.
+// OddIDs lists unusual entity IDs.
 var OddIDs = []string{"ä", "日本", "😀", "polygenelubricants", "a/b c", "line\nend", `quote"d`, "Ä-1"}
 
-// Use fills the journal with what an application leaves in years: events of the given number of entities, each with
-// that many, by turns; odd ids; states of a megabyte; headers; holes; compacted entities with snapshots; a read side
-// "all" that has handled everything, "half" that has handled what was there at half of the time, "some" that lacks
-// the offsets of half of its tags, and "paused", of which tag 1 is.
+// Use fills the journal like a long-running application. It writes the given number of events for each entity,
+// interleaved, and adds unusual IDs, large states, headers, ordering gaps and compacted entities with snapshots.
+//
+// It also creates four read sides: "all" has handled every event, "half" has handled the first half, "some" has no
+// offsets for half of its tags, and "paused" has tag 1 paused.
 func (j *Journal) Use(ctx context.Context, entities, events int) error {
 	for n := 1; n <= events; n++ {
 		var all []Entry
@@ -82,7 +83,7 @@ func (j *Journal) Use(ctx context.Context, entities, events int) error {
 	return j.Pause(ctx, "paused", 1, true)
 }
 
-// odd writes what is not like the rest.
+// writeEdgeCases writes events with unusual IDs, type URLs, headers and sizes.
 func (j *Journal) odd(ctx context.Context) error {
 	large := Any(string(bytes.Repeat([]byte("x"), 700_000)))
 	other := &anypb.Any{TypeUrl: "example.com/types/bank.Opened", Value: []byte{8, 1}}
@@ -97,7 +98,7 @@ func (j *Journal) odd(ctx context.Context) error {
 	return j.WriteAll(ctx, all)
 }
 
-// handled has a read side be behind everything, with the first so many tags.
+// catchUp marks all current events as handled by a read side, for tags 0 to tags-1.
 func (j *Journal) handled(ctx context.Context, readSide string, tags int) error {
 	for tag := range tags {
 		var at int64
