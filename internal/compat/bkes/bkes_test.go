@@ -26,17 +26,17 @@ func TestRecordsAreKafkas(t *testing.T) {
 	must(t, err)
 	all := b.records(t, len(stored))
 	for i, value := range []string{"\x01", "\x0b\x17", ""} {
-		got, is, there := r.GetSuccess().GetRecords()[i], stored[i], all[i]
+		got, is, existing := r.GetSuccess().GetRecords()[i], stored[i], all[i]
 		if string(got.GetValue()) != value || got.GetPartition() != is.GetPartition() || got.GetOffset() != is.GetOffset() || got.GetTimestamp() != is.GetTimestamp() || got.GetTimestamp() == 0 {
 			t.Errorf("record %d is %v, and was stored as %v", i, got, is)
 		}
-		if string(there.Key) != "\x07" || string(there.Value) != value || there.Value == nil || there.Partition != is.GetPartition() || there.Offset != is.GetOffset() {
-			t.Errorf("record %d in Kafka is %v, and was stored as %v", i, there, is)
+		if string(existing.Key) != "\x07" || string(existing.Value) != value || existing.Value == nil || existing.Partition != is.GetPartition() || existing.Offset != is.GetOffset() {
+			t.Errorf("record %d in Kafka is %v, and was stored as %v", i, existing, is)
 		}
-		if there.Partition != int32(crc32.ChecksumIEEE([]byte{7})%3) {
-			t.Errorf("it is in partition %d", there.Partition)
+		if existing.Partition != int32(crc32.ChecksumIEEE([]byte{7})%3) {
+			t.Errorf("it is in partition %d", existing.Partition)
 		}
-		if h := there.Headers; !hasHeader(h, "order", fmt.Sprint(i)) {
+		if h := existing.Headers; !hasHeader(h, "order", fmt.Sprint(i)) {
 			t.Errorf("the headers are %v", h)
 		}
 	}
@@ -59,16 +59,16 @@ func TestRefusals(t *testing.T) {
 	s.adds(t, "two", "a", 0)
 	s.adds(t, "two", "b", 1)
 	for _, c := range []struct {
-		key   string
-		order uint32
-		says  string
+		key      string
+		order    uint32
+		wantText string
 	}{
 		{"one", 0, "Already a verified record"}, {"two", 0, "Already 2 records"}, {"none", 1, "No aggregate was created with key: 'none'"},
 		{"two", 1, "there are currently 2 records instead of 1"}, {"two", 3, "there are currently 2 records instead of 3"},
 		{strings.Repeat("k", 2000), 0, "key"}, {"\xff\xfe", 1, "key: '\uFFFD'"},
 	} {
-		if stored, wrong := s.add(t, c.key, "x", c.order); stored != nil || wrong.GetType() != bkespb.Error_USER || !strings.Contains(wrong.GetError(), c.says) {
-			t.Errorf("%.20q with %d: %v, %v", c.key, c.order, stored, wrong)
+		if stored, failure := s.add(t, c.key, "x", c.order); stored != nil || failure.GetType() != bkespb.Error_USER || !strings.Contains(failure.GetError(), c.wantText) {
+			t.Errorf("%.20q with %d: %v, %v", c.key, c.order, stored, failure)
 		}
 	}
 	if r, err := s.Add(within(t), &bkespb.AddRequest{Key: []byte("none")}); err != nil || r.GetError().GetType() != bkespb.Error_USER {
@@ -249,9 +249,9 @@ func TestTheBrokerIsAway(t *testing.T) {
 	}
 	want := ""
 	for ctx := within(t); want == ""; must(t, ctx.Err()) {
-		there := s.values(t, "k")
-		if _, wrong := s.add(t, "k", "last", uint32(len(strings.Fields(there)))); wrong == nil {
-			want = there + " last"
+		existing := s.values(t, "k")
+		if _, failure := s.add(t, "k", "last", uint32(len(strings.Fields(existing)))); failure == nil {
+			want = existing + " last"
 		}
 	}
 	if got := s.values(t, "k"); got != want || strings.Count(got, "hasty")+strings.Count(got, "patient") > 1 {
@@ -265,12 +265,12 @@ func TestSettings(t *testing.T) {
 	if err != nil || strings.Join(s.Brokers, " ") != "a:9092 b:1" || s.Addr != ":50030" || s.LogLevel != "debug" || s.Data != "/x" {
 		t.Errorf("%+v, %v", s, err)
 	}
-	for environ, says := range map[string]string{
+	for environ, wantText := range map[string]string{
 		"": "KAFKA_TOPIC, KAFKA_BROKERS", "KAFKA_TOPIC=t": "variables: KAFKA_BROKERS", "KAFKA_TOPIC=a/b KAFKA_BROKERS=k": "KAFKA_TOPIC is",
 		"KAFKA_TOPIC=t KAFKA_BROKERS=k:": "invalid address \"k:\"", "KAFKA_TOPIC=t KAFKA_BROKERS=,": "lists no brokers",
 		"KAFKA_TOPIC=t KAFKA_BROKERS=http://k:1": "http", "KAFKA_TOPIC=t KAFKA_BROKERS=k API_PORT=x": "API_PORT",
 	} {
-		if _, err := bkes.ParseSettings(strings.Fields(environ)); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := bkes.ParseSettings(strings.Fields(environ)); err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("%q: %v", environ, err)
 		}
 	}

@@ -124,12 +124,12 @@ func begin(t testing.TB, b *broker, folder string, args ...string) *server {
 	s := &server{folder: folder, ended: make(chan struct{}), at: make(chan string, 1)}
 	s.cmd = exec.Command(os.Args[0], append([]string{"as", "bkes", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...)
 	s.cmd.Env = append(os.Environ(), asGesta+"=1", "KAFKA_TOPIC="+b.topic, "KAFKA_BROKERS="+b.addr, "MAX_CONSUMER_THREADS=2", "API_PORT=0", "DATA_PATH="+folder)
-	log, said := io.Pipe()
-	s.cmd.Stderr = said
+	log, lastLogged := io.Pipe()
+	s.cmd.Stderr = lastLogged
 	must(t, s.cmd.Start())
 	go func() {
 		_ = s.cmd.Wait()
-		said.Close()
+		lastLogged.Close()
 		close(s.ended)
 	}()
 	t.Cleanup(s.kill)
@@ -191,9 +191,9 @@ func (s *server) add(t testing.TB, key, value string, order uint32) (*bkespb.Sto
 // adds is add where it succeeds.
 func (s *server) adds(t testing.TB, key, value string, order uint32) *bkespb.StoreSuccess {
 	t.Helper()
-	stored, wrong := s.add(t, key, value, order)
-	if wrong != nil || stored == nil {
-		t.Fatalf("record %d of %q: %v", order, key, wrong)
+	stored, failure := s.add(t, key, value, order)
+	if failure != nil || stored == nil {
+		t.Fatalf("record %d of %q: %v", order, key, failure)
 	}
 	return stored
 }

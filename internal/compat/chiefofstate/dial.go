@@ -19,11 +19,11 @@ import (
 
 const (
 	// maxResponseBytes allows for a state of 4 MiB plus the enclosing message.
-	largestAnswer = 5 << 20
+	maxResponseBytes = 5 << 20
 	// maxReconnectDelay bounds the backoff between attempts to reconnect to a handler.
-	reconnectWithin = time.Second
+	maxReconnectDelay = time.Second
 	// connectTimeout bounds the TCP and TLS handshakes of an HTTP connection.
-	connectWithin = 5 * time.Second
+	connectTimeout = 5 * time.Second
 )
 
 // Address returns the handler's address as HOST:PORT.
@@ -32,37 +32,37 @@ func (h Handler) Address() string { return net.JoinHostPort(h.Host, strconv.Itoa
 // Dial returns a gRPC connection to the handler, which is established on the first call. Proxy environment variables
 // are ignored, because handlers are part of the deployment.
 func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
-	safety := insecure.NewCredentials()
+	creds := insecure.NewCredentials()
 	if h.TLS {
-		safety = credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12})
+		creds = credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12})
 	}
-	how := []grpc.DialOption{
-		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithTransportCredentials(safety),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(largestAnswer), grpc.ForceCodecV2(newHandlerCodec())),
+	opts := []grpc.DialOption{
+		grpc.WithNoProxy(), grpc.WithDisableServiceConfig(), grpc.WithTransportCredentials(creds),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes), grpc.ForceCodecV2(newHandlerCodec())),
 		grpc.WithIdleTimeout(0), // stay connected, to detect an outage before the next call
 		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff:           backoff.Config{BaseDelay: reconnectWithin / 10, Multiplier: 1.6, Jitter: 0.2, MaxDelay: reconnectWithin},
+			Backoff:           backoff.Config{BaseDelay: maxReconnectDelay / 10, Multiplier: 1.6, Jitter: 0.2, MaxDelay: maxReconnectDelay},
 			MinConnectTimeout: 5 * time.Second,
 		}),
 	}
 	if k.Enabled {
-		how = append(how, grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: k.Time, Timeout: k.Timeout, PermitWithoutStream: k.WithoutCalls}))
+		opts = append(opts, grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: k.Time, Timeout: k.Timeout, PermitWithoutStream: k.WithoutCalls}))
 	}
 	// The passthrough scheme resolves the name on every attempt. A handler may restart at another address, and gRPC's
 	// DNS resolver would not look it up again for 30 seconds.
-	return grpc.NewClient("passthrough:///"+h.Address(), how...)
+	return grpc.NewClient("passthrough:///"+h.Address(), opts...)
 }
 
 // Client returns an HTTP client for the handler that keeps up to maxIdle idle connections, and the handler's base URL.
 // The client ignores proxy environment variables and does not follow redirects.
-func (h Handler) Client(kept int) (c *http.Client, base string) {
+func (h Handler) Client(maxIdle int) (c *http.Client, base string) {
 	base = "http://" + h.Address()
 	if h.TLS {
 		base = "https://" + h.Address()
 	}
 	t := &http.Transport{
-		DialContext: (&net.Dialer{Timeout: connectWithin}).DialContext, TLSHandshakeTimeout: connectWithin,
-		MaxIdleConnsPerHost: kept, IdleConnTimeout: time.Minute, DisableCompression: true,
+		DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout,
+		MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute, DisableCompression: true,
 	}
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, base
 }

@@ -20,24 +20,24 @@ func TestHandlerIsFoundAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := taken.Addr().(*net.TCPAddr)
+	dst := taken.Addr().(*net.TCPAddr)
 	_ = taken.Close()
-	conn, err := Handler{Host: "localhost", Port: at.Port}.Dial(Keepalive{Enabled: true, Time: time.Minute, Timeout: time.Minute})
+	conn, err := Handler{Host: "localhost", Port: dst.Port}.Dial(Keepalive{Enabled: true, Time: time.Minute, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
 	handler := cospb.NewReadSideHandlerServiceClient(conn)
-	call := func(how ...grpc.CallOption) codes.Code {
+	call := func(opts ...grpc.CallOption) codes.Code {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := handler.HandleReadSide(ctx, &cospb.HandleReadSideRequest{}, how...)
+		_, err := handler.HandleReadSide(ctx, &cospb.HandleReadSideRequest{}, opts...)
 		return status.Code(err)
 	}
 	if got := call(); got != codes.Unavailable {
 		t.Fatalf("a handler that is away: %v", got)
 	}
-	back, err := net.Listen("tcp", at.String())
+	back, err := net.Listen("tcp", dst.String())
 	if err != nil {
 		t.Skip("another process took the port meanwhile: ", err)
 	}

@@ -14,30 +14,30 @@ import (
 const readSideVariable = "COS_READ_SIDE_CONFIG__"
 
 // listenConfig collects the variables that determine the listen addresses.
-type listens struct {
-	protocol         string
-	address, webHost string
-	port, webPort    int
+type listenConfig struct {
+	protocol          string
+	address, httpHost string
+	port, httpPort    int
 }
 
 // addresses returns the gRPC and HTTP listen addresses. The address of a disabled protocol is empty.
-func (l listens) addresses() (grpc, web string) {
+func (l listenConfig) addresses() (grpc, web string) {
 	if l.protocol != "http" {
 		grpc = net.JoinHostPort(l.address, strconv.Itoa(l.port))
 	}
 	if l.protocol != "grpc" {
-		web = net.JoinHostPort(l.webHost, strconv.Itoa(l.webPort))
+		web = net.JoinHostPort(l.httpHost, strconv.Itoa(l.httpPort))
 	}
 	return grpc, web
 }
 
 // A setter parses the value of an environment variable and stores the result.
-type variable func(value string) error
+type setter func(value string) error
 
 // setters returns the setter of each supported environment variable.
-func (s *Settings) variables(l *listens) map[string]variable {
+func (s *Settings) setters(l *listenConfig) map[string]setter {
 	w, j, k, c := &s.WriteSide, &s.Journal, &s.Keepalive, &s.Compaction
-	return map[string]variable{
+	return map[string]setter{
 		"COS_DEPLOYMENT_MODE":      choice(&s.Kubernetes, map[string]bool{"docker": false, "kubernetes": true}),
 		"COS_SERVICE_NAME":         text(&s.ServiceName),
 		"COS_REPLICA_COUNT":        positive(&s.Replicas),
@@ -47,8 +47,8 @@ func (s *Settings) variables(l *listens) map[string]variable {
 		"COS_ADDRESS":         text(&l.address),
 		"COS_PORT":            port(&l.port),
 		"COS_SERVER_PROTOCOL": choice(&l.protocol, map[string]string{"grpc": "grpc", "http": "http", "both": "both"}),
-		"COS_HTTP_ADDRESS":    text(&l.webHost),
-		"COS_HTTP_PORT":       port(&l.webPort),
+		"COS_HTTP_ADDRESS":    text(&l.httpHost),
+		"COS_HTTP_PORT":       port(&l.httpPort),
 
 		"COS_COMMAND_HANDLER_TIMEOUT": seconds(&s.CommandTimeout),
 		"COS_GRPC_CALLS_TIMEOUT":      milliseconds(&w.Timeout),
@@ -75,8 +75,8 @@ func (s *Settings) variables(l *listens) map[string]variable {
 
 		"COS_JOURNAL_LOGICAL_DELETION": boolean(&c.Deletes),
 		"COS_DISABLE_SNAPSHOT":         boolean(&c.Off),
-		"COS_SNAPSHOT_FREQUENCY":       atMost(&c.Every, mostEvery),
-		"COS_NUM_SNAPSHOTS_TO_RETAIN":  atMost(&c.Retain, mostRetain),
+		"COS_SNAPSHOT_FREQUENCY":       clamped(&c.Every, maxSnapshotInterval),
+		"COS_NUM_SNAPSHOTS_TO_RETAIN":  clamped(&c.Retain, maxSnapshots),
 
 		"COS_DB_HOST":     func(v string) error { j.Given, j.Host = true, v; return nil },
 		"COS_DB_PORT":     port(&j.Port),
@@ -87,7 +87,7 @@ func (s *Settings) variables(l *listens) map[string]variable {
 
 		"LOG_LEVEL":              level(&s.LogLevel),
 		"LOG_STYLE":              style(&s.LogFormat),
-		"OTEL_JAVAAGENT_ENABLED": lenient(&s.Telemetry),
+		"OTEL_JAVAAGENT_ENABLED": trueUnlessFalse(&s.Telemetry),
 	}
 }
 
@@ -96,8 +96,8 @@ func (s *Settings) variables(l *listens) map[string]variable {
 // An error has code errs.Invalid and names the variable.
 func ParseSettings(environ []string) (s Settings, ignored []string, err error) {
 	s = defaults()
-	l := listens{protocol: "grpc", address: "0.0.0.0", port: 9000, webHost: "0.0.0.0", webPort: 9001}
-	known := s.variables(&l)
+	l := listenConfig{protocol: "grpc", address: "0.0.0.0", port: 9000, httpHost: "0.0.0.0", httpPort: 9001}
+	known := s.setters(&l)
 	for _, pair := range environ {
 		name, value, _ := strings.Cut(pair, "=")
 		if strings.TrimSpace(value) == "" || serviceLink.MatchString(pair) {
@@ -112,7 +112,7 @@ func ParseSettings(environ []string) (s Settings, ignored []string, err error) {
 		}
 		set, has := known[name]
 		if !has {
-			if strings.HasPrefix(name, "COS_") || slices.Contains(dead, name) {
+			if strings.HasPrefix(name, "COS_") || slices.Contains(ignoredVariables, name) {
 				ignored = append(ignored, name)
 			}
 			continue
@@ -130,7 +130,7 @@ func ParseSettings(environ []string) (s Settings, ignored []string, err error) {
 }
 
 // ignoredVariables lists Chief of State variables that lack the COS_ prefix and have no effect in Gesta.
-var dead = []string{"JAVA_OPTS", "TRACE_HOST", "TRACE_PORT"}
+var ignoredVariables = []string{"JAVA_OPTS", "TRACE_HOST", "TRACE_PORT"}
 
 // serviceLink matches the variables that Kubernetes injects for a service named cos, and Docker for a linked container.
 var serviceLink = regexp.MustCompile(

@@ -37,7 +37,7 @@ func TestEveryVariableHasItsPlace(t *testing.T) {
 		"COS_NUM_SNAPSHOTS_TO_RETAIN": "3",
 	}
 	all := defaults()
-	for name := range all.variables(&listens{}) {
+	for name := range all.setters(&listenConfig{}) {
 		value := given[name]
 		if value == "" {
 			switch {

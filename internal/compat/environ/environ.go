@@ -40,10 +40,10 @@ func (v Variables) First(names ...string) (value, name string) {
 
 // Port parses the first listed variable that is set as a port, or returns fallback if none is. An error has code
 // errs.Invalid and names the variable.
-func (v Variables) Port(usual int, names ...string) (int, error) {
+func (v Variables) Port(fallback int, names ...string) (int, error) {
 	value, name := v.First(names...)
 	if name == "" {
-		return usual, nil
+		return fallback, nil
 	}
 	port, err := strconv.ParseUint(value, 10, 16)
 	if err != nil {

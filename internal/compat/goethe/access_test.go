@@ -17,7 +17,7 @@ func TestClosedClusters(t *testing.T) {
 	config.CompatSubject = "token:shop"
 	c := start(t, config)
 	c.produce(t, "secret", "a")
-	as := c.node.Gate().As(self())
+	as := c.node.Gate().As(internalCaller())
 	rule := "kind: access\nname: shop\nsubjects: [\"token:shop\"]\nactions: [read, append]\ntopics: [orders]\n"
 	_, err := gestav1.NewResourcesClient(as).ApplyResources(within(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(rule)}}})
 	if err != nil {

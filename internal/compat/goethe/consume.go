@@ -20,19 +20,19 @@ const (
 	// At the end of a topic, a stream waits for a new event before it ends, because the consumer reconnects
 	// immediately. The wait grows with the number of waiting consumers, which keeps reconnections under 500 per second
 	// until it reaches maxWait.
-	leastWait = 100 * time.Millisecond
-	mostWait  = 2 * time.Second
-	waitEach  = 2 * time.Millisecond
+	minWait         = 100 * time.Millisecond
+	maxWait         = 2 * time.Second
+	waitPerConsumer = 2 * time.Millisecond
 )
 
 // session is a Consume stream, on which the server's events alternate with the consumer's acknowledgments.
-type turns struct {
+type session struct {
 	*Door
 	stream          goethepb.Goethe_ConsumeServer
 	in              <-chan message
-	who             gateway.Caller
+	caller          gateway.Caller
 	consumer, topic string
-	mark            *bookmark
+	checkpoint      *checkpoint
 	feed            feed
 	last            position.Position // position after the last event sent
 }
@@ -65,7 +65,7 @@ func receive(ctx context.Context, stream goethepb.Goethe_ConsumeServer) <-chan m
 }
 
 // nextCursor waits for the next message and checks that it names a consumer and a topic.
-func take(ctx context.Context, in <-chan message) (*goethepb.Cursor, error) {
+func nextCursor(ctx context.Context, in <-chan message) (*goethepb.Cursor, error) {
 	select {
 	case m := <-in:
 		if m.err != nil {
@@ -94,15 +94,15 @@ func (d *Door) consume(stream goethepb.Goethe_ConsumeServer) error {
 
 func (d *Door) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer) error {
 	in := receive(ctx, stream)
-	first, err := take(ctx, in)
+	first, err := nextCursor(ctx, in)
 	if err != nil {
 		return err
 	}
-	t := &turns{Door: d, stream: stream, in: in, who: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
-	t.mark = d.marks.take(cursorOf(t.consumer, t.topic))
-	defer d.marks.release(t.mark)
+	t := &session{Door: d, stream: stream, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
+	t.checkpoint = d.checkpoints.acquire(cursorOf(t.consumer, t.topic))
+	defer d.checkpoints.release(t.checkpoint)
 	err = t.run(ctx, first.GetCurrentEvent().GetId())
-	if unsaved := d.marks.save(ctx, t.mark); unsaved != nil && errors.Is(err, errEnd) {
+	if unsaved := d.checkpoints.save(ctx, t.checkpoint); unsaved != nil && errors.Is(err, errEnd) {
 		return unsaved // a reconnecting consumer would restart at an earlier event
 	}
 	if errors.Is(err, errEnd) {
@@ -121,18 +121,18 @@ func checkCursor(c *goethepb.Cursor) error {
 	return nil
 }
 
-func (t *turns) run(ctx context.Context, id string) error {
+func (t *session) run(ctx context.Context, id string) error {
 	opened := time.Now()
-	from, err := t.begin(ctx, id)
-	t.metrics.opened(time.Since(opened), err)
+	from, err := t.startPoint(ctx, id)
+	t.metrics.observeOpen(time.Since(opened), err)
 	if err != nil {
 		return err
 	}
 	topic, key := streamOf(t.topic)
-	t.feed = feed{gate: t.Gate(), who: t.who, spec: event.ReadSpec{
+	t.feed = feed{gate: t.Gate(), caller: t.caller, spec: event.ReadSpec{
 		Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: from, Follow: true, Quiet: true,
 	}}
-	defer t.feed.rest()
+	defer t.feed.release()
 	for {
 		e, err := t.next(ctx)
 		if err != nil {
@@ -144,26 +144,26 @@ func (t *turns) run(ctx context.Context, id string) error {
 			return err
 		}
 		t.last = e.at
-		if err := t.answer(ctx); err != nil {
+		if err := t.awaitAck(ctx); err != nil {
 			return err
 		}
 	}
 }
 
 // next waits for an event. The timeout grows with the number of waiting consumers.
-func (t *turns) next(ctx context.Context) (fact, error) {
-	patience := min(max(leastWait, time.Duration(t.waiting.Add(1))*waitEach), mostWait)
+func (t *session) next(ctx context.Context) (feedEvent, error) {
+	timeout := min(max(minWait, time.Duration(t.waiting.Add(1))*waitPerConsumer), maxWait)
 	defer t.waiting.Add(-1)
 	if until, ends := ctx.Deadline(); ends {
-		patience = min(patience, time.Until(until)/2)
+		timeout = min(timeout, time.Until(until)/2)
 	}
-	return t.feed.next(ctx, patience)
+	return t.feed.next(ctx, timeout)
 }
 
 // awaitAck receives the client's next cursor and acknowledges the event that it names, if any.
-func (t *turns) answer(ctx context.Context) error {
-	busy := time.AfterFunc(restAfter, t.feed.rest)
-	c, err := take(ctx, t.in)
+func (t *session) awaitAck(ctx context.Context) error {
+	busy := time.AfterFunc(idleTimeout, t.feed.release)
+	c, err := nextCursor(ctx, t.in)
 	busy.Stop()
 	if err != nil {
 		return err
@@ -175,29 +175,29 @@ func (t *turns) answer(ctx context.Context) error {
 	if id == "" {
 		return nil
 	}
-	p, err := parsePlace(id)
+	p, err := parseID(id)
 	if err != nil || p.offset == 0 || p.offset > t.last.Offset {
 		return errs.New(errs.Invalid, "current_event.id %.80q was not sent on this stream; acknowledge an event with the cursor that was received", id)
 	}
 	at := t.last
 	at.Offset = p.offset
-	t.mark.confirm(at)
+	t.checkpoint.ack(at)
 	return nil
 }
 
 // startPoint returns where the stream starts. With an ID, that is the event with that ID or the next one. Otherwise it
 // is the last acknowledged event, or the first event. It returns errEnd if the ID is beyond the end of the log.
-func (t *turns) begin(ctx context.Context, id string) (from event.Point, err error) {
+func (t *session) startPoint(ctx context.Context, id string) (from event.Point, err error) {
 	if id != "" {
-		p, err := parsePlace(id)
+		p, err := parseID(id)
 		if err != nil {
 			return from, err
 		}
-		return t.place(ctx, p)
+		return t.resolve(ctx, p)
 	}
 	var at position.Position
-	err = patiently(ctx, func() error {
-		at, err = t.marks.where(ctx, t.mark)
+	err = withRetry(ctx, func() error {
+		at, err = t.checkpoints.load(ctx, t.checkpoint)
 		return err
 	})
 	if err != nil || at.Offset == 0 {
@@ -208,10 +208,10 @@ func (t *turns) begin(ctx context.Context, id string) (from event.Point, err err
 }
 
 // resolve converts a parsed ID to a starting point.
-func (t *turns) place(ctx context.Context, p place) (from event.Point, err error) {
+func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, err error) {
 	if !p.time.IsZero() {
 		if wait := time.Until(p.time); wait > 0 {
-			return from, pause(ctx, min(wait, leastWait), errEnd)
+			return from, sleep(ctx, min(wait, minWait), errEnd)
 		}
 		return event.Point{Kind: event.AtTime, Time: p.time}, nil
 	}
@@ -220,28 +220,28 @@ func (t *turns) place(ctx context.Context, p place) (from event.Point, err error
 	}
 	var at position.Position
 	topic, key := streamOf(t.topic)
-	err = patiently(ctx, func() error {
-		_, at, err = t.Gate().Head(ctx, t.who, []byte(topic), []byte(key))
+	err = withRetry(ctx, func() error {
+		_, at, err = t.Gate().Head(ctx, t.caller, []byte(topic), []byte(key))
 		return err
 	})
 	if err != nil {
 		return from, err
 	}
 	if p.offset-1 > at.Offset {
-		return from, pause(ctx, leastWait, errEnd)
+		return from, sleep(ctx, minWait, errEnd)
 	}
 	at.Offset = p.offset - 1
 	return after(at), nil
 }
 
 // withRetry calls do, retrying transient errors for up to leaderTimeout.
-func patiently(ctx context.Context, do func() error) error {
-	for until := time.Now().Add(logWithin); ; {
+func withRetry(ctx context.Context, do func() error) error {
+	for until := time.Now().Add(leaderTimeout); ; {
 		err := do()
-		if err == nil || !passing(err) || time.Now().After(until) {
+		if err == nil || !isTransient(err) || time.Now().After(until) {
 			return err
 		}
-		if err := pause(ctx, readAgain, nil); err != nil {
+		if err := sleep(ctx, retryInterval, nil); err != nil {
 			return err
 		}
 	}

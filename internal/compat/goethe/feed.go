@@ -15,11 +15,11 @@ import (
 
 const (
 	// retryInterval is the delay between attempts while the log is unavailable.
-	readAgain = 50 * time.Millisecond
+	retryInterval = 50 * time.Millisecond
 	// leaderTimeout is how long to wait for the log to have a leader.
-	logWithin = 30 * time.Second
+	leaderTimeout = 30 * time.Second
 	// idleTimeout is how long a consumer may take to acknowledge before its read-ahead is released.
-	restAfter = time.Second
+	idleTimeout = time.Second
 )
 
 // errEnd indicates the end of a topic.
@@ -27,9 +27,9 @@ var errEnd = errors.New("no more events")
 
 // feed reads a topic one event at a time. It releases its reader and buffer while the consumer is slow.
 type feed struct {
-	gate *gateway.Gateway
-	who  gateway.Caller
-	spec event.ReadSpec // From is where the next read starts
+	gate   *gateway.Gateway
+	caller gateway.Caller
+	spec   event.ReadSpec // From is where the next read starts
 
 	mu     sync.Mutex // serializes next and release
 	reader event.Reader
@@ -38,53 +38,53 @@ type feed struct {
 }
 
 // feedEvent is an event's payload and the position after it. It is valid until the next call to next.
-type fact struct {
+type feedEvent struct {
 	data []byte
 	at   position.Position
 }
 
 // next returns the next event. At the end of the topic it waits up to timeout, and then returns errEnd.
-func (f *feed) next(ctx context.Context, patience time.Duration) (fact, error) {
+func (f *feed) next(ctx context.Context, timeout time.Duration) (feedEvent, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	until := time.Now().Add(logWithin)
+	until := time.Now().Add(leaderTimeout)
 	for {
-		e, err := f.look(ctx, patience)
+		e, err := f.read(ctx, timeout)
 		if err == nil || errors.Is(err, errEnd) || ctx.Err() != nil {
 			return e, err
 		}
 		f.drop()
 		if errs.CodeOf(err) == errs.NotFound { // the topic does not exist yet
-			return e, pause(ctx, patience, errEnd)
+			return e, sleep(ctx, timeout, errEnd)
 		}
-		if !passing(err) || time.Now().After(until) {
+		if !isTransient(err) || time.Now().After(until) {
 			return e, err
 		}
-		if err := pause(ctx, readAgain, nil); err != nil {
+		if err := sleep(ctx, retryInterval, nil); err != nil {
 			return e, err
 		}
 	}
 }
 
 // sleep waits for d and returns result, or returns the error of ctx if it is done first.
-func pause(ctx context.Context, d time.Duration, then error) error {
+func sleep(ctx context.Context, d time.Duration, result error) error {
 	select {
 	case <-time.After(d):
-		return then
+		return result
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
 // read returns the next event, opening a reader if necessary.
-func (f *feed) look(ctx context.Context, patience time.Duration) (e fact, err error) {
+func (f *feed) read(ctx context.Context, timeout time.Duration) (e feedEvent, err error) {
 	if f.reader == nil {
-		if f.reader, err = f.gate.Read(ctx, f.who, 0, f.spec); err != nil {
+		if f.reader, err = f.gate.Read(ctx, f.caller, 0, f.spec); err != nil {
 			return e, err
 		}
 	}
 	for len(f.batch.Events) == 0 {
-		if err := f.fill(ctx, patience); err != nil {
+		if err := f.fill(ctx, timeout); err != nil {
 			return e, err
 		}
 	}
@@ -92,11 +92,11 @@ func (f *feed) look(ctx context.Context, patience time.Duration) (e fact, err er
 }
 
 // fill reads the next batch.
-func (f *feed) fill(ctx context.Context, patience time.Duration) error {
+func (f *feed) fill(ctx context.Context, timeout time.Duration) error {
 	wait := ctx
 	if f.live {
 		var cancel context.CancelFunc
-		wait, cancel = context.WithTimeout(ctx, patience)
+		wait, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	b, err := f.reader.Next(wait)
@@ -114,7 +114,7 @@ func (f *feed) fill(ctx context.Context, patience time.Duration) error {
 }
 
 // pop removes and returns the first event of the batch.
-func (f *feed) pop() (e fact, err error) {
+func (f *feed) pop() (e feedEvent, err error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(f.batch.Events[0], &v); err != nil {
 		return e, err
@@ -124,7 +124,7 @@ func (f *feed) pop() (e fact, err error) {
 		return e, err
 	}
 	f.batch.Events = f.batch.Events[1:]
-	e = fact{one.Data, f.batch.Position}
+	e = feedEvent{one.Data, f.batch.Position}
 	e.at.Offset = v.Offset
 	f.spec.From = after(e.at)
 	return e, nil
@@ -135,7 +135,7 @@ func after(at position.Position) event.Point {
 }
 
 // release closes the reader and drops buffered events. The next call to next reads them again.
-func (f *feed) rest() {
+func (f *feed) release() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drop()

@@ -16,12 +16,12 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// patience is for what succeeds, on however busy a machine.
-const patience = time.Minute
+// testTimeout is for what succeeds, on however busy a machine.
+const testTimeout = time.Minute
 
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -51,7 +51,7 @@ func small(t testing.TB) node.Config {
 	c := node.DefaultConfig()
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", patience
+	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	return c
 }
 
@@ -89,7 +89,7 @@ func start(t testing.TB, c node.Config) *client {
 // stop may be called more than once.
 func (c *client) stop(t testing.TB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := c.node.Close(ctx); err != nil {
 		t.Error(err)

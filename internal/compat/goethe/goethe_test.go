@@ -144,7 +144,7 @@ func TestAStreamGoesOnWithNewEvents(t *testing.T) {
 			t.Fatal(cursor, err)
 		}
 		if i == 1 {
-			<-time.After(restAfter + restAfter/4)
+			<-time.After(idleTimeout + idleTimeout/4)
 		}
 		c.produce(t, "t", string("bcde"[i]))
 		if err := stream.Send(cursor); err != nil {
@@ -207,7 +207,7 @@ func TestNamesOfCursors(t *testing.T) {
 	seen := map[string]bool{}
 	for _, names := range [][2]string{{"a", "b"}, {"a.b", ""}, {"a", ".b"}, {"A", "b"}, {"", "ab"}, {"_61", "b"}, {"订单", "x y"}} {
 		name := cursorOf(names[0], names[1])
-		if consumer, topic, ok := ownerOf(name); !ok || consumer != names[0] || topic != names[1] || seen[name] {
+		if consumer, topic, ok := parseCursorName(name); !ok || consumer != names[0] || topic != names[1] || seen[name] {
 			t.Errorf("%q is %s, which is that of %q in %q", names, name, consumer, topic)
 		}
 		seen[name] = true
@@ -217,7 +217,7 @@ func TestNamesOfCursors(t *testing.T) {
 		t.Error(a, b)
 	}
 	for _, name := range []string{"other", "goethe.", "goethe.a", "goethe.a_.b", "goethe._zz.b", cursorOf(long, long)} {
-		if consumer, topic, ok := ownerOf(name); ok {
+		if consumer, topic, ok := parseCursorName(name); ok {
 			t.Errorf("%s is that of %q in %q", name, consumer, topic)
 		}
 	}

@@ -28,7 +28,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-const patience = time.Minute
+const testTimeout = time.Minute
 
 // soon has clients find a node that has just come.
 var soon = backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.2, MaxDelay: 500 * time.Millisecond}
@@ -92,7 +92,7 @@ func (s *server) client(t *testing.T) goethepb.GoetheClient {
 		return goethepb.NewGoetheClient(dial(t, "127.0.0.1:"+port))
 	case <-s.ended:
 		t.Fatal(s.id, " has ended")
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal(s.id, " does not serve")
 	}
 	return nil
@@ -204,7 +204,7 @@ func TestALeaderIsKilled(t *testing.T) {
 	testkit.Chaos(t)
 	t.Parallel()
 	all, initial := deploy(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	victim := leader(ctx, t, all)
 	var clients []goethepb.GoetheClient // of the nodes that live on, and then of all

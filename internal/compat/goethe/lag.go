@@ -15,60 +15,60 @@ import (
 )
 
 // maxConsumers limits the consumers reported per scrape.
-const mostConsumers = 1000
+const maxConsumers = 1000
 
 var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Number of events in the topic that the consumer has not acknowledged.", []string{"consumer", "topic"}, nil)
 
 // lagCollector computes consumer lag at scrape time for every consumer with a cursor, on any node. It omits consumers
 // whose cursor names are hashed because of their length.
-type lag struct {
+type lagCollector struct {
 	gate atomic.Pointer[gateway.Gateway] // nil until the node is serving
 
 	mu    sync.Mutex
-	known map[string]reached // by cursor name
+	known map[string]cursorRevision // by cursor name
 }
 
 // cursorRevision caches the revision that corresponds to a cursor position.
-type reached struct {
+type cursorRevision struct {
 	at       string
 	revision uint64
 }
 
-func (l *lag) gateway() *gateway.Gateway { return l.gate.Load() }
+func (l *lagCollector) gateway() *gateway.Gateway { return l.gate.Load() }
 
 // Describe implements prometheus.Collector.
-func (l *lag) Describe(to chan<- *prometheus.Desc) { to <- lagDesc }
+func (l *lagCollector) Describe(to chan<- *prometheus.Desc) { to <- lagDesc }
 
 // Collect reports the lag of each consumer.
-func (l *lag) Collect(to chan<- prometheus.Metric) {
+func (l *lagCollector) Collect(to chan<- prometheus.Metric) {
 	g := l.gateway()
 	if g == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), answerWithin/2)
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout/2)
 	defer cancel()
-	all, err := gestav1.NewCursorsClient(g.As(self())).ListCursors(ctx, &gestav1.ListCursorsRequest{Prefix: cursors, Limit: mostConsumers})
+	all, err := gestav1.NewCursorsClient(g.As(internalCaller())).ListCursors(ctx, &gestav1.ListCursorsRequest{Prefix: cursorPrefix, Limit: maxConsumers})
 	if err != nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next, heads := map[string]reached{}, map[string]uint64{}
+	next, heads := map[string]cursorRevision{}, map[string]uint64{}
 	for _, c := range all.GetCursors() {
-		consumer, topic, ok := ownerOf(c.GetName())
+		consumer, topic, ok := parseCursorName(c.GetName())
 		if !ok {
 			continue
 		}
 		r := l.known[c.GetName()]
 		if r.at != c.GetPosition() {
-			if r = (reached{c.GetPosition(), revisionAt(ctx, g, topic, c.GetPosition())}); r.revision == 0 {
+			if r = (cursorRevision{c.GetPosition(), revisionAt(ctx, g, topic, c.GetPosition())}); r.revision == 0 {
 				continue
 			}
 		}
 		head, seen := heads[topic]
 		if !seen {
 			name, key := streamOf(topic)
-			h, _, err := g.Head(ctx, self(), []byte(name), []byte(key))
+			h, _, err := g.Head(ctx, internalCaller(), []byte(name), []byte(key))
 			if err != nil {
 				continue
 			}
@@ -89,7 +89,7 @@ func revisionAt(ctx context.Context, g *gateway.Gateway, topic, token string) ui
 	}
 	at.Offset--
 	name, key := streamOf(topic)
-	r, err := g.Read(ctx, self(), 0, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(name), Key: []byte(key), From: after(at), Limit: 1, Stale: true})
+	r, err := g.Read(ctx, internalCaller(), 0, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(name), Key: []byte(key), From: after(at), Limit: 1, Stale: true})
 	if err != nil {
 		return 0
 	}

@@ -19,11 +19,11 @@ import (
 
 const (
 	// scrapeTimeout bounds a scrape.
-	answerWithin = 10 * time.Second
+	scrapeTimeout = 10 * time.Second
 	// maxTopics limits the number of distinct topic labels.
-	mostTopics = 1000
+	maxTopics = 1000
 	// overflowLabel is the label for all topics beyond maxTopics.
-	others = "(others)"
+	overflowLabel = "(others)"
 )
 
 // Metrics records Goethe's metrics under their original names and serves them to Prometheus.
@@ -39,7 +39,7 @@ type Metrics struct {
 	mu     sync.Mutex
 	topics map[string]bool // topics that have their own label
 
-	lag     lag
+	lag     lagCollector
 	private bool
 	server  *http.Server
 }
@@ -84,27 +84,27 @@ func NewMetrics(private bool) *Metrics {
 func (m *Metrics) serve(all http.Handler) {
 	routes := http.NewServeMux()
 	routes.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-		if err := m.allow(r); err != nil {
+		if err := m.authorize(r); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
 		all.ServeHTTP(w, r)
 	})
-	m.server = &http.Server{Handler: routes, ReadTimeout: answerWithin, WriteTimeout: answerWithin, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
+	m.server = &http.Server{Handler: routes, ReadTimeout: scrapeTimeout, WriteTimeout: scrapeTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 }
 
 // authorize checks the observe permission if the metrics are private.
-func (m *Metrics) allow(r *http.Request) error {
+func (m *Metrics) authorize(r *http.Request) error {
 	g := m.lag.gateway()
 	if !m.private || g == nil {
 		return nil
 	}
-	who := gateway.Caller{Addr: r.RemoteAddr}
+	caller := gateway.Caller{Addr: r.RemoteAddr}
 	var err error
-	if who.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
+	if caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
-	return g.Allow(who, authz.Observe, nil)
+	return g.Allow(caller, authz.Observe, nil)
 }
 
 // Serve accepts connections on l until Close is called, then closes l.
@@ -130,7 +130,7 @@ func (m *Metrics) Close(ctx context.Context) error {
 }
 
 // observeAppend records an append attempt.
-func (m *Metrics) appended(topic string, took time.Duration, err error) {
+func (m *Metrics) observeAppend(topic string, took time.Duration, err error) {
 	m.appends.Inc()
 	m.appendSeconds.Observe(took.Seconds())
 	if err != nil {
@@ -144,15 +144,15 @@ func (m *Metrics) appended(topic string, took time.Duration, err error) {
 func (m *Metrics) label(topic string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.topics[topic] && len(m.topics) >= mostTopics {
-		return others
+	if !m.topics[topic] && len(m.topics) >= maxTopics {
+		return overflowLabel
 	}
 	m.topics[topic] = true
 	return topic
 }
 
 // observeOpen records the lookup of a stream's starting point.
-func (m *Metrics) opened(took time.Duration, err error) {
+func (m *Metrics) observeOpen(took time.Duration, err error) {
 	m.iterators.Inc()
 	m.iteratorSeconds.Observe(took.Seconds())
 	if err != nil && !errors.Is(err, errEnd) {

@@ -21,16 +21,16 @@ func streamOf(topic string) (name, key string) {
 }
 
 // cursorPrefix starts the name of every consumer cursor.
-const cursors = "goethe."
+const cursorPrefix = "goethe."
 
 // cursorOf returns the cursor name for a consumer and topic. It uses a hash if the combined name is too long.
 func cursorOf(consumer, topic string) string {
-	name := cursors + escape(consumer) + "." + escape(topic)
+	name := cursorPrefix + escape(consumer) + "." + escape(topic)
 	if event.CheckTopic(name) == nil {
 		return name
 	}
 	sum := sha256.Sum256([]byte(strconv.Itoa(len(consumer)) + " " + consumer + topic))
-	return cursors + hex.EncodeToString(sum[:])
+	return cursorPrefix + hex.EncodeToString(sum[:])
 }
 
 // escape keeps lowercase letters, digits and hyphens, and encodes any other byte as an underscore and two hex digits.
@@ -48,8 +48,8 @@ func escape(s string) string {
 }
 
 // parseCursorName is the inverse of cursorOf. It returns false for hashed names and for other cursors.
-func ownerOf(cursor string) (consumer, topic string, ok bool) {
-	rest, ours := strings.CutPrefix(cursor, cursors)
+func parseCursorName(cursor string) (consumer, topic string, ok bool) {
+	rest, ours := strings.CutPrefix(cursor, cursorPrefix)
 	one, other, whole := strings.Cut(rest, ".")
 	if !ours || !whole {
 		return "", "", false

@@ -34,7 +34,7 @@ func statusOf(err error) error {
 }
 
 // isTransient reports whether a retry may succeed soon. Errors from a draining node are not retried.
-func passing(err error) bool {
+func isTransient(err error) bool {
 	e := errs.As(err)
 	switch e.Code {
 	case errs.Busy, errs.NoLeader:

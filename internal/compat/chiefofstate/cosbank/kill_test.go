@@ -193,11 +193,11 @@ type account struct {
 // use credits an account again and again.
 func (a *account) use(ctx context.Context, d *deployment, id string) error {
 	for ctx.Err() == nil {
-		answer, err := d.ask(id, "credit", 1)
+		resp, err := d.ask(id, "credit", 1)
 		switch status.Code(err) {
 		case codes.OK:
 			a.credited++
-			if err := a.check(id, answer); err != nil {
+			if err := a.check(id, resp); err != nil {
 				return err
 			}
 		case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
@@ -285,14 +285,14 @@ func TestKilledDeployment(t *testing.T) {
 			revisions := map[string]uint64{}
 			for i := range accounts {
 				a := &accounts[i]
-				answer, err := d.state(fmt.Sprint("acc-", i))
+				resp, err := d.state(fmt.Sprint("acc-", i))
 				if err == nil {
-					err = a.check(fmt.Sprint("acc-", i), answer)
+					err = a.check(fmt.Sprint("acc-", i), resp)
 				}
 				if err != nil || a.credited == 0 {
 					t.Errorf("after %d credits: %v", a.credited, err)
 				}
-				revisions[fmt.Sprint("acc-", i)] = uint64(answer.GetMeta().GetRevisionNumber())
+				revisions[fmt.Sprint("acc-", i)] = uint64(resp.GetMeta().GetRevisionNumber())
 			}
 			d.awaitDelivery(revisions)
 		})
@@ -322,15 +322,15 @@ func (d *deployment) killUnderLoad(accounts []account) {
 }
 
 // state asks until the nodes have found a leader again.
-func (d *deployment) state(id string) (answer *cospb.GetStateResponse, err error) {
+func (d *deployment) state(id string) (resp *cospb.GetStateResponse, err error) {
 	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
 	defer cancel()
 	look := time.NewTicker(20 * time.Millisecond)
 	defer look.Stop()
 	for {
-		answer, err = d.clients[0].GetState(ctx, &cospb.GetStateRequest{EntityId: id}, grpc.WaitForReady(true))
+		resp, err = d.clients[0].GetState(ctx, &cospb.GetStateRequest{EntityId: id}, grpc.WaitForReady(true))
 		if err == nil || ctx.Err() != nil {
-			return answer, err
+			return resp, err
 		}
 		<-look.C
 	}

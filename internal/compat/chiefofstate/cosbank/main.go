@@ -50,13 +50,13 @@ func run(args []string) error {
 		defer file.Close()
 		return serve(args[1], func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, statement{file: file}) })
 	case len(args) == 2 && args[0] == "get":
-		return ask(args[1], "", 0)
+		return call(args[1], "", 0)
 	case len(args) == 3:
 		amount, err := strconv.ParseUint(args[2], 10, 63)
 		if err != nil {
 			return err
 		}
-		return ask(args[1], args[0], amount)
+		return call(args[1], args[0], amount)
 	}
 	return errors.New("usage: cosbank writeside|readside|open|credit|debit|get …")
 }
@@ -77,7 +77,7 @@ func serve(addr string, register func(*grpc.Server)) error {
 }
 
 // call sends a command, or gets the state if command is empty, and prints the result.
-func ask(id, command string, amount uint64) error {
+func call(id, command string, amount uint64) error {
 	conn, err := grpc.NewClient(cmp.Or(os.Getenv("COS"), "127.0.0.1:9000"), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
 		return err
@@ -86,19 +86,19 @@ func ask(id, command string, amount uint64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	client := cospb.NewChiefOfStateServiceClient(conn)
-	var answer interface {
+	var resp interface {
 		GetState() *anypb.Any
 		GetMeta() *cospb.MetaData
 	}
 	if command == "" {
-		answer, err = client.GetState(ctx, &cospb.GetStateRequest{EntityId: id}, grpc.WaitForReady(true))
+		resp, err = client.GetState(ctx, &cospb.GetStateRequest{EntityId: id}, grpc.WaitForReady(true))
 	} else {
-		answer, err = client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
+		resp, err = client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
 	}
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%s has %d at revision %d\n", answer.GetMeta().GetEntityId(), unpack(answer.GetState()), answer.GetMeta().GetRevisionNumber())
+	fmt.Printf("%s has %d at revision %d\n", resp.GetMeta().GetEntityId(), unpack(resp.GetState()), resp.GetMeta().GetRevisionNumber())
 	return nil
 }
 

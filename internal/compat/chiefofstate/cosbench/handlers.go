@@ -9,27 +9,27 @@ import (
 )
 
 // echoHandler is a write handler that returns each command as its event, and each event as the state.
-type writes struct {
+type echoHandler struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
 
 // HandleCommand returns the command as the event.
-func (writes) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
+func (echoHandler) HandleCommand(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 	return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
 }
 
 // HandleEvent returns the event as the state.
-func (writes) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
+func (echoHandler) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 	return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
 }
 
 // discardHandler is a read side that discards its events.
-type reads struct {
+type discardHandler struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 }
 
 // HandleReadSide always succeeds.
-func (reads) HandleReadSide(context.Context, *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
+func (discardHandler) HandleReadSide(context.Context, *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
 	return &cospb.HandleReadSideResponse{Successful: true}, nil
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	callersEach  = 64  // callers that share a connection
-	commandBytes = 256 // size of the incompressible payload
+	callersPerConn = 64  // callers that share a connection
+	commandBytes   = 256 // size of the incompressible payload
 )
 
 // load describes a benchmark workload.
@@ -44,10 +44,10 @@ type result struct {
 // caller sends one command at a time to its own set of entities.
 type caller struct {
 	*load
-	client   cospb.ChiefOfStateServiceClient
-	number   int
-	answered int64
-	took     []time.Duration // latencies of the measured commands
+	client    cospb.ChiefOfStateServiceClient
+	number    int
+	answered  int64
+	latencies []time.Duration // latencies of the measured commands
 }
 
 func (l *load) run(ctx context.Context) (result, error) {
@@ -56,7 +56,7 @@ func (l *load) run(ctx context.Context) (result, error) {
 	l.command = &anypb.Any{TypeUrl: "type.googleapis.com/bench.v1.Command", Value: payload}
 	callers := make([]*caller, l.callers)
 	for i := range callers {
-		if i%callersEach > 0 {
+		if i%callersPerConn > 0 {
 			callers[i] = &caller{load: l, client: callers[i-1].client, number: i}
 			continue
 		}
@@ -67,28 +67,28 @@ func (l *load) run(ctx context.Context) (result, error) {
 		defer conn.Close()
 		callers[i] = &caller{load: l, client: cospb.NewChiefOfStateServiceClient(conn), number: i}
 	}
-	if err := callers[0].one(ctx); err != nil { // waits until the server is ready
+	if err := callers[0].send(ctx); err != nil { // waits until the server is ready
 		return result{}, err
 	}
-	return l.together(ctx, callers)
+	return l.runCallers(ctx, callers)
 }
 
 // runCallers runs all callers concurrently until the duration or the command count is reached.
-func (l *load) together(ctx context.Context, callers []*caller) (result, error) {
-	began := time.Now()
-	l.from = began
-	over := func() bool { return l.sent.Add(1) >= l.count } // run has already sent one
+func (l *load) runCallers(ctx context.Context, callers []*caller) (result, error) {
+	start := time.Now()
+	l.from = start
+	done := func() bool { return l.sent.Add(1) >= l.count } // run has already sent one
 	if l.count == 0 {
-		l.from = began.Add(l.warmup)
+		l.from = start.Add(l.warmup)
 		until := l.from.Add(l.measure)
-		over = func() bool { return !time.Now().Before(until) }
+		done = func() bool { return !time.Now().Before(until) }
 	}
 	failed := make([]error, len(callers))
 	var working sync.WaitGroup
 	for i, c := range callers {
 		working.Go(func() {
-			for failed[i] == nil && !over() {
-				failed[i] = c.one(ctx)
+			for failed[i] == nil && !done() {
+				failed[i] = c.send(ctx)
 			}
 		})
 	}
@@ -97,18 +97,18 @@ func (l *load) together(ctx context.Context, callers []*caller) (result, error) 
 }
 
 // send sends one command and waits for the response.
-func (c *caller) one(ctx context.Context) error {
+func (c *caller) send(ctx context.Context) error {
 	own := int(c.answered) % (c.entities / c.callers)
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	q := &cospb.ProcessCommandRequest{EntityId: fmt.Sprintf("entity-%d-%d", c.number, own), Command: c.command}
-	began := time.Now()
+	start := time.Now()
 	if _, err := c.client.ProcessCommand(ctx, q, grpc.WaitForReady(true)); err != nil {
 		return err
 	}
 	c.answered++
-	if !c.from.IsZero() && !began.Before(c.from) {
-		c.took = append(c.took, time.Since(began))
+	if !c.from.IsZero() && !start.Before(c.from) {
+		c.latencies = append(c.latencies, time.Since(start))
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func sum(callers []*caller, took time.Duration) (r result) {
 	var all []time.Duration
 	for _, c := range callers {
 		r.Answered += c.answered
-		all = append(all, c.took...)
+		all = append(all, c.latencies...)
 	}
 	if len(all) == 0 {
 		return r

@@ -35,7 +35,7 @@ func counter(n *atomic.Int64) grpc.UnaryServerInterceptor {
 
 func TestEachCommandOfTheProxyTakesTwoCalls(t *testing.T) {
 	var commands, calls atomic.Int64
-	handler := listen(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, writes{}) }, counter(&calls))
+	handler := listen(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, echoHandler{}) }, counter(&calls))
 	conn, err := dial(handler)
 	if err != nil {
 		t.Fatal(err)

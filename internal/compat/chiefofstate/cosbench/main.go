@@ -38,8 +38,8 @@ func run(ctx context.Context, args []string) error {
 	switch {
 	case len(args) == 2 && args[0] == "handler":
 		return serve(ctx, args[1], func(s *grpc.Server) {
-			cospb.RegisterWriteSideHandlerServiceServer(s, writes{})
-			cospb.RegisterReadSideHandlerServiceServer(s, reads{})
+			cospb.RegisterWriteSideHandlerServiceServer(s, echoHandler{})
+			cospb.RegisterReadSideHandlerServiceServer(s, discardHandler{})
 		})
 	case len(args) == 3 && args[0] == "proxy":
 		conn, err := dial(args[2])

@@ -14,14 +14,14 @@ import (
 const commandType = "google.protobuf.Any"
 
 // Command returns a call that executes a command on an entity and requests the resulting state.
-func Command(id string, what *anypb.Any, aside *Aside) (*entity.Call, error) {
-	data, err := proto.Marshal(what)
+func Command(id string, command *anypb.Any, aside *Aside) (*entity.Call, error) {
+	data, err := proto.Marshal(command)
 	if err != nil {
 		return nil, err
 	}
-	beside, err := aside.encode()
+	encoded, err := aside.encode()
 	return &entity.Call{
-		Kind: chiefofstate.Topic, Key: id, Command: record.Type(what), ReturnState: true, Aside: beside,
+		Kind: chiefofstate.Topic, Key: id, Command: record.Type(command), ReturnState: true, Aside: encoded,
 		Payload: event.Payload{ContentType: record.Protobuf, Type: commandType, Data: data},
 	}, err
 }

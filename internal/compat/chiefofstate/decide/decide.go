@@ -15,11 +15,11 @@ import (
 )
 
 // runTask executes a task, which either has one command or requests the state.
-func (s *seat) answer(t *entity.Task) *entity.Result {
+func (s *session) runTask(t *entity.Task) *entity.Result {
 	if len(t.Commands) == 0 && !t.WantState {
 		return &entity.Result{} // the task's request was withdrawn
 	}
-	prior, err := priorOf(t)
+	prior, err := priorState(t)
 	if err != nil {
 		return &entity.Result{Failed: true, Failure: err.Error()}
 	}
@@ -35,7 +35,7 @@ func (s *seat) answer(t *entity.Task) *entity.Result {
 
 // priorState returns the state that a task starts from: the state after the entity's latest event, or the empty state
 // if it has no events.
-func priorOf(t *entity.Task) (*cospb.StateWrapper, error) {
+func priorState(t *entity.Task) (*cospb.StateWrapper, error) {
 	switch {
 	case t.Revision == 0:
 		return &cospb.StateWrapper{
@@ -52,26 +52,26 @@ func priorOf(t *entity.Task) (*cospb.StateWrapper, error) {
 }
 
 // decide decides a command against the prior state, within the client's deadline.
-func (s *seat) decide(id string, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
+func (s *session) decide(id string, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
-	left := s.within
+	left := s.commandTimeout
 	if c.Deadline != 0 {
 		left = time.Until(time.Unix(0, c.Deadline)) - Margin
 	}
 	if left <= 0 {
-		return d, ErrLate(id, s.within)
+		return d, ErrLate(id, s.commandTimeout)
 	}
-	late := time.AfterFunc(left, cancel)
-	d, err = s.ask(allowance{ctx, s.each, left}, prior, c)
-	if !late.Stop() {
-		return d, ErrLate(id, s.within)
+	timer := time.AfterFunc(left, cancel)
+	d, err = s.callHandler(timeBudget{ctx, s.callTimeout, left}, prior, c)
+	if !timer.Stop() {
+		return d, ErrLate(id, s.commandTimeout)
 	}
 	return d, err
 }
 
 // callHandler calls HandleCommand and then folds each resulting event into the state.
-func (s *seat) ask(allowed allowance, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
+func (s *session) callHandler(budget timeBudget, prior *cospb.StateWrapper, c *entity.Command) (d entity.Decision, err error) {
 	aside, err := decodeAside(c.Aside)
 	if err != nil {
 		return d, err
@@ -81,13 +81,13 @@ func (s *seat) ask(allowed allowance, prior *cospb.StateWrapper, c *entity.Comma
 		return d, err
 	}
 	q := &cospb.HandleCommandRequest{Command: command, PriorState: prior.GetState(), PriorEventMeta: prior.GetMeta()}
-	ctx, done := allowed.call()
-	made, err := s.handler.HandleCommand(ctx, q, aside.Propagated, aside.Trace)
+	ctx, done := budget.callContext()
+	resp, err := s.handler.HandleCommand(ctx, q, aside.Propagated, aside.Trace)
 	done()
 	if err != nil {
 		return d, err
 	}
-	events := eventsOf(made)
+	events := eventsOf(resp)
 	for _, e := range events {
 		if err := s.events.check("event", e); err != nil {
 			return d, err
@@ -95,10 +95,10 @@ func (s *seat) ask(allowed allowance, prior *cospb.StateWrapper, c *entity.Comma
 	}
 	d.Verdict = entity.Accepted
 	for _, e := range events {
-		if prior, err = s.fold(allowed, prior, e, &aside); err != nil {
+		if prior, err = s.fold(budget, prior, e, &aside); err != nil {
 			return d, err
 		}
-		if err := add(&d, e, prior); err != nil {
+		if err := appendEvent(&d, e, prior); err != nil {
 			return d, err
 		}
 	}
@@ -123,12 +123,12 @@ func eventsOf(r *cospb.HandleCommandResponse) (events []*anypb.Any) {
 }
 
 // fold calls HandleEvent and returns the state after e.
-func (s *seat) fold(allowed allowance, prior *cospb.StateWrapper, e *anypb.Any, aside *Aside) (*cospb.StateWrapper, error) {
+func (s *session) fold(budget timeBudget, prior *cospb.StateWrapper, e *anypb.Any, aside *Aside) (*cospb.StateWrapper, error) {
 	meta := &cospb.MetaData{
 		EntityId: prior.GetMeta().GetEntityId(), RevisionNumber: prior.GetMeta().GetRevisionNumber() + 1,
 		RevisionDate: timestamppb.New(time.Now()), Headers: aside.Persisted,
 	}
-	ctx, done := allowed.call()
+	ctx, done := budget.callContext()
 	defer done()
 	r, err := s.handler.HandleEvent(ctx, &cospb.HandleEventRequest{Event: e, PriorState: prior.GetState(), EventMeta: meta}, aside.Trace)
 	if err != nil {
@@ -144,8 +144,8 @@ func (s *seat) fold(allowed allowance, prior *cospb.StateWrapper, e *anypb.Any, 
 }
 
 // appendEvent appends an event and its resulting state to a decision.
-func add(d *entity.Decision, what *anypb.Any, after *cospb.StateWrapper) error {
-	e, err := proto.Marshal(record.Event("", what, after.GetMeta()))
+func appendEvent(d *entity.Decision, event *anypb.Any, after *cospb.StateWrapper) error {
+	e, err := proto.Marshal(record.Event("", event, after.GetMeta()))
 	if err != nil {
 		return err
 	}

@@ -30,8 +30,8 @@ func rejected(err error) entity.Decision {
 		Verdict: entity.Rejected, Code: s.Code().String(), Message: s.Message(),
 		Details: map[string]string{codeDetail: strconv.Itoa(int(s.Code()))},
 	}
-	if whole, err := proto.Marshal(s.Proto()); err == nil {
-		d.Details[statusDetail] = base64.StdEncoding.EncodeToString(whole)
+	if full, err := proto.Marshal(s.Proto()); err == nil {
+		d.Details[statusDetail] = base64.StdEncoding.EncodeToString(full)
 	}
 	return d
 }
@@ -40,13 +40,13 @@ func rejected(err error) entity.Decision {
 // such a rejection.
 func StatusOf(err error) *status.Status {
 	e := errs.As(err)
-	code, bad := strconv.ParseUint(e.Details[codeDetail], 10, 32)
-	if e.Code != errs.Rejected || bad != nil {
+	code, parseErr := strconv.ParseUint(e.Details[codeDetail], 10, 32)
+	if e.Code != errs.Rejected || parseErr != nil {
 		return nil
 	}
-	whole, told := &spb.Status{}, e.Details[statusDetail]
-	if data, err := base64.StdEncoding.DecodeString(told); told != "" && err == nil && proto.Unmarshal(data, whole) == nil {
-		return status.FromProto(whole)
+	full, encoded := &spb.Status{}, e.Details[statusDetail]
+	if data, err := base64.StdEncoding.DecodeString(encoded); encoded != "" && err == nil && proto.Unmarshal(data, full) == nil {
+		return status.FromProto(full)
 	}
 	return status.New(codes.Code(code), e.Message) // the full status was too large for the details
 }

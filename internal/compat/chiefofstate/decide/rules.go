@@ -17,27 +17,27 @@ import (
 const Margin = 250 * time.Millisecond
 
 // ErrLate returns the error for a command that timed out before anything was stored.
-func ErrLate(id string, within time.Duration) error {
-	return status.Error(codes.Internal, fmt.Sprintf(late+"[%s] after [%d ms]. Nothing was stored, and nothing will be: try again",
-		id, within.Milliseconds()))
+func ErrLate(id string, timeout time.Duration) error {
+	return status.Error(codes.Internal, fmt.Sprintf(timeoutPrefix+"[%s] after [%d ms]. Nothing was stored, and nothing will be: try again",
+		id, timeout.Milliseconds()))
 }
 
 // timeoutPrefix starts the message of ErrLate. Clients match on it.
-const late = "Ask timed out on "
+const timeoutPrefix = "Ask timed out on "
 
 // IsLate reports whether s was created by ErrLate.
 func IsLate(s *status.Status) bool {
-	return s.Code() == codes.Internal && strings.HasPrefix(s.Message(), late)
+	return s.Code() == codes.Internal && strings.HasPrefix(s.Message(), timeoutPrefix)
 }
 
 // allowList is a set of permitted message names. A nil list permits all.
-type names map[string]bool
+type allowList map[string]bool
 
-func allowed(validate bool, list []string) names {
+func newAllowList(validate bool, list []string) allowList {
 	if !validate {
 		return nil
 	}
-	all := make(names, len(list))
+	all := make(allowList, len(list))
 	for _, name := range list {
 		all[name] = true
 	}
@@ -45,9 +45,9 @@ func allowed(validate bool, list []string) names {
 }
 
 // check returns an error if the type of m is not permitted.
-func (n names) check(what string, m *anypb.Any) error {
+func (n allowList) check(kind string, m *anypb.Any) error {
 	if n == nil || n[record.Name(m.GetTypeUrl())] {
 		return nil
 	}
-	return status.Error(codes.InvalidArgument, "invalid "+what+": "+m.GetTypeUrl())
+	return status.Error(codes.InvalidArgument, "invalid "+kind+": "+m.GetTypeUrl())
 }

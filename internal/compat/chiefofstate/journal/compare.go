@@ -13,7 +13,7 @@ import (
 )
 
 // maxConcurrentStates limits concurrent state requests. Each holds two states of up to 4 MiB.
-const statesAtOnce = 16
+const maxConcurrentStates = 16
 
 // Comparison summarizes the data verified to be the same in the journal and the log.
 type Comparison struct {
@@ -27,49 +27,49 @@ type Comparison struct {
 
 // Compare verifies an import by checking each entity's last revision, the total event count, and every state that has a
 // snapshot. It returns errs.Corrupt on a mismatch.
-func (j *Journal) Compare(ctx context.Context, p *Plan, with Log, step Step) (c Comparison, err error) {
-	if c.Entities, err = j.compareEntities(ctx, p, with); err != nil {
+func (j *Journal) Compare(ctx context.Context, p *Plan, log Log, step Step) (c Comparison, err error) {
+	if c.Entities, err = j.compareEntities(ctx, p, log); err != nil {
 		return c, err
 	}
 	if c.Entities != p.Entities {
-		return c, differs("server has %d entities, but the journal has %d", c.Entities, p.Entities)
+		return c, mismatchError("server has %d entities, but the journal has %d", c.Entities, p.Entities)
 	}
-	if c.Events, err = with.Events(ctx); err != nil {
+	if c.Events, err = log.Events(ctx); err != nil {
 		return c, err
 	}
 	if c.Events != p.Events {
-		return c, differs("server has %d entity events, but the journal has %d", c.Events, p.Events)
+		return c, mismatchError("server has %d entity events, but the journal has %d", c.Events, p.Events)
 	}
-	err = j.compareStates(ctx, p, with, &c, step)
+	err = j.compareStates(ctx, p, log, &c, step)
 	return c, err
 }
 
-func differs(format string, values ...any) error {
+func mismatchError(format string, values ...any) error {
 	return errs.New(errs.Corrupt, "import is incomplete: "+format+". If Chief of State was running during the import, stop it and import into a server without entities", values...)
 }
 
-func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int64, err error) {
+func (j *Journal) compareEntities(ctx context.Context, p *Plan, log Log) (n int64, err error) {
 	rows, err := j.tx.Query(ctx, "SELECT persistence_id, max(sequence_number) FROM "+j.table("event_journal")+" j "+
-		"WHERE persistence_id <> ALL ($1) AND "+j.kept()+
-		` GROUP BY persistence_id ORDER BY persistence_id COLLATE "C"`, texts(p.Without))
+		"WHERE persistence_id <> ALL ($1) AND "+j.importFilter()+
+		` GROUP BY persistence_id ORDER BY persistence_id COLLATE "C"`, nonNil(p.Without))
 	if err != nil {
-		return 0, reading(err)
+		return 0, dbError(err)
 	}
 	defer rows.Close()
-	next, stop := iter.Pull2(with.Entities(ctx))
+	next, stop := iter.Pull2(log.Entities(ctx))
 	defer stop()
 	for rows.Next() {
 		var id string
 		var revision int64
 		if err := rows.Scan(&id, &revision); err != nil {
-			return n, reading(err)
+			return n, dbError(err)
 		}
 		there, err, more := next()
 		if err != nil {
 			return n, err
 		}
 		if !more || there.ID != id || there.Revision != uint64(revision) {
-			return n, differs("entity %q is at revision %d in the journal, but the server's next entity is %q at revision %d", id, revision, there.ID, there.Revision)
+			return n, mismatchError("entity %q is at revision %d in the journal, but the server's next entity is %q at revision %d", id, revision, there.ID, there.Revision)
 		}
 		n++
 	}
@@ -77,13 +77,13 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, with Log) (n int
 		if err != nil {
 			return n, err
 		}
-		return n, differs("entity %q exists on the server but not in the journal", there.ID)
+		return n, mismatchError("entity %q exists on the server but not in the journal", there.ID)
 	}
-	return n, reading(rows.Err())
+	return n, dbError(rows.Err())
 }
 
 // compareStates compares each Chief of State snapshot with the imported state.
-func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Comparison, step Step) error {
+func (j *Journal) compareStates(ctx context.Context, p *Plan, log Log, c *Comparison, step Step) error {
 	if !j.tables["state_snapshot"] {
 		return nil
 	}
@@ -93,14 +93,14 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Compa
 	}
 	rows, err := j.tx.Query(ctx, `SELECT s.persistence_id, s.sequence_number, s.snapshot_payload,
 		EXISTS (SELECT FROM `+j.table("event_journal")+` j
-		WHERE j.persistence_id = s.persistence_id AND j.sequence_number = s.sequence_number AND `+j.kept()+`),
+		WHERE j.persistence_id = s.persistence_id AND j.sequence_number = s.sequence_number AND `+j.importFilter()+`),
 		EXISTS (SELECT FROM `+j.table("event_journal")+` j WHERE j.persistence_id = s.persistence_id)
-		FROM `+j.table("state_snapshot")+" s WHERE s.persistence_id <> ALL ($1)", texts(p.Without))
+		FROM `+j.table("state_snapshot")+" s WHERE s.persistence_id <> ALL ($1)", nonNil(p.Without))
 	if err != nil {
-		return reading(err)
+		return dbError(err)
 	}
 	defer rows.Close()
-	w := watch{ctx: ctx, room: make(chan struct{}, statesAtOnce)}
+	w := limitedGroup{ctx: ctx, slots: make(chan struct{}, maxConcurrentStates)}
 	for rows.Next() && w.failed() == nil {
 		var (
 			s        snapshot
@@ -110,7 +110,7 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Compa
 			entity   bool
 		)
 		if err := rows.Scan(&s.entity, &revision, &payload, &there, &entity); err != nil {
-			return reading(err)
+			return dbError(err)
 		}
 		if !entity {
 			c.Lost++
@@ -122,14 +122,14 @@ func (j *Journal) compareStates(ctx context.Context, p *Plan, with Log, c *Compa
 			continue // the state stored with the event was imported instead
 		}
 		c.States++
-		w.run(func() error { return s.compare(ctx, with) })
+		w.run(func() error { return s.compare(ctx, log) })
 		step(c.States, float64(c.States)/float64(all))
 	}
 	w.wait()
 	if err := w.failed(); err != nil {
 		return err
 	}
-	return reading(rows.Err())
+	return dbError(rows.Err())
 }
 
 // snapshot is a row of Chief of State's state_snapshot table.
@@ -139,32 +139,32 @@ type snapshot struct {
 	state    cospb.StateWrapper
 }
 
-func (s *snapshot) compare(ctx context.Context, with Log) error {
-	there, err := with.State(ctx, s.entity, s.revision)
+func (s *snapshot) compare(ctx context.Context, log Log) error {
+	there, err := log.State(ctx, s.entity, s.revision)
 	if err != nil {
 		return fmt.Errorf("load state of %q at revision %d: %w", s.entity, s.revision, err)
 	}
 	if !proto.Equal(there.GetState(), s.state.GetState()) {
-		return differs("state of entity %q at revision %d does not match its snapshot",
+		return mismatchError("state of entity %q at revision %d does not match its snapshot",
 			s.entity, s.revision)
 	}
 	return nil
 }
 
 // limitedGroup runs functions with bounded concurrency and records the first error.
-type watch struct {
+type limitedGroup struct {
 	ctx   context.Context
-	room  chan struct{}
+	slots chan struct{}
 	group sync.WaitGroup
 	mu    sync.Mutex
 	err   error
 }
 
-func (w *watch) run(what func() error) {
-	w.room <- struct{}{}
+func (w *limitedGroup) run(fn func() error) {
+	w.slots <- struct{}{}
 	w.group.Go(func() {
-		defer func() { <-w.room }()
-		if err := what(); err != nil {
+		defer func() { <-w.slots }()
+		if err := fn(); err != nil {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			if w.err == nil {
@@ -174,9 +174,9 @@ func (w *watch) run(what func() error) {
 	})
 }
 
-func (w *watch) wait() { w.group.Wait() }
+func (w *limitedGroup) wait() { w.group.Wait() }
 
-func (w *watch) failed() error {
+func (w *limitedGroup) failed() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err

@@ -99,10 +99,10 @@ func noStep(int64, float64) {}
 type memory struct {
 	rows  []*Row
 	heads map[string]uint64
-	room  int
+	slots int
 }
 
-func newMemory(room int) *memory { return &memory{heads: map[string]uint64{}, room: room} }
+func newMemory(slots int) *memory { return &memory{heads: map[string]uint64{}, slots: slots} }
 
 func (m *memory) Newest(context.Context) (string, uint64, bool, error) {
 	if len(m.rows) == 0 {
@@ -120,12 +120,12 @@ func (m *memory) Append(_ context.Context, rows []*Row) func() error {
 	for _, r := range rows {
 		newest, known := m.heads[r.Entity]
 		switch {
-		case m.room == 0:
+		case m.slots == 0:
 			return func() error { return errFull }
 		case r.First == known, known && r.Revision != newest+1:
 			return func() error { return fmt.Errorf("%q: %d follows %d", r.Entity, r.Revision, newest) }
 		}
-		m.room--
+		m.slots--
 		m.heads[r.Entity] = r.Revision
 		m.rows = append(m.rows, r)
 	}

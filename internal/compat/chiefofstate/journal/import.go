@@ -14,9 +14,9 @@ import (
 const (
 	// maxInFlight limits unacknowledged events, and is large enough to fill the server's batches. A resumed import
 	// rechecks this many events before the latest one in the log.
-	underWay = 2048
+	maxInFlight = 2048
 	// maxCommitEvents and maxCommitBytes limit the events of one entity that are grouped into a commit.
-	togetherMost, togetherBytes = 128, 256 << 10
+	maxCommitEvents, maxCommitBytes = 128, 256 << 10
 )
 
 // Log is the destination of an import.
@@ -46,42 +46,42 @@ type Entity struct {
 // Begin returns a Sender that resumes after any earlier import. It returns errs.Conflict if the log has events that did
 // not come from this journal.
 func (j *Journal) Begin(ctx context.Context, p *Plan, to Log) (*Sender, error) {
-	s := &Sender{journal: j, plan: p, to: to, met: map[string]uint64{}}
+	s := &Sender{journal: j, plan: p, to: to, revisions: map[string]uint64{}}
 	return s, s.begin(ctx)
 }
 
 // Import sends the events that the log lacks, waits until they are durable, and returns their number.
 func (s *Sender) Import(ctx context.Context, step Step) (sent int64, err error) {
 	s.step = step
-	err = s.journal.Rows(ctx, s.behind, s.plan.Without, func(r *Row) error { return s.take(ctx, r) })
+	err = s.journal.Rows(ctx, s.resumeAfter, s.plan.Without, func(r *Row) error { return s.add(ctx, r) })
 	if err == nil {
-		err = s.settle(ctx)
+		err = s.flush(ctx)
 	}
 	return s.sent, err
 }
 
 // Sender appends events to the log in journal order.
 type Sender struct {
-	journal *Journal
-	plan    *Plan
-	to      Log
-	step    Step
-	behind  int64 // all events up to this ordering are known to be imported
+	journal     *Journal
+	plan        *Plan
+	to          Log
+	step        Step
+	resumeAfter int64 // all events up to this ordering are known to be imported
 
 	// Whole reports whether the log already has the journal's latest event.
 	Whole bool
 
-	compare int               // number of events still to be checked against the log
-	met     map[string]uint64 // latest revision in the log of each entity checked so far
-	group   []*Row            // events of one entity, pending as one commit
-	bytes   int
-	flights []flight
-	flying  int // number of unacknowledged events
-	sent    int64
+	toCheck   int               // number of events still to be checked against the log
+	revisions map[string]uint64 // latest revision in the log of each entity checked so far
+	group     []*Row            // events of one entity, pending as one commit
+	bytes     int
+	pending   []pendingCommit
+	inFlight  int // number of unacknowledged events
+	sent      int64
 }
 
 // pendingCommit is a commit that has been sent but not acknowledged.
-type flight struct {
+type pendingCommit struct {
 	events int
 	last   int64 // ordering of its last event
 	wait   func() error
@@ -102,20 +102,20 @@ func (s *Sender) begin(ctx context.Context) error {
 		return errs.New(errs.Conflict, "server already has an event that is not from this journal (revision %d of entity %q); import into a server without entities", revision, entity)
 	}
 	if err != nil {
-		return reading(err)
+		return dbError(err)
 	}
-	s.compare = 2 * underWay
-	without := texts(s.plan.Without)
+	s.toCheck = 2 * maxInFlight
+	without := nonNil(s.plan.Without)
 	for entity := range s.plan.Gaps {
 		without = append(without, entity)
 	}
 	s.Whole = at >= s.plan.last
 	return s.journal.row(ctx, `SELECT coalesce(min(ordering), 1) - 1 FROM (SELECT ordering FROM `+table+` j
-		WHERE ordering <= $1 AND persistence_id <> ALL ($2) AND `+s.journal.kept()+` ORDER BY ordering DESC LIMIT $3) AS near`,
-		[]any{at, without, underWay}, &s.behind)
+		WHERE ordering <= $1 AND persistence_id <> ALL ($2) AND `+s.journal.importFilter()+` ORDER BY ordering DESC LIMIT $3) AS near`,
+		[]any{at, without, maxInFlight}, &s.resumeAfter)
 }
 
-func (s *Sender) take(ctx context.Context, r *Row) error {
+func (s *Sender) add(ctx context.Context, r *Row) error {
 	if r.Fault != nil {
 		return errs.New(errs.Corrupt, "cannot decode revision %d of entity %q (ordering %d): %v", r.Revision,
 			r.Entity, r.Ordering, r.Fault)
@@ -124,24 +124,24 @@ func (s *Sender) take(ctx context.Context, r *Row) error {
 		return nil
 	}
 	r.First = r.First || r.Revision == s.plan.Gaps[r.Entity]
-	if there, err := s.arrived(ctx, r); there || err != nil {
+	if there, err := s.alreadyImported(ctx, r); there || err != nil {
 		return err
 	}
-	if len(s.group) > 0 && (s.group[0].Entity != r.Entity || len(s.group) == togetherMost || s.bytes > togetherBytes) {
+	if len(s.group) > 0 && (s.group[0].Entity != r.Entity || len(s.group) == maxCommitEvents || s.bytes > maxCommitBytes) {
 		if err := s.send(ctx); err != nil {
 			return err
 		}
 	}
 	s.group, s.bytes = append(s.group, r), s.bytes+r.Size()
-	if !s.plan.pause[r.Ordering] {
+	if !s.plan.barriers[r.Ordering] {
 		return nil
 	}
 	// A read side's cursor will be placed here, so all events that it has handled must precede all that it has not.
-	return s.settle(ctx)
+	return s.flush(ctx)
 }
 
 // flush sends the pending events and waits until all commits are durable.
-func (s *Sender) settle(ctx context.Context) error {
+func (s *Sender) flush(ctx context.Context) error {
 	if err := s.send(ctx); err != nil {
 		return err
 	}
@@ -149,19 +149,19 @@ func (s *Sender) settle(ctx context.Context) error {
 }
 
 // alreadyImported reports whether an earlier import wrote r.
-func (s *Sender) arrived(ctx context.Context, r *Row) (there bool, err error) {
-	if s.compare == 0 {
+func (s *Sender) alreadyImported(ctx context.Context, r *Row) (there bool, err error) {
+	if s.toCheck == 0 {
 		return false, nil
 	}
-	if s.compare--; s.compare == 0 {
-		defer clear(s.met)
+	if s.toCheck--; s.toCheck == 0 {
+		defer clear(s.revisions)
 	}
-	newest, known := s.met[r.Entity]
+	newest, known := s.revisions[r.Entity]
 	if !known {
 		if newest, err = s.to.Revision(ctx, r.Entity); err != nil {
 			return false, err
 		}
-		s.met[r.Entity] = newest
+		s.revisions[r.Entity] = newest
 	}
 	return r.Revision <= newest, nil
 }
@@ -170,24 +170,24 @@ func (s *Sender) send(ctx context.Context) error {
 	if len(s.group) == 0 {
 		return nil
 	}
-	if err := s.wait(underWay - len(s.group)); err != nil {
+	if err := s.wait(maxInFlight - len(s.group)); err != nil {
 		return err
 	}
-	s.flights = append(s.flights, flight{len(s.group), s.group[len(s.group)-1].Ordering, s.to.Append(ctx, s.group)})
-	s.flying += len(s.group)
+	s.pending = append(s.pending, pendingCommit{len(s.group), s.group[len(s.group)-1].Ordering, s.to.Append(ctx, s.group)})
+	s.inFlight += len(s.group)
 	s.group, s.bytes = nil, 0
 	return ctx.Err()
 }
 
 // wait blocks until at most limit events are in flight.
-func (s *Sender) wait(most int) error {
-	for s.flying > most {
-		f := s.flights[0]
+func (s *Sender) wait(limit int) error {
+	for s.inFlight > limit {
+		f := s.pending[0]
 		if err := f.wait(); err != nil {
 			return err
 		}
-		s.flights, s.flying, s.sent = s.flights[1:], s.flying-f.events, s.sent+int64(f.events)
-		s.step(s.sent, s.journal.share(f.last))
+		s.pending, s.inFlight, s.sent = s.pending[1:], s.inFlight-f.events, s.sent+int64(f.events)
+		s.step(s.sent, s.journal.progress(f.last))
 	}
 	return nil
 }

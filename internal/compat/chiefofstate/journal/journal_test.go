@@ -23,7 +23,7 @@ func TestJournalComesWhole(t *testing.T) {
 		j := opened(t, from)
 		p, err := j.Plan(t.Context(), 9, nil, noStep)
 		must(t, err)
-		to.room = 1500
+		to.slots = 1500
 		sent, err := imported(t, j, p, to)
 		if err == nil {
 			if breaks == 0 || sent == 0 {

@@ -19,7 +19,7 @@ import (
 
 const (
 	// minVersion is the oldest schema version that uses the current payload format.
-	oldest = 5
+	minVersion = 5
 	// connectTimeout bounds the initial connection to the database.
 	connectTimeout = 10 * time.Second
 	application    = "gesta import-journal"
@@ -47,15 +47,15 @@ func Open(ctx context.Context, from chiefofstate.Journal) (*Journal, error) {
 	j := &Journal{conn: conn}
 	if err := j.open(ctx, from.Schema); err != nil {
 		j.Close()
-		return nil, reading(err)
+		return nil, dbError(err)
 	}
 	return j, nil
 }
 
 // Close releases the snapshot and the connection.
 func (j *Journal) Close() {
-	ctx, enough := context.WithTimeout(context.Background(), time.Second)
-	defer enough()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
 	_ = j.conn.Close(ctx) // the transaction is read-only
 }
 
@@ -88,34 +88,34 @@ func connect(ctx context.Context, from chiefofstate.Journal) (*pgx.Conn, error) 
 	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // leave no prepared statements in a pooler's sessions
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
-		return nil, unconnected(ctx, from, err)
+		return nil, connectError(ctx, from, err)
 	}
 	return conn, nil
 }
 
 // connectError converts a connection failure to an error that names the settings to check. It omits the driver's
 // message, which repeats every address that was tried.
-func unconnected(ctx context.Context, from chiefofstate.Journal, err error) error {
+func connectError(ctx context.Context, from chiefofstate.Journal, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	at := fmt.Sprintf("PostgreSQL at %s:%d", from.Host, from.Port)
-	var refusal *pgconn.PgError
-	if !errors.As(err, &refusal) {
-		return errs.New(errs.Unavailable, "%s is unreachable; check COS_DB_HOST and COS_DB_PORT (%s)", at, root(err))
+	var pgErr *pgconn.PgError
+	if !errors.As(err, &pgErr) {
+		return errs.New(errs.Unavailable, "%s is unreachable; check COS_DB_HOST and COS_DB_PORT (%s)", at, rootCause(err))
 	}
-	switch refusal.Code {
+	switch pgErr.Code {
 	case "28P01", "28000":
 		return errs.New(errs.Invalid, "%s rejected user %s; check COS_DB_USER and COS_DB_PASSWORD (%s)", at,
-			from.User, refusal.Message)
+			from.User, pgErr.Message)
 	case "3D000":
 		return errs.New(errs.Invalid, "%s has no database %s; check COS_DB_NAME", at, from.Database)
 	}
-	return errs.New(errs.Unavailable, "%s refused the connection: %s", at, refusal.Message)
+	return errs.New(errs.Unavailable, "%s refused the connection: %s", at, pgErr.Message)
 }
 
 // rootCause returns the underlying cause of a connection failure, without the driver's list of addresses.
-func root(err error) string {
+func rootCause(err error) string {
 	var network *net.OpError
 	if errors.As(err, &network) {
 		return network.Err.Error()
@@ -128,18 +128,18 @@ func root(err error) string {
 }
 
 // dbError assigns an error code to a database error.
-func reading(err error) error {
-	var refusal *pgconn.PgError
+func dbError(err error) error {
+	var pgErr *pgconn.PgError
 	switch {
 	case err == nil, errors.As(err, new(*errs.Error)), errors.Is(err, context.Canceled):
 		return err
-	case errors.As(err, &refusal) && refusal.Code == "42501":
+	case errors.As(err, &pgErr) && pgErr.Code == "42501":
 		return errs.New(errs.Invalid, "permission denied reading the journal: %s; use Chief of State's database user",
-			refusal.Message)
-	case errors.As(err, &refusal):
-		return errs.New(errs.Unavailable, "cannot read the journal: %s", refusal.Message)
+			pgErr.Message)
+	case errors.As(err, &pgErr):
+		return errs.New(errs.Unavailable, "cannot read the journal: %s", pgErr.Message)
 	}
-	return errs.New(errs.Unavailable, "lost the database connection: %s", root(err))
+	return errs.New(errs.Unavailable, "lost the database connection: %s", rootCause(err))
 }
 
 func (j *Journal) open(ctx context.Context, schema string) (err error) {
@@ -163,7 +163,7 @@ func (j *Journal) open(ctx context.Context, schema string) (err error) {
 }
 
 // tablesQuery finds the current tables and the journal table of early releases.
-const askTables = `SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+const tablesQuery = `SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 	WHERE c.relkind IN ('r', 'p', 'v') AND (c.relname IN
 		('event_journal', 'event_tag', 'state_snapshot', 'read_side_offsets', 'read_sides', 'cos_migrations')
 		OR c.relname = 'journal' AND EXISTS (
@@ -172,7 +172,7 @@ const askTables = `SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace
 // findTables locates the journal's schema. It also tries the lowercase name, because Chief of State creates the schema
 // without quoting it.
 func (j *Journal) findTables(ctx context.Context, schema string) error {
-	rows, err := j.tx.Query(ctx, askTables)
+	rows, err := j.tx.Query(ctx, tablesQuery)
 	if err != nil {
 		return err
 	}
@@ -218,29 +218,29 @@ func (j *Journal) findVersion(ctx context.Context) error {
 	}
 	switch {
 	case j.Version == 0 && j.tables["read_sides"]:
-		j.Version = oldest + 1
+		j.Version = minVersion + 1
 	case j.Version == 0:
-		j.Version = oldest
-	case j.Version < oldest:
+		j.Version = minVersion
+	case j.Version < minVersion:
 		return tooOld(fmt.Sprintf("version %d", j.Version))
 	}
 	return nil
 }
 
-func tooOld(what string) error {
+func tooOld(detail string) error {
 	return errs.New(errs.Unsupported, "tables from Chief of State before 0.8.1 (%s) use an unsupported format; run release 0.8.1 or 0.8.2 "+
-		"against this database once to migrate them (later releases cannot), then stop it and import", what)
+		"against this database once to migrate them (later releases cannot), then stop it and import", detail)
 }
 
 func (j *Journal) table(name string) string { return pgx.Identifier{j.schema, name}.Sanitize() }
 
 // importFilter returns the SQL condition that selects the rows j to import: rows that are not deleted, plus an entity's
 // last row even if deleted, because it holds the entity's state.
-func (j *Journal) kept() string {
+func (j *Journal) importFilter() string {
 	return "(NOT j.deleted OR NOT EXISTS (SELECT FROM " + j.table("event_journal") +
 		" n WHERE n.persistence_id = j.persistence_id AND n.sequence_number > j.sequence_number))"
 }
 
 func (j *Journal) row(ctx context.Context, query string, args []any, into ...any) error {
-	return reading(j.tx.QueryRow(ctx, query, args...).Scan(into...))
+	return dbError(j.tx.QueryRow(ctx, query, args...).Scan(into...))
 }

@@ -8,10 +8,10 @@ import (
 )
 
 // maxFaults limits how many entities with undecodable events are named in an error.
-const mostFaults = 20
+const maxFaults = 20
 
 // maxGaps limits the number of entities with missing revisions. A journal with more is considered corrupt.
-const mostGaps = 10_000
+const maxGaps = 10_000
 
 // Plan describes the data to import.
 type Plan struct {
@@ -26,8 +26,8 @@ type Plan struct {
 	// LeftOut counts the events skipped because they precede a gap.
 	LeftOut int64
 
-	last  int64          // ordering of the latest event to import
-	pause map[int64]bool // read side checkpoints, at which the sender must flush before continuing
+	last     int64          // ordering of the latest event to import
+	barriers map[int64]bool // read side checkpoints, at which the sender must flush before continuing
 }
 
 // Step is a progress callback. It receives an event count and the fraction completed.
@@ -36,7 +36,7 @@ type Step func(events int64, share float64)
 // Plan scans the whole journal, so that problems are found before anything is written. tags is the value of
 // COS_NUM_SHARDS after the import. If events cannot be decoded, it returns an errs.Invalid error that lists them.
 func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Step) (*Plan, error) {
-	p := &Plan{Without: without, pause: map[int64]bool{}}
+	p := &Plan{Without: without, barriers: map[int64]bool{}}
 	var err error
 	if p.Gaps, err = j.gaps(ctx, without); err != nil {
 		return nil, err
@@ -60,9 +60,9 @@ func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Ste
 		}
 		tag := Tag(r.Entity, tags)
 		for _, s := range p.ReadSides {
-			s.follow(r, tag)
+			s.advance(r, tag)
 		}
-		step(p.Events, j.share(r.Ordering))
+		step(p.Events, j.progress(r.Ordering))
 		return nil
 	})
 	if err == nil {
@@ -70,14 +70,14 @@ func (j *Journal) Plan(ctx context.Context, tags int, without []string, step Ste
 	}
 	for _, s := range p.ReadSides {
 		for _, place := range s.Places {
-			p.pause[place.Ordering] = true
+			p.barriers[place.Ordering] = true
 		}
 	}
 	return p, err
 }
 
 // progress returns the fraction of the journal up to an ordering.
-func (j *Journal) share(ordering int64) float64 {
+func (j *Journal) progress(ordering int64) float64 {
 	return float64(ordering-j.First+1) / float64(j.Last-j.First+1)
 }
 
@@ -86,10 +86,10 @@ func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64
 	rows, err := j.tx.Query(ctx, `SELECT persistence_id, max(sequence_number) FROM (
 		SELECT persistence_id, sequence_number,
 			lag(sequence_number) OVER (PARTITION BY persistence_id ORDER BY sequence_number) AS before
-		FROM `+j.table("event_journal")+` j WHERE persistence_id <> ALL ($1) AND `+j.kept()+`) AS steps
-		WHERE before <> sequence_number - 1 GROUP BY persistence_id LIMIT $2`, texts(without), mostGaps+1)
+		FROM `+j.table("event_journal")+` j WHERE persistence_id <> ALL ($1) AND `+j.importFilter()+`) AS steps
+		WHERE before <> sequence_number - 1 GROUP BY persistence_id LIMIT $2`, nonNil(without), maxGaps+1)
 	if err != nil {
-		return nil, reading(err)
+		return nil, dbError(err)
 	}
 	defer rows.Close()
 	found := map[string]uint64{}
@@ -97,14 +97,14 @@ func (j *Journal) gaps(ctx context.Context, without []string) (map[string]uint64
 		var entity string
 		var revision int64
 		if err := rows.Scan(&entity, &revision); err != nil {
-			return nil, reading(err)
+			return nil, dbError(err)
 		}
 		found[entity] = uint64(revision)
 	}
-	if len(found) > mostGaps {
-		return nil, errs.New(errs.Invalid, "more than %d entities have gaps in their events; table event_journal is corrupt, so restore it from a backup", mostGaps)
+	if len(found) > maxGaps {
+		return nil, errs.New(errs.Invalid, "more than %d entities have gaps in their events; table event_journal is corrupt, so restore it from a backup", maxGaps)
 	}
-	return found, reading(rows.Err())
+	return found, dbError(rows.Err())
 }
 
 // faults collects the first undecodable event of up to maxFaults entities.
@@ -114,13 +114,13 @@ type faults struct {
 }
 
 func (f *faults) add(r *Row) {
-	if f.entities[r.Entity] || len(f.entities) > mostFaults {
+	if f.entities[r.Entity] || len(f.entities) > maxFaults {
 		return
 	}
 	if f.entities == nil {
 		f.entities = map[string]bool{}
 	}
-	if f.entities[r.Entity] = true; len(f.entities) <= mostFaults {
+	if f.entities[r.Entity] = true; len(f.entities) <= maxFaults {
 		f.text += fmt.Sprintf("\nentity %q, revision %d (ordering %d): %v", r.Entity, r.Revision, r.Ordering, r.Fault)
 	} else {
 		f.text += "\nand others"

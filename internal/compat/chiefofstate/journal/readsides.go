@@ -32,7 +32,7 @@ type Place struct {
 func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) {
 	var all []*ReadSide
 	byName := map[string]*ReadSide{}
-	of := func(name string) *ReadSide {
+	readSide := func(name string) *ReadSide {
 		if byName[name] == nil {
 			byName[name] = &ReadSide{Name: name, Places: make([]Place, tags), Paused: make([]bool, tags),
 				handled: map[int]int64{}, ended: make([]bool, tags)}
@@ -46,7 +46,7 @@ func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) 
 		err := j.each(ctx, "SELECT projection_name, projection_key, current_offset FROM "+
 			j.table("read_side_offsets")+" ORDER BY 1, 2", []any{&name, &key, &offset}, func() {
 			at, _ := strconv.ParseInt(offset, 10, 64) // an invalid offset counts as 0, so all events are redelivered
-			of(name).handled[tagOf(&key)] = at
+			readSide(name).handled[tagOf(&key)] = at
 		})
 		if err != nil {
 			return nil, err
@@ -58,7 +58,7 @@ func (j *Journal) ReadSides(ctx context.Context, tags int) ([]*ReadSide, error) 
 	err := j.each(ctx, "SELECT projection_name, projection_key, paused FROM "+j.table("read_sides")+" ORDER BY 1, 2",
 		[]any{&name, &key, &paused}, func() {
 			if tag := tagOf(&key); tag >= 0 && tag < tags {
-				of(name).Paused[tag] = paused
+				readSide(name).Paused[tag] = paused
 			}
 		})
 	return all, err
@@ -69,12 +69,12 @@ func (j *Journal) each(ctx context.Context, query string, into []any, row func()
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, into, func() error { row(); return nil })
 	}
-	return reading(err)
+	return dbError(err)
 }
 
 // advance updates the checkpoint of tag with the next event. An event counts as handled if the read side's offset for
 // the event's stored tag has reached it. This loses no events if COS_NUM_SHARDS has changed, and minimizes redelivery.
-func (s *ReadSide) follow(r *Row, tag int) {
+func (s *ReadSide) advance(r *Row, tag int) {
 	if s.ended[tag] {
 		return
 	}

@@ -37,37 +37,37 @@ type Row struct {
 func (r *Row) Size() int { return proto.Size(r.EventWrapper) }
 
 // rowsQuery reads each event with its stored tag, which depends on COS_NUM_SHARDS at the time it was written.
-const askRows = `SELECT ordering, persistence_id, sequence_number, coalesce(write_timestamp, 0),
+const rowsQuery = `SELECT ordering, persistence_id, sequence_number, coalesce(write_timestamp, 0),
 	event_ser_id, event_ser_manifest, event_payload, %s, NOT coalesce(sequence_number > 1 AND (SELECT NOT b.deleted
 		FROM %s b WHERE b.persistence_id = j.persistence_id AND b.sequence_number = j.sequence_number - 1), false)
 	FROM %[2]s j WHERE ordering > $1 AND persistence_id <> ALL ($2) AND %[3]s ORDER BY ordering`
 
 // Rows calls visit for each event after the given ordering, in journal order, except for the excluded entities. It
 // stops at the first error.
-func (j *Journal) Rows(ctx context.Context, behind int64, without []string, take func(*Row) error) error {
+func (j *Journal) Rows(ctx context.Context, after int64, excluded []string, visit func(*Row) error) error {
 	tag := "NULL"
 	if j.tables["event_tag"] {
 		tag = "(SELECT min(t.tag) FROM " + j.table("event_tag") + " t WHERE t.event_id = j.ordering)"
 	}
-	rows, err := j.tx.Query(ctx, fmt.Sprintf(askRows, tag, j.table("event_journal"), j.kept()), behind, texts(without))
+	rows, err := j.tx.Query(ctx, fmt.Sprintf(rowsQuery, tag, j.table("event_journal"), j.importFilter()), after, nonNil(excluded))
 	if err != nil {
-		return reading(err)
+		return dbError(err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		r, err := readRow(rows)
 		if err != nil {
-			return reading(err)
+			return dbError(err)
 		}
-		if err := take(r); err != nil {
+		if err := visit(r); err != nil {
 			return err
 		}
 	}
-	return reading(rows.Err())
+	return dbError(rows.Err())
 }
 
 // nonNil returns a copy of all that is never encoded as SQL NULL.
-func texts(all []string) []string { return append([]string{}, all...) }
+func nonNil(all []string) []string { return append([]string{}, all...) }
 
 func readRow(rows pgx.Rows) (*Row, error) {
 	var (
@@ -93,7 +93,7 @@ func readRow(rows pgx.Rows) (*Row, error) {
 		r.Fault = errors.New("payload is corrupt")
 		return &r, nil
 	}
-	r.complete(time.UnixMilli(written))
+	r.fillMeta(time.UnixMilli(written))
 	return &r, nil
 }
 
@@ -111,7 +111,7 @@ func tagOf(text *string) int {
 }
 
 // fillMeta fills in metadata that old releases may have omitted, using the row's columns.
-func (r *Row) complete(written time.Time) {
+func (r *Row) fillMeta(written time.Time) {
 	if r.Meta == nil {
 		r.Meta = &cospb.MetaData{}
 	}
@@ -122,11 +122,11 @@ func (r *Row) complete(written time.Time) {
 }
 
 // maxEntityIDLen is the longest entity ID embedded verbatim in an event ID, which is limited to 256 bytes.
-const longestName = 200
+const maxEntityIDLen = 200
 
 // EventID returns a deterministic event ID, which is the same in every import.
 func EventID(entity string, revision uint64) string {
-	if len(entity) > longestName {
+	if len(entity) > maxEntityIDLen {
 		hash := sha256.Sum256([]byte(entity))
 		entity = hex.EncodeToString(hash[:])
 	}

@@ -7,29 +7,29 @@ import (
 )
 
 // writersQuery counts the sessions that hold a write lock on the journal. Locks are visible to all users.
-const askWriters = `SELECT count(DISTINCT pid) FROM pg_locks WHERE relation = $1::regclass AND granted
+const writersQuery = `SELECT count(DISTINCT pid) FROM pg_locks WHERE relation = $1::regclass AND granted
 	AND mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
 	AND pid <> pg_backend_pid() AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
 
 // sessionsQuery counts the sessions that Chief of State keeps open even when idle. Ordinary users cannot inspect other
 // users' sessions, but the import connects as Chief of State's user.
-const askSessions = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()
+const sessionsQuery = `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()
 	AND usename = current_user AND pid <> pg_backend_pid() AND application_name = 'PostgreSQL JDBC Driver'`
 
 // CheckStopped returns errs.Conflict if Chief of State appears to be running. Set ignoreSessions if the open JDBC
 // sessions are known to belong to another program.
-func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
+func (j *Journal) CheckStopped(ctx context.Context, ignoreSessions bool) error {
 	var writers, sessions int
-	if err := j.row(ctx, askWriters, []any{j.table("event_journal")}, &writers); err != nil {
+	if err := j.row(ctx, writersQuery, []any{j.table("event_journal")}, &writers); err != nil {
 		return err
 	}
 	if writers > 0 {
 		return errs.New(errs.Conflict, "the journal is being written to; stop all Chief of State nodes before importing")
 	}
-	if sure {
+	if ignoreSessions {
 		return nil
 	}
-	if err := j.row(ctx, askSessions, nil, &sessions); err != nil {
+	if err := j.row(ctx, sessionsQuery, nil, &sessions); err != nil {
 		return err
 	}
 	if sessions > 0 {
@@ -41,12 +41,12 @@ func (j *Journal) CheckStopped(ctx context.Context, sure bool) error {
 // CheckUnchanged releases the snapshot and returns errs.Conflict if the journal has grown since Open.
 func (j *Journal) CheckUnchanged(ctx context.Context) error {
 	if err := j.tx.Rollback(ctx); err != nil {
-		return reading(err)
+		return dbError(err)
 	}
 	var last int64
 	err := j.conn.QueryRow(ctx, "SELECT coalesce(max(ordering), 0) FROM "+j.table("event_journal")).Scan(&last)
 	if err == nil && last > j.Last {
 		return errs.New(errs.Conflict, "Chief of State wrote to the journal during the import; stop all of its nodes and rerun the import to copy the remaining events")
 	}
-	return reading(err)
+	return dbError(err)
 }

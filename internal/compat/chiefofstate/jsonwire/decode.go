@@ -88,7 +88,7 @@ func readValue(data []byte, f protoreflect.FieldDescriptor, fresh func() protore
 	switch f.Kind() {
 	case protoreflect.MessageKind:
 		v = fresh()
-		return v, readOwn(data, v.Message())
+		return v, readNested(data, v.Message())
 	case protoreflect.BoolKind:
 		switch string(data) { // accept the same values as Chief of State
 		case "true", `"true"`, "1":
@@ -113,7 +113,7 @@ func readValue(data []byte, f protoreflect.FieldDescriptor, fresh func() protore
 }
 
 // readNested decodes a nested message, handling the string encodings of Any and Timestamp.
-func readOwn(data []byte, m protoreflect.Message) error {
+func readNested(data []byte, m protoreflect.Message) error {
 	name := m.Descriptor().FullName()
 	if name != anyName && name != timeName {
 		return readMessage(data, m)
@@ -123,11 +123,11 @@ func readOwn(data []byte, m protoreflect.Message) error {
 		return err
 	}
 	if name == anyName {
-		whole, err := decodeBase64(text)
+		encoded, err := decodeBase64(text)
 		if err != nil {
 			return err
 		}
-		return proto.Unmarshal(whole, m.Interface())
+		return proto.Unmarshal(encoded, m.Interface())
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err == nil {

@@ -21,7 +21,7 @@ func decodeBase64(text string) ([]byte, error) {
 }
 
 // formatTime formats t with 0, 3, 6 or 9 fractional digits, using the fewest that lose no precision.
-func timeText(t time.Time) string {
+func formatTime(t time.Time) string {
 	digits := ""
 	switch n := t.Nanosecond(); {
 	case n == 0:

@@ -66,7 +66,7 @@ func appendMap(b []byte, f protoreflect.FieldDescriptor, m protoreflect.Map) ([]
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		b = append(appendText(b, k.String()), ':')
+		b = append(appendString(b, k.String()), ':')
 		b, err = appendValue(b, f.MapValue(), v)
 		return err == nil
 	})
@@ -79,14 +79,14 @@ func appendValue(b []byte, f protoreflect.FieldDescriptor, v protoreflect.Value)
 		m := v.Message()
 		switch f.Message().FullName() {
 		case anyName:
-			whole, err := proto.Marshal(m.Interface())
-			return appendBytes(b, whole), err
+			encoded, err := proto.Marshal(m.Interface())
+			return appendBytes(b, encoded), err
 		case timeName:
-			return appendText(b, timeText(m.Interface().(*timestamppb.Timestamp).AsTime())), nil
+			return appendString(b, formatTime(m.Interface().(*timestamppb.Timestamp).AsTime())), nil
 		}
 		return appendMessage(b, m)
 	case protoreflect.StringKind:
-		return appendText(b, v.String()), nil
+		return appendString(b, v.String()), nil
 	case protoreflect.BytesKind:
 		return appendBytes(b, v.Bytes()), nil
 	}
@@ -97,7 +97,7 @@ func appendBytes(b, data []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(b, '"'), data), '"')
 }
 
-func appendText(b []byte, text string) []byte {
+func appendString(b []byte, text string) []byte {
 	quoted, err := json.Marshal(text)
 	if err != nil {
 		panic(err) // encoding a string cannot fail
@@ -107,5 +107,5 @@ func appendText(b []byte, text string) []byte {
 
 // Object returns a JSON object with a single string member.
 func Object(name, text string) []byte {
-	return append(appendText(append(appendText([]byte{'{'}, name), ':'), text), '}')
+	return append(appendString(append(appendString([]byte{'{'}, name), ':'), text), '}')
 }

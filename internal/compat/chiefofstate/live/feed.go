@@ -24,7 +24,7 @@ import (
 const Topic = chiefofstate.Topic + ".subscriptions"
 
 // errCanceled ends a subscription that was canceled by ID.
-var errEnded = errors.New("subscription was canceled")
+var errCanceled = errors.New("subscription was canceled")
 
 // Event is an event and its resulting state, as delivered to subscribers.
 type Event struct {
@@ -49,66 +49,66 @@ func NewID() string {
 
 // Subscribe calls send for each new event of an entity, or of all entities if entity is empty. It calls onReady once no
 // later event can be missed. It returns nil if the subscription is canceled by ID.
-func (f *Feed) Subscribe(ctx context.Context, who gateway.Caller, entity, id string, hold func() error, send func(*Event) error) error {
+func (f *Feed) Subscribe(ctx context.Context, caller gateway.Caller, entity, id string, onReady func() error, send func(*Event) error) error {
 	if err := event.CheckKey(id, f.Limits); err != nil {
 		return err
 	}
 	ctx, end := context.WithCancelCause(ctx)
-	over := f.awaitEnd(ctx, id, end)
-	defer func() { end(nil); <-over.known }()
+	watch := f.watchCancel(ctx, id, end)
+	defer func() { end(nil); <-watch.done }()
 	select { // cancellation must work before the client is notified
-	case <-over.held:
+	case <-watch.ready:
 	case <-ctx.Done():
-		return ended(context.Cause(ctx))
+		return ignoreCanceled(context.Cause(ctx))
 	}
-	events := follower{gate: f.Gate, who: who, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(chiefofstate.Topic)}, hold: hold}
+	events := follower{gate: f.Gate, caller: caller, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(chiefofstate.Topic)}, onReady: onReady}
 	if entity != "" {
 		events.spec.Scope, events.spec.Key = event.ScopeStream, []byte(entity)
 	}
-	events.take = func(v *eventwire.View) error {
-		e, err := f.complete(ctx, who, v)
+	events.onEvent = func(v *eventwire.View) error {
+		e, err := f.withState(ctx, caller, v)
 		if e == nil || err != nil {
 			return err
 		}
 		return send(e)
 	}
-	return ended(events.run(ctx))
+	return ignoreCanceled(events.run(ctx))
 }
 
 // cancelWatch tracks the goroutine that follows a subscription's control stream.
-type watch struct {
-	held  chan struct{} // closed once a cancellation cannot be missed
-	known chan struct{} // closed when the goroutine exits
+type cancelWatch struct {
+	ready chan struct{} // closed once a cancellation cannot be missed
+	done  chan struct{} // closed when the goroutine exits
 }
 
 // watchCancel starts a goroutine that calls end when the subscription is canceled by ID.
-func (f *Feed) awaitEnd(ctx context.Context, id string, end context.CancelCauseFunc) watch {
-	w := watch{make(chan struct{}), make(chan struct{})}
+func (f *Feed) watchCancel(ctx context.Context, id string, end context.CancelCauseFunc) cancelWatch {
+	w := cancelWatch{make(chan struct{}), make(chan struct{})}
 	ends := follower{
-		gate: f.Gate, who: f.Self, spec: event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(Topic), Key: []byte(id)},
-		hold: func() error { close(w.held); return nil },
-		take: func(*eventwire.View) error { return errEnded },
+		gate: f.Gate, caller: f.Self, spec: event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(Topic), Key: []byte(id)},
+		onReady: func() error { close(w.ready); return nil },
+		onEvent: func(*eventwire.View) error { return errCanceled },
 	}
 	go func() {
-		defer close(w.known)
+		defer close(w.done)
 		end(ends.run(ctx))
 	}()
 	return w
 }
 
-func ended(err error) error {
-	if errors.Is(err, errEnded) {
+func ignoreCanceled(err error) error {
+	if errors.Is(err, errCanceled) {
 		return nil
 	}
 	return err
 }
 
 // withState returns an event with its resulting state, or nil for a tombstone.
-func (f *Feed) complete(ctx context.Context, who gateway.Caller, v *eventwire.View) (*Event, error) {
+func (f *Feed) withState(ctx context.Context, caller gateway.Caller, v *eventwire.View) (*Event, error) {
 	if string(v.Type) == event.Tombstone {
 		return nil, nil
 	}
-	state, err := f.Gate.StateAfter(ctx, who, v.Topic, v.Key, v.Revision)
+	state, err := f.Gate.StateAfter(ctx, caller, v.Topic, v.Key, v.Revision)
 	if err != nil {
 		return nil, err
 	}

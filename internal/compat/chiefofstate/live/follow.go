@@ -11,18 +11,18 @@ import (
 )
 
 // readRetryInterval is the delay before retrying a read while the log is unavailable.
-const readAgain = 50 * time.Millisecond
+const readRetryInterval = 50 * time.Millisecond
 
 // follower tails new events.
 type follower struct {
-	gate *gateway.Gateway
-	who  gateway.Caller
-	spec event.ReadSpec
+	gate   *gateway.Gateway
+	caller gateway.Caller
+	spec   event.ReadSpec
 	// onReady is called once, when all later events are guaranteed to be read.
-	hold func() error
+	onReady func() error
 	// onEvent is called for each event.
-	take func(*eventwire.View) error
-	held bool
+	onEvent func(*eventwire.View) error
+	ready   bool
 }
 
 // run reads from the current end of the log until ctx is done or a permanent error occurs.
@@ -40,7 +40,7 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		select {
-		case <-time.After(readAgain):
+		case <-time.After(readRetryInterval):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -48,7 +48,7 @@ func (f *follower) run(ctx context.Context) error {
 }
 
 func (f *follower) read(ctx context.Context) error {
-	r, err := f.gate.Read(ctx, f.who, 0, f.spec)
+	r, err := f.gate.Read(ctx, f.caller, 0, f.spec)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (f *follower) read(ctx context.Context) error {
 			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 				return err
 			}
-			if err := f.take(&v); err != nil {
+			if err := f.onEvent(&v); err != nil {
 				return err
 			}
 			taken := b.Position
@@ -71,9 +71,9 @@ func (f *follower) read(ctx context.Context) error {
 			f.spec.From = event.Point{Kind: event.AtPosition, Position: taken, Others: b.Others}
 		}
 		f.spec.From = event.Point{Kind: event.AtPosition, Position: b.Position, Others: b.Others}
-		if b.Live && !f.held {
-			f.held = true
-			if err := f.hold(); err != nil {
+		if b.Live && !f.ready {
+			f.ready = true
+			if err := f.onReady(); err != nil {
 				return err
 			}
 		}

@@ -22,12 +22,12 @@ func TestAnEventComesOnce(t *testing.T) {
 	var got []uint64
 	lost := false
 	f := follower{gate: g, spec: event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("t")}}
-	f.hold = func() error {
+	f.onReady = func() error {
 		commit := gatewaytest.Commit(event.Expect{}, [2]string{"t", "a"}, [2]string{"t", "b"}, [2]string{"t", "c"})
 		_, _, err := g.Append(t.Context(), gateway.Caller{}, commit)
 		return err
 	}
-	f.take = func(v *eventwire.View) error {
+	f.onEvent = func(v *eventwire.View) error {
 		if v.Offset == 2 && !lost {
 			lost = true
 			return errs.New(errs.NoLeader, "the shard has no leader")

@@ -18,11 +18,11 @@ import (
 
 const (
 	// pollInterval is the delay between checks of the log, since an import may finish at any time.
-	lookAgain = time.Second
+	pollInterval = time.Second
 	// journalInterval is the minimum delay between queries of the journal.
-	askAgain = 2 * time.Second
+	journalInterval = 2 * time.Second
 	// logInterval is how often an unchanged reason for waiting is logged again.
-	sayAgain = time.Minute
+	logInterval = time.Minute
 )
 
 // Options configures the checks.
@@ -37,97 +37,97 @@ type Options struct {
 
 // Opening decides when the servers may open.
 type Opening struct {
-	o      Options
-	why    atomic.Pointer[string] // why the servers are waiting
-	closed atomic.Int64           // number of held servers that have not opened yet
-	open   chan struct{}          // closed when the servers may open
-	asked  time.Time              // time of the last journal query
-	told   string
-	toldAt time.Time
+	o            Options
+	reason       atomic.Pointer[string] // why the servers are waiting
+	pending      atomic.Int64           // number of held servers that have not opened yet
+	open         chan struct{}          // closed when the servers may open
+	lastQuery    time.Time              // time of the last journal query
+	lastLogged   string
+	lastLoggedAt time.Time
 
-	once  sync.Once
-	ctx   context.Context // canceled when the first server closes
-	stop  context.CancelFunc
-	looks sync.WaitGroup
+	once    sync.Once
+	ctx     context.Context // canceled when the first server closes
+	stop    context.CancelFunc
+	polling sync.WaitGroup
 }
 
 // New returns an Opening that holds no servers yet.
 func New(o Options) *Opening {
 	p := &Opening{o: o, open: make(chan struct{})}
 	p.ctx, p.stop = context.WithCancel(context.Background())
-	p.why.Store(new("checking whether the journal has been imported"))
+	p.reason.Store(new("checking whether the journal has been imported"))
 	return p
 }
 
 // Check returns the readiness check, which fails until all held servers are open.
 func (p *Opening) Check() gateway.Check {
-	if p.closed.Load() == 0 {
+	if p.pending.Load() == 0 {
 		return gateway.Check{Name: "chief-of-state", OK: true}
 	}
-	return gateway.Check{Name: "chief-of-state", Reason: *p.why.Load()}
+	return gateway.Check{Name: "chief-of-state", Reason: *p.reason.Load()}
 }
 
 // start begins polling, unless it has already begun.
-func (p *Opening) begin(g *gateway.Gateway) {
-	p.once.Do(func() { p.looks.Go(func() { p.look(p.ctx, g) }) })
+func (p *Opening) start(g *gateway.Gateway) {
+	p.once.Do(func() { p.polling.Go(func() { p.poll(p.ctx, g) }) })
 }
 
 // shutdown stops polling and waits for the goroutine to exit.
-func (p *Opening) end() {
+func (p *Opening) shutdown() {
 	p.stop()
-	p.looks.Wait()
+	p.polling.Wait()
 }
 
-func (p *Opening) look(ctx context.Context, g *gateway.Gateway) {
+func (p *Opening) poll(ctx context.Context, g *gateway.Gateway) {
 	for {
-		why := p.missing(ctx, g)
-		if why == "" {
+		reason := p.waitReason(ctx, g)
+		if reason == "" {
 			close(p.open)
 			return
 		}
-		p.why.Store(&why)
-		if ctx.Err() == nil && (why != p.told || time.Since(p.toldAt) >= sayAgain) {
-			p.told, p.toldAt = why, time.Now()
-			p.o.Logger.Warn("Chief of State API is not available yet", "reason", why)
+		p.reason.Store(&reason)
+		if ctx.Err() == nil && (reason != p.lastLogged || time.Since(p.lastLoggedAt) >= logInterval) {
+			p.lastLogged, p.lastLoggedAt = reason, time.Now()
+			p.o.Logger.Warn("Chief of State API is not available yet", "reason", reason)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(lookAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
 // waitReason returns the reason why the servers cannot open yet, or "" if they can.
-func (p *Opening) missing(ctx context.Context, g *gateway.Gateway) string {
+func (p *Opening) waitReason(ctx context.Context, g *gateway.Gateway) string {
 	// Check the log first: a new cluster reports a missing topic even before its first shard can accept events.
-	if _, err := newest(ctx, g, event.ReadSpec{Scope: event.ScopeAll}); err != nil {
+	if _, err := latestType(ctx, g, event.ReadSpec{Scope: event.ScopeAll}); err != nil {
 		return "log is not ready: " + err.Error()
 	}
-	mark, err := newest(ctx, g, ofTopic(p.o.Marks))
+	mark, err := latestType(ctx, g, topicSpec(p.o.Marks))
 	if err != nil {
 		return "cannot check for an import in progress: " + err.Error()
 	}
 	if mark != "" && mark != p.o.Ended {
 		return "a journal import is incomplete; wait for it, or run gesta import-journal again to resume it"
 	}
-	last, err := newest(ctx, g, ofTopic(chiefofstate.Topic))
+	last, err := latestType(ctx, g, topicSpec(chiefofstate.Topic))
 	if err != nil {
 		return "cannot check for existing events: " + err.Error()
 	}
 	if last != "" || p.o.Journal == nil {
 		return ""
 	}
-	return p.ask(ctx)
+	return p.checkJournal(ctx)
 }
 
 // checkJournal queries the journal at most once per journalInterval and returns the reason to wait, if any.
-func (p *Opening) ask(ctx context.Context) string {
-	if !p.asked.IsZero() && time.Since(p.asked) < askAgain {
-		return *p.why.Load()
+func (p *Opening) checkJournal(ctx context.Context) string {
+	if !p.lastQuery.IsZero() && time.Since(p.lastQuery) < journalInterval {
+		return *p.reason.Load()
 	}
 	found, err := p.o.Journal(ctx)
-	p.asked = time.Now()
+	p.lastQuery = time.Now()
 	switch {
 	case err != nil:
 		return "this node has no events and cannot check the database in COS_DB_HOST for a journal to import (unset COS_DB_HOST to skip the check): " + err.Error()
@@ -138,14 +138,14 @@ func (p *Opening) ask(ctx context.Context) string {
 	return ""
 }
 
-func ofTopic(name string) event.ReadSpec {
+func topicSpec(name string) event.ReadSpec {
 	return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(name)}
 }
 
 // latestType returns the type of the latest event in the scope of spec, or "" if there is none.
-func newest(ctx context.Context, g *gateway.Gateway, of event.ReadSpec) (string, error) {
-	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
-	r, err := g.Read(ctx, gateway.Caller{Name: "chief-of-state", Local: true}, gateway.FirstShard, of)
+func latestType(ctx context.Context, g *gateway.Gateway, spec event.ReadSpec) (string, error) {
+	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, 1
+	r, err := g.Read(ctx, gateway.Caller{Name: "chief-of-state", Local: true}, gateway.FirstShard, spec)
 	if errs.CodeOf(err) == errs.NotFound {
 		return "", nil
 	}

@@ -26,7 +26,7 @@ import (
 )
 
 // requestTimeout bounds reading a request and writing its response.
-const answerWithin = 10 * time.Second
+const requestTimeout = 10 * time.Second
 
 // Starting reports whether the node is ready, with the results of its checks.
 type Starting interface {
@@ -52,7 +52,7 @@ func New(starting Starting) *Door {
 	routes.HandleFunc("GET /cluster/members/{$}", d.members)
 	routes.HandleFunc("GET /bootstrap/seed-nodes", d.seeds)
 	d.server = &http.Server{
-		Handler: routes, ReadTimeout: answerWithin, WriteTimeout: answerWithin, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		Handler: routes, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 	}
 	return d
 }
@@ -79,15 +79,15 @@ func (d *Door) Close(ctx context.Context) error {
 
 // caller authenticates the request and reports whether it has the observe permission. Before Open, every request has
 // it.
-func (d *Door) caller(r *http.Request) (who gateway.Caller, observes bool) {
+func (d *Door) caller(r *http.Request) (caller gateway.Caller, canObserve bool) {
 	g := d.gate.Load()
 	if g == nil {
-		return who, true
+		return caller, true
 	}
-	who.Addr = r.RemoteAddr
+	caller.Addr = r.RemoteAddr
 	var err error
-	who.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
-	return who, err == nil && g.Sees(who, authz.Observe, nil)
+	caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
+	return caller, err == nil && g.Sees(caller, authz.Observe, nil)
 }
 
 func (d *Door) ready(w http.ResponseWriter, r *http.Request) {
@@ -96,18 +96,18 @@ func (d *Door) ready(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, "OK")
 		return
 	}
-	_, observes := d.caller(r)
-	var why []string
+	_, canObserve := d.caller(r)
+	var reasons []string
 	for _, c := range checks {
 		switch {
 		case c.OK:
-		case observes:
-			why = append(why, c.Reason)
+		case canObserve:
+			reasons = append(reasons, c.Reason)
 		default:
-			why = append(why, c.Name)
+			reasons = append(reasons, c.Name)
 		}
 	}
-	http.Error(w, "Not Healthy: "+strings.Join(why, "; "), http.StatusInternalServerError)
+	http.Error(w, "Not Healthy: "+strings.Join(reasons, "; "), http.StatusInternalServerError)
 }
 
 // member describes a node in Chief of State's JSON format.
@@ -129,31 +129,31 @@ func (d *Door) nodes(r *http.Request) (n nodes, err error) {
 	if g == nil {
 		return n, errors.New("node is starting")
 	}
-	who, observes := d.caller(r)
-	if !observes {
+	caller, canObserve := d.caller(r)
+	if !canObserve {
 		return n, errors.New("access control is enforced; send a token with the observe permission")
 	}
-	s, err := gestav1.NewClusterClient(g.As(who)).Status(r.Context(), &gestav1.ClusterStatusRequest{})
+	s, err := gestav1.NewClusterClient(g.As(caller)).Status(r.Context(), &gestav1.ClusterStatusRequest{})
 	if err != nil {
 		return n, err
 	}
 	n.members, n.unreachable = []member{}, []member{}
-	for _, one := range s.GetNodes() {
-		m := member{Node: address(one), UID: one.GetNodeId(), Status: "Up"}
-		switch one.GetState() {
+	for _, node := range s.GetNodes() {
+		m := member{Node: address(node), UID: node.GetNodeId(), Status: "Up"}
+		switch node.GetState() {
 		case gateway.NodeStopping, gateway.NodeDraining:
 			m.Status = "Leaving"
 		case gateway.NodeNotReady:
 			m.Status = "Joining"
 		}
-		if one.GetNodeId() == s.GetNodeId() {
+		if node.GetNodeId() == s.GetNodeId() {
 			n.self = m.Node
 		}
-		if len(s.GetGroups()) > 0 && one.GetNodeId() == s.GetGroups()[0].GetLeader() {
+		if len(s.GetGroups()) > 0 && node.GetNodeId() == s.GetGroups()[0].GetLeader() {
 			n.leader = m.Node
 		}
 		n.members = append(n.members, m)
-		if one.GetState() == gateway.NodeSilent {
+		if node.GetState() == gateway.NodeSilent {
 			n.unreachable = append(n.unreachable, m)
 		}
 	}
@@ -170,19 +170,19 @@ func address(n *gestav1.ClusterNode) string {
 
 func (d *Door) members(w http.ResponseWriter, r *http.Request) {
 	n, err := d.nodes(r)
-	answer(w, map[string]any{"selfNode": n.self, "leader": n.leader, "members": n.members, "unreachable": n.unreachable}, err)
+	writeJSON(w, map[string]any{"selfNode": n.self, "leader": n.leader, "members": n.members, "unreachable": n.unreachable}, err)
 }
 
 func (d *Door) seeds(w http.ResponseWriter, r *http.Request) {
 	n, err := d.nodes(r)
-	answer(w, map[string]any{"selfNode": n.self, "seedNodes": n.members}, err)
+	writeJSON(w, map[string]any{"selfNode": n.self, "seedNodes": n.members}, err)
 }
 
-func answer(w http.ResponseWriter, what any, err error) {
+func writeJSON(w http.ResponseWriter, body any, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(what)
+	_ = json.NewEncoder(w).Encode(body)
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // snapshotType is the type of the snapshots from which entities are loaded after compaction.
-const keptState = record.StateType + "/0"
+const snapshotType = record.StateType + "/0"
 
 // unlimitedHold is the retention hold of read sides when compaction is enabled, so that they miss no events.
-const always = resource.Duration(10 * 365 * 24 * time.Hour)
+const unlimitedHold = resource.Duration(10 * 365 * 24 * time.Hour)
 
 // addCompaction adds the entity topic's retention policy to q. If the settings disable compaction, it removes the
 // policy set earlier, but leaves any other policy in place.
-func (c *declaring) compact(ctx context.Context, q *gestav1.ApplyResourcesRequest) error {
+func (c *reconciler) addCompaction(ctx context.Context, q *gestav1.ApplyResourcesRequest) error {
 	list, err := c.resources.ListResources(ctx, &gestav1.ListResourcesRequest{Kind: resource.KindTopic})
 	if err != nil {
 		return err
@@ -36,9 +36,9 @@ func (c *declaring) compact(ctx context.Context, q *gestav1.ApplyResourcesReques
 		spec = body.(*resource.Topic)
 	}
 	switch was := spec.Keep; {
-	case c.behind > 0:
-		spec.Keep = &resource.Keep{State: keptState, States: c.behind}
-	case was != nil && was.State == keptState && was.States > 0:
+	case c.retained > 0:
+		spec.Keep = &resource.Keep{State: snapshotType, States: c.retained}
+	case was != nil && was.State == snapshotType && was.States > 0:
 		spec.Keep = nil
 	default:
 		return nil

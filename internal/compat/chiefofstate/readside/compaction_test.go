@@ -20,7 +20,7 @@ func TestCompactionIsDeclared(t *testing.T) {
 	d := deploy(t, 9, reads)
 	d.send("a", "x")
 	spec := func(kind, name string) any {
-		conn := d.gate.Load().As(gateway.Caller{Name: self, Local: true, Identity: authz.Server()})
+		conn := d.gate.Load().As(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
 		r, err := gestav1.NewResourcesClient(conn).GetResource(within(t), &gestav1.GetResourceRequest{Kind: kind, Name: name})
 		if err != nil {
 			return nil
@@ -46,7 +46,7 @@ func TestCompactionIsDeclared(t *testing.T) {
 	})
 	testkit.Eventually(t, "read sides hold back for as long as they need", func() bool {
 		s, is := spec(resource.KindSubscription, "reads").(*resource.Subscription)
-		return is && s.Hold == always
+		return is && s.Hold == unlimitedHold
 	})
 	d.send("a", "y")
 	testkit.Eventually(t, "both events arrive", func() bool { return len(h.of("a")) >= 2 })

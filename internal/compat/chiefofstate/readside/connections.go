@@ -11,10 +11,10 @@ import (
 
 // maxTagsPerConn is the number of tags that share a connection. It is high enough to batch their writes, and below a
 // server's limit on concurrent streams, so that no call waits for another.
-const mostTags = 32
+const maxTagsPerConn = 32
 
 // connPool shares gRPC connections to read handlers.
-type connections struct {
+type connPool struct {
 	keepalive chiefofstate.Keepalive
 
 	mu  sync.Mutex
@@ -29,11 +29,11 @@ type connection struct {
 }
 
 // acquire returns a connection to a handler. The caller must release it.
-func (c *connections) take(to chiefofstate.Handler) (*connection, error) {
+func (c *connPool) acquire(to chiefofstate.Handler) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, one := range c.all {
-		if one.to == to && one.tags < mostTags {
+		if one.to == to && one.tags < maxTagsPerConn {
 			one.tags++
 			return one, nil
 		}
@@ -48,7 +48,7 @@ func (c *connections) take(to chiefofstate.Handler) (*connection, error) {
 }
 
 // release returns a connection to the pool, and closes it when its last tag is released.
-func (c *connections) give(one *connection) {
+func (c *connPool) release(one *connection) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if one.tags--; one.tags == 0 {

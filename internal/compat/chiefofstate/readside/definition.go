@@ -29,15 +29,15 @@ const (
 
 var idForm = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?$`)
 
-const longestID = 128 // the limit for subscription names
+const maxIDLen = 128 // the limit for subscription names
 
 // check validates d. The caller adds the definition's location to the error.
 func (d *Definition) check() error {
 	switch {
 	case d.ID == "":
 		return errs.New(errs.Invalid, "readSideId is required")
-	case !idForm.MatchString(d.ID) || len(d.ID) > longestID:
-		return errs.New(errs.Invalid, "invalid readSideId %.140q: use letters, digits, - and _, starting and ending with a letter or digit, up to %d characters", d.ID, longestID)
+	case !idForm.MatchString(d.ID) || len(d.ID) > maxIDLen:
+		return errs.New(errs.Invalid, "invalid readSideId %.140q: use letters, digits, - and _, starting and ending with a letter or digit, up to %d characters", d.ID, maxIDLen)
 	case d.Host == "":
 		return errs.New(errs.Invalid, "read side %s requires a host", d.ID)
 	case d.Port < 1 || d.Port > 65535:
@@ -47,7 +47,7 @@ func (d *Definition) check() error {
 }
 
 // parsePolicy parses a failure policy, ignoring case.
-func policy(text string) (string, error) {
+func parsePolicy(text string) (string, error) {
 	switch p := strings.ToUpper(strings.TrimSpace(text)); p {
 	case "", stop, skip, replaySkip, replayStop:
 		return p, nil
@@ -56,7 +56,7 @@ func policy(text string) (string, error) {
 }
 
 // parseProtocol parses a protocol name and reports whether it is HTTP.
-func protocol(text string) (http bool, err error) {
+func parseProtocol(text string) (http bool, err error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "", "grpc":
 		return false, nil

@@ -20,9 +20,9 @@ import (
 
 const (
 	// These limits bound the work done if the wrong directory is configured.
-	mostFiles = 10_000
-	mostBytes = 1 << 20
-	deepest   = 32
+	maxFiles     = 10_000
+	maxFileBytes = 1 << 20
+	maxDepth     = 32
 )
 
 // Definitions loads a deployment's read sides in discovery order. An error has code errs.Invalid and includes the
@@ -68,20 +68,20 @@ func filesIn(path string) (files []string, err error) {
 	if !info.IsDir() {
 		return []string{path}, nil
 	}
-	w := walk{seen: map[string]bool{}}
-	err = w.folder(path, 0)
+	w := walker{seen: map[string]bool{}}
+	err = w.visit(path, 0)
 	return w.files, err
 }
 
 // walker traverses directories, following symlinks and visiting each directory once.
-type walk struct {
+type walker struct {
 	seen  map[string]bool
 	files []string
 }
 
-func (w *walk) folder(path string, depth int) error {
+func (w *walker) visit(path string, depth int) error {
 	real, err := filepath.EvalSymlinks(path)
-	if err != nil || w.seen[real] || depth > deepest {
+	if err != nil || w.seen[real] || depth > maxDepth {
 		return err
 	}
 	w.seen[real] = true
@@ -96,14 +96,14 @@ func (w *walk) folder(path string, depth int) error {
 		switch {
 		case err != nil: // dangling symlink
 		case info.IsDir():
-			if err := w.folder(at, depth+1); err != nil {
+			if err := w.visit(at, depth+1); err != nil {
 				return err
 			}
 		case info.Mode().IsRegular():
 			w.files = append(w.files, at)
 		}
-		if len(w.files) > mostFiles {
-			return fmt.Errorf("more than %d files found; use the directory that contains only the definitions", mostFiles)
+		if len(w.files) > maxFiles {
+			return fmt.Errorf("more than %d files found; use the directory that contains only the definitions", maxFiles)
 		}
 	}
 	return nil
@@ -118,8 +118,8 @@ func order(name string) int {
 
 // parse decodes each YAML document of a file as a definition.
 func parse(text []byte) (all []Definition, err error) {
-	if len(text) > mostBytes {
-		return nil, fmt.Errorf("file exceeds the limit of %d bytes", mostBytes)
+	if len(text) > maxFileBytes {
+		return nil, fmt.Errorf("file exceeds the limit of %d bytes", maxFileBytes)
 	}
 	documents := yaml.NewDecoder(bytes.NewReader(text))
 	for {
@@ -132,7 +132,7 @@ func parse(text []byte) (all []Definition, err error) {
 		case len(n.Content) == 0 || n.Content[0].Tag == "!!null":
 			continue
 		}
-		d, err := define(n.Content[0])
+		d, err := parseDefinition(n.Content[0])
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", n.Content[0].Line, err)
 		}
@@ -141,7 +141,7 @@ func parse(text []byte) (all []Definition, err error) {
 }
 
 // parseDefinition decodes one YAML document, ignoring unknown fields.
-func define(n *yaml.Node) (d Definition, err error) {
+func parseDefinition(n *yaml.Node) (d Definition, err error) {
 	if n.Kind != yaml.MappingNode {
 		return d, errors.New("a definition must be a mapping with readSideId, host and port")
 	}
@@ -154,7 +154,7 @@ func define(n *yaml.Node) (d Definition, err error) {
 		if value.Tag == "!!null" {
 			continue
 		}
-		if set := d.field(key); set == nil {
+		if set := d.setter(key); set == nil {
 			continue
 		} else if value.Kind != yaml.ScalarNode {
 			return d, fmt.Errorf("%s must be a single value", key)
@@ -166,9 +166,9 @@ func define(n *yaml.Node) (d Definition, err error) {
 }
 
 // setter returns the function that sets the named field, or nil if there is no such field.
-func (d *Definition) field(name string) func(string) error {
+func (d *Definition) setter(name string) func(string) error {
 	boolean := func(into *bool) func(string) error {
-		return func(text string) error { return truth(name, text, into) }
+		return func(text string) error { return parseBool(name, text, into) }
 	}
 	switch name {
 	case "readSideId":
@@ -176,9 +176,9 @@ func (d *Definition) field(name string) func(string) error {
 	case "host":
 		return func(text string) error { d.Host = strings.TrimSpace(text); return nil }
 	case "port":
-		return func(text string) error { return number(name, text, &d.Port) }
+		return func(text string) error { return parseInt(name, text, &d.Port) }
 	case "protocol":
-		return func(text string) (err error) { d.HTTP, err = protocol(text); return err }
+		return func(text string) (err error) { d.HTTP, err = parseProtocol(text); return err }
 	case "useTls":
 		return boolean(&d.TLS)
 	case "timeout":
@@ -188,26 +188,26 @@ func (d *Definition) field(name string) func(string) error {
 	case "enabled":
 		return boolean(&d.Enabled)
 	case "failurePolicy":
-		return func(text string) (err error) { d.Policy, err = policy(text); return err }
+		return func(text string) (err error) { d.Policy, err = parsePolicy(text); return err }
 	}
 	return nil
 }
 
 func (d *Definition) setTimeout(text string) error {
 	var milliseconds int
-	err := number("timeout", text, &milliseconds)
+	err := parseInt("timeout", text, &milliseconds)
 	d.Timeout = time.Duration(max(milliseconds, 0)) * time.Millisecond
 	return err
 }
 
-func number(name, text string, into *int) (err error) {
+func parseInt(name, text string, into *int) (err error) {
 	if *into, err = strconv.Atoi(strings.TrimSpace(text)); err != nil {
 		return fmt.Errorf("%s must be an integer, got %.60q", name, text)
 	}
 	return nil
 }
 
-func truth(name, text string, into *bool) error {
+func parseBool(name, text string, into *bool) error {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "true", "yes", "on":
 		*into = true

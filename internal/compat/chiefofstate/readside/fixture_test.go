@@ -84,7 +84,7 @@ func (h *readHandler) HandleReadSide(ctx context.Context, q *cospb.HandleReadSid
 	return &cospb.HandleReadSideResponse{Successful: successful}, err
 }
 
-func (h *readHandler) answers(how func(context.Context, *cospb.HandleReadSideRequest) (bool, error)) {
+func (h *readHandler) reachable(how func(context.Context, *cospb.HandleReadSideRequest) (bool, error)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.answer = how
@@ -230,7 +230,7 @@ func (d *deployment) start(all ...Definition) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, behind: d.settings.Compaction.Behind(), log: log}
+	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.Behind(), log: log}
 	at := make(chan string, 1)
 	door := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 		g := write.GRPC(p.RPC())

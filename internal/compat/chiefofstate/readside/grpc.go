@@ -15,29 +15,29 @@ import (
 
 // defaultKeepalive detects handlers that disappear silently, since calls may have no timeout. gRPC servers allow one
 // ping every five minutes.
-var hanging = chiefofstate.Keepalive{Enabled: true, Time: 6 * time.Minute, Timeout: 20 * time.Second}
+var defaultKeepalive = chiefofstate.Keepalive{Enabled: true, Time: 6 * time.Minute, Timeout: 20 * time.Second}
 
 // probeTimeout is how long a handler may take to accept a connection before it is considered unreachable.
-const probeFor = 3 * time.Second
+const probeTimeout = 3 * time.Second
 
 // grpcHandler implements handler over gRPC.
-type overGRPC struct {
+type grpcHandler struct {
 	conn   *connection
-	from   *connections
+	from   *connPool
 	client cospb.ReadSideHandlerServiceClient
 }
 
-func newOverGRPC(at chiefofstate.Handler, from *connections) (*overGRPC, error) {
-	conn, err := from.take(at)
+func newGRPCHandler(at chiefofstate.Handler, from *connPool) (*grpcHandler, error) {
+	conn, err := from.acquire(at)
 	if err != nil {
 		return nil, err
 	}
-	return &overGRPC{conn, from, cospb.NewReadSideHandlerServiceClient(conn)}, nil
+	return &grpcHandler{conn, from, cospb.NewReadSideHandlerServiceClient(conn)}, nil
 }
 
-func (h *overGRPC) close() { h.from.give(h.conn) }
+func (h *grpcHandler) close() { h.from.release(h.conn) }
 
-func (h *overGRPC) handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (bool, error) {
+func (h *grpcHandler) handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (bool, error) {
 	sent := make(metadata.MD, len(headers))
 	for _, one := range headers {
 		sent[one.name] = []string{one.value}
@@ -48,20 +48,20 @@ func (h *overGRPC) handle(ctx context.Context, q *cospb.HandleReadSideRequest, h
 		return r.GetSuccessful(), nil
 	// a stopping server cancels its calls; Unimplemented means that a different server has the address
 	case codes.Unavailable, codes.Canceled, codes.Unimplemented:
-		return false, away(s.Code().String(), err)
+		return false, transientFailure(s.Code().String(), err)
 	default:
-		return false, refused(s.Code().String(), s.Message())
+		return false, eventFailure(s.Code().String(), s.Message())
 	}
 }
 
 // reachable opens a new connection and reports whether the server completes the handshake.
-func (h *overGRPC) answers(ctx context.Context) bool {
+func (h *grpcHandler) reachable(ctx context.Context) bool {
 	conn, err := h.conn.to.Dial(chiefofstate.Keepalive{})
 	if err != nil {
 		return false
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, probeFor)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn.Connect()
 	for {

@@ -14,32 +14,32 @@ import (
 )
 
 const (
-	mostAnswer = 1 << 20
-	mostTold   = 200 // bytes of an error response to report
-	kept       = 64  // idle connections kept for reuse
+	maxResponseBytes = 1 << 20
+	maxErrorBytes    = 200 // bytes of an error response to report
+	maxIdleConns     = 64  // idle connections kept for reuse
 )
 
 // httpHandler implements handler over HTTP with JSON.
-type overHTTP struct {
+type httpHandler struct {
 	client *http.Client
 	base   string
 }
 
-func newOverHTTP(at chiefofstate.Handler) *overHTTP {
-	client, base := at.Client(kept)
-	return &overHTTP{client, base}
+func newHTTPHandler(at chiefofstate.Handler) *httpHandler {
+	client, base := at.Client(maxIdleConns)
+	return &httpHandler{client, base}
 }
 
-func (h *overHTTP) close() { h.client.CloseIdleConnections() }
+func (h *httpHandler) close() { h.client.CloseIdleConnections() }
 
-func (h *overHTTP) handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (bool, error) {
+func (h *httpHandler) handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (bool, error) {
 	body, err := jsonwire.Marshal(q)
 	if err != nil {
-		return false, refused("unreadable", err.Error())
+		return false, eventFailure("unreadable", err.Error())
 	}
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, h.base+"/v1/readside/handle", bytes.NewReader(body))
 	if err != nil {
-		return false, refused("address", err.Error())
+		return false, eventFailure("address", err.Error())
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set("User-Agent", "gesta")
@@ -48,35 +48,35 @@ func (h *overHTTP) handle(ctx context.Context, q *cospb.HandleReadSideRequest, h
 	}
 	answer, err := h.client.Do(post)
 	if err != nil {
-		return false, away("connection", err)
+		return false, transientFailure("connection", err)
 	}
 	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, mostAnswer))
+	text, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes))
 	if err != nil {
-		return false, away("connection", err)
+		return false, transientFailure("connection", err)
 	}
-	return judge(answer.StatusCode, text)
+	return parseResponse(answer.StatusCode, text)
 }
 
 // parseResponse interprets an HTTP response. Only 200 is a success. Statuses that typically come from a proxy mean that
 // the handler is unreachable.
-func judge(code int, text []byte) (successful bool, err error) {
+func parseResponse(code int, text []byte) (successful bool, err error) {
 	switch code {
 	case http.StatusOK:
 		r := &cospb.HandleReadSideResponse{}
 		if err := jsonwire.Unmarshal(text, r); err != nil {
-			return false, refused("unreadable", "cannot decode response: "+err.Error())
+			return false, eventFailure("unreadable", "cannot decode response: "+err.Error())
 		}
 		return r.GetSuccessful(), nil
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return false, away(fmt.Sprint(code), errors.New(http.StatusText(code)))
+		return false, transientFailure(fmt.Sprint(code), errors.New(http.StatusText(code)))
 	}
-	return false, refused(fmt.Sprint(code), fmt.Sprintf("%d %s: %.*s", code, http.StatusText(code), mostTold, text))
+	return false, eventFailure(fmt.Sprint(code), fmt.Sprintf("%d %s: %.*s", code, http.StatusText(code), maxErrorBytes, text))
 }
 
 // reachable sends "OPTIONS *", which no handler can mistake for an event, and reports whether any response arrives.
-func (h *overHTTP) answers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeFor)
+func (h *httpHandler) reachable(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	ask, err := http.NewRequestWithContext(ctx, http.MethodOptions, h.base, nil)
 	if err != nil {

@@ -19,59 +19,59 @@ import (
 // management implements ReadSideManagerService. Its shard numbers are tags, which correspond to lanes.
 type management struct {
 	cospb.UnimplementedReadSideManagerServiceServer
-	door   Server
-	within time.Duration // per call; a cluster without a quorum does not respond, and clients may set no deadline
+	server  Server
+	timeout time.Duration // per call; a cluster without a quorum does not respond, and clients may set no deadline
 }
 
 // managementTimeout bounds a management call. A pause waits for the sinks, and a skip waits for the current handler
 // call.
-const answerIn = 30 * time.Second
+const managementTimeout = 30 * time.Second
 
 // errUnknownTag is the error that Chief of State returns for a tag that is out of range.
-var errOutside = status.Error(codes.Unknown, "Application error processing RPC")
+var errUnknownTag = status.Error(codes.Unknown, "Application error processing RPC")
 
 func (m *management) subscriptions(ctx context.Context) gestav1.SubscriptionsClient {
-	return gestav1.NewSubscriptionsClient(m.door.Gate().As(m.door.Caller(ctx)))
+	return gestav1.NewSubscriptionsClient(m.server.Gate().As(m.server.Caller(ctx)))
 }
 
 // target is the read side or lane that a call addresses.
 type target struct {
-	there bool    // the read side is defined and enabled, and has the tag
+	found bool    // the read side is defined and enabled, and has the tag
 	lane  *uint32 // nil means all lanes
-	why   error   // set if found is false
+	err   error   // set if found is false
 }
 
 // lookup resolves the target of a call. A nil tag selects all lanes.
-func (m *management) look(ctx context.Context, id string, tag *uint64) (t target, err error) {
-	resources := gestav1.NewResourcesClient(m.door.Gate().As(m.door.Caller(ctx)))
+func (m *management) lookup(ctx context.Context, id string, tag *uint64) (t target, err error) {
+	resources := gestav1.NewResourcesClient(m.server.Gate().As(m.server.Caller(ctx)))
 	r, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: resource.KindSubscription, Name: id})
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
-		return t, internal(err)
+		return t, internalError(err)
 	}
-	spec := read(r.GetResource())
+	spec := parseReadSide(r.GetResource())
 	switch {
 	case err != nil || spec == nil || spec.Disabled:
-		return target{why: status.Errorf(codes.Internal, "read side %q is not defined or not enabled", id)}, nil
+		return target{err: status.Errorf(codes.Internal, "read side %q is not defined or not enabled", id)}, nil
 	case tag == nil:
-		return target{there: true}, nil
+		return target{found: true}, nil
 	case *tag >= uint64(spec.Lanes):
-		return target{why: errOutside}, nil
+		return target{err: errUnknownTag}, nil
 	}
 	lane := uint32(*tag)
-	return target{there: true, lane: &lane}, nil
+	return target{found: true, lane: &lane}, nil
 }
 
 // find is like lookup, but returns an error if the target does not exist.
 func (m *management) find(ctx context.Context, id string, tag *uint64) (lane *uint32, err error) {
-	t, err := m.look(ctx, id, tag)
+	t, err := m.lookup(ctx, id, tag)
 	if err == nil {
-		err = t.why
+		err = t.err
 	}
 	return t.lane, err
 }
 
 // internalError converts an error that has no Chief of State equivalent to INTERNAL.
-func internal(err error) error {
+func internalError(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return status.Error(codes.Internal, "timed out waiting for the cluster; check that a majority of its nodes is running, and retry")
 	}
@@ -79,7 +79,7 @@ func internal(err error) error {
 }
 
 func (m *management) offsets(ctx context.Context, id string, tag *uint64) ([]*cospb.ReadSideOffset, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.within)
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	lane, err := m.find(ctx, id, tag)
 	if err != nil {
@@ -87,7 +87,7 @@ func (m *management) offsets(ctx context.Context, id string, tag *uint64) ([]*co
 	}
 	list, err := m.subscriptions(ctx).ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: id, Lane: lane})
 	if err != nil {
-		return nil, internal(err)
+		return nil, internalError(err)
 	}
 	var all []*cospb.ReadSideOffset
 	for _, l := range list.GetLanes() {
@@ -112,7 +112,7 @@ func (m *management) GetLatestOffsetByShard(ctx context.Context, q *cospb.GetLat
 }
 
 func (m *management) restart(ctx context.Context, id string, tag *uint64) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.within)
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	lane, err := m.find(ctx, id, tag)
 	if err != nil {
@@ -120,7 +120,7 @@ func (m *management) restart(ctx context.Context, id string, tag *uint64) (bool,
 	}
 	_, err = m.subscriptions(ctx).RestartSubscription(ctx, &gestav1.RestartSubscriptionRequest{Name: id, From: "start", Lane: lane})
 	if err != nil {
-		return false, internal(err)
+		return false, internalError(err)
 	}
 	return true, nil
 }
@@ -138,7 +138,7 @@ func (m *management) RestartReadSideByShard(ctx context.Context, q *cospb.Restar
 }
 
 func (m *management) pause(ctx context.Context, id string, tag *uint64, paused bool) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.within)
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	lane, err := m.find(ctx, id, tag)
 	if err != nil {
@@ -146,7 +146,7 @@ func (m *management) pause(ctx context.Context, id string, tag *uint64, paused b
 	}
 	_, err = m.subscriptions(ctx).PauseSubscription(ctx, &gestav1.PauseSubscriptionRequest{Name: id, Paused: paused, Lane: lane})
 	if err != nil {
-		return false, internal(err)
+		return false, internalError(err)
 	}
 	return true, nil
 }
@@ -178,13 +178,13 @@ func (m *management) ResumeReadSideByShard(ctx context.Context, q *cospb.ResumeR
 // skip skips the failing event of each selected lane that has one, and waits for completion. As in Chief of State, an
 // unknown read side or tag is not an error.
 func (m *management) skip(ctx context.Context, id string, tag *uint64) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, m.within)
+	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
-	t, err := m.look(ctx, id, tag)
+	t, err := m.lookup(ctx, id, tag)
 	switch {
 	case err != nil:
 		return false, err
-	case !t.there:
+	case !t.found:
 		return true, nil
 	case t.lane != nil:
 		return m.skipIn(ctx, id, *t.lane)
@@ -197,12 +197,12 @@ func (m *management) skip(ctx context.Context, id string, tag *uint64) (bool, er
 func (m *management) skipAll(ctx context.Context, id string) (bool, error) {
 	list, err := m.subscriptions(ctx).ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: id})
 	if err != nil {
-		return false, internal(err)
+		return false, internalError(err)
 	}
 	failures := make([]error, len(list.GetLanes()))
 	var asked sync.WaitGroup
 	for i, l := range list.GetLanes() {
-		if !strings.Contains(l.GetLastError(), unreachable) {
+		if !strings.Contains(l.GetLastError(), unreachablePrefix) {
 			asked.Go(func() { _, failures[i] = m.skipIn(ctx, id, l.GetLane()) })
 		}
 	}
@@ -218,7 +218,7 @@ func (m *management) skipAll(ctx context.Context, id string) (bool, error) {
 func (m *management) skipIn(ctx context.Context, id string, lane uint32) (bool, error) {
 	_, err := m.subscriptions(ctx).SkipEvent(ctx, &gestav1.SkipEventRequest{Name: id, Lane: &lane})
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
-		return false, internal(err)
+		return false, internalError(err)
 	}
 	return true, nil
 }

@@ -40,7 +40,7 @@ func TestManagementEnds(t *testing.T) {
 	topics := gatewaytest.NewTopics()
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
 	gestav1.RegisterResourcesServer(g.Admin(), silent{})
-	m := &management{door: alone{gate: g}, within: time.Millisecond}
+	m := &management{server: alone{gate: g}, timeout: time.Millisecond}
 	ctx := within(t)
 	for name, call := range map[string]func() error{
 		"offsets": func() error {

@@ -14,16 +14,16 @@ import (
 
 // ReadSides manages the read sides of a deployment.
 type ReadSides struct {
-	enabled bool
-	all     []Definition
-	tags    int
-	behind  int // events that each entity retains after its oldest one; 0 retains all
-	log     *slog.Logger
+	enabled  bool
+	all      []Definition
+	tags     int
+	retained int // events that each entity retains after its oldest one; 0 retains all
+	log      *slog.Logger
 
-	mu    sync.Mutex
-	doors int // number of open servers
-	stop  context.CancelFunc
-	tasks sync.WaitGroup
+	mu      sync.Mutex
+	servers int // number of open servers
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup
 }
 
 // New loads the read side definitions. An error has code errs.Invalid and includes the location of the problem.
@@ -32,7 +32,7 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 	if err == nil && s.ReadSides.Enabled && len(all) == 0 {
 		log.Warn("read sides are enabled, but none is defined", "config", s.ReadSides.Config)
 	}
-	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, behind: s.Compaction.Behind(), log: log}, err
+	return &ReadSides{enabled: s.ReadSides.Enabled, all: all, tags: s.Tags, retained: s.Compaction.Behind(), log: log}, err
 }
 
 // Registrar is a gRPC server on which the management service can be registered.
@@ -45,7 +45,7 @@ type Server interface {
 // Register registers ReadSideManagerService if read sides are enabled. Call it before the server starts.
 func (r *ReadSides) Register(d Server) {
 	if r.enabled {
-		cospb.RegisterReadSideManagerServiceServer(d, &management{door: d, within: answerIn})
+		cospb.RegisterReadSideManagerServiceServer(d, &management{server: d, timeout: managementTimeout})
 	}
 }
 
@@ -53,10 +53,10 @@ func (r *ReadSides) Register(d Server) {
 func (r *ReadSides) open(g *gateway.Gateway) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.doors++; r.doors == 1 {
+	if r.servers++; r.servers == 1 {
 		ctx, stop := context.WithCancel(context.Background())
 		r.stop = stop
-		r.tasks.Go(func() { r.keepDeclaring(ctx, g) })
+		r.tasks.Go(func() { r.applyWithRetry(ctx, g) })
 	}
 }
 
@@ -64,7 +64,7 @@ func (r *ReadSides) open(g *gateway.Gateway) {
 func (r *ReadSides) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.doors--; r.doors == 0 {
+	if r.servers--; r.servers == 0 {
 		r.stop()
 		r.tasks.Wait()
 	}

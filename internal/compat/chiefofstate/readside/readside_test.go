@@ -127,7 +127,7 @@ func TestManager(t *testing.T) {
 // TestSkipOffset holds that a skip passes over the event that fails, that alone, and has done so when it answers.
 func TestSkipOffset(t *testing.T) {
 	h := &readHandler{}
-	h.answers(func(_ context.Context, q *cospb.HandleReadSideRequest) (bool, error) {
+	h.reachable(func(_ context.Context, q *cospb.HandleReadSideRequest) (bool, error) {
 		return string(q.GetEvent().GetValue()) != "bad", nil
 	})
 	at, _ := serveRead(t, h)
@@ -187,7 +187,7 @@ func TestPolicies(t *testing.T) {
 	stops, skips := &readHandler{}, &readHandler{}
 	var all []Definition
 	for id, h := range map[string]*readHandler{"stops": stops, "skips": skips} {
-		h.answers(func(_ context.Context, q *cospb.HandleReadSideRequest) (bool, error) {
+		h.reachable(func(_ context.Context, q *cospb.HandleReadSideRequest) (bool, error) {
 			return string(q.GetEvent().GetValue()) != "bad", nil
 		})
 		at, _ := serveRead(t, h)
@@ -205,7 +205,7 @@ func TestPolicies(t *testing.T) {
 	if held := d.lane("skips", 5).GetHeld(); len(held) != 1 || !held[0].GetParked() || held[0].GetRevision() != 1 {
 		t.Errorf("what was skipped is not kept: %v", held)
 	}
-	skips.answers(nil)
+	skips.reachable(nil)
 	if _, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "skips"}); err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func TestThreeNodesAtOnce(t *testing.T) {
 		var nodes sync.WaitGroup
 		for range 3 {
 			r := &ReadSides{enabled: true, all: all, tags: 9, log: slog.New(slog.DiscardHandler)}
-			nodes.Go(func() { r.keepDeclaring(within(t), gate) })
+			nodes.Go(func() { r.applyWithRetry(within(t), gate) })
 		}
 		nodes.Wait()
 	}

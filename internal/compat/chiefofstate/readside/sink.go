@@ -23,7 +23,7 @@ type handler interface {
 	// errors.
 	handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (successful bool, err error)
 	// reachable reports whether the handler accepts connections.
-	answers(ctx context.Context) bool
+	reachable(ctx context.Context) bool
 	close()
 }
 
@@ -41,18 +41,18 @@ type sink struct {
 // Open returns the subscription.Factory for `to: {chief_of_state: …}`. Its sinks connect on the first delivery.
 func Open(k chiefofstate.Keepalive) subscription.Factory {
 	if !k.Enabled {
-		k = hanging
+		k = defaultKeepalive
 	}
-	all := &connections{keepalive: k}
+	all := &connPool{keepalive: k}
 	return func(s *resource.Subscription) (subscription.Receiver, error) {
 		to := s.To.ChiefOfState
 		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http"}
 		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout)}
 		var err error
 		if at.HTTP {
-			o.handler = newOverHTTP(at)
+			o.handler = newHTTPHandler(at)
 		} else {
-			o.handler, err = newOverGRPC(at, all)
+			o.handler, err = newGRPCHandler(at, all)
 		}
 		return subscription.Receiver{Sink: o}, err
 	}
@@ -67,14 +67,14 @@ func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 		if string(events[i].View.Type) == event.Tombstone {
 			continue // Chief of State handlers have no concept of entity deletion
 		}
-		if err := o.one(ctx, &events[i]); err != nil {
+		if err := o.deliverOne(ctx, &events[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (o *sink) one(ctx context.Context, e *subscription.Event) error {
+func (o *sink) deliverOne(ctx context.Context, e *subscription.Event) error {
 	q, trace, err := o.request(e)
 	if err != nil {
 		return &subscription.Failure{Fault: subscription.FaultEvent, Code: "unreadable", Words: err.Error()}
@@ -83,49 +83,49 @@ func (o *sink) one(ctx context.Context, e *subscription.Event) error {
 	headers := append([]header{
 		{"x-cos-entity-id", chiefofstate.Plain(string(key))}, {"x-cos-event-tag", strconv.Itoa(subscription.LaneOf(key, o.tags))},
 	}, trace...)
-	within, cancel := ctx, context.CancelFunc(func() {})
+	callCtx, cancel := ctx, context.CancelFunc(func() {})
 	if o.timeout > 0 {
-		within, cancel = context.WithTimeout(ctx, o.timeout)
+		callCtx, cancel = context.WithTimeout(ctx, o.timeout)
 	}
 	defer cancel()
-	successful, err := o.handle(within, q, headers)
+	successful, err := o.handle(callCtx, q, headers)
 	switch {
 	case err == nil && successful:
 		return nil
 	case err == nil:
-		return refused("successful = false", "handler returned successful = false")
-	case within.Err() != nil && ctx.Err() == nil:
-		return o.late(ctx)
+		return eventFailure("successful = false", "handler returned successful = false")
+	case callCtx.Err() != nil && ctx.Err() == nil:
+		return o.timeoutFailure(ctx)
 	}
 	return err
 }
 
 // timeoutFailure classifies a timeout. It is attributed to the event if the handler is still reachable.
-func (o *sink) late(ctx context.Context) error {
-	words := fmt.Sprintf("no response within %s", o.timeout)
-	if o.answers(ctx) {
-		return refused("timeout", words)
+func (o *sink) timeoutFailure(ctx context.Context) error {
+	message := fmt.Sprintf("no response within %s", o.timeout)
+	if o.reachable(ctx) {
+		return eventFailure("timeout", message)
 	}
-	return away("timeout", errors.New(words+", and new connections fail"))
+	return transientFailure("timeout", errors.New(message+", and new connections fail"))
 }
 
 // eventFailure returns a failure caused by the event, to which the failure policy applies.
-func refused(code, words string) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Words: words}
+func eventFailure(code, message string) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Words: message}
 }
 
 // unreachablePrefix starts the message of every transient failure.
-const unreachable = "the handler cannot be reached: "
+const unreachablePrefix = "the handler cannot be reached: "
 
 // transientFailure returns a failure to reach the handler, which is retried indefinitely.
-func away(code string, err error) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Words: unreachable + err.Error()}
+func transientFailure(code string, err error) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Words: unreachablePrefix + err.Error()}
 }
 
 // request builds the handler request for an event. Its metadata comes from the stored state.
 func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, trace []header, err error) {
-	var of eventwire.Event
-	if err := eventwire.AliasEvent(e.View.Event, &of); err != nil {
+	var stored eventwire.Event
+	if err := eventwire.AliasEvent(e.View.Event, &stored); err != nil {
 		return nil, nil, err
 	}
 	if e.State == nil {
@@ -136,10 +136,10 @@ func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, t
 		return nil, nil, fmt.Errorf("cannot decode the event's Chief of State state: %w", err)
 	}
 	for _, name := range []string{"traceparent", "tracestate", "baggage"} {
-		if value := of.Metadata[name]; value != "" {
+		if value := stored.Metadata[name]; value != "" {
 			trace = append(trace, header{name, chiefofstate.Plain(value)})
 		}
 	}
-	what := record.Any(&gestav1.Event{Type: of.Type, Metadata: of.Metadata, Data: of.Data})
-	return &cospb.HandleReadSideRequest{Event: what, State: state.GetState(), Meta: state.GetMeta(), ReadSideId: o.id}, trace, nil
+	msg := record.Any(&gestav1.Event{Type: stored.Type, Metadata: stored.Metadata, Data: stored.Data})
+	return &cospb.HandleReadSideRequest{Event: msg, State: state.GetState(), Meta: state.GetMeta(), ReadSideId: o.id}, trace, nil
 }

@@ -134,12 +134,12 @@ func TestWhatThePolicyDecides(t *testing.T) {
 		t.Helper()
 		return faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")}))
 	}
-	h.answers(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
+	h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
 	if f := deliver(); f != subscription.FaultEvent {
 		t.Errorf("successful = false is the fault %d", f)
 	}
 	for code := codes.Canceled; code <= codes.Unauthenticated; code++ {
-		h.answers(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) {
+		h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) {
 			return false, status.Error(code, "no")
 		})
 		want := subscription.FaultEvent
@@ -150,7 +150,7 @@ func TestWhatThePolicyDecides(t *testing.T) {
 			t.Errorf("%s is the fault %d", code, f)
 		}
 	}
-	h.answers(func(ctx context.Context, _ *cospb.HandleReadSideRequest) (bool, error) {
+	h.reachable(func(ctx context.Context, _ *cospb.HandleReadSideRequest) (bool, error) {
 		<-ctx.Done()
 		return false, ctx.Err()
 	})
@@ -172,10 +172,10 @@ func TestAFrozenHandler(t *testing.T) {
 	defer l.Close()
 	host, port, _ := net.SplitHostPort(l.Addr().String())
 	number, _ := strconv.Atoi(port)
-	for _, overHTTP := range []bool{false, true} {
-		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: overHTTP}, Timeout: 50 * time.Millisecond}, 9)
+	for _, httpHandler := range []bool{false, true} {
+		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: httpHandler}, Timeout: 50 * time.Millisecond}, 9)
 		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
-			t.Errorf("by HTTP %v: it is the fault %d", overHTTP, f)
+			t.Errorf("by HTTP %v: it is the fault %d", httpHandler, f)
 		}
 	}
 }

@@ -17,32 +17,32 @@ func fromVariables(all map[string]string) (found []Definition, err error) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		setting, id, ok := strings.Cut(name, "__")
 		if !ok || id == "" || strings.Contains(id, "__") {
-			return nil, wrong(name, "missing read side ID; use the form %sHOST__ID, where ID does not contain __", prefix)
+			return nil, variableError(name, "missing read side ID; use the form %sHOST__ID, where ID does not contain __", prefix)
 		}
 		d := byID[id]
 		if d == nil {
 			d = &Definition{ID: id, AutoStart: true, Enabled: true}
 			byID[id] = d
 		}
-		if err := d.variable(setting, all[name]); err != nil {
-			return nil, wrong(name, "%w", err)
+		if err := d.setVariable(setting, all[name]); err != nil {
+			return nil, variableError(name, "%w", err)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		if err := byID[id].check(); err != nil {
-			return nil, wrong("…__"+id, "%w", err)
+			return nil, variableError("…__"+id, "%w", err)
 		}
 		found = append(found, *byID[id])
 	}
 	return found, nil
 }
 
-func wrong(name, format string, args ...any) error {
+func variableError(name, format string, args ...any) error {
 	return errs.New(errs.Invalid, "variable "+strings.ReplaceAll(prefix+name, "%", "%%")+": "+format, args...).With("field", prefix+name)
 }
 
 // setVariable applies one setting.
-func (d *Definition) variable(setting, value string) error {
+func (d *Definition) setVariable(setting, value string) error {
 	is := func(word string) bool { return strings.EqualFold(strings.TrimSpace(value), word) }
 	switch setting {
 	case "USE_TLS":
@@ -52,15 +52,15 @@ func (d *Definition) variable(setting, value string) error {
 	case "ENABLED":
 		d.Enabled = !is("false")
 	case "HOST":
-		return d.field("host")(value)
+		return d.setter("host")(value)
 	case "PORT":
-		return d.field("port")(value)
+		return d.setter("port")(value)
 	case "PROTOCOL":
-		return d.field("protocol")(value)
+		return d.setter("protocol")(value)
 	case "TIMEOUT":
-		return d.field("timeout")(value)
+		return d.setter("timeout")(value)
 	case "FAILURE_POLICY":
-		return d.field("failurePolicy")(value)
+		return d.setter("failurePolicy")(value)
 	default:
 		return errs.New(errs.Invalid, "unknown setting %.60q; use HOST, PORT, PROTOCOL, USE_TLS, TIMEOUT, AUTO_START, ENABLED or FAILURE_POLICY", setting)
 	}

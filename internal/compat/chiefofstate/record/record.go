@@ -27,8 +27,8 @@ const (
 	// typeURL is the metadata key for a type URL that cannot be derived from the event type.
 	typeURL = "type_url"
 	// unnamed is the event type used when the type URL contains no usable message name.
-	unnamed     = "google.protobuf.Any"
-	longestType = 256
+	unnamed    = "google.protobuf.Any"
+	maxTypeLen = 256
 )
 
 // Name returns the full message name in a type URL, which is the part after the last slash.
@@ -39,9 +39,9 @@ func URL(name string) string { return prefix + name }
 
 // Type returns the event or command type for a message: its full name if that is a valid type, otherwise
 // google.protobuf.Any.
-func Type(what *anypb.Any) string {
-	name := Name(what.GetTypeUrl())
-	if name == "" || len(name) > longestType || !utf8.ValidString(name) || strings.HasPrefix(name, "gesta.") {
+func Type(msg *anypb.Any) string {
+	name := Name(msg.GetTypeUrl())
+	if name == "" || len(name) > maxTypeLen || !utf8.ValidString(name) || strings.HasPrefix(name, "gesta.") {
 		return unnamed
 	}
 	return name
@@ -49,12 +49,12 @@ func Type(what *anypb.Any) string {
 
 // Event converts a Chief of State event to a Gesta event. The time comes from meta. String headers become metadata, so
 // that other tools can read them.
-func Event(id string, what *anypb.Any, meta *cospb.MetaData) *gestav1.Event {
+func Event(id string, msg *anypb.Any, meta *cospb.MetaData) *gestav1.Event {
 	e := &gestav1.Event{
-		Id: id, Type: Type(what), ContentType: Protobuf, Data: what.GetValue(), Time: meta.GetRevisionDate(), Metadata: headers(meta),
+		Id: id, Type: Type(msg), ContentType: Protobuf, Data: msg.GetValue(), Time: meta.GetRevisionDate(), Metadata: headers(meta),
 	}
-	if what.GetTypeUrl() != prefix+e.Type {
-		e.Metadata[typeURL] = what.GetTypeUrl()
+	if msg.GetTypeUrl() != prefix+e.Type {
+		e.Metadata[typeURL] = msg.GetTypeUrl()
 	}
 	return e
 }

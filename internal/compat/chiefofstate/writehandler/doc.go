@@ -32,5 +32,5 @@ func New(s *chiefofstate.Settings) (Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &overGRPC{conn: conn, client: cospb.NewWriteSideHandlerServiceClient(conn)}, nil
+	return &grpcHandler{conn: conn, client: cospb.NewWriteSideHandlerServiceClient(conn)}, nil
 }

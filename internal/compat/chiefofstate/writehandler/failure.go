@@ -14,27 +14,27 @@ import (
 const detailsKey = "grpc-status-details-bin"
 
 // mismatchPrefix starts the error that gRPC substitutes when the code in that trailer differs from the call's code.
-const mismatch = "grpc-status-details-bin mismatch: grpc-status="
+const mismatchPrefix = "grpc-status-details-bin mismatch: grpc-status="
 
 // clientError converts a handler's error to the status returned to clients. The call's code takes precedence over the
 // code in the details trailer.
-func failure(err error, trailer metadata.MD) error {
+func clientError(err error, trailer metadata.MD) error {
 	if err == nil {
 		return nil
 	}
 	s, _ := status.FromError(err)
-	rest, differ := strings.CutPrefix(s.Message(), mismatch)
+	rest, differ := strings.CutPrefix(s.Message(), mismatchPrefix)
 	detailed := trailer.Get(detailsKey)
 	if !differ || len(detailed) != 1 {
 		return s.Err()
 	}
-	told := &spb.Status{}
-	if proto.Unmarshal([]byte(detailed[0]), told) != nil {
+	st := &spb.Status{}
+	if proto.Unmarshal([]byte(detailed[0]), st) != nil {
 		return s.Err()
 	}
 	name, _, _ := strings.Cut(rest, ",")
-	told.Code = int32(codeOf(name))
-	return status.ErrorProto(told)
+	st.Code = int32(codeOf(name))
+	return status.ErrorProto(st)
 }
 
 // codeOf returns the gRPC code with the given name, or codes.Unknown.

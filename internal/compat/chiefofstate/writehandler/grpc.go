@@ -10,25 +10,25 @@ import (
 )
 
 // grpcHandler implements Handler over gRPC.
-type overGRPC struct {
+type grpcHandler struct {
 	conn   *grpc.ClientConn
 	client cospb.WriteSideHandlerServiceClient
 }
 
-func (h *overGRPC) Close() error { return h.conn.Close() }
+func (h *grpcHandler) Close() error { return h.conn.Close() }
 
-func (h *overGRPC) HandleCommand(
+func (h *grpcHandler) HandleCommand(
 	ctx context.Context, q *cospb.HandleCommandRequest, headers, trace []*cospb.Header,
 ) (*cospb.HandleCommandResponse, error) {
 	var trailer metadata.MD
 	r, err := h.client.HandleCommand(outgoing(ctx, headers, trace), q, grpc.Trailer(&trailer))
-	return r, failure(err, trailer)
+	return r, clientError(err, trailer)
 }
 
-func (h *overGRPC) HandleEvent(
+func (h *grpcHandler) HandleEvent(
 	ctx context.Context, q *cospb.HandleEventRequest, trace []*cospb.Header,
 ) (*cospb.HandleEventResponse, error) {
 	var trailer metadata.MD
 	r, err := h.client.HandleEvent(outgoing(ctx, nil, trace), q, grpc.Trailer(&trailer))
-	return r, failure(err, trailer)
+	return r, clientError(err, trailer)
 }

@@ -17,7 +17,7 @@ func outgoing(ctx context.Context, headers, trace []*cospb.Header) context.Conte
 		return ctx
 	}
 	sent := make(metadata.MD, len(headers)+len(trace))
-	for _, h := range merged(headers, trace) {
+	for _, h := range mergeHeaders(headers, trace) {
 		name := strings.ToLower(h.GetKey())
 		sent[name] = append(sent[name], headerValue(h))
 	}
@@ -25,7 +25,7 @@ func outgoing(ctx context.Context, headers, trace []*cospb.Header) context.Conte
 }
 
 // mergeHeaders returns headers followed by the trace headers that it does not already contain.
-func merged(headers, trace []*cospb.Header) []*cospb.Header {
+func mergeHeaders(headers, trace []*cospb.Header) []*cospb.Header {
 	all := slices.Clip(headers)
 	for _, t := range trace {
 		if !slices.ContainsFunc(headers, func(h *cospb.Header) bool { return strings.EqualFold(h.GetKey(), t.GetKey()) }) {

@@ -20,36 +20,36 @@ import (
 
 const (
 	// maxResponseBytes allows for two base64-encoded messages of 4 MiB plus the enclosing JSON.
-	mostAnswer = 16 << 20
+	maxResponseBytes = 16 << 20
 	// maxErrorRunes limits how much of an error response is passed on to clients.
-	mostTold    = 200
-	connections = 1024 // idle connections kept for reuse
+	maxErrorRunes = 200
+	maxIdleConns  = 1024 // idle connections kept for reuse
 )
 
 // httpHandler implements Handler over HTTP with JSON.
-type overHTTP struct {
+type httpHandler struct {
 	client *http.Client
 	base   string
 }
 
-func newHTTP(w *chiefofstate.WriteSide) *overHTTP {
-	client, base := w.Client(connections)
-	return &overHTTP{client, base + "/v1/writeside/"}
+func newHTTP(w *chiefofstate.WriteSide) *httpHandler {
+	client, base := w.Client(maxIdleConns)
+	return &httpHandler{client, base + "/v1/writeside/"}
 }
 
-func (h *overHTTP) Close() error {
+func (h *httpHandler) Close() error {
 	h.client.CloseIdleConnections()
 	return nil
 }
 
-func (h *overHTTP) HandleCommand(
+func (h *httpHandler) HandleCommand(
 	ctx context.Context, q *cospb.HandleCommandRequest, headers, trace []*cospb.Header,
 ) (*cospb.HandleCommandResponse, error) {
 	r := &cospb.HandleCommandResponse{}
-	return r, h.post(ctx, "command", "handleCommand", merged(headers, trace), q, r)
+	return r, h.post(ctx, "command", "handleCommand", mergeHeaders(headers, trace), q, r)
 }
 
-func (h *overHTTP) HandleEvent(
+func (h *httpHandler) HandleEvent(
 	ctx context.Context, q *cospb.HandleEventRequest, trace []*cospb.Header,
 ) (*cospb.HandleEventResponse, error) {
 	r := &cospb.HandleEventResponse{}
@@ -57,43 +57,43 @@ func (h *overHTTP) HandleEvent(
 }
 
 // post sends q and decodes the response into r. kind names the handler in error messages.
-func (h *overHTTP) post(ctx context.Context, what, path string, headers []*cospb.Header, q, r proto.Message) error {
+func (h *httpHandler) post(ctx context.Context, kind, path string, headers []*cospb.Header, q, r proto.Message) error {
 	body, err := jsonwire.Marshal(q)
 	if err != nil {
-		return internal(what, "request cannot be built: "+err.Error())
+		return internalError(kind, "request cannot be built: "+err.Error())
 	}
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, h.base+path, bytes.NewReader(body))
 	if err != nil {
-		return internal(what, "request cannot be built: "+err.Error())
+		return internalError(kind, "request cannot be built: "+err.Error())
 	}
-	for _, one := range headers {
-		post.Header.Add(one.GetKey(), textOf(one))
+	for _, header := range headers {
+		post.Header.Add(header.GetKey(), httpHeaderValue(header))
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set("User-Agent", "gesta")
 	post.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if an idle connection turns out to be closed
-	answer, err := h.client.Do(post)
+	resp, err := h.client.Do(post)
 	if err != nil {
-		return internal(what, reason(err))
+		return internalError(kind, reason(err))
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, mostAnswer+1))
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
-		return internal(what, "response was interrupted: "+reason(err))
-	case answer.StatusCode != http.StatusOK:
-		return internal(what, "request failed with status "+answer.Status+": "+beginning(text))
-	case len(text) > mostAnswer:
-		return internal(what, "response exceeds 16 MiB")
+		return internalError(kind, "response was interrupted: "+reason(err))
+	case resp.StatusCode != http.StatusOK:
+		return internalError(kind, "request failed with status "+resp.Status+": "+truncate(text))
+	case len(text) > maxResponseBytes:
+		return internalError(kind, "response exceeds 16 MiB")
 	}
 	if err := jsonwire.Unmarshal(text, r); err != nil {
-		return internal(what, "response cannot be decoded: "+err.Error())
+		return internalError(kind, "response cannot be decoded: "+err.Error())
 	}
 	return nil
 }
 
-func internal(what, text string) error {
-	return status.Error(codes.Internal, "HTTP "+what+" handler "+text)
+func internalError(kind, text string) error {
+	return status.Error(codes.Internal, "HTTP "+kind+" handler "+text)
 }
 
 func reason(err error) string {
@@ -103,7 +103,7 @@ func reason(err error) string {
 	return "cannot be reached: " + err.Error()
 }
 
-func textOf(h *cospb.Header) string {
+func httpHeaderValue(h *cospb.Header) string {
 	if b, ok := h.GetValue().(*cospb.Header_BytesValue); ok {
 		return base64.StdEncoding.EncodeToString(b.BytesValue)
 	}
@@ -111,7 +111,7 @@ func textOf(h *cospb.Header) string {
 }
 
 // truncate returns the first maxErrorRunes characters of text.
-func beginning(text []byte) string {
-	r := []rune(string(text[:min(len(text), 4*mostTold)]))
-	return string(r[:min(len(r), mostTold)])
+func truncate(text []byte) string {
+	r := []rune(string(text[:min(len(text), 4*maxErrorRunes)]))
+	return string(r[:min(len(r), maxErrorRunes)])
 }

@@ -313,7 +313,7 @@ func TestACallerHasGone(t *testing.T) {
 	a, begun, release := held()
 	conn := start(t, a)
 	process := func(ctx context.Context, text string) error {
-		_, err := conn.side.process(ctx, gateway.Caller{}, "e", message("test.Do", text), overGRPC(nil))
+		_, err := conn.side.process(ctx, gateway.Caller{}, "e", message("test.Do", text), grpcHeaders(nil))
 		return err
 	}
 	first := make(chan error, 1)

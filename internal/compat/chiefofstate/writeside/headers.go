@@ -12,10 +12,10 @@ import (
 )
 
 // commandIDHeader makes a command idempotent: an entity executes only one command with a given ID.
-const commandID = "x-command-id"
+const commandIDHeader = "x-command-id"
 
 // traceHeaders lists the headers of the supported trace propagation formats.
-var traces = []string{
+var traceHeaders = []string{
 	"traceparent", "tracestate", "baggage", "b3", "x-b3-traceid", "x-b3-spanid", "x-b3-parentspanid", "x-b3-sampled", "x-b3-flags",
 }
 
@@ -27,19 +27,19 @@ type request interface {
 }
 
 // grpcHeaders implements request for gRPC metadata.
-type overGRPC metadata.MD
+type grpcHeaders metadata.MD
 
-func (m overGRPC) values(name string) []string { return m[name] }
-func (m overGRPC) binary() bool                { return true }
+func (m grpcHeaders) values(name string) []string { return m[name] }
+func (m grpcHeaders) binary() bool                { return true }
 
 // commandHeaders selects the request headers to forward to the write handler and to store with the events.
-func asideOf(s *chiefofstate.WriteSide, r request) *decide.Aside {
-	return &decide.Aside{Propagated: pick(r, s.Propagated), Persisted: pick(r, s.Persisted), Trace: pick(r, traces)}
+func commandHeaders(s *chiefofstate.WriteSide, r request) *decide.Aside {
+	return &decide.Aside{Propagated: selectHeaders(r, s.Propagated), Persisted: selectHeaders(r, s.Persisted), Trace: selectHeaders(r, traceHeaders)}
 }
 
 // selectHeaders returns the named headers, ordered as in names and then as in the request. Keys are spelled as in
 // names.
-func pick(r request, names []string) (all []*cospb.Header) {
+func selectHeaders(r request, names []string) (all []*cospb.Header) {
 	for _, name := range names {
 		lower := strings.ToLower(name)
 		for _, v := range r.values(lower) {
@@ -54,7 +54,7 @@ func pick(r request, names []string) (all []*cospb.Header) {
 }
 
 // firstValue returns the first value of a header, or "" if it is absent.
-func one(r request, name string) string {
+func firstValue(r request, name string) string {
 	if all := r.values(name); len(all) > 0 {
 		return all[0]
 	}

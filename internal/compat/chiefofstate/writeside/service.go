@@ -14,24 +14,24 @@ import (
 // service implements ChiefOfStateService.
 type service struct {
 	cospb.UnimplementedChiefOfStateServiceServer
-	door *Door
+	server *Door
 }
 
 // ProcessCommand executes a command and returns the resulting state.
 func (s *service) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandRequest) (*cospb.ProcessCommandResponse, error) {
 	headers, _ := metadata.FromIncomingContext(ctx)
-	w, err := s.door.side.process(ctx, s.door.Caller(ctx), q.GetEntityId(), q.GetCommand(), overGRPC(headers))
+	w, err := s.server.side.process(ctx, s.server.Caller(ctx), q.GetEntityId(), q.GetCommand(), grpcHeaders(headers))
 	if err != nil {
-		return nil, detailed(ctx, err)
+		return nil, withDetailsTrailer(ctx, err)
 	}
 	return &cospb.ProcessCommandResponse{State: w.GetState(), Meta: w.GetMeta()}, nil
 }
 
 // GetState returns an entity's current state.
 func (s *service) GetState(ctx context.Context, q *cospb.GetStateRequest) (*cospb.GetStateResponse, error) {
-	w, err := s.door.side.state(ctx, s.door.Caller(ctx), q.GetEntityId())
+	w, err := s.server.side.state(ctx, s.server.Caller(ctx), q.GetEntityId())
 	if err != nil {
-		return nil, detailed(ctx, err)
+		return nil, withDetailsTrailer(ctx, err)
 	}
 	return &cospb.GetStateResponse{State: w.GetState(), Meta: w.GetMeta()}, nil
 }
@@ -40,15 +40,15 @@ func (s *service) GetState(ctx context.Context, q *cospb.GetStateRequest) (*cosp
 // whereas gRPC adds it only if the status has details.
 const detailsKey = "grpc-status-details-bin"
 
-func detailed(ctx context.Context, err error) error {
+func withDetailsTrailer(ctx context.Context, err error) error {
 	s := status.Convert(err)
 	if len(s.Proto().GetDetails()) > 0 {
 		return err
 	}
-	whole, bad := proto.Marshal(s.Proto())
-	if bad == nil {
+	encoded, marshalErr := proto.Marshal(s.Proto())
+	if marshalErr == nil {
 		// fails for in-process callers, which receive the error directly
-		_ = grpc.SetTrailer(ctx, metadata.Pairs(detailsKey, string(whole)))
+		_ = grpc.SetTrailer(ctx, metadata.Pairs(detailsKey, string(encoded)))
 	}
 	return err
 }

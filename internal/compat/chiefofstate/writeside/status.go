@@ -28,7 +28,7 @@ func statusOf(err error) error {
 	case errs.UnknownOutcome:
 		return status.Error(codes.DeadlineExceeded, e.Message)
 	case errs.Unavailable:
-		if stops(e) || e.Details["reason"] == "starting" {
+		if isDraining(e) || e.Details["reason"] == "starting" {
 			return status.Error(codes.Unavailable, e.Message)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 // Subscribe streams one entity's events as they are committed.
 func (s *service) Subscribe(q *cospb.SubscribeRequest, stream grpc.ServerStreamingServer[cospb.SubscribeResponse]) error {
-	if err := s.subscribes(); err != nil {
+	if err := s.checkSubscriptionsEnabled(); err != nil {
 		return err
 	}
 	if q.GetEntityId() == "" {
@@ -29,7 +29,7 @@ func (s *service) Subscribe(q *cospb.SubscribeRequest, stream grpc.ServerStreami
 
 // SubscribeAll streams the events of all entities as they are committed.
 func (s *service) SubscribeAll(q *cospb.SubscribeAllRequest, stream grpc.ServerStreamingServer[cospb.SubscribeAllResponse]) error {
-	if err := s.subscribes(); err != nil {
+	if err := s.checkSubscriptionsEnabled(); err != nil {
 		return err
 	}
 	id := cmp.Or(q.GetSubscriptionId(), live.NewID())
@@ -48,15 +48,15 @@ func (s *service) UnsubscribeAll(ctx context.Context, q *cospb.UnsubscribeAllReq
 	return &cospb.UnsubscribeAllResponse{SubscriptionId: q.GetSubscriptionId()}, s.unsubscribe(ctx, q.GetSubscriptionId())
 }
 
-func (s *service) subscribes() error {
-	if s.door.side.settings.Subscriptions {
+func (s *service) checkSubscriptionsEnabled() error {
+	if s.server.side.settings.Subscriptions {
 		return nil
 	}
 	return status.Error(codes.Unimplemented, "Subscription is not enabled; configure subscription to use streaming")
 }
 
 func (s *service) feed() *live.Feed {
-	return &live.Feed{Gate: s.door.Gate(), Limits: s.door.limits, Self: self()}
+	return &live.Feed{Gate: s.server.Gate(), Limits: s.server.limits, Self: internalCaller()}
 }
 
 // subscribe sends events until the client disconnects, the subscription is canceled or the node shuts down. It sends
@@ -64,21 +64,21 @@ func (s *service) feed() *live.Feed {
 func (s *service) subscribe(stream grpc.ServerStream, entity, id string, send func(*live.Event) error) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	defer context.AfterFunc(s.door.Draining(), cancel)()
-	err := s.feed().Subscribe(ctx, s.door.Caller(ctx), entity, id, func() error { return stream.SendHeader(nil) }, send)
+	defer context.AfterFunc(s.server.Draining(), cancel)()
+	err := s.feed().Subscribe(ctx, s.server.Caller(ctx), entity, id, func() error { return stream.SendHeader(nil) }, send)
 	switch {
 	case err == nil:
 		return nil
 	case stream.Context().Err() != nil:
 		return status.FromContextError(stream.Context().Err()).Err()
-	case s.door.Draining().Err() != nil:
+	case s.server.Draining().Err() != nil:
 		return statusOf(gateway.ErrDraining())
 	}
 	return err
 }
 
 func (s *service) unsubscribe(ctx context.Context, id string) error {
-	if err := s.subscribes(); err != nil {
+	if err := s.checkSubscriptionsEnabled(); err != nil {
 		return err
 	}
 	if id == "" {

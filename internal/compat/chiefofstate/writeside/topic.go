@@ -11,11 +11,11 @@ import (
 )
 
 // applyRetryInterval is the delay between attempts to apply the topic resources.
-const declareAgain = 200 * time.Millisecond
+const applyRetryInterval = 200 * time.Millisecond
 
 // topicResources returns the YAML of the required topics. Only the write handler may append to the entity topic. The
 // first apply also makes the cluster start storing the intermediate states of commands with multiple events.
-func topics(s *chiefofstate.Settings) string {
+func topicResources(s *chiefofstate.Settings) string {
 	text := "kind: topic\nname: " + chiefofstate.Topic + "\nwriters: handler\n"
 	if s.Subscriptions {
 		text += "---\nkind: topic\nname: " + live.Topic + "\n"
@@ -25,20 +25,20 @@ func topics(s *chiefofstate.Settings) string {
 
 // applyTopics applies the topic resources, retrying until it succeeds or ctx is done. Commands with multiple events
 // wait for it.
-func (w *WriteSide) declare(ctx context.Context, g *gateway.Gateway) {
-	resources := gestav1.NewResourcesClient(g.As(self()))
-	q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Name: "chief-of-state", Text: []byte(topics(w.settings))}}}
-	for told := false; ctx.Err() == nil; {
+func (w *WriteSide) applyTopics(ctx context.Context, g *gateway.Gateway) {
+	resources := gestav1.NewResourcesClient(g.As(internalCaller()))
+	q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Name: "chief-of-state", Text: []byte(topicResources(w.settings))}}}
+	for logged := false; ctx.Err() == nil; {
 		_, err := resources.ApplyResources(ctx, q)
 		if err == nil {
 			return
 		}
-		if !told && ctx.Err() == nil {
+		if !logged && ctx.Err() == nil {
 			w.log.Warn("failed to apply the entity topic; commands with multiple events are waiting for it", "error", err)
 		}
-		told = true
+		logged = true
 		select {
-		case <-time.After(declareAgain):
+		case <-time.After(applyRetryInterval):
 		case <-ctx.Done():
 		}
 	}

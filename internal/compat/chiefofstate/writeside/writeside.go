@@ -21,15 +21,15 @@ type WriteSide struct {
 	handler  writehandler.Handler
 	log      *slog.Logger
 
-	mu    sync.Mutex
-	gate  *gateway.Gateway
-	doors int // number of open servers
-	stop  context.CancelFunc
-	tasks sync.WaitGroup // background goroutines
+	mu      sync.Mutex
+	gate    *gateway.Gateway
+	servers int // number of open servers
+	stop    context.CancelFunc
+	tasks   sync.WaitGroup // background goroutines
 }
 
 // internalCaller returns the identity for operations that the server performs on its own behalf.
-func self() gateway.Caller {
+func internalCaller() gateway.Caller {
 	return gateway.Caller{Name: "chief-of-state", Local: true, Identity: authz.Server()}
 }
 
@@ -46,15 +46,15 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*WriteSide, error) {
 func (w *WriteSide) open(g *gateway.Gateway) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.doors++; w.doors > 1 {
+	if w.servers++; w.servers > 1 {
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	w.gate, w.stop = g, stop
-	w.tasks.Go(func() { w.declare(ctx, g) })
+	w.tasks.Go(func() { w.applyTopics(ctx, g) })
 	w.tasks.Go(func() {
 		decide.Serve(ctx, w.handler, w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-			return g.Attach(ctx, self(), hello, h)
+			return g.Attach(ctx, internalCaller(), hello, h)
 		}, w.log)
 	})
 }
@@ -63,7 +63,7 @@ func (w *WriteSide) open(g *gateway.Gateway) {
 func (w *WriteSide) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.doors--; w.doors == 0 {
+	if w.servers--; w.servers == 0 {
 		w.stop()
 		w.tasks.Wait()
 		_ = w.handler.Close()

@@ -15,27 +15,27 @@ import (
 var errNoEffect = errors.New("has no effect")
 
 // maxDuration is the limit to which parsed durations are clamped.
-const longest = 10 * 365 * 24 * time.Hour
+const maxDuration = 10 * 365 * 24 * time.Hour
 
-func verbatim(at *string) variable { return func(v string) error { *at = v; return nil } }
+func verbatim(dst *string) setter { return func(v string) error { *dst = v; return nil } }
 
-func text(at *string) variable {
-	return func(v string) error { *at = strings.TrimSpace(v); return nil }
+func text(dst *string) setter {
+	return func(v string) error { *dst = strings.TrimSpace(v); return nil }
 }
 
 // choice returns a setter that accepts a key of words, ignoring case.
-func choice[T any](at *T, words map[string]T) variable {
+func choice[T any](dst *T, words map[string]T) setter {
 	return func(v string) error {
 		one, known := words[strings.ToLower(strings.TrimSpace(v))]
 		if !known {
-			return fmt.Errorf("invalid value %q: must be one of %s", v, strings.Join(sorted(words), ", "))
+			return fmt.Errorf("invalid value %q: must be one of %s", v, strings.Join(sortedKeys(words), ", "))
 		}
-		*at = one
+		*dst = one
 		return nil
 	}
 }
 
-func sorted[T any](words map[string]T) (all []string) {
+func sortedKeys[T any](words map[string]T) (all []string) {
 	for w := range words {
 		all = append(all, w)
 	}
@@ -43,39 +43,39 @@ func sorted[T any](words map[string]T) (all []string) {
 	return all
 }
 
-func boolean(at *bool) variable {
-	return choice(at, map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false})
+func boolean(dst *bool) setter {
+	return choice(dst, map[string]bool{"true": true, "yes": true, "on": true, "false": false, "no": false, "off": false})
 }
 
 // trueUnlessFalse returns a setter that treats every value except "false" as true.
-func lenient(at *bool) variable {
-	return func(v string) error { *at = !strings.EqualFold(strings.TrimSpace(v), "false"); return nil }
+func trueUnlessFalse(dst *bool) setter {
+	return func(v string) error { *dst = !strings.EqualFold(strings.TrimSpace(v), "false"); return nil }
 }
 
-func list(at *[]string) variable {
+func list(dst *[]string) setter {
 	return func(v string) error {
-		*at = nil
+		*dst = nil
 		for one := range strings.SplitSeq(v, ",") {
 			if one = strings.TrimSpace(one); one != "" {
-				*at = append(*at, one)
+				*dst = append(*dst, one)
 			}
 		}
 		return nil
 	}
 }
 
-func port(at *int) variable {
+func port(dst *int) setter {
 	return func(v string) error {
 		n, err := strconv.ParseUint(strings.TrimSpace(v), 10, 16)
 		if err != nil {
 			return fmt.Errorf("invalid port %q: must be a number up to 65535", v)
 		}
-		*at = int(n)
+		*dst = int(n)
 		return nil
 	}
 }
 
-func positive(at *int) variable {
+func positive(dst *int) setter {
 	return func(v string) error {
 		n, err := strconv.Atoi(strings.TrimSpace(v))
 		switch {
@@ -84,21 +84,21 @@ func positive(at *int) variable {
 		case n < 1:
 			return errNoEffect
 		}
-		*at = n
+		*dst = n
 		return nil
 	}
 }
 
 // Larger snapshot intervals and counts are clamped to these limits.
 const (
-	mostEvery  = 1_000_000
-	mostRetain = 100
+	maxSnapshotInterval = 1_000_000
+	maxSnapshots        = 100
 )
 
-func atMost(at *int, most int) variable {
+func clamped(dst *int, limit int) setter {
 	return func(v string) error {
-		err := positive(at)(v)
-		*at = min(*at, most)
+		err := positive(dst)(v)
+		*dst = min(*dst, limit)
 		return err
 	}
 }
@@ -114,18 +114,18 @@ var units = map[string]time.Duration{
 	"d": 24 * time.Hour, "day": 24 * time.Hour, "days": 24 * time.Hour,
 }
 
-func seconds(at *time.Duration) variable { return duration(at, time.Second) }
+func seconds(dst *time.Duration) setter { return duration(dst, time.Second) }
 
-func milliseconds(at *time.Duration) variable { return duration(at, time.Millisecond) }
+func milliseconds(dst *time.Duration) setter { return duration(dst, time.Millisecond) }
 
 // duration returns a setter for a number with an optional unit, which defaults to defaultUnit.
-func duration(at *time.Duration, bare time.Duration) variable {
+func duration(dst *time.Duration, defaultUnit time.Duration) setter {
 	return func(v string) error {
 		v = strings.TrimSpace(v)
 		number := strings.TrimRightFunc(v, unicode.IsLetter)
 		unit, known := units[v[len(number):]]
 		if len(number) == len(v) {
-			unit, known = bare, true
+			unit, known = defaultUnit, true
 		}
 		n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 		switch {
@@ -134,26 +134,26 @@ func duration(at *time.Duration, bare time.Duration) variable {
 		case n*float64(unit) < 1:
 			return errNoEffect
 		}
-		*at = time.Duration(min(n*float64(unit), float64(longest)))
+		*dst = time.Duration(min(n*float64(unit), float64(maxDuration)))
 		return nil
 	}
 }
 
 // level returns a setter that maps Chief of State's log levels to the node's.
-func level(at *string) variable {
-	return mapped(at, map[string]string{
+func level(dst *string) setter {
+	return mapped(dst, map[string]string{
 		"trace": "debug", "all": "debug", "debug": "debug", "info": "info", "warn": "warn", "warning": "warn", "error": "error", "off": "error",
 	})
 }
 
-func style(at *string) variable {
-	return mapped(at, map[string]string{"json": "json", "standard": "text", "simple": "text"})
+func style(dst *string) setter {
+	return mapped(dst, map[string]string{"json": "json", "standard": "text", "simple": "text"})
 }
 
 // mapped is like choice, but returns errNoEffect for an unknown value.
-func mapped(at *string, words map[string]string) variable {
+func mapped(dst *string, words map[string]string) setter {
 	return func(v string) error {
-		if choice(at, words)(v) != nil {
+		if choice(dst, words)(v) != nil {
 			return errNoEffect
 		}
 		return nil

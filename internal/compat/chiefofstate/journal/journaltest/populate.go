@@ -55,11 +55,11 @@ func (j *Journal) Use(ctx context.Context, entities, events int) error {
 		if err := j.Skip(ctx, 3); err != nil {
 			return err
 		}
-		if err := j.handled(ctx, "half", j.Shards); err != nil {
+		if err := j.catchUp(ctx, "half", j.Shards); err != nil {
 			return err
 		}
 	}
-	if err := j.odd(ctx); err != nil {
+	if err := j.writeEdgeCases(ctx); err != nil {
 		return err
 	}
 	for e := 0; e < entities; e += 3 {
@@ -71,20 +71,20 @@ func (j *Journal) Use(ctx context.Context, entities, events int) error {
 			return err
 		}
 	}
-	if err := j.handled(ctx, "all", j.Shards); err != nil {
+	if err := j.catchUp(ctx, "all", j.Shards); err != nil {
 		return err
 	}
-	if err := j.handled(ctx, "some", j.Shards/2); err != nil {
+	if err := j.catchUp(ctx, "some", j.Shards/2); err != nil {
 		return err
 	}
-	if err := j.handled(ctx, "paused", j.Shards); err != nil {
+	if err := j.catchUp(ctx, "paused", j.Shards); err != nil {
 		return err
 	}
 	return j.Pause(ctx, "paused", 1, true)
 }
 
 // writeEdgeCases writes events with unusual IDs, type URLs, headers and sizes.
-func (j *Journal) odd(ctx context.Context) error {
+func (j *Journal) writeEdgeCases(ctx context.Context) error {
 	large := Any(string(bytes.Repeat([]byte("x"), 700_000)))
 	other := &anypb.Any{TypeUrl: "example.com/types/bank.Opened", Value: []byte{8, 1}}
 	var all []Entry
@@ -99,7 +99,7 @@ func (j *Journal) odd(ctx context.Context) error {
 }
 
 // catchUp marks all current events as handled by a read side, for tags 0 to tags-1.
-func (j *Journal) handled(ctx context.Context, readSide string, tags int) error {
+func (j *Journal) catchUp(ctx context.Context, readSide string, tags int) error {
 	for tag := range tags {
 		var at int64
 		err := j.db.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(max(event_id), 0) FROM %s.event_tag WHERE tag = $1",

@@ -14,32 +14,32 @@ import (
 )
 
 // retryInterval is the delay between retries and between polls.
-const tryAgain = 100 * time.Millisecond
+const retryInterval = 100 * time.Millisecond
 
 // errLoading indicates that the initial read of the topic is progressing normally.
-var errReading = errors.New("initial read is in progress")
+var errLoading = errors.New("initial read is in progress")
 
 // topicResource is the JSON form of the topic's resource.
-type declaration struct {
+type topicResource struct {
 	Kind  string              `json:"kind"`
 	Name  string              `json:"name"`
 	Kafka resource.KafkaTopic `json:"kafka"`
 }
 
 // load applies the topic resource and waits until ingestion has caught up with Kafka. It retries until ctx is done.
-func (d *Door) follow(ctx context.Context) error {
-	for said := ""; ; {
-		err := d.declare(ctx)
+func (d *Door) load(ctx context.Context) error {
+	for lastLogged := ""; ; {
+		err := d.applyTopic(ctx)
 		if err == nil {
-			err = d.caughtUp(ctx)
+			err = d.checkCaughtUp(ctx)
 		}
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
-		d.waits.Store(&err)
-		if text := err.Error(); text != said && !errors.Is(err, errReading) {
+		d.loadErr.Store(&err)
+		if text := err.Error(); text != lastLogged && !errors.Is(err, errLoading) {
 			d.log.Warn("topic is not fully loaded; the port stays closed until it is", "topic", d.s.Topic, "error", text)
-			said = text
+			lastLogged = text
 		}
 		if err := pause(ctx); err != nil {
 			return err
@@ -49,7 +49,7 @@ func (d *Door) follow(ctx context.Context) error {
 
 func pause(ctx context.Context) error {
 	select {
-	case <-time.After(tryAgain):
+	case <-time.After(retryInterval):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -58,19 +58,19 @@ func pause(ctx context.Context) error {
 
 // applyTopic applies the topic resource described by the settings. An existing resource keeps its partitioner. A new
 // one uses BKES's partitioner if the Kafka topic is empty; otherwise the partitioner is inferred from the records.
-func (d *Door) declare(ctx context.Context) error {
-	if d.declared {
+func (d *Door) applyTopic(ctx context.Context) error {
+	if d.applied {
 		return nil
 	}
-	resources := gestav1.NewResourcesClient(d.Gate().As(self()))
-	t := declaration{Kind: "topic", Name: d.s.name(), Kafka: resource.KafkaTopic{
+	resources := gestav1.NewResourcesClient(d.Gate().As(internalCaller()))
+	t := topicResource{Kind: "topic", Name: d.s.name(), Kafka: resource.KafkaTopic{
 		KafkaCluster: resource.KafkaCluster{Brokers: d.s.Brokers}, Topic: d.s.Topic, TransactionalID: d.s.Topic + ".bkes",
 	}}
-	there, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: t.Kind, Name: t.Name})
+	existing, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: t.Kind, Name: t.Name})
 	switch errs.CodeOf(err) {
 	case "":
-		var was declaration
-		if err := json.Unmarshal(there.GetResource().GetSpecJson(), &was); err != nil {
+		var was topicResource
+		if err := json.Unmarshal(existing.GetResource().GetSpecJson(), &was); err != nil {
 			return fmt.Errorf("cannot decode topic resource: %w", err)
 		}
 		t.Kafka.Partitioner = was.Kafka.Partitioner
@@ -100,13 +100,13 @@ func (d *Door) declare(ctx context.Context) error {
 			d.log.Info("applied topic resource", "topic", d.s.Topic, "note", note)
 		}
 	}
-	d.declared = true
+	d.applied = true
 	return nil
 }
 
 // checkCaughtUp returns nil once ingestion has caught up, and otherwise an error that describes its status.
-func (d *Door) caughtUp(ctx context.Context) error {
-	all, err := gestav1.NewSourcesClient(d.Gate().As(self())).ListSources(ctx, &gestav1.ListSourcesRequest{})
+func (d *Door) checkCaughtUp(ctx context.Context) error {
+	all, err := gestav1.NewSourcesClient(d.Gate().As(internalCaller())).ListSources(ctx, &gestav1.ListSourcesRequest{})
 	if err != nil {
 		return err
 	}
@@ -118,8 +118,8 @@ func (d *Door) caughtUp(ctx context.Context) error {
 		case s.GetReason() != "":
 			return errs.New(errs.Unavailable, "%s", s.GetReason())
 		case s.GetRowsTotal() > 0:
-			return fmt.Errorf("%w: %d of %d records", errReading, s.GetRowsRead(), s.GetRowsTotal())
+			return fmt.Errorf("%w: %d of %d records", errLoading, s.GetRowsRead(), s.GetRowsTotal())
 		}
 	}
-	return errReading
+	return errLoading
 }

@@ -18,15 +18,15 @@ import (
 
 // Topic tracks the initial load of the Kafka topic that the node serves.
 type Topic struct {
-	s     *Settings
-	log   *slog.Logger
-	waits atomic.Pointer[error] // why the topic has not caught up yet
-	whole chan struct{}         // closed once it has caught up
+	s       *Settings
+	log     *slog.Logger
+	loadErr atomic.Pointer[error] // why the topic has not caught up yet
+	loaded  chan struct{}         // closed once it has caught up
 }
 
 // New returns a Topic. Loading starts when its server is opened.
 func New(s *Settings, log *slog.Logger) *Topic {
-	return &Topic{s: s, log: log, whole: make(chan struct{})}
+	return &Topic{s: s, log: log, loaded: make(chan struct{})}
 }
 
 // Server serves the BKES API.
@@ -35,22 +35,22 @@ type Door struct {
 	*Topic
 	limits *limits.Limits
 
-	declared bool // accessed only by the load goroutine
-	life     context.Context
-	end      context.CancelFunc
-	tasks    sync.WaitGroup
+	applied bool // accessed only by the load goroutine
+	ctx     context.Context
+	cancel  context.CancelFunc
+	tasks   sync.WaitGroup
 }
 
 // NewServer returns the topic's server, which has not been started. Call it only once.
 func (t *Topic) Door(o rpc.Options) *Door {
 	d := &Door{Server: rpc.New(o), Topic: t, limits: o.Limits}
-	d.life, d.end = context.WithCancel(context.Background())
-	bkespb.RegisterBkesServer(d, &service{door: d})
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	bkespb.RegisterBkesServer(d, &service{server: d})
 	return d
 }
 
 // internalCaller returns the identity with which the server applies the topic resource.
-func self() gateway.Caller {
+func internalCaller() gateway.Caller {
 	return gateway.Caller{Name: "bkes", Local: true, Identity: authz.Server()}
 }
 
@@ -59,8 +59,8 @@ func (d *Door) Open(g *gateway.Gateway) {
 	d.Server.Open(g)
 	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
 	d.tasks.Go(func() {
-		if d.follow(d.life) == nil {
-			close(d.whole)
+		if d.load(d.ctx) == nil {
+			close(d.loaded)
 		}
 	})
 }
@@ -73,8 +73,8 @@ func (d *Door) Serve(l net.Listener) error {
 		return err
 	}
 	select {
-	case <-d.whole:
-	case <-d.life.Done():
+	case <-d.loaded:
+	case <-d.ctx.Done():
 		return nil
 	}
 	l, err := d.listen(at)
@@ -93,7 +93,7 @@ func (d *Door) listen(at string) (net.Listener, error) {
 			return l, err
 		}
 		d.log.Warn("another process bound the port while the topic was loading; stop that process", "addr", at)
-		if pause(d.life) != nil {
+		if pause(d.ctx) != nil {
 			return nil, nil
 		}
 	}
@@ -103,11 +103,11 @@ func (d *Door) listen(at string) (net.Listener, error) {
 func (t *Topic) Check() gateway.Check {
 	c := gateway.Check{Name: "kafka_topic"}
 	select {
-	case <-t.whole:
+	case <-t.loaded:
 		c.OK = true
 	default:
 		c.Reason = "Kafka topic " + t.s.Topic + " is not fully loaded"
-		if why := t.waits.Load(); why != nil {
+		if why := t.loadErr.Load(); why != nil {
 			c.Reason += ": " + (*why).Error()
 		}
 	}
@@ -116,7 +116,7 @@ func (t *Topic) Check() gateway.Check {
 
 // Close stops loading and waits for in-flight calls.
 func (d *Door) Close(ctx context.Context) error {
-	d.end()
+	d.cancel()
 	err := d.Server.Close(ctx)
 	d.tasks.Wait()
 	return err

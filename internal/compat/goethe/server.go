@@ -18,18 +18,18 @@ import (
 
 const (
 	// maxStreams limits concurrent streams per connection. A program may open one for each of many consumers.
-	mostStreams = 2048
+	maxStreams = 2048
 	// maxMessageBytes is Goethe's message size limit.
-	largest = 4 * limits.MiB
+	maxMessageBytes = 4 * limits.MiB
 )
 
 // Server serves the Goethe API.
 type Door struct {
 	*rpc.Server
-	limits  *limits.Limits
-	metrics *Metrics
-	marks   *bookmarks   // set by Open
-	waiting atomic.Int64 // number of consumers waiting for an event
+	limits      *limits.Limits
+	metrics     *Metrics
+	checkpoints *checkpoints // set by Open
+	waiting     atomic.Int64 // number of consumers waiting for an event
 
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
@@ -38,17 +38,17 @@ type Door struct {
 // New returns a server that has not been started. It records its metrics in m.
 func New(o rpc.Options, m *Metrics) *Door {
 	o.Status = statusOf
-	o.MaxClientStreams, o.Window, o.MaxRecvSize = mostStreams, 64*limits.KiB, max(largest, o.Limits.EventBytes+8*limits.KiB)
+	o.MaxClientStreams, o.Window, o.MaxRecvSize = maxStreams, 64*limits.KiB, max(maxMessageBytes, o.Limits.EventBytes+8*limits.KiB)
 	d := &Door{limits: o.Limits, metrics: m, Server: rpc.New(o)}
-	goethepb.RegisterGoetheServer(d, &service{door: d})
+	goethepb.RegisterGoetheServer(d, &service{server: d})
 	return d
 }
 
 // Open starts accepting calls.
 func (d *Door) Open(g *gateway.Gateway) {
 	ctx, stop := context.WithCancel(context.Background())
-	d.marks, d.stop = newBookmarks(g), stop
-	d.tasks.Go(func() { d.marks.run(ctx) })
+	d.checkpoints, d.stop = newCheckpoints(g), stop
+	d.tasks.Go(func() { d.checkpoints.run(ctx) })
 	d.metrics.open(g)
 	d.Server.Open(g)
 }
@@ -61,27 +61,27 @@ func (d *Door) Close(ctx context.Context) error {
 	}
 	d.stop()
 	d.tasks.Wait()
-	return errors.Join(err, d.marks.saveAll(ctx))
+	return errors.Join(err, d.checkpoints.saveAll(ctx))
 }
 
 type service struct {
 	goethepb.UnimplementedGoetheServer
-	door *Door
+	server *Door
 }
 
 // Consume streams a topic's events to a consumer.
 func (s *service) Consume(stream goethepb.Goethe_ConsumeServer) error {
-	call := s.door.metrics.call("Consume", "bidi_stream")
-	err := statusOf(s.door.consume(&countedStream{stream, call}))
+	call := s.server.metrics.call("Consume", "bidi_stream")
+	err := statusOf(s.server.consume(&countedStream{stream, call}))
 	call.end(err)
 	return err
 }
 
 // Produce appends an event to a topic.
 func (s *service) Produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event, error) {
-	call := s.door.metrics.call("Produce", "unary")
+	call := s.server.metrics.call("Produce", "unary")
 	call.received()
-	stored, err := s.door.produce(ctx, e)
+	stored, err := s.server.produce(ctx, e)
 	err = statusOf(err)
 	if err == nil {
 		call.sent()
@@ -92,7 +92,7 @@ func (s *service) Produce(ctx context.Context, e *goethepb.Event) (*goethepb.Eve
 
 const (
 	// produceTimeout applies if the client sets no deadline.
-	produceWithin = time.Minute
+	produceTimeout = time.Minute
 	// eventType is the type of all events produced through this API.
 	eventType = "GoetheEvent"
 )
@@ -117,16 +117,16 @@ func (d *Door) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event,
 	}
 	if _, ends := ctx.Deadline(); !ends {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, produceWithin)
+		ctx, cancel = context.WithTimeout(ctx, produceTimeout)
 		defer cancel()
 	}
 	began := time.Now()
 	var stored event.Outcome
-	err = patiently(ctx, func() error {
+	err = withRetry(ctx, func() error {
 		stored, _, err = d.Gate().Append(ctx, d.Caller(ctx), commit)
 		return err
 	})
-	d.metrics.appended(topic, time.Since(began), err)
+	d.metrics.observeAppend(topic, time.Since(began), err)
 	if err != nil {
 		return nil, err
 	}

@@ -17,13 +17,13 @@ import (
 
 const (
 	// callerName is the internal caller that applies the read side subscriptions.
-	self = "chief-of-state"
+	callerName = "chief-of-state"
 	// applyRetryInterval is the delay between attempts to apply the resources.
-	declareAgain = 200 * time.Millisecond
+	applyRetryInterval = 200 * time.Millisecond
 	// policyRetryInterval is the delay between delivery attempts under a failure policy, and defaultRetryInterval the
 	// delay without one.
-	between = "5s"
-	forever = "1s"
+	policyRetryInterval  = "5s"
+	defaultRetryInterval = "1s"
 )
 
 // Spec returns the subscription that implements the read side. Its resource name is the read side's ID.
@@ -38,12 +38,12 @@ func (d *Definition) Spec(tags int) *resource.Subscription {
 		s.To.ChiefOfState.Protocol = "http"
 	}
 	s.OnError = map[string]string{stop: resource.Stop, replayStop: resource.Stop, skip: resource.ParkEvent, replaySkip: resource.ParkEvent, "": resource.Wait}[d.Policy]
-	attempts, every := 1, between
+	attempts, every := 1, policyRetryInterval
 	switch d.Policy {
 	case replayStop, replaySkip:
 		attempts = 6
 	case "":
-		every = forever
+		every = defaultRetryInterval
 	}
 	pause, _ := resource.ParseDuration(every)
 	s.Retry = &resource.Retry{Attempts: attempts, Every: pause}
@@ -51,34 +51,34 @@ func (d *Definition) Spec(tags int) *resource.Subscription {
 }
 
 // applyWithRetry applies the read side subscriptions, retrying until it succeeds or ctx is done.
-func (r *ReadSides) keepDeclaring(ctx context.Context, g *gateway.Gateway) {
-	conn := g.As(gateway.Caller{Name: self, Local: true, Identity: authz.Server()})
-	c := declaring{ReadSides: r, resources: gestav1.NewResourcesClient(conn), subscriptions: gestav1.NewSubscriptionsClient(conn)}
-	for told := ""; ctx.Err() == nil; {
-		err := c.declare(ctx)
+func (r *ReadSides) applyWithRetry(ctx context.Context, g *gateway.Gateway) {
+	conn := g.As(gateway.Caller{Name: callerName, Local: true, Identity: authz.Server()})
+	c := reconciler{ReadSides: r, resources: gestav1.NewResourcesClient(conn), subscriptions: gestav1.NewSubscriptionsClient(conn)}
+	for lastLogged := ""; ctx.Err() == nil; {
+		err := c.apply(ctx)
 		if err == nil {
 			return
 		}
 		// conflicts are expected: other nodes apply the same resources
-		if ctx.Err() == nil && err.Error() != told && errs.CodeOf(err) != errs.Conflict {
+		if ctx.Err() == nil && err.Error() != lastLogged && errs.CodeOf(err) != errs.Conflict {
 			r.log.Warn("failed to apply read side subscriptions; retrying", "error", err)
-			told = err.Error()
+			lastLogged = err.Error()
 		}
 		select {
-		case <-time.After(declareAgain):
+		case <-time.After(applyRetryInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
 // reconciler makes the cluster's subscriptions match the read side definitions.
-type declaring struct {
+type reconciler struct {
 	*ReadSides
 	resources     gestav1.ResourcesClient
 	subscriptions gestav1.SubscriptionsClient
 }
 
-func (c *declaring) declare(ctx context.Context) error {
+func (c *reconciler) apply(ctx context.Context) error {
 	list, err := c.resources.ListResources(ctx, &gestav1.ListResourcesRequest{Kind: resource.KindSubscription})
 	if err != nil {
 		return err
@@ -86,23 +86,23 @@ func (c *declaring) declare(ctx context.Context) error {
 	// force, because a handler may start after its read side
 	q := &gestav1.ApplyResourcesRequest{Force: true, Expect: &list.Change}
 	for i := range c.all {
-		spec, err := c.next(ctx, &c.all[i], list.GetResources())
+		spec, err := c.desiredSpec(ctx, &c.all[i], list.GetResources())
 		if err != nil {
 			return err
 		}
-		if err := add(q, c.all[i].ID, spec); err != nil {
+		if err := addSubscription(q, c.all[i].ID, spec); err != nil {
 			return err
 		}
 	}
 	for _, known := range list.GetResources() {
-		if spec := c.gone(known); spec != nil {
+		if spec := c.disabledSpec(known); spec != nil {
 			c.log.Info("read side is no longer defined; disabling it and keeping its checkpoint", "read_side", known.GetName())
-			if err := add(q, known.GetName(), spec); err != nil {
+			if err := addSubscription(q, known.GetName(), spec); err != nil {
 				return err
 			}
 		}
 	}
-	if err := c.compact(ctx, q); err != nil {
+	if err := c.addCompaction(ctx, q); err != nil {
 		return err
 	}
 	if len(q.GetFiles()) == 0 {
@@ -113,7 +113,7 @@ func (c *declaring) declare(ctx context.Context) error {
 }
 
 // addSubscription adds a subscription to q. It is encoded as JSON, which is valid YAML.
-func add(q *gestav1.ApplyResourcesRequest, name string, spec *resource.Subscription) error {
+func addSubscription(q *gestav1.ApplyResourcesRequest, name string, spec *resource.Subscription) error {
 	text, err := json.Marshal(struct {
 		Kind string `json:"kind"`
 		Name string `json:"name"`
@@ -124,7 +124,7 @@ func add(q *gestav1.ApplyResourcesRequest, name string, spec *resource.Subscript
 }
 
 // parseReadSide returns the subscription in r, or nil if r is not a read side.
-func read(r *gestav1.Resource) *resource.Subscription {
+func parseReadSide(r *gestav1.Resource) *resource.Subscription {
 	body, err := resource.Parse(resource.KindSubscription, r.GetSpecJson())
 	if err != nil {
 		return nil
@@ -136,16 +136,16 @@ func read(r *gestav1.Resource) *resource.Subscription {
 }
 
 // desiredSpec returns the subscription to apply for d, given the existing subscriptions.
-func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Resource) (*resource.Subscription, error) {
+func (c *reconciler) desiredSpec(ctx context.Context, d *Definition, known []*gestav1.Resource) (*resource.Subscription, error) {
 	spec := d.Spec(c.tags)
-	if c.behind > 0 {
-		spec.Hold = always
+	if c.retained > 0 {
+		spec.Hold = unlimitedHold
 	}
 	i := slices.IndexFunc(known, func(r *gestav1.Resource) bool { return r.GetName() == d.ID })
 	if i < 0 {
 		return spec, nil
 	}
-	was := read(known[i])
+	was := parseReadSide(known[i])
 	if was == nil {
 		return nil, errs.New(errs.Exists, "subscription %s already exists and is not a read side; delete it, or use another read side ID", d.ID)
 	}
@@ -154,7 +154,7 @@ func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Re
 		return spec, nil
 	}
 	var err error
-	if spec.From, err = c.lowest(ctx, d.ID); spec.From == was.From {
+	if spec.From, err = c.minCheckpoint(ctx, d.ID); spec.From == was.From {
 		spec.From = "time:1970-01-01" // equivalent to "start"; the lanes restart only if From changes
 	}
 	return spec, err
@@ -162,7 +162,7 @@ func (c *declaring) next(ctx context.Context, d *Definition, known []*gestav1.Re
 
 // minCheckpoint returns the position up to which all tags of a read side have been handled. Delivery restarts there
 // when the number of tags changes, because entities then move between tags.
-func (c *declaring) lowest(ctx context.Context, name string) (from string, err error) {
+func (c *reconciler) minCheckpoint(ctx context.Context, name string) (from string, err error) {
 	list, err := c.subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: name})
 	if err != nil {
 		return "", err
@@ -186,9 +186,9 @@ func (c *declaring) lowest(ctx context.Context, name string) (from string, err e
 
 // disabledSpec returns a disabled copy of a read side that is no longer defined, or nil if r needs no change. A
 // subscription whose name differs from its read side ID was created by an operator and is left alone.
-func (c *declaring) gone(r *gestav1.Resource) *resource.Subscription {
+func (c *reconciler) disabledSpec(r *gestav1.Resource) *resource.Subscription {
 	defined := slices.ContainsFunc(c.all, func(d Definition) bool { return d.ID == r.GetName() })
-	spec := read(r)
+	spec := parseReadSide(r)
 	if defined || spec == nil || spec.Disabled || spec.To.ChiefOfState.ReadSide != r.GetName() {
 		return nil
 	}

@@ -15,7 +15,7 @@ type Door interface {
 }
 
 // delayedServer wraps a server that opens later than its node.
-type held struct {
+type delayedServer struct {
 	Door
 	p     *Opening
 	ended chan struct{} // closed when Open's goroutine exits; nil until Open is called
@@ -23,20 +23,20 @@ type held struct {
 
 // Hold wraps a server so that it opens only when no events are missing. Call it before the node starts.
 func (p *Opening) Hold(d Door) Door {
-	p.closed.Add(1)
-	return &held{Door: d, p: p}
+	p.pending.Add(1)
+	return &delayedServer{Door: d, p: p}
 }
 
 // Open returns immediately, and opens the wrapped server once no events are missing.
-func (h *held) Open(g *gateway.Gateway) {
+func (h *delayedServer) Open(g *gateway.Gateway) {
 	h.ended = make(chan struct{})
-	h.p.begin(g)
+	h.p.start(g)
 	go func() {
 		defer close(h.ended)
 		select {
 		case <-h.p.open:
 			h.Door.Open(g)
-			if h.p.closed.Add(-1) == 0 {
+			if h.p.pending.Add(-1) == 0 {
 				h.p.o.Logger.Info("serving Chief of State clients")
 			}
 		case <-h.p.ctx.Done():
@@ -45,8 +45,8 @@ func (h *held) Open(g *gateway.Gateway) {
 }
 
 // Close closes the wrapped server, even if it never opened.
-func (h *held) Close(ctx context.Context) error {
-	h.p.end()
+func (h *delayedServer) Close(ctx context.Context) error {
+	h.p.shutdown()
 	if h.ended != nil {
 		<-h.ended
 	}
@@ -54,14 +54,14 @@ func (h *held) Close(ctx context.Context) error {
 }
 
 // SetReady forwards the node's readiness to the wrapped server, if it supports that.
-func (h *held) SetReady(ready bool) {
+func (h *delayedServer) SetReady(ready bool) {
 	if d, ok := h.Door.(interface{ SetReady(bool) }); ok {
 		d.SetReady(ready)
 	}
 }
 
 // Connections returns the number of connected clients.
-func (h *held) Connections() int {
+func (h *delayedServer) Connections() int {
 	if d, ok := h.Door.(interface{ Connections() int }); ok {
 		return d.Connections()
 	}

@@ -22,7 +22,7 @@ type Door struct {
 func (w *WriteSide) GRPC(o rpc.Options) *Door {
 	o.Status, o.Foreign = statusOf, true
 	d := &Door{Server: rpc.New(o), side: w, limits: o.Limits}
-	cospb.RegisterChiefOfStateServiceServer(d, &service{door: d})
+	cospb.RegisterChiefOfStateServiceServer(d, &service{server: d})
 	return d
 }
 

@@ -23,39 +23,39 @@ import (
 )
 
 // maxBodyBytes allows for a base64-encoded message of 4 MiB plus the enclosing JSON.
-const mostBody = 8 * limits.MiB
+const maxBodyBytes = 8 * limits.MiB
 
 const typeJSON = "application/json"
 
 // httpHeaders implements request for HTTP headers, whose values are always strings.
-type overHTTP http.Header
+type httpHeaders http.Header
 
-func (h overHTTP) values(name string) []string { return http.Header(h).Values(name) }
-func (h overHTTP) binary() bool                { return false }
+func (h httpHeaders) values(name string) []string { return http.Header(h).Values(name) }
+func (h httpHeaders) binary() bool                { return false }
 
 // routes returns the request router. It matches the escaped path, so an entity ID may contain encoded slashes and dots.
 func (d *Web) routes() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for _, one := range []struct {
+		for _, route := range []struct {
 			method, before, after string
 			call                  func(http.ResponseWriter, *http.Request, string)
 		}{
 			{http.MethodPost, "/v1/commands/", "/process", d.process},
 			{http.MethodGet, "/v1/entities/", "/state", d.state},
 		} {
-			id, ok := between(r.URL.EscapedPath(), one.before, one.after)
+			id, ok := pathSegment(r.URL.EscapedPath(), route.before, route.after)
 			switch {
 			case !ok:
-			case r.Method != one.method:
-				w.Header().Set("Allow", one.method)
-				http.Error(w, "HTTP method not allowed, supported methods: "+one.method, http.StatusMethodNotAllowed)
+			case r.Method != route.method:
+				w.Header().Set("Allow", route.method)
+				http.Error(w, "HTTP method not allowed, supported methods: "+route.method, http.StatusMethodNotAllowed)
 				return
 			case !d.opened.Load():
 				_, checks := d.o.Starting.Ready()
-				fail(w, http.StatusServiceUnavailable, status.Error(codes.Unavailable, gateway.ErrStarting(checks).Error()))
+				writeError(w, http.StatusServiceUnavailable, status.Error(codes.Unavailable, gateway.ErrStarting(checks).Error()))
 				return
 			default:
-				one.call(w, r, id)
+				route.call(w, r, id)
 				return
 			}
 		}
@@ -64,7 +64,7 @@ func (d *Web) routes() http.Handler {
 }
 
 // pathSegment returns the single unescaped path segment between before and after.
-func between(path, before, after string) (id string, ok bool) {
+func pathSegment(path, before, after string) (id string, ok bool) {
 	path, begins := strings.CutPrefix(path, before)
 	path, ends := strings.CutSuffix(path, after)
 	if !begins || !ends || path == "" || strings.Contains(path, "/") {
@@ -75,52 +75,52 @@ func between(path, before, after string) (id string, ok bool) {
 }
 
 func (d *Web) process(w http.ResponseWriter, r *http.Request, id string) {
-	body := &counted{ReadCloser: http.MaxBytesReader(w, r.Body, mostBody), memory: d.o.Memory}
+	body := &meteredBody{ReadCloser: http.MaxBytesReader(w, r.Body, maxBodyBytes), memory: d.o.Memory}
 	defer body.free()
 	r.Body = body
 	q := &cospb.ProcessCommandRequest{}
-	if code, err := read(r, q); err != nil {
+	if code, err := decodeRequest(r, q); err != nil {
 		http.Error(w, err.Error(), code)
 		return
 	}
-	who, err := d.caller(r)
+	caller, err := d.caller(r)
 	if err != nil {
-		answer(w, nil, err)
+		writeResponse(w, nil, err)
 		return
 	}
-	s, err := d.side.process(r.Context(), who, id, q.GetCommand(), overHTTP(r.Header))
-	answer(w, s, err)
+	s, err := d.side.process(r.Context(), caller, id, q.GetCommand(), httpHeaders(r.Header))
+	writeResponse(w, s, err)
 }
 
 func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
-	who, err := d.caller(r)
+	caller, err := d.caller(r)
 	if err != nil {
-		answer(w, nil, err)
+		writeResponse(w, nil, err)
 		return
 	}
-	s, err := d.side.state(r.Context(), who, id)
-	answer(w, s, err)
+	s, err := d.side.state(r.Context(), caller, id)
+	writeResponse(w, s, err)
 }
 
 // caller authenticates the request. In enforced mode it rejects invalid credentials.
-func (d *Web) caller(r *http.Request) (who gateway.Caller, err error) {
-	who.Addr = r.RemoteAddr
-	who.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
+func (d *Web) caller(r *http.Request) (caller gateway.Caller, err error) {
+	caller.Addr = r.RemoteAddr
+	caller.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
 	if err != nil {
 		err = statusOf(err)
 	}
-	return who, err
+	return caller, err
 }
 
 // meteredBody is a request body that charges the bytes read to the node's request memory budget.
-type counted struct {
+type meteredBody struct {
 	io.ReadCloser
 	memory *gateway.Memory // nil means unlimited
 	taken  int
 }
 
 // Read implements io.Reader. It returns errs.Busy when the budget is exhausted.
-func (c *counted) Read(b []byte) (int, error) {
+func (c *meteredBody) Read(b []byte) (int, error) {
 	n, err := c.ReadCloser.Read(b)
 	if c.memory == nil || n == 0 {
 		return n, err
@@ -132,14 +132,14 @@ func (c *counted) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (c *counted) free() {
+func (c *meteredBody) free() {
 	if c.taken > 0 {
 		c.memory.Requests.Release(c.taken)
 	}
 }
 
 // decodeRequest decodes the request body into q. On failure it returns the HTTP status to respond with.
-func read(r *http.Request, q *cospb.ProcessCommandRequest) (int, error) {
+func decodeRequest(r *http.Request, q *cospb.ProcessCommandRequest) (int, error) {
 	body, err := io.ReadAll(r.Body)
 	large := (*http.MaxBytesError)(nil)
 	switch {
@@ -163,14 +163,14 @@ func read(r *http.Request, q *cospb.ProcessCommandRequest) (int, error) {
 }
 
 // writeResponse writes the state s, or err if it is not nil.
-func answer(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
+func writeResponse(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
 	if err != nil {
-		fail(w, http.StatusInternalServerError, err)
+		writeError(w, http.StatusInternalServerError, err)
 		return
 	}
 	body, err := jsonwire.Marshal(&cospb.GetStateResponse{State: s.GetState(), Meta: s.GetMeta()})
 	if err != nil {
-		fail(w, http.StatusInternalServerError, err)
+		writeError(w, http.StatusInternalServerError, err)
 		return
 	}
 	w.Header().Set("Content-Type", typeJSON)
@@ -181,7 +181,7 @@ func answer(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
 const codeHeader = "Grpc-Status"
 
 // writeError writes a gRPC status in Chief of State's JSON error format.
-func fail(w http.ResponseWriter, as int, err error) {
+func writeError(w http.ResponseWriter, httpStatus int, err error) {
 	s := status.Convert(err)
 	text := code.Code(s.Code()).String() + ": " + s.Message()
 	if decide.IsLate(s) {
@@ -189,6 +189,6 @@ func fail(w http.ResponseWriter, as int, err error) {
 	}
 	w.Header().Set("Content-Type", typeJSON)
 	w.Header().Set(codeHeader, strconv.Itoa(int(s.Code())))
-	w.WriteHeader(as)
+	w.WriteHeader(httpStatus)
 	_, _ = w.Write(jsonwire.Object("error", text))
 }

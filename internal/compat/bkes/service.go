@@ -19,21 +19,21 @@ import (
 
 const (
 	// callTimeout bounds a call, including the write to Kafka, because clients set no deadlines.
-	callWithin = time.Minute
+	callTimeout = time.Minute
 	// ingestTimeout is how long to wait for the ingestion of a record that the caller has already seen in Kafka.
-	comesWithin = 500 * time.Millisecond
+	ingestTimeout = 500 * time.Millisecond
 )
 
 type service struct {
 	bkespb.UnimplementedBkesServer
-	door *Door
+	server *Door
 }
 
 // Start appends the first record of a key.
 func (s *service) Start(ctx context.Context, q *bkespb.StartRequest) (*bkespb.StartReply, error) {
-	stored, wrong := s.door.add(ctx, q.GetKey(), q.GetValue(), 0)
-	if wrong != nil {
-		return &bkespb.StartReply{Reply: &bkespb.StartReply_Error{Error: wrong}}, nil
+	stored, failure := s.server.add(ctx, q.GetKey(), q.GetValue(), 0)
+	if failure != nil {
+		return &bkespb.StartReply{Reply: &bkespb.StartReply_Error{Error: failure}}, nil
 	}
 	return &bkespb.StartReply{Reply: &bkespb.StartReply_Success{Success: stored}}, nil
 }
@@ -41,19 +41,19 @@ func (s *service) Start(ctx context.Context, q *bkespb.StartRequest) (*bkespb.St
 // Add appends a record if the key's current record count equals the request's order.
 func (s *service) Add(ctx context.Context, q *bkespb.AddRequest) (*bkespb.AddReply, error) {
 	var stored *bkespb.StoreSuccess
-	wrong := s.door.mayAdd(ctx, q)
-	if wrong == nil {
-		stored, wrong = s.door.add(ctx, q.GetKey(), q.GetValue(), uint64(q.GetOrder()))
+	failure := s.server.validateAdd(ctx, q)
+	if failure == nil {
+		stored, failure = s.server.add(ctx, q.GetKey(), q.GetValue(), uint64(q.GetOrder()))
 	}
-	if wrong != nil {
-		return &bkespb.AddReply{Reply: &bkespb.AddReply_Error{Error: wrong}}, nil
+	if failure != nil {
+		return &bkespb.AddReply{Reply: &bkespb.AddReply_Error{Error: failure}}, nil
 	}
 	return &bkespb.AddReply{Reply: &bkespb.AddReply_Success{Success: stored}}, nil
 }
 
 // Retrieve returns all records of a key.
 func (s *service) Retrieve(ctx context.Context, q *bkespb.RetrieveRequest) (*bkespb.RetrieveReply, error) {
-	all, err := s.door.records(ctx, q.GetKey())
+	all, err := s.server.records(ctx, q.GetKey())
 	if err != nil {
 		return &bkespb.RetrieveReply{Reply: &bkespb.RetrieveReply_Error{Error: errorOf(err)}}, nil
 	}
@@ -65,14 +65,14 @@ func errorOf(err error) *bkespb.Error {
 	e := errs.As(err)
 	switch e.Code {
 	case errs.Conflict, errs.NotFound, errs.Invalid, errs.TooLarge:
-		return &bkespb.Error{Type: bkespb.Error_USER, Error: valid(e.Message)}
+		return &bkespb.Error{Type: bkespb.Error_USER, Error: validUTF8(e.Message)}
 	case errs.UnknownOutcome: // the protocol has no IDs for a safe retry
 		return &bkespb.Error{Type: bkespb.Error_SERVER, Error: "Kafka did not respond in time, and the record may have been written; retrieve the key before adding it again", Cause: string(e.Code)}
 	}
-	return &bkespb.Error{Type: bkespb.Error_SERVER, Error: valid(e.Message), Cause: string(e.Code)}
+	return &bkespb.Error{Type: bkespb.Error_SERVER, Error: validUTF8(e.Message), Cause: string(e.Code)}
 }
 
-func valid(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+func validUTF8(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // keyOf returns the stream key for a Kafka record key.
 func keyOf(key []byte) string {
@@ -83,7 +83,7 @@ func keyOf(key []byte) string {
 }
 
 // validateAdd rejects an Add with order 0, because a key's first record must be written with Start.
-func (d *Door) mayAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
+func (d *Door) validateAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
 	if q.GetOrder() > 0 {
 		return nil
 	}
@@ -91,12 +91,12 @@ func (d *Door) mayAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
 	if err != nil {
 		return errorOf(err)
 	}
-	return errorOf(refused(q.GetKey(), 0, head.Revision, false))
+	return errorOf(conflictError(q.GetKey(), 0, head.Revision, false))
 }
 
 // conflictError returns BKES's error for a key whose record count differs from the expected one.
-func refused(key []byte, expected, actual uint64, starts bool) error {
-	k := valid(string(key))
+func conflictError(key []byte, expected, actual uint64, starts bool) error {
+	k := validUTF8(string(key))
 	switch {
 	case starts && actual == 1:
 		return errs.New(errs.Conflict, "Already a verified record for this key, can't start aggregate")
@@ -110,18 +110,18 @@ func refused(key []byte, expected, actual uint64, starts bool) error {
 
 // add appends a record if the key has exactly order records.
 func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkespb.StoreSuccess, *bkespb.Error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	commit, err := d.commit(key, value, order)
 	if err != nil {
 		return nil, errorOf(err)
 	}
 	at, err := d.append(ctx, commit)
-	if actual, conflicts := actualOf(err); conflicts && actual < order && d.comes(ctx, key, order) {
+	if actual, conflicts := actualRevision(err); conflicts && actual < order && d.awaitRecords(ctx, key, order) {
 		at, err = d.append(ctx, commit) // the records that the caller saw in Kafka have now been ingested
 	}
-	if actual, conflicts := actualOf(err); conflicts {
-		return nil, errorOf(refused(key, order, actual, order == 0))
+	if actual, conflicts := actualRevision(err); conflicts {
+		return nil, errorOf(conflictError(key, order, actual, order == 0))
 	}
 	if err != nil {
 		return nil, errorOf(err)
@@ -154,7 +154,7 @@ func (d *Door) append(ctx context.Context, commit *event.Commit) (uint64, error)
 }
 
 // actualRevision returns the key's actual record count if err is a revision conflict.
-func actualOf(err error) (actual uint64, conflicts bool) {
+func actualRevision(err error) (actual uint64, conflicts bool) {
 	if errs.CodeOf(err) != errs.Conflict {
 		return 0, false
 	}
@@ -163,8 +163,8 @@ func actualOf(err error) (actual uint64, conflicts bool) {
 }
 
 // awaitRecords waits up to ingestTimeout for a key to have the given number of records, and reports whether it does.
-func (d *Door) comes(ctx context.Context, key []byte, records uint64) bool {
-	ctx, cancel := context.WithTimeout(ctx, comesWithin)
+func (d *Door) awaitRecords(ctx context.Context, key []byte, records uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, ingestTimeout)
 	defer cancel()
 	_, err := d.read(ctx, key, event.ReadSpec{From: event.Point{Kind: event.Number, Number: records}, Follow: true, Limit: 1})
 	return err == nil
@@ -184,11 +184,11 @@ func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb
 
 // records returns all records of a key.
 func (d *Door) records(ctx context.Context, key []byte) ([]*bkespb.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	all, err := d.read(ctx, key, event.ReadSpec{})
 	if err == nil && len(all) == 0 || errs.CodeOf(err) == errs.NotFound {
-		return nil, errs.New(errs.NotFound, "No records where found with key: '%s'", valid(string(key)))
+		return nil, errs.New(errs.NotFound, "No records where found with key: '%s'", validUTF8(string(key)))
 	}
 	return all, err
 }
@@ -213,8 +213,8 @@ func (d *Door) read(ctx context.Context, key []byte, spec event.ReadSpec) (all [
 			if err != nil {
 				return nil, err
 			}
-			if size += len(one.GetValue()) + recordFields; size > d.s.ReplyBytes && spec.Limit == 0 {
-				return nil, tooMuch(key, d.s.ReplyBytes)
+			if size += len(one.GetValue()) + recordOverhead; size > d.s.ReplyBytes && spec.Limit == 0 {
+				return nil, replyTooLarge(key, d.s.ReplyBytes)
 			}
 			all = append(all, one)
 		}
@@ -222,10 +222,10 @@ func (d *Door) read(ctx context.Context, key []byte, spec event.ReadSpec) (all [
 }
 
 // recordOverhead is the maximum encoded size of a record in a reply, excluding its value.
-const recordFields = 48
+const recordOverhead = 48
 
-func tooMuch(key []byte, most int) error {
-	return errs.New(errs.Unavailable, "records of key '%s' exceed %d bytes, the default client message limit; raise the client's limit and the server's --reply-bytes", valid(string(key)), most)
+func replyTooLarge(key []byte, limit int) error {
+	return errs.New(errs.Unavailable, "records of key '%s' exceed %d bytes, the default client message limit; raise the client's limit and the server's --reply-bytes", validUTF8(string(key)), limit)
 }
 
 // recordOf converts an event to a BKES record. An unknown partition or offset is -1.

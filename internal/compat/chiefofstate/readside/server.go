@@ -16,24 +16,24 @@ type Door interface {
 }
 
 // wrappedServer applies the read side subscriptions when the server opens.
-type beside struct {
+type wrappedServer struct {
 	Door
 	all    *ReadSides
 	opened atomic.Bool
 }
 
 // Wrap returns a server that starts the read sides when it opens. By then all of their events have been imported.
-func (r *ReadSides) Beside(d Door) Door { return &beside{Door: d, all: r} }
+func (r *ReadSides) Beside(d Door) Door { return &wrappedServer{Door: d, all: r} }
 
 // Open starts the read sides and opens the wrapped server.
-func (b *beside) Open(g *gateway.Gateway) {
+func (b *wrappedServer) Open(g *gateway.Gateway) {
 	b.opened.Store(true)
 	b.all.open(g)
 	b.Door.Open(g)
 }
 
 // Close stops applying subscriptions and closes the wrapped server.
-func (b *beside) Close(ctx context.Context) error {
+func (b *wrappedServer) Close(ctx context.Context) error {
 	if b.opened.Load() {
 		b.all.close()
 	}
@@ -41,14 +41,14 @@ func (b *beside) Close(ctx context.Context) error {
 }
 
 // SetReady forwards the node's readiness to the wrapped server, if it supports that.
-func (b *beside) SetReady(ready bool) {
+func (b *wrappedServer) SetReady(ready bool) {
 	if d, ok := b.Door.(interface{ SetReady(bool) }); ok {
 		d.SetReady(ready)
 	}
 }
 
 // Connections returns the number of connected clients.
-func (b *beside) Connections() int {
+func (b *wrappedServer) Connections() int {
 	if d, ok := b.Door.(interface{ Connections() int }); ok {
 		return d.Connections()
 	}

@@ -16,10 +16,10 @@ import (
 
 const (
 	// These limits bound the resources that a slow or idle client can hold.
-	headerIn    = 5 * time.Second
-	bodyIn      = 30 * time.Second
-	idleFor     = 2 * time.Minute
-	mostHeaders = 64 * limits.KiB
+	readHeaderTimeout = 5 * time.Second
+	readTimeout       = 30 * time.Second
+	idleTimeout       = 2 * time.Minute
+	maxHeaderBytes    = 64 * limits.KiB
 )
 
 // Web serves the HTTP/JSON API.
@@ -35,7 +35,7 @@ func (w *WriteSide) HTTP(o rpc.Options) *Web {
 	o.Foreign = true
 	d := &Web{side: w, o: o}
 	d.server = &http.Server{
-		Handler: d.routes(), TLSConfig: o.TLS, MaxHeaderBytes: mostHeaders, ReadHeaderTimeout: headerIn, ReadTimeout: bodyIn, IdleTimeout: idleFor,
+		Handler: d.routes(), TLSConfig: o.TLS, MaxHeaderBytes: maxHeaderBytes, ReadHeaderTimeout: readHeaderTimeout, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
 	}
 	return d
 }
