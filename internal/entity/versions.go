@@ -51,7 +51,7 @@ func (h *topicVersions) add(typ []byte, v uint32, e []byte) {
 	h.seen[version{string(typ), v}] = event.Caused(e)
 }
 
-// readable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
+// checkReadable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
 func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello) error {
 	if k.Events == nil {
 		return nil

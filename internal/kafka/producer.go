@@ -100,13 +100,13 @@ func (p *Producer) end(how kgo.TransactionEndTry) error {
 	return err
 }
 
-// Acquire acquires a transactional ID, which fences its previous owner and aborts any open transaction. It writes a marker
-// to each of the given partitions. Closing the Producer leaves the ID to the next owner.
+// Acquire claims a transactional ID, which fences its previous owner and aborts any open transaction. It writes a
+// marker to each of the given partitions. Closing the Producer leaves the ID to the next owner.
 func (c *Cluster) Acquire(ctx context.Context, id string, marked []Partition, options ...kgo.Opt) (*Producer, Mark, error) {
 	return c.take(ctx, id, marked, false, options)
 }
 
-// TakeOver is like Take for transactions that must be atomic across partitions. written must include every partition
+// TakeOver is like Acquire for transactions that must be atomic across partitions. written must list every partition
 // that the last transaction may have written to. Kafka 4.4 does not write its end marker to partitions that have no
 // leader at the time, for example after a crash. TakeOver ends it there as its coordinator decided, so that it does not
 // inherit the outcome of the next transaction.
@@ -253,7 +253,7 @@ func retry(ctx context.Context, send func() error) error {
 }
 
 // Commit writes records in one transaction and sets their partitions and offsets. ErrUnknown means that the outcome is
-// unknown. After any other error, nothing was committed. The Producer remains usable until Over reports true.
+// unknown. After any other error, nothing was committed. The Producer remains usable until Expired reports true.
 //
 // A request without a response makes it unusable, because that request could still take effect until the ID is acquired
 // again.

@@ -26,7 +26,7 @@ type dataDir struct {
 	identity Identity // guarded by mu; see currentIdentity
 	fresh    bool     // initialized by this process
 	lock     io.Closer
-	// markerDropTokens is true if a forced recovery that completes during this start must revoke all tokens.
+	// dropTokens is true if a forced recovery that completes during this start must revoke all tokens.
 	dropTokens bool
 }
 

@@ -193,7 +193,7 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 	return src, nil
 }
 
-// fakeReading configures the read to decode and migrate events with the registered schemas.
+// applySchemas configures the read to decode and migrate events with the registered schemas.
 func (s *subscription) applySchemas(src *Source, spec *event.ReadSpec) {
 	if s.mark == 0 {
 		return

@@ -48,7 +48,7 @@ func (r *laneRunner) last() (at Cursor, known bool) {
 	return r.idleLag.cursor, r.idleLag.known
 }
 
-// forEachPausedSink fills in the progress of a lane whose checkpoint no worker has loaded.
+// idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
 func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *Status) error {
 	at := &r.idleLag
 	at.mu.Lock()
