@@ -32,11 +32,11 @@ func BenchmarkCore(b *testing.B) {
 		for _, key := range keys {
 			c.Execute(&Call{Kind: testKind, Key: key, Command: "do", Received: now})
 		}
-		s := c.Acquire()
+		s := c.Take()
 		for _, l := range s.Loads {
 			c.Loaded(l)
 		}
-		s.Send = append(s.Send, c.Acquire().Send...)
+		s.Send = append(s.Send, c.Take().Send...)
 		for _, a := range s.Send {
 			for _, t := range a.take().Tasks {
 				c.Result(a, &Result{TaskID: t.ID, Kept: true, Revision: t.Revision + 1, Decisions: []Decision{{Verdict: Accepted, Events: events}}})
@@ -44,11 +44,11 @@ func BenchmarkCore(b *testing.B) {
 		}
 		c.Grant(a, len(keys))
 		n++
-		for _, w := range c.Acquire().Commits {
+		for _, w := range c.Take().Commits {
 			w.Outcome.Streams = []event.StreamOutcome{{FirstRevision: n, LastRevision: n}}
 			c.Committed(w)
 		}
-		if done := len(c.Acquire().Done); done != len(keys) {
+		if done := len(c.Take().Done); done != len(keys) {
 			b.Fatalf("%d of %d commands were answered", done, len(keys))
 		}
 	}

@@ -48,7 +48,7 @@ func TestFoldsOnce(t *testing.T) {
 		s.att.bindings[0].foldsOnce = true
 		call := s.send("a")
 		s.decided(c.events, c.size)
-		commits := s.core.Acquire().Commits
+		commits := s.core.Take().Commits
 		if got := errs.CodeOf(call.Err); got != c.code || (len(commits) == 1) != (c.code == "") {
 			t.Errorf("%s: %d commits, %v", name, len(commits), call.Err)
 		}

@@ -207,8 +207,8 @@ func New(cfg Config) *Core {
 // At sets the current time for the following calls.
 func (c *Core) At(now time.Time) { c.now = now }
 
-// Acquire returns and clears the pending I/O.
-func (c *Core) Acquire() Step {
+// Take returns and clears the pending I/O.
+func (c *Core) Take() Step {
 	c.drainIfIdle()
 	for _, a := range c.dirty {
 		if a.dirty = false; !a.detached {

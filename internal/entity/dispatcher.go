@@ -206,9 +206,9 @@ func (d *Dispatcher) loop() {
 		}
 		for in := d.take(); !in.empty(); in = d.take() {
 			d.feed(&in)
-			d.perform(d.core.Acquire())
+			d.perform(d.core.Take())
 		}
-		d.perform(d.core.Acquire())
+		d.perform(d.core.Take())
 	}
 }
 
@@ -359,7 +359,7 @@ func (d *Dispatcher) halt() {
 		d.core.Committed(call)
 	}
 	d.core.Halt(cause)
-	s := d.core.Acquire()
+	s := d.core.Take()
 	for _, call := range s.Done {
 		call.Done(call)
 	}

@@ -59,7 +59,7 @@ func TestEveryState(t *testing.T) {
 		}
 		r := &Result{TaskID: s.tasks[0].ID, Kept: !c.d.Delete, Revision: uint64(len(c.d.Events)), Decisions: []Decision{c.d}}
 		s.core.Result(s.att, r)
-		commits := s.core.Acquire().Commits
+		commits := s.core.Take().Commits
 		if len(commits) != 1 {
 			t.Fatalf("%s: %d commits", name, len(commits))
 		}

@@ -27,7 +27,7 @@ func (s *stage) decides(state *event.State, ask func(*Call)) (*Call, *event.Call
 	d := Decision{Verdict: Accepted, Events: [][]byte{eventwire.AppendEvent(nil, &eventwire.Event{Type: "E"})}, State: state}
 	s.core.Result(s.att, &Result{TaskID: t.ID, Kept: true, Revision: t.Revision + 1, Decisions: []Decision{d}})
 	s.core.Grant(s.att, 1)
-	step := s.core.Acquire()
+	step := s.core.Take()
 	for _, a := range step.Send {
 		s.faults += len(a.take().Faults)
 	}

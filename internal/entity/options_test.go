@@ -73,7 +73,7 @@ func (s *stage) command(key, name string) *Call {
 
 func (s *stage) settle() {
 	for {
-		step := s.core.Acquire()
+		step := s.core.Take()
 		if len(step.Loads)+len(step.Confirms)+len(step.Send) == 0 {
 			return
 		}

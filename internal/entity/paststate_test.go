@@ -174,7 +174,7 @@ func (m *pastModel) read(at uint64) *Call {
 	c := &Call{Kind: "k", Key: "a", Received: m.now, Deadline: m.now.Add(time.Minute)}
 	m.core.Fold(c, at)
 	for range 10_000 {
-		step := m.core.Acquire()
+		step := m.core.Take()
 		if len(step.Loads)+len(step.Send) == 0 {
 			return c
 		}

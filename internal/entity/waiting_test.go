@@ -30,21 +30,21 @@ func TestDetachFreesConcurrencySlots(t *testing.T) {
 		}
 		c.Execute(&Call{Kind: testKind, Key: fmt.Sprint("k", i), Command: "do", Received: now, Deadline: deadline, Done: func(*Call) {}})
 	}
-	s := c.Acquire()
+	s := c.Take()
 	if len(s.Loads) != 1 {
 		t.Fatalf("%d loads at once", len(s.Loads))
 	}
 	first := s.Loads[0]
 	first.Got = event.Loaded{}
 	c.Loaded(first)
-	s = c.Acquire()
+	s = c.Take()
 	if len(s.Send) != 1 || len(s.Loads) != 0 {
 		t.Fatalf("%d sent, %d loads", len(s.Send), len(s.Loads))
 	}
 	c.At(now.Add(2 * time.Second))
 	c.Tick() // the first call expires
 	c.Detach(s.Send[0], "left")
-	if s = c.Acquire(); len(s.Loads) != 1 {
+	if s = c.Take(); len(s.Loads) != 1 {
 		t.Fatalf("got %d loads, want 1", len(s.Loads))
 	}
 }

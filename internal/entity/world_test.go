@@ -164,7 +164,7 @@ func (w *world) stream(key string) *stream {
 
 // absorb carries out the core's pending Step.
 func (w *world) absorb() {
-	s := w.core.Acquire()
+	s := w.core.Take()
 	for _, call := range s.Commits {
 		w.validate(call)
 	}

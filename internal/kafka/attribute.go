@@ -40,8 +40,8 @@ func (arena *HeaderArena) Append(all ...kgo.RecordHeader) {
 	arena.headers = append(arena.headers, all...)
 }
 
-// Acquire returns the headers that were appended since the last call.
-func (arena *HeaderArena) Acquire() []kgo.RecordHeader {
+// Take returns the headers that were appended since the last call.
+func (arena *HeaderArena) Take() []kgo.RecordHeader {
 	all := arena.headers[:len(arena.headers):len(arena.headers)]
 	arena.headers = arena.headers[len(arena.headers):]
 	return all

@@ -64,7 +64,7 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, with, number)
 			o.Leads = func(s *shard.Shard, term uint64) { e.router.Leading(number, s, term) }
-			o.Divert, o.Elsewhere = e.backed.Acquire, e.backed.Has
+			o.Divert, o.Elsewhere = e.backed.Take, e.backed.Has
 			o.Check, o.JSON, o.Names = e.schemas.Check, e.schemas.Data, e.schemas.Names
 			return o
 		},

@@ -73,7 +73,7 @@ func testPanicAt(t *testing.T, at string, want errs.Code) {
 			t.Fatal(err)
 		}
 		done := make(chan error, 1)
-		topics.Acquire([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
+		topics.Take([]*event.Call{{Commit: c, Done: func(c *event.Call) { done <- c.Err }}})
 		synctest.Wait()
 		return done
 	}

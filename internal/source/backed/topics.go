@@ -54,9 +54,9 @@ const maxWaiting = 4096
 // New returns a Topics. No worker runs until Lead is called.
 func New(o Options) *Topics { return &Topics{o: o, inboxes: map[string]*inbox{}} }
 
-// Acquire intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
+// Take intercepts the calls to Kafka-backed topics and returns the remaining calls. Calls from workers on the shard's
 // leader are not intercepted, because they ingest the records that are already in Kafka.
-func (t *Topics) Acquire(calls []*event.Call) (rest []*event.Call) {
+func (t *Topics) Take(calls []*event.Call) (rest []*event.Call) {
 	backed := t.o.Backed()
 	if len(backed) == 0 {
 		return calls // the common case

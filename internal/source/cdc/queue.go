@@ -97,8 +97,8 @@ func (q *Queue) End(err error) {
 	signal(q.added)
 }
 
-// Acquire blocks until a batch is available and returns it.
-func (q *Queue) Acquire(ctx context.Context) (source.Batch, error) {
+// Take blocks until a batch is available and returns it.
+func (q *Queue) Take(ctx context.Context) (source.Batch, error) {
 	for {
 		if b, ok, err := q.first(); ok || err != nil {
 			return b, err

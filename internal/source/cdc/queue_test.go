@@ -27,7 +27,7 @@ func TestAllWaitersAreNotified(t *testing.T) {
 		go func() { done <- q.Settle(t.Context(), source.Batch{}) }()
 	}
 	for range 5 {
-		b, err := q.Acquire(t.Context())
+		b, err := q.Take(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func TestAllProducersAreUnblocked(t *testing.T) {
 		}()
 	}
 	for range putting {
-		if _, err := q.Acquire(t.Context()); err != nil {
+		if _, err := q.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

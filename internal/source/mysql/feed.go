@@ -148,7 +148,7 @@ func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Po
 	return n.Translator.Append(to, c, at)
 }
 
-func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Acquire(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
 func (f *feed) Confirm(number uint64) { f.queue.Confirm(number) }
 

@@ -119,7 +119,7 @@ func TestTruncateWithAnEmptyKey(t *testing.T) {
 	rows, log, queue := newRowEvents(sourceOf("shop", "items")), newShelf(), cdc.NewQueue()
 	log.take(rows.Append(nil, &Change{Op: opInsert, Relation: rel, New: cells("")}, here))
 	go func() {
-		for b, err := queue.Acquire(t.Context()); err == nil; b, err = queue.Acquire(t.Context()) {
+		for b, err := queue.Take(t.Context()); err == nil; b, err = queue.Take(t.Context()) {
 			queue.Confirm(b.Number)
 		}
 	}()

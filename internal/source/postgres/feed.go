@@ -187,7 +187,7 @@ func (l *streamListener) notice(e *pgconn.PgError) error {
 	return nil
 }
 
-func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Acquire(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
 func (f *feed) Confirm(number uint64) {
 	upTo := f.queue.Confirm(number)

@@ -53,7 +53,7 @@ func BenchmarkTransactions(b *testing.B) {
 				b.Fatal(err)
 			}
 		}
-		batch, err := q.Acquire(b.Context())
+		batch, err := q.Take(b.Context())
 		if err != nil {
 			b.Fatal(err)
 		}

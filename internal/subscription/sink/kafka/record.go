@@ -274,6 +274,6 @@ func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, r
 	}
 	// these described the original record
 	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...)
-	r.Headers = room.Acquire()
+	r.Headers = room.Take()
 	return nil
 }
