@@ -17,11 +17,11 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// TestRecordsAreKafkas adds records, and looks at them here and there.
-func TestRecordsAreKafkas(t *testing.T) {
+// TestRecordsMatchKafka adds records and compares the API's view with Kafka's.
+func TestRecordsMatchKafka(t *testing.T) {
 	b := newBroker(t, 3)
 	s := start(t, b)
-	stored := []*bkespb.StoreSuccess{s.adds(t, "\x07", "\x01", 0), s.adds(t, "\x07", "\x0b\x17", 1), s.adds(t, "\x07", "", 2)}
+	stored := []*bkespb.StoreSuccess{s.mustAdd(t, "\x07", "\x01", 0), s.mustAdd(t, "\x07", "\x0b\x17", 1), s.mustAdd(t, "\x07", "", 2)}
 	r, err := s.Retrieve(within(t), &bkespb.RetrieveRequest{Key: []byte{7}})
 	must(t, err)
 	all := b.records(t, len(stored))
@@ -51,13 +51,13 @@ func hasHeader(all []kgo.RecordHeader, name, value string) bool {
 	return false
 }
 
-// TestRefusals has none of them write anything.
-func TestRefusals(t *testing.T) {
+// TestRejectedWrites checks that rejected calls write nothing.
+func TestRejectedWrites(t *testing.T) {
 	b := newBroker(t, 2)
 	s := start(t, b)
-	s.adds(t, "one", "a", 0)
-	s.adds(t, "two", "a", 0)
-	s.adds(t, "two", "b", 1)
+	s.mustAdd(t, "one", "a", 0)
+	s.mustAdd(t, "two", "a", 0)
+	s.mustAdd(t, "two", "b", 1)
 	for _, c := range []struct {
 		key      string
 		order    uint32
@@ -79,8 +79,8 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s has %q", key, got)
 		}
 	}
-	s.adds(t, "", "of the empty key", 0)
-	s.adds(t, "\xff\\x", "of bytes", 0)
+	s.mustAdd(t, "", "of the empty key", 0)
+	s.mustAdd(t, "\xff\\x", "of bytes", 0)
 	if got := s.values(t, "") + ", " + s.values(t, "\xff\\x"); got != "of the empty key, of bytes" {
 		t.Error(got)
 	}
@@ -89,11 +89,11 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestOneOfManyCallersWins has them all say the same.
-func TestOneOfManyCallersWins(t *testing.T) {
+// TestConcurrentAddsHaveOneWinner sends concurrent calls with the same key and order.
+func TestConcurrentAddsHaveOneWinner(t *testing.T) {
 	b := newBroker(t, 1)
 	s := start(t, b)
-	s.adds(t, "k", "0", 0)
+	s.mustAdd(t, "k", "0", 0)
 	var all sync.WaitGroup
 	var won atomic.Int32
 	for range 64 {
@@ -112,12 +112,12 @@ func TestOneOfManyCallersWins(t *testing.T) {
 		t.Errorf("%d won, and there is %q", won.Load(), got)
 	}
 	for i := range uint32(50) {
-		s.adds(t, "k", "x", i+2)
+		s.mustAdd(t, "k", "x", i+2)
 	}
 }
 
-// TestOthersWriteToo has a topic that is older than the server, and producers that know nothing of it.
-func TestOthersWriteToo(t *testing.T) {
+// TestExternalProducers uses an existing topic that other producers also write to.
+func TestExternalProducers(t *testing.T) {
 	const keys, each = 500, 10
 	b := newBroker(t, 4)
 	var old []*kgo.Record
@@ -132,7 +132,7 @@ func TestOthersWriteToo(t *testing.T) {
 		}
 	}
 	b.write(t, &kgo.Record{Key: []byte("k1"), Value: []byte("foreign")}, &kgo.Record{Key: []byte("k1")}, &kgo.Record{Value: []byte("without a key")})
-	s.adds(t, "k1", "ours", each+2)
+	s.mustAdd(t, "k1", "ours", each+2)
 	if got := s.values(t, "k1"); got != "0 1 2 3 4 5 6 7 8 9 foreign  ours" {
 		t.Errorf("k1 has %q", got)
 	}
@@ -147,24 +147,24 @@ func TestOthersWriteToo(t *testing.T) {
 	}
 }
 
-// TestALongReplyIsNamed refuses what clients would.
-func TestALongReplyIsNamed(t *testing.T) {
+// TestReplyTooLarge checks the error for a reply that exceeds --reply-bytes.
+func TestReplyTooLarge(t *testing.T) {
 	s := start(t, newBroker(t, 1), "--reply-bytes", "1000")
 	for i := range uint32(3) {
-		s.adds(t, "k", strings.Repeat("x", 400), i)
+		s.mustAdd(t, "k", strings.Repeat("x", 400), i)
 	}
 	if got := s.values(t, "k"); !strings.HasPrefix(got, "SERVER: ") || !strings.Contains(got, "--reply-bytes") {
 		t.Error(got)
 	}
-	s.adds(t, "k", "more", 3)
+	s.mustAdd(t, "k", "more", 3)
 }
 
-// TestKilledWhileItWrites starts again with its folder, and with an empty one.
-func TestKilledWhileItWrites(t *testing.T) {
+// TestKilledWhileWriting restarts the server with its data directory and with an empty one.
+func TestKilledWhileWriting(t *testing.T) {
 	b := newBroker(t, 2)
-	folder := t.TempDir()
-	s := begin(t, b, folder).serves(t)
-	var next [4]atomic.Uint32 // of each key
+	dir := t.TempDir()
+	s := begin(t, b, dir).awaitReady(t)
+	var next [4]atomic.Uint32 // next order, by key
 	var all sync.WaitGroup
 	for n := range next {
 		all.Go(func() {
@@ -186,49 +186,50 @@ func TestKilledWhileItWrites(t *testing.T) {
 	all.Wait()
 	<-s.ended
 	var before []string
-	for _, f := range []string{folder, t.TempDir()} {
-		s := begin(t, b, f).serves(t)
+	for _, f := range []string{dir, t.TempDir()} {
+		s := begin(t, b, f).awaitReady(t)
 		for n := range next {
 			got := s.values(t, fmt.Sprint(n))
 			count := uint32(len(strings.Fields(got)))
 			if answered := next[n].Load(); count != answered && count != answered+1 { // the last one may have been written
-				t.Errorf("key %d: %d were answered, and there is %q", n, answered, got)
+				t.Errorf("key %d: %d acknowledged, found %q", n, answered, got)
 			}
 			if len(before) < len(next) {
 				before = append(before, got)
 			} else if before[n] != got {
-				t.Errorf("key %d has %q with its folder, and %q without", n, before[n], got)
+				t.Errorf("key %d has %q with its data directory, and %q without", n, before[n], got)
 			}
 		}
 		s.kill()
 	}
 }
 
-// TestASecondInstanceTakesOver has two servers on one topic; each goes on where the other was.
-func TestASecondInstanceTakesOver(t *testing.T) {
+// TestSecondInstanceTakesOver alternates between two servers on one topic.
+func TestSecondInstanceTakesOver(t *testing.T) {
 	b := newBroker(t, 2)
 	first, second := start(t, b), start(t, b)
 	for i := range uint32(3) {
-		first.adds(t, "k", fmt.Sprint(i), i)
+		first.mustAdd(t, "k", fmt.Sprint(i), i)
 	}
-	second.adds(t, "k", "3", 3)
-	second.adds(t, "k", "4", 4)
-	first.adds(t, "k", "5", 5)
-	second.adds(t, "k", "6", 6)
+	second.mustAdd(t, "k", "3", 3)
+	second.mustAdd(t, "k", "4", 4)
+	first.mustAdd(t, "k", "5", 5)
+	second.mustAdd(t, "k", "6", 6)
 	first.kill()
-	second.adds(t, "k", "7", 7)
+	second.mustAdd(t, "k", "7", 7)
 	if got := second.values(t, "k"); got != "0 1 2 3 4 5 6 7" {
 		t.Error(got)
 	}
 }
 
-// TestTheBrokerIsAway has a call wait for it that ends with success, or with SERVER. Afterwards each order has one record.
-func TestTheBrokerIsAway(t *testing.T) {
+// TestBrokerOutage checks that a call during an outage either succeeds or fails with SERVER, and that each order has
+// exactly one record afterwards.
+func TestBrokerOutage(t *testing.T) {
 	kafka, err := servers.StartKafka()
 	servers.Need(t, err)
 	defer kafka.Stop()
 	s := start(t, topicAt(t, kafka.Addr, 1))
-	s.adds(t, "k", "0", 0)
+	s.mustAdd(t, "k", "0", 0)
 	kafka.Halt()
 	hasty, cancel := context.WithTimeout(within(t), time.Second)
 	defer cancel()
@@ -255,11 +256,11 @@ func TestTheBrokerIsAway(t *testing.T) {
 		}
 	}
 	if got := s.values(t, "k"); got != want || strings.Count(got, "hasty")+strings.Count(got, "patient") > 1 {
-		t.Errorf("%q, and not %q", got, want)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// TestSettings has errors name what is missing or wrong.
+// TestSettings checks that errors name the missing or invalid variable.
 func TestSettings(t *testing.T) {
 	s, err := bkes.ParseSettings(strings.Fields("KAFKA_TOPIC=My_Topic KAFKA_BROKERS=a,b:1 RUST_LOG=bkes=debug,warn API_PORT=tcp://10.0.0.1:50030 DATA_PATH=/x"))
 	if err != nil || strings.Join(s.Brokers, " ") != "a:9092 b:1" || s.Addr != ":50030" || s.LogLevel != "debug" || s.Data != "/x" {

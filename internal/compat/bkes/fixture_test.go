@@ -23,13 +23,13 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// patience is for what succeeds, on however busy a machine.
-const patience = 2 * time.Minute
+// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
+const testTimeout = 2 * time.Minute
 
-// asGesta is set for processes of this binary that are gesta.
+// asGesta is the environment variable that makes the test binary run as gesta.
 const asGesta = "BKES_TEST_AS_GESTA"
 
-// shared is the broker of most tests.
+// shared is the broker that most tests use.
 var shared struct {
 	once sync.Once
 	*servers.Kafka
@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -61,7 +61,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// broker is Kafka with a topic of a test's own, and a client of it.
+// broker is a Kafka client with a topic dedicated to one test.
 type broker struct {
 	*kgo.Client
 	addr, topic string
@@ -87,7 +87,7 @@ func topicAt(t testing.TB, addr string, partitions int32) *broker {
 	return b
 }
 
-// write produces records as any other producer does.
+// write produces records directly to Kafka.
 func (b *broker) write(t testing.TB, records ...*kgo.Record) {
 	t.Helper()
 	for _, r := range records {
@@ -96,7 +96,7 @@ func (b *broker) write(t testing.TB, records ...*kgo.Record) {
 	must(t, b.ProduceSync(within(t), records...).FirstErr())
 }
 
-// records reads what the topic has until there are so many.
+// records reads n records from the Kafka topic.
 func (b *broker) records(t testing.TB, n int) (all []*kgo.Record) {
 	t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.addr), kgo.ConsumeTopics(b.topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -109,21 +109,21 @@ func (b *broker) records(t testing.TB, n int) (all []*kgo.Record) {
 	return all
 }
 
-// server is a process of gesta as bkes.
+// server is a "gesta as bkes" process.
 type server struct {
 	bkespb.BkesClient
-	folder string
-	cmd    *exec.Cmd
-	ended  chan struct{}
-	at     chan string
+	dir   string
+	cmd   *exec.Cmd
+	ended chan struct{}
+	at    chan string
 }
 
-// begin starts a process on a topic; its port opens later.
-func begin(t testing.TB, b *broker, folder string, args ...string) *server {
+// begin starts a process without waiting for its port to open.
+func begin(t testing.TB, b *broker, dir string, args ...string) *server {
 	t.Helper()
-	s := &server{folder: folder, ended: make(chan struct{}), at: make(chan string, 1)}
+	s := &server{dir: dir, ended: make(chan struct{}), at: make(chan string, 1)}
 	s.cmd = exec.Command(os.Args[0], append([]string{"as", "bkes", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...)
-	s.cmd.Env = append(os.Environ(), asGesta+"=1", "KAFKA_TOPIC="+b.topic, "KAFKA_BROKERS="+b.addr, "MAX_CONSUMER_THREADS=2", "API_PORT=0", "DATA_PATH="+folder)
+	s.cmd.Env = append(os.Environ(), asGesta+"=1", "KAFKA_TOPIC="+b.topic, "KAFKA_BROKERS="+b.addr, "MAX_CONSUMER_THREADS=2", "API_PORT=0", "DATA_PATH="+dir)
 	log, lastLogged := io.Pipe()
 	s.cmd.Stderr = lastLogged
 	must(t, s.cmd.Start())
@@ -147,8 +147,8 @@ func begin(t testing.TB, b *broker, folder string, args ...string) *server {
 	return s
 }
 
-// serves waits until the port is open.
-func (s *server) serves(t testing.TB) *server {
+// awaitReady waits until the port is open.
+func (s *server) awaitReady(t testing.TB) *server {
 	t.Helper()
 	select {
 	case at := <-s.at:
@@ -158,16 +158,16 @@ func (s *server) serves(t testing.TB) *server {
 		t.Cleanup(func() { _ = conn.Close() })
 		s.BkesClient = bkespb.NewBkesClient(conn)
 	case <-s.ended:
-		t.Fatal("the server has ended")
-	case <-time.After(patience):
-		t.Fatal("the port does not open")
+		t.Fatal("server exited")
+	case <-time.After(testTimeout):
+		t.Fatal("port did not open")
 	}
 	return s
 }
 
 func start(t testing.TB, b *broker, args ...string) *server {
 	t.Helper()
-	return begin(t, b, t.TempDir(), args...).serves(t)
+	return begin(t, b, t.TempDir(), args...).awaitReady(t)
 }
 
 func (s *server) kill() {
@@ -175,7 +175,7 @@ func (s *server) kill() {
 	<-s.ended
 }
 
-// add calls Start for order 0, and Add for others. Failures of the transport end the test.
+// add calls Start for order 0, and Add otherwise. Transport errors fail the test.
 func (s *server) add(t testing.TB, key, value string, order uint32) (*bkespb.StoreSuccess, *bkespb.Error) {
 	t.Helper()
 	if order == 0 {
@@ -188,8 +188,8 @@ func (s *server) add(t testing.TB, key, value string, order uint32) (*bkespb.Sto
 	return r.GetSuccess(), r.GetError()
 }
 
-// adds is add where it succeeds.
-func (s *server) adds(t testing.TB, key, value string, order uint32) *bkespb.StoreSuccess {
+// mustAdd is like add, but fails the test on an error.
+func (s *server) mustAdd(t testing.TB, key, value string, order uint32) *bkespb.StoreSuccess {
 	t.Helper()
 	stored, failure := s.add(t, key, value, order)
 	if failure != nil || stored == nil {
@@ -198,7 +198,7 @@ func (s *server) adds(t testing.TB, key, value string, order uint32) *bkespb.Sto
 	return stored
 }
 
-// values are those of a key, with blanks between them.
+// values returns a key's values, separated by spaces.
 func (s *server) values(t testing.TB, key string) string {
 	t.Helper()
 	r, err := s.Retrieve(within(t), &bkespb.RetrieveRequest{Key: []byte(key)})

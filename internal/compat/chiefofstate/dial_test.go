@@ -13,9 +13,9 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// TestHandlerIsFoundAgain calls one that is away, which fails at once, and then comes.
-func TestHandlerIsFoundAgain(t *testing.T) {
-	t.Setenv("HTTPS_PROXY", "http://127.0.0.1:1") // where nobody listens
+// TestHandlerReconnects checks that calls to a stopped handler fail immediately and succeed once it starts.
+func TestHandlerReconnects(t *testing.T) {
+	t.Setenv("HTTPS_PROXY", "http://127.0.0.1:1") // a closed port
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func TestHandlerIsFoundAgain(t *testing.T) {
 		return status.Code(err)
 	}
 	if got := call(); got != codes.Unavailable {
-		t.Fatalf("a handler that is away: %v", got)
+		t.Fatalf("stopped handler: %v", got)
 	}
 	back, err := net.Listen("tcp", dst.String())
 	if err != nil {
@@ -45,6 +45,6 @@ func TestHandlerIsFoundAgain(t *testing.T) {
 	defer s.Stop()
 	go func() { _ = s.Serve(back) }()
 	if got := call(grpc.WaitForReady(true)); got != codes.Unimplemented {
-		t.Fatalf("a handler that has come back: %v", got)
+		t.Fatalf("restarted handler: %v", got)
 	}
 }

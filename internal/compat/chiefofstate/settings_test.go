@@ -19,7 +19,7 @@ func parse(t *testing.T, environ ...string) (Settings, []string) {
 	return s, ignored
 }
 
-func TestNothingSetGivesTheDefaultsOf25(t *testing.T) {
+func TestDefaults(t *testing.T) {
 	s, ignored := parse(t, "PATH=/bin", "COS_NUM_SHARDS=", "GESTA_DATA=/data")
 	if s.GRPC != "0.0.0.0:9000" || s.HTTP != "" || s.Tags != 9 || s.CommandTimeout != 5*time.Second || s.WriteSide.Timeout != time.Minute ||
 		s.Subscriptions || s.ReadSides.Enabled || s.Journal.Given || s.Replicas != 1 || s.Kubernetes || s.LogLevel != "" || len(ignored) > 0 {
@@ -27,8 +27,8 @@ func TestNothingSetGivesTheDefaultsOf25(t *testing.T) {
 	}
 }
 
-// TestEveryVariableHasItsPlace sets each to what is no default, and finds that something changed.
-func TestEveryVariableHasItsPlace(t *testing.T) {
+// TestEveryVariableHasAnEffect sets each variable to a non-default value and checks that the settings change.
+func TestEveryVariableHasAnEffect(t *testing.T) {
 	given := map[string]string{
 		"COS_DEPLOYMENT_MODE": "Kubernetes", "COS_REPLICA_COUNT": "3", "COS_SERVER_PROTOCOL": "BOTH", "COS_WRITE_SIDE_PROTOCOL": "http",
 		"COS_GRPC_KEEPALIVE_WITHOUT_CALLS": "no", "OTEL_JAVAAGENT_ENABLED": "false", "LOG_LEVEL": "info", "LOG_STYLE": "SIMPLE",
@@ -75,8 +75,9 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// TestDeadNamesAreNoErrors has what deployments still set, values out of the ranges of later releases, and what Kubernetes sets for a service.
-func TestDeadNamesAreNoErrors(t *testing.T) {
+// TestObsoleteVariablesAreIgnored covers obsolete variables, values that later releases reject, and Kubernetes service
+// links.
+func TestObsoleteVariablesAreIgnored(t *testing.T) {
 	s, ignored := parse(t, "COS_ENCRYPTION_CLASS=x", "COS_DB_POOL_MAX_SIZE=5", "TRACE_HOST=h", "COS_NUM_SHARDS=0", "LOG_LEVEL=loud",
 		"COS_PORT=tcp://10.0.0.1:9000", "COS_SERVICE_HOST=10.0.0.1", "COS_PORT_9000_TCP_ADDR=10.0.0.1", "COS_GRPC_CALLS_TIMEOUT=0")
 	want := []string{"COS_DB_POOL_MAX_SIZE", "COS_ENCRYPTION_CLASS", "COS_GRPC_CALLS_TIMEOUT", "COS_NUM_SHARDS", "LOG_LEVEL", "TRACE_HOST"}
@@ -85,7 +86,7 @@ func TestDeadNamesAreNoErrors(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrongIsNamed(t *testing.T) {
+func TestErrorsNameTheVariable(t *testing.T) {
 	for _, pair := range []string{"COS_PORT=x", "COS_PORT=70000", "COS_NUM_SHARDS=many", "COS_READ_SIDE_ENABLED=maybe", "COS_SERVER_PROTOCOL=soap",
 		"COS_COMMAND_HANDLER_TIMEOUT=5 parsecs", "COS_GRPC_CALLS_TIMEOUT=soon"} {
 		name, _, _ := strings.Cut(pair, "=")
@@ -96,7 +97,7 @@ func TestWhatIsWrongIsNamed(t *testing.T) {
 	}
 }
 
-// TestCompaction says how much entities keep: everything, unless events are to be deleted and there are snapshots.
+// TestCompaction checks that entities retain all events unless both deletion and snapshots are enabled.
 func TestCompaction(t *testing.T) {
 	for environ, want := range map[string]int{
 		"": 0, "COS_SNAPSHOT_FREQUENCY=10": 0, "COS_JOURNAL_LOGICAL_DELETION=true": 200, "COS_JOURNAL_LOGICAL_DELETION=true COS_DISABLE_SNAPSHOT=true": 0,
@@ -104,7 +105,7 @@ func TestCompaction(t *testing.T) {
 		"COS_JOURNAL_LOGICAL_DELETION=yes COS_SNAPSHOT_FREQUENCY=0 COS_NUM_SNAPSHOTS_TO_RETAIN=1000": 10_000,
 	} {
 		if s, _ := parse(t, strings.Fields(environ)...); s.Compaction.Behind() != want {
-			t.Errorf("%s: %d events stay behind, want %d", environ, s.Compaction.Behind(), want)
+			t.Errorf("%s: %d events retained, want %d", environ, s.Compaction.Behind(), want)
 		}
 	}
 }

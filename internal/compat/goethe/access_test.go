@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
 )
 
-// TestClosedClusters let through what the setting door_caller may do, and nothing else.
-func TestClosedClusters(t *testing.T) {
+// TestEnforcedMode checks that clients have exactly the permissions of the compat_subject setting.
+func TestEnforcedMode(t *testing.T) {
 	t.Parallel()
 	config := small(t)
 	config.CompatSubject = "token:shop"
@@ -27,8 +27,8 @@ func TestClosedClusters(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.produce(t, "orders", "a")
-	c.gets(t, "one", "orders", "", "a")
-	c.gets(t, "one", "orders", "", "a") // the cursor needs no further right
+	c.expectPayloads(t, "one", "orders", "", "a")
+	c.expectPayloads(t, "one", "orders", "", "a") // the cursor needs no extra permission
 	_, err = c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: "secret"}, Payload: []byte("b")})
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("an event in another topic: %v", err)

@@ -12,14 +12,14 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// TestNumbersInOrder has one client produce numbers one by one while another consumes them from the beginning, opening a stream whenever one
-// ends: each number is the last one again, or the next.
+// TestNumbersInOrder produces consecutive numbers while a consumer reads from the start and reconnects whenever its
+// stream ends. Each number must repeat or follow the previous one.
 func TestNumbersInOrder(t *testing.T) {
 	t.Parallel()
 	start(t, small(t)).inOrder(t, 1000)
 }
 
-// BenchmarkNumbers is the same, measured: the original's own test wants 10,000 within 10 s, which is 1 ms for each.
+// BenchmarkNumbers measures the same workload. Goethe's own test requires 10,000 events in 10 s, or 1 ms each.
 func BenchmarkNumbers(b *testing.B) {
 	c := start(b, small(b))
 	b.ResetTimer()
@@ -45,7 +45,7 @@ func (c *client) inOrder(t testing.TB, numbers int) {
 	}
 }
 
-// numbers consumes them on one stream.
+// numbers consumes numbers on one stream and checks their order.
 func (c *client) numbers(ctx context.Context, last *int, until int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -65,8 +65,8 @@ func (c *client) numbers(ctx context.Context, last *int, until int) error {
 	return err
 }
 
-// TestManyConsumersOfOneProgram opens more streams on one connection than the node's other doors allow where clients go on sending.
-func TestManyConsumersOfOneProgram(t *testing.T) {
+// TestManyStreamsPerConnection opens more client streams on one connection than the node's other servers allow.
+func TestManyStreamsPerConnection(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
 	c.produce(t, "t", "a")
@@ -83,7 +83,7 @@ func TestManyConsumersOfOneProgram(t *testing.T) {
 	c.produce(t, "t", "b")
 }
 
-// BenchmarkWaiting measures appends one after another while many consumers wait at the end.
+// BenchmarkWaiting measures sequential appends while many consumers wait at the end of a topic.
 func BenchmarkWaiting(b *testing.B) {
 	for _, consumers := range []int{0, 1000} {
 		b.Run(fmt.Sprint(consumers), func(b *testing.B) {

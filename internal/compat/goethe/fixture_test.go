@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// testTimeout is for what succeeds, on however busy a machine.
+// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
 const testTimeout = time.Minute
 
 func within(t testing.TB) context.Context {
@@ -26,26 +26,26 @@ func within(t testing.TB) context.Context {
 	return ctx
 }
 
-// heard is a door that tells where it listens.
-type heard struct {
+// addrReporter wraps a server and reports its listen address.
+type addrReporter struct {
 	node.Server
 	at chan string
 }
 
-func (h heard) Serve(l net.Listener) error {
+func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
 	return h.Server.Serve(l)
 }
 
-// client speaks Goethe's protocol to a node.
+// client is a Goethe client for a test node.
 type client struct {
 	goethepb.GoetheClient
 	node    *node.Node
 	door    *Door
-	metrics string // the address for Prometheus
+	metrics string // URL of the metrics endpoint
 }
 
-// small are settings of a node whose segments are zero-filled quickly.
+// small returns a node configuration with small segments, which are quick to preallocate.
 func small(t testing.TB) node.Config {
 	t.Helper()
 	c := node.DefaultConfig()
@@ -55,16 +55,16 @@ func small(t testing.TB) node.Config {
 	return c
 }
 
-// run starts a node with the doors.
+// run starts a node with the Goethe and metrics servers.
 func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
 	m, door := NewMetrics(false), (*Door)(nil)
 	n, err := node.Start(ctx, c,
 		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 			door = New(p.RPC(), m)
-			return heard{door, rpcAt}
+			return addrReporter{door, rpcAt}
 		}}),
-		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return heard{m, webAt} }}))
+		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return addrReporter{m, webAt} }}))
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (c *client) stop(t testing.TB) {
 	}
 }
 
-// produce adds an event, and gives its id.
+// produce appends an event and returns its ID.
 func (c *client) produce(t testing.TB, topic, payload string) string {
 	t.Helper()
 	e, err := c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: topic}, Payload: []byte(payload)})
@@ -104,19 +104,19 @@ func (c *client) produce(t testing.TB, topic, payload string) string {
 		t.Fatal(err)
 	}
 	if len(e.GetId()) != 19 || e.GetTopic().GetId() != topic || string(e.GetPayload()) != payload {
-		t.Fatalf("the answer is %v", e)
+		t.Fatalf("unexpected response %v", e)
 	}
 	return e.GetId()
 }
 
-// consumed is what a consumer got of a topic.
+// consumed holds the events that a consumer received.
 type consumed struct {
 	ids, payloads []string
 }
 
 func (c *consumed) String() string { return strings.Join(c.payloads, " ") }
 
-// open begins a stream at an event; empty: the server knows where.
+// open starts a stream at an event ID, or at the stored cursor if id is empty.
 func (c *client) open(ctx context.Context, consumer, topic, id string) (goethepb.Goethe_ConsumeClient, error) {
 	stream, err := c.Consume(ctx)
 	if err != nil {
@@ -129,8 +129,9 @@ func (c *client) open(ctx context.Context, consumer, topic, id string) (goethepb
 	return stream, stream.Send(first)
 }
 
-// consume takes and confirms events until the stream ends, or as many as most and leaves without a further message.
-func (c *client) consume(ctx context.Context, consumer, topic, id string, most int) (got *consumed, err error) {
+// consume receives and acknowledges events until the stream ends. After limit events it disconnects without sending
+// another message.
+func (c *client) consume(ctx context.Context, consumer, topic, id string, limit int) (got *consumed, err error) {
 	got = &consumed{}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -142,7 +143,7 @@ func (c *client) consume(ctx context.Context, consumer, topic, id string, most i
 		}
 		got.ids = append(got.ids, cursor.GetCurrentEvent().GetId())
 		got.payloads = append(got.payloads, string(cursor.GetCurrentEvent().GetPayload()))
-		if most--; most == 0 {
+		if limit--; limit == 0 {
 			return got, nil
 		}
 		err = stream.Send(cursor)
@@ -150,8 +151,8 @@ func (c *client) consume(ctx context.Context, consumer, topic, id string, most i
 	return got, err
 }
 
-// gets holds what a consumer gets until the topic's end against the payloads that it should.
-func (c *client) gets(t testing.TB, consumer, topic, id, want string) {
+// expectPayloads consumes a topic to its end and checks the payloads.
+func (c *client) expectPayloads(t testing.TB, consumer, topic, id, want string) {
 	t.Helper()
 	got, err := c.consume(within(t), consumer, topic, id, 0)
 	if code := status.Code(err); code != codes.ResourceExhausted || got.String() != want {

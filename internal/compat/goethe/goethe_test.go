@@ -29,36 +29,36 @@ func TestProduce(t *testing.T) {
 	}
 }
 
-func TestConsumersGoOnWhereTheyConfirmed(t *testing.T) {
+func TestConsumersResumeAtLastAck(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
-	c.gets(t, "early", "t", "", "")
+	c.expectPayloads(t, "early", "t", "", "")
 	for _, p := range []string{"a", "b", "c"} {
 		c.produce(t, "t", p)
 		c.produce(t, "u", "of u")
 	}
-	c.gets(t, "one", "t", "", "a b c")
-	c.gets(t, "one", "t", "", "c")
-	c.gets(t, "one", "t", "", "c")
-	c.gets(t, "another", "t", "", "a b c")
-	c.gets(t, "one", "u", "", "of u of u of u")
+	c.expectPayloads(t, "one", "t", "", "a b c")
+	c.expectPayloads(t, "one", "t", "", "c")
+	c.expectPayloads(t, "one", "t", "", "c")
+	c.expectPayloads(t, "another", "t", "", "a b c")
+	c.expectPayloads(t, "one", "u", "", "of u of u of u")
 	if got, err := c.consume(within(t), "hasty", "t", "", 2); err != nil || got.String() != "a b" {
 		t.Errorf("%v, %v", got, err)
 	}
-	c.gets(t, "hasty", "t", "", "a b c") // b was not confirmed
+	c.expectPayloads(t, "hasty", "t", "", "a b c") // b was not acknowledged
 	c.produce(t, "t", "d")
-	c.gets(t, "hasty", "t", "", "c d")
-	c.gets(t, "hasty", "t", "0", "a b c d") // who goes back and confirms
-	c.gets(t, "hasty", "t", "", "d")
+	c.expectPayloads(t, "hasty", "t", "", "c d")
+	c.expectPayloads(t, "hasty", "t", "0", "a b c d") // rewinds, and acknowledges again
+	c.expectPayloads(t, "hasty", "t", "", "d")
 }
 
-func TestAnIdStandsForTheNextEvent(t *testing.T) {
+func TestIDSelectsNextEvent(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
 	ids := []string{c.produce(t, "t", "a")}
 	c.produce(t, "u", "of u")
 	now := time.Now()
-	for time.Since(now) <= 0 { // of the clock that the log looks at
+	for time.Since(now) <= 0 { // wait for the log's clock to advance
 	}
 	between := time.Now()
 	ids = append(ids, c.produce(t, "t", "b"), c.produce(t, "t", "c"))
@@ -67,15 +67,15 @@ func TestAnIdStandsForTheNextEvent(t *testing.T) {
 		fmt.Sprint(between.UnixNano()): "b c", "1556000000000000000": "a b c", "2019-05-03": "a b c",
 		between.Format(time.RFC3339Nano): "b c", "2200-01-01": "", "0999999999999999999": "",
 	} {
-		c.gets(t, "for "+id, "t", id, want)
+		c.expectPayloads(t, "for "+id, "t", id, want)
 	}
 	if _, err := c.consume(within(t), "one", "t", "yesterday", 0); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "not an event ID or a time") {
 		t.Error(err)
 	}
 }
 
-// TestConfirmations has clients confirm what they were not sent, or nothing.
-func TestConfirmations(t *testing.T) {
+// TestAcknowledgments covers invalid and empty acknowledgments.
+func TestAcknowledgments(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
 	ids := []string{c.produce(t, "t", "a"), c.produce(t, "t", "b"), c.produce(t, "t", "c")}
@@ -103,15 +103,15 @@ func TestConfirmations(t *testing.T) {
 		if err = errors.Join(err, bad); err != nil || string(got.GetCurrentEvent().GetPayload()) != want {
 			t.Fatal(got, err)
 		}
-		err = stream.Send(&goethepb.Cursor{Topic: topic, Consumer: "one"}) // goes on, and confirms nothing
+		err = stream.Send(&goethepb.Cursor{Topic: topic, Consumer: "one"}) // continues without acknowledging
 	}
 	if _, err := stream.Recv(); status.Code(err) != codes.ResourceExhausted {
 		t.Error(err)
 	}
-	c.gets(t, "one", "t", "", "a b c")
+	c.expectPayloads(t, "one", "t", "", "a b c")
 }
 
-func TestAnyNameIsATopic(t *testing.T) {
+func TestArbitraryTopicNames(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
 	names := []string{"a:b", "a/b", "Orders", "two words", strings.Repeat("long", 50), "订单", "goethe", "a_b", "a.b", "@system", "a"}
@@ -120,8 +120,8 @@ func TestAnyNameIsATopic(t *testing.T) {
 	}
 	for _, name := range names {
 		c.produce(t, name, "2 of "+name)
-		c.gets(t, name, name, "", "1 of "+name+" 2 of "+name)
-		c.gets(t, name, name, "", "2 of "+name)
+		c.expectPayloads(t, name, name, "", "1 of "+name+" 2 of "+name)
+		c.expectPayloads(t, name, name, "", "2 of "+name)
 	}
 	_, err := c.Produce(within(t), &goethepb.Event{Topic: &goethepb.Topic{Id: strings.Repeat("x", 2000)}, Payload: []byte("a")})
 	if status.Code(err) != codes.InvalidArgument {
@@ -129,8 +129,8 @@ func TestAnyNameIsATopic(t *testing.T) {
 	}
 }
 
-// TestAStreamGoesOnWithNewEvents lets a consumer think so long that what was read for it is dropped.
-func TestAStreamGoesOnWithNewEvents(t *testing.T) {
+// TestSlowConsumerReceivesNewEvents stalls a consumer until its read-ahead is released.
+func TestSlowConsumerReceivesNewEvents(t *testing.T) {
 	t.Parallel()
 	c := start(t, small(t))
 	c.produce(t, "t", "a")
@@ -173,7 +173,7 @@ func TestMetrics(t *testing.T) {
 		`grpc_server_msg_sent_total{grpc_method="Consume",grpc_service="io.typusomega.goethe.Goethe",grpc_type="bidi_stream"} 2`,
 	}
 	ctx := within(t)
-	for { // the cursor is written once the consumer is seen to have left
+	for { // the cursor is saved once the server notices the disconnect
 		q, _ := http.NewRequestWithContext(ctx, http.MethodGet, c.metrics, nil)
 		r, err := http.DefaultClient.Do(q)
 		if err != nil {
@@ -196,19 +196,19 @@ func TestMetrics(t *testing.T) {
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
-			t.Fatalf("without %s:\n%s", missing, all)
+			t.Fatalf("missing %s:\n%s", missing, all)
 		}
 	}
 }
 
-// TestNamesOfCursors has no two consumers share a cursor.
-func TestNamesOfCursors(t *testing.T) {
+// TestCursorNames checks that no two consumers share a cursor.
+func TestCursorNames(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
 	for _, names := range [][2]string{{"a", "b"}, {"a.b", ""}, {"a", ".b"}, {"A", "b"}, {"", "ab"}, {"_61", "b"}, {"订单", "x y"}} {
 		name := cursorOf(names[0], names[1])
 		if consumer, topic, ok := parseCursorName(name); !ok || consumer != names[0] || topic != names[1] || seen[name] {
-			t.Errorf("%q is %s, which is that of %q in %q", names, name, consumer, topic)
+			t.Errorf("cursor of %q is %s, which parses as %q in %q", names, name, consumer, topic)
 		}
 		seen[name] = true
 	}
@@ -218,13 +218,14 @@ func TestNamesOfCursors(t *testing.T) {
 	}
 	for _, name := range []string{"other", "goethe.", "goethe.a", "goethe.a_.b", "goethe._zz.b", cursorOf(long, long)} {
 		if consumer, topic, ok := parseCursorName(name); ok {
-			t.Errorf("%s is that of %q in %q", name, consumer, topic)
+			t.Errorf("cursor %s parses as %q in %q", name, consumer, topic)
 		}
 	}
 }
 
-// TestAStopForgetsNothing stops a node while a consumer is in the middle of a topic: it goes on at the event that it confirmed last.
-func TestAStopForgetsNothing(t *testing.T) {
+// TestShutdownSavesCheckpoints stops a node while a consumer is partway through a topic. The consumer must resume at
+// its last acknowledged event.
+func TestShutdownSavesCheckpoints(t *testing.T) {
 	t.Parallel()
 	config := small(t)
 	c := start(t, config)
@@ -245,5 +246,5 @@ func TestAStopForgetsNothing(t *testing.T) {
 	if _, err := stream.Recv(); err == nil {
 		t.Error("the stream outlives the node")
 	}
-	start(t, config).gets(t, "one", "t", "", "b c")
+	start(t, config).expectPayloads(t, "one", "t", "", "b c")
 }

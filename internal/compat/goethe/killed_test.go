@@ -30,10 +30,10 @@ import (
 
 const testTimeout = time.Minute
 
-// soon has clients find a node that has just come.
-var soon = backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.2, MaxDelay: 500 * time.Millisecond}
+// fastBackoff makes clients reconnect quickly to a restarted node.
+var fastBackoff = backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.2, MaxDelay: 500 * time.Millisecond}
 
-// asGesta is set for processes of this binary that are gesta.
+// asGesta is the environment variable that makes the test binary run as gesta.
 const asGesta = "GOETHE_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
@@ -43,13 +43,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// server is a process of gesta as goethe, which is killed and started again where it was.
+// server is a "gesta as goethe" process that can be killed and restarted with the same data and addresses.
 type server struct {
 	id, own, peer, data string
 
 	cmd   *exec.Cmd
 	ended chan struct{}
-	at    chan string // where clients of Goethe are served, once they are
+	at    chan string // receives the Goethe address once the process is listening
 }
 
 func (s *server) start(t *testing.T, initial string) {
@@ -83,7 +83,7 @@ func (s *server) kill() {
 	<-s.ended
 }
 
-// client is one of the process that runs now.
+// client returns a client for the current process.
 func (s *server) client(t *testing.T) goethepb.GoetheClient {
 	t.Helper()
 	select {
@@ -91,16 +91,16 @@ func (s *server) client(t *testing.T) goethepb.GoetheClient {
 		_, port, _ := net.SplitHostPort(at)
 		return goethepb.NewGoetheClient(dial(t, "127.0.0.1:"+port))
 	case <-s.ended:
-		t.Fatal(s.id, " has ended")
+		t.Fatal(s.id, " exited")
 	case <-time.After(testTimeout):
-		t.Fatal(s.id, " does not serve")
+		t.Fatal(s.id, " did not start serving")
 	}
 	return nil
 }
 
 func dial(t *testing.T, addr string) *grpc.ClientConn {
 	t.Helper()
-	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithConnectParams(grpc.ConnectParams{Backoff: soon}))
+	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithConnectParams(grpc.ConnectParams{Backoff: fastBackoff}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +124,7 @@ func deploy(t *testing.T) (all []*server, initial string) {
 	return all, initial
 }
 
-// leader is the node that leads the events' shard.
+// leader returns the node that leads the events' shard.
 func leader(ctx context.Context, t *testing.T, all []*server) *server {
 	t.Helper()
 	shards := gestav1.NewClusterClient(dial(t, all[0].own))
@@ -132,9 +132,9 @@ func leader(ctx context.Context, t *testing.T, all []*server) *server {
 		list, err := shards.ListShards(ctx, &gestav1.ListShardsRequest{}, grpc.WaitForReady(true))
 		select {
 		case <-all[0].ended:
-			t.Fatal("the node has ended")
+			t.Fatal("node exited")
 		case <-ctx.Done():
-			t.Fatal("nobody leads: ", err)
+			t.Fatal("no leader: ", err)
 		default:
 		}
 		for _, s := range all {
@@ -145,21 +145,22 @@ func leader(ctx context.Context, t *testing.T, all []*server) *server {
 	}
 }
 
-// answered are events whose ids producers know.
-type answered struct {
+// ackedEvents records the events that were acknowledged to producers.
+type ackedEvents struct {
 	mu   sync.Mutex
 	ids  map[string]string // by payload
-	more chan struct{}     // holds a value after each
+	more chan struct{}     // signaled after each acknowledgment
 }
 
-func (a *answered) count() int {
+func (a *ackedEvents) count() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.ids)
 }
 
-// produce adds events one by one until ctx ends, at whatever node takes them. An event that was not answered is not sent again.
-func (a *answered) produce(ctx context.Context, clients []goethepb.GoetheClient, name string) {
+// produce appends events one at a time, on any available node, until ctx is done. It does not retry unacknowledged
+// events.
+func (a *ackedEvents) produce(ctx context.Context, clients []goethepb.GoetheClient, name string) {
 	for i := 0; ctx.Err() == nil; i++ {
 		payload := fmt.Sprint(name, "-", i)
 		e, err := clients[i%len(clients)].Produce(ctx, &goethepb.Event{Topic: &goethepb.Topic{Id: "t"}, Payload: []byte(payload)})
@@ -176,8 +177,8 @@ func (a *answered) produce(ctx context.Context, clients []goethepb.GoetheClient,
 	}
 }
 
-// read consumes a topic until its end, or from wherever the consumer is until it has confirmed as many as most.
-func read(ctx context.Context, c goethepb.GoetheClient, consumer string, most int) (events []*goethepb.Event, err error) {
+// read consumes a topic from the consumer's position until the end, or until it has acknowledged limit events.
+func read(ctx context.Context, c goethepb.GoetheClient, consumer string, limit int) (events []*goethepb.Event, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.Consume(ctx, grpc.WaitForReady(true))
@@ -190,7 +191,7 @@ func read(ctx context.Context, c goethepb.GoetheClient, consumer string, most in
 		if bad != nil {
 			return events, bad
 		}
-		if events = append(events, cursor.GetCurrentEvent()); len(events) == most {
+		if events = append(events, cursor.GetCurrentEvent()); len(events) == limit {
 			return events, nil
 		}
 		err = stream.Send(cursor)
@@ -198,20 +199,20 @@ func read(ctx context.Context, c goethepb.GoetheClient, consumer string, most in
 	return events, err
 }
 
-// TestALeaderIsKilled kills the leader while clients produce and consume: nothing answered is missing, no id changes, and a consumer goes on at
-// another node without leaving anything out.
-func TestALeaderIsKilled(t *testing.T) {
+// TestLeaderFailover kills the leader while clients produce and consume. No acknowledged event is lost, no ID changes,
+// and a consumer resumes on another node without skipping events.
+func TestLeaderFailover(t *testing.T) {
 	testkit.Chaos(t)
 	t.Parallel()
 	all, initial := deploy(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	victim := leader(ctx, t, all)
-	var clients []goethepb.GoetheClient // of the nodes that live on, and then of all
+	var clients []goethepb.GoetheClient // surviving nodes first; the restarted node is added later
 	for _, s := range slices.SortedFunc(slices.Values(all), func(a, b *server) int { return cmp.Compare(yes(a == victim), yes(b == victim)) }) {
 		clients = append(clients, s.client(t))
 	}
-	known := &answered{ids: map[string]string{}, more: make(chan struct{}, 1)}
+	known := &ackedEvents{ids: map[string]string{}, more: make(chan struct{}, 1)}
 	produced, end := context.WithCancel(ctx)
 	var producers sync.WaitGroup
 	defer producers.Wait()
@@ -224,16 +225,16 @@ func TestALeaderIsKilled(t *testing.T) {
 			select {
 			case <-known.more:
 			case <-ctx.Done():
-				t.Fatal("nothing is produced any more")
+				t.Fatal("producers stalled")
 			}
 		}
 	}
 	reach(50)
 	seen := map[string]bool{}
 	var newest string
-	follow := func(c goethepb.GoetheClient, most int) {
+	follow := func(c goethepb.GoetheClient, limit int) {
 		t.Helper()
-		events, err := read(ctx, c, "one", most)
+		events, err := read(ctx, c, "one", limit)
 		if code := status.Code(err); code != codes.OK && code != codes.ResourceExhausted && code != codes.Unavailable {
 			t.Error(err)
 		}
@@ -255,7 +256,7 @@ func TestALeaderIsKilled(t *testing.T) {
 	producers.Wait()
 	follow(clients[1], 0)
 	var first []*goethepb.Event
-	for i, c := range clients { // the one that was killed is the last
+	for i, c := range clients { // the killed node is last
 		events, err := read(ctx, c, fmt.Sprint("reader-", i), 0)
 		if status.Code(err) != codes.ResourceExhausted {
 			t.Fatal(err)
@@ -266,19 +267,19 @@ func TestALeaderIsKilled(t *testing.T) {
 		if !slices.EqualFunc(first, events, func(a, b *goethepb.Event) bool {
 			return a.GetId() == b.GetId() && string(a.GetPayload()) == string(b.GetPayload())
 		}) {
-			t.Errorf("%d events at one node, %d at another, or others", len(first), len(events))
+			t.Errorf("nodes disagree: %d events on one, %d on another", len(first), len(events))
 		}
 	}
 	ids := map[string]string{}
 	for _, e := range first {
 		ids[string(e.GetPayload())] = e.GetId()
 		if !seen[string(e.GetPayload())] {
-			t.Errorf("the consumer never had %s", e.GetPayload())
+			t.Errorf("consumer never received %s", e.GetPayload())
 		}
 	}
 	for payload, id := range known.ids {
 		if ids[payload] != id {
-			t.Errorf("%s was answered with the id %s, and has %q", payload, id, ids[payload])
+			t.Errorf("%s was acknowledged with ID %s, but has ID %q", payload, id, ids[payload])
 		}
 	}
 	if len(ids) != len(first) {

@@ -34,11 +34,11 @@ const (
 	callers  = 8
 )
 
-// as says which program a process of this binary is.
-const as = "COSBANK_TEST_AS"
+// programEnv is the environment variable that selects the program that the test binary runs as.
+const programEnv = "COSBANK_TEST_AS"
 
 func TestMain(m *testing.M) {
-	switch os.Getenv(as) {
+	switch os.Getenv(programEnv) {
 	case "gesta":
 		os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test")))
 	case "cosbank":
@@ -48,13 +48,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// process is a part of a deployment, which is killed and started again where it was.
+// process is a component of a deployment that can be killed and restarted with the same arguments.
 type process struct {
-	t     *testing.T
-	what  string
-	args  []string
-	env   []string
-	ready string // what it says when it serves
+	t       *testing.T
+	program string
+	args    []string
+	env     []string
+	ready   string // output that signals readiness
 
 	cmd   *exec.Cmd
 	ended chan struct{}
@@ -63,7 +63,7 @@ type process struct {
 func (p *process) start() {
 	p.t.Helper()
 	p.cmd, p.ended = exec.Command(os.Args[0], p.args...), make(chan struct{})
-	p.cmd.Env = append(os.Environ(), append(p.env, as+"="+p.what)...)
+	p.cmd.Env = append(os.Environ(), append(p.env, programEnv+"="+p.program)...)
 	out, in := io.Pipe()
 	p.cmd.Stdout, p.cmd.Stderr = in, in
 	if err := p.cmd.Start(); err != nil {
@@ -78,24 +78,24 @@ func (p *process) start() {
 	p.t.Cleanup(func() { _ = cmd.Process.Kill(); <-ended })
 	served := make(chan bool, 1)
 	go func() {
-		lines, said := bufio.NewScanner(out), false
+		lines, signaled := bufio.NewScanner(out), false
 		for lines.Scan() {
-			if !said && strings.Contains(lines.Text(), p.ready) {
-				said = true
+			if !signaled && strings.Contains(lines.Text(), p.ready) {
+				signaled = true
 				served <- true
 			}
 		}
-		if !said {
+		if !signaled {
 			served <- false
 		}
 	}()
 	select {
 	case ok := <-served:
 		if !ok {
-			p.t.Errorf("%s %v ended at its start", p.what, p.args)
+			p.t.Errorf("%s %v exited during startup", p.program, p.args)
 		}
 	case <-time.After(patience):
-		p.t.Errorf("%s %v does not serve", p.what, p.args)
+		p.t.Errorf("%s %v did not start serving", p.program, p.args)
 	}
 }
 
@@ -104,22 +104,22 @@ func (p *process) kill() {
 	<-p.ended
 }
 
-// deployment is an application with its Chief of State.
+// deployment is an application and the Gesta nodes that serve it.
 type deployment struct {
 	t         *testing.T
 	nodes     []*process
-	clients   []cospb.ChiefOfStateServiceClient // of each node
+	clients   []cospb.ChiefOfStateServiceClient // one per node
 	writeside *process
 	readside  *process
-	statement string // the file that it writes
+	statement string // the read side's output file
 }
 
 func deploy(t *testing.T, nodes int) *deployment {
 	t.Helper()
 	writes, reads := testkit.FreeAddr(t), testkit.FreeAddr(t)
 	d := &deployment{t: t, statement: filepath.Join(t.TempDir(), "statement")}
-	d.writeside = &process{t: t, what: "cosbank", args: []string{"writeside", writes}, ready: "listening"}
-	d.readside = &process{t: t, what: "cosbank", args: []string{"readside", reads, d.statement}, ready: "listening"}
+	d.writeside = &process{t: t, program: "cosbank", args: []string{"writeside", writes}, ready: "listening"}
+	d.readside = &process{t: t, program: "cosbank", args: []string{"readside", reads, d.statement}, ready: "listening"}
 	d.writeside.start()
 	d.readside.start()
 	writeHost, writePort, _ := net.SplitHostPort(writes)
@@ -143,7 +143,7 @@ func deploy(t *testing.T, nodes int) *deployment {
 	return d
 }
 
-// node makes one that serves clients at an address of its own.
+// node adds a node with its own client address.
 func (d *deployment) node(i int, peers, env []string) {
 	at := testkit.FreeAddr(d.t)
 	host, port, _ := net.SplitHostPort(at)
@@ -151,7 +151,7 @@ func (d *deployment) node(i int, peers, env []string) {
 	if len(peers) > 1 {
 		args = append(args, "--peer-listen", peers[i], "--join", strings.Join(peers, ","), "--founders", strconv.Itoa(len(peers)))
 	}
-	d.nodes = append(d.nodes, &process{t: d.t, what: "gesta", ready: "serving Chief of State clients", args: args, env: append([]string{"COS_ADDRESS=" + host, "COS_PORT=" + port}, env...)})
+	d.nodes = append(d.nodes, &process{t: d.t, program: "gesta", ready: "serving Chief of State clients", args: args, env: append([]string{"COS_ADDRESS=" + host, "COS_PORT=" + port}, env...)})
 	conn, err := grpc.NewClient(at, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
 		d.t.Fatal(err)
@@ -160,14 +160,14 @@ func (d *deployment) node(i int, peers, env []string) {
 	d.clients = append(d.clients, cospb.NewChiefOfStateServiceClient(conn))
 }
 
-// ask sends a command to any node, which waits for that when it is away.
+// ask sends a command to any node, waiting for the node if it is down.
 func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessCommandResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	return d.clients[testkit.Random.IntN(len(d.clients))].ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
 }
 
-// open opens an account, also while nodes still choose a leader.
+// open opens an account, retrying while the nodes elect a leader.
 func (d *deployment) open(id string) {
 	d.t.Helper()
 	for patient := time.Now().Add(patience); ; {
@@ -184,13 +184,13 @@ func (d *deployment) open(id string) {
 	}
 }
 
-// account is what a caller knows of its own one.
+// account is a caller's model of its account.
 type account struct {
-	credited uint64 // that was answered
-	unknown  uint64 // that may have been stored, or not
+	credited uint64 // acknowledged credits
+	unknown  uint64 // credits with an unknown outcome
 }
 
-// use credits an account again and again.
+// use credits an account repeatedly.
 func (a *account) use(ctx context.Context, d *deployment, id string) error {
 	for ctx.Err() == nil {
 		resp, err := d.ask(id, "credit", 1)
@@ -210,13 +210,13 @@ func (a *account) use(ctx context.Context, d *deployment, id string) error {
 	return nil
 }
 
-// state is an answer of either call.
+// state is the response of ProcessCommand or GetState.
 type state interface {
 	GetState() *anypb.Any
 	GetMeta() *cospb.MetaData
 }
 
-// check compares a state with what was answered before.
+// check compares a state with the earlier responses.
 func (a *account) check(id string, s state) error {
 	has, revision := unpack(s.GetState()), uint64(s.GetMeta().GetRevisionNumber())
 	if has < a.credited || has > a.credited+a.unknown || revision != has+1 {
@@ -225,7 +225,8 @@ func (a *account) check(id string, s state) error {
 	return nil
 }
 
-// delivered checks what the read side got of each entity: every event, in order, with the state after it. Some may come again after a crash.
+// delivered checks that the read side received every event of each entity, in order and with the resulting state.
+// Duplicates are allowed after a crash.
 func (d *deployment) delivered() (last map[string]uint64, err error) {
 	text, err := os.ReadFile(d.statement)
 	if err != nil {
@@ -267,8 +268,8 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 	}
 }
 
-// TestKilledDeployment kills nodes and handlers under load, again and again. What was answered is true, and stays so; the read side gets
-// every event.
+// TestKilledDeployment repeatedly kills nodes and handlers under load. Acknowledged results must be correct and
+// durable, and the read side must receive every event.
 func TestKilledDeployment(t *testing.T) {
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
@@ -299,7 +300,7 @@ func TestKilledDeployment(t *testing.T) {
 	}
 }
 
-// killUnderLoad has each caller use an account of its own meanwhile.
+// killUnderLoad kills processes while each caller credits its own account.
 func (d *deployment) killUnderLoad(accounts []account) {
 	ctx, stop := context.WithCancel(d.t.Context())
 	var using sync.WaitGroup
@@ -321,7 +322,7 @@ func (d *deployment) killUnderLoad(accounts []account) {
 	using.Wait()
 }
 
-// state asks until the nodes have found a leader again.
+// state gets an entity's state, retrying until there is a leader.
 func (d *deployment) state(id string) (resp *cospb.GetStateResponse, err error) {
 	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
 	defer cancel()

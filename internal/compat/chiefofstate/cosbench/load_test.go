@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// listen serves until the test is over.
+// listen runs a server until the test ends.
 func listen(t *testing.T, register func(*grpc.Server), calls grpc.UnaryServerInterceptor) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -25,7 +25,7 @@ func listen(t *testing.T, register func(*grpc.Server), calls grpc.UnaryServerInt
 	return l.Addr().String()
 }
 
-// counter counts the calls of a server.
+// counter returns an interceptor that counts calls.
 func counter(n *atomic.Int64) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, q any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		n.Add(1)
@@ -33,7 +33,7 @@ func counter(n *atomic.Int64) grpc.UnaryServerInterceptor {
 	}
 }
 
-func TestEachCommandOfTheProxyTakesTwoCalls(t *testing.T) {
+func TestProxyMakesTwoCallsPerCommand(t *testing.T) {
 	var commands, calls atomic.Int64
 	handler := listen(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, echoHandler{}) }, counter(&calls))
 	conn, err := dial(handler)

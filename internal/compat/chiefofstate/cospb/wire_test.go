@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// TestFieldsThatAreEasilyWrong holds numbers and kinds that do not follow from those of the messages beside them.
-func TestFieldsThatAreEasilyWrong(t *testing.T) {
+// TestIrregularFields checks the field numbers and kinds that differ from those of similar messages.
+func TestIrregularFields(t *testing.T) {
 	for name, c := range map[protoreflect.Name]struct {
 		m      proto.Message
 		number protoreflect.FieldNumber

@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// database makes one for a test, and gives a session there and what Chief of State would be told of it.
+// database creates a test database and returns a connection and the settings that refer to it.
 func database(t testing.TB) (*pgx.Conn, chiefofstate.Journal) {
 	t.Helper()
 	started.Store(true)
@@ -66,7 +66,7 @@ func session(t testing.TB, url string) *pgx.Conn {
 	return db
 }
 
-// made gives an empty journal.
+// made returns an empty journal.
 func made(t testing.TB) (*journaltest.Journal, chiefofstate.Journal) {
 	t.Helper()
 	db, from := database(t)
@@ -90,21 +90,21 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// errFull is the error of a log that has taken enough.
+// errFull is returned by a memoryLog that has reached its limit.
 var errFull = errors.New("full")
 
 func noStep(int64, float64) {}
 
-// memory is a log. It fails when it has taken so many events; below 0: never.
-type memory struct {
+// memoryLog is an in-memory Log that fails after a given number of events. A negative limit never fails.
+type memoryLog struct {
 	rows  []*Row
 	heads map[string]uint64
 	slots int
 }
 
-func newMemory(slots int) *memory { return &memory{heads: map[string]uint64{}, slots: slots} }
+func newMemory(slots int) *memoryLog { return &memoryLog{heads: map[string]uint64{}, slots: slots} }
 
-func (m *memory) Newest(context.Context) (string, uint64, bool, error) {
+func (m *memoryLog) Newest(context.Context) (string, uint64, bool, error) {
 	if len(m.rows) == 0 {
 		return "", 0, true, nil
 	}
@@ -112,11 +112,11 @@ func (m *memory) Newest(context.Context) (string, uint64, bool, error) {
 	return r.Entity, r.Revision, true, nil
 }
 
-func (m *memory) Revision(_ context.Context, entity string) (uint64, error) {
+func (m *memoryLog) Revision(_ context.Context, entity string) (uint64, error) {
 	return m.heads[entity], nil
 }
 
-func (m *memory) Append(_ context.Context, rows []*Row) func() error {
+func (m *memoryLog) Append(_ context.Context, rows []*Row) func() error {
 	for _, r := range rows {
 		newest, known := m.heads[r.Entity]
 		switch {
@@ -132,7 +132,7 @@ func (m *memory) Append(_ context.Context, rows []*Row) func() error {
 	return func() error { return nil }
 }
 
-func (m *memory) Entities(context.Context) iter.Seq2[Entity, error] {
+func (m *memoryLog) Entities(context.Context) iter.Seq2[Entity, error] {
 	return func(yield func(Entity, error) bool) {
 		for _, id := range slices.Sorted(maps.Keys(m.heads)) {
 			if !yield(Entity{id, m.heads[id]}, nil) {
@@ -142,9 +142,9 @@ func (m *memory) Entities(context.Context) iter.Seq2[Entity, error] {
 	}
 }
 
-func (m *memory) Events(context.Context) (int64, error) { return int64(len(m.rows)), nil }
+func (m *memoryLog) Events(context.Context) (int64, error) { return int64(len(m.rows)), nil }
 
-func (m *memory) State(_ context.Context, entity string, revision uint64) (*cospb.StateWrapper, error) {
+func (m *memoryLog) State(_ context.Context, entity string, revision uint64) (*cospb.StateWrapper, error) {
 	for _, r := range m.rows {
 		if r.Entity == entity && r.Revision == revision {
 			return &cospb.StateWrapper{State: r.ResultingState, Meta: r.Meta}, nil
@@ -153,8 +153,8 @@ func (m *memory) State(_ context.Context, entity string, revision uint64) (*cosp
 	return nil, fmt.Errorf("no revision %s of %q", strconv.FormatUint(revision, 10), entity)
 }
 
-// silent is a port at which connections end at once.
-func silent(t *testing.T) int {
+// closingPort returns a port that closes every connection immediately.
+func closingPort(t *testing.T) int {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { _ = l.Close() })

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestJournalComesWhole breaks an import off again and again, and finds each event once and in its place in the end.
-func TestJournalComesWhole(t *testing.T) {
+// TestImportResumes interrupts an import repeatedly and checks that every event is imported once and in order.
+func TestImportResumes(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 40, 100))
 	to := newMemory(0)
@@ -27,7 +27,7 @@ func TestJournalComesWhole(t *testing.T) {
 		sent, err := imported(t, j, p, to)
 		if err == nil {
 			if breaks == 0 || sent == 0 {
-				t.Fatalf("%d breaks, and %d events at last", breaks, sent)
+				t.Fatalf("%d interruptions, %d events sent by the last import", breaks, sent)
 			}
 			c, err := j.Compare(t.Context(), p, to, noStep)
 			must(t, err)
@@ -60,10 +60,10 @@ func imported(t *testing.T, j *Journal, p *Plan, to Log) (int64, error) {
 	return s.Import(t.Context(), noStep)
 }
 
-func TestCompactedEntitiesBeginLate(t *testing.T) {
+func TestCompactedEntities(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 3, 9))
-	must(t, made.Compact(t.Context(), "entity-1", 9)) // nothing is left but its mark
+	must(t, made.Compact(t.Context(), "entity-1", 9)) // only the row marked as deleted remains
 	must(t, made.SQL(t.Context(), "DELETE FROM event_journal WHERE persistence_id = 'entity-2' AND sequence_number "+
 		"= 4"))
 	j, to := opened(t, from), newMemory(-1)
@@ -81,13 +81,13 @@ func TestCompactedEntitiesBeginLate(t *testing.T) {
 		}
 	}
 	if first["entity-0"] != 4 || first["entity-1"] != 9 || first["entity-2"] != 5 || first["large"] != 1 {
-		t.Errorf("they begin at %v", first)
+		t.Errorf("first revisions: %v", first)
 	}
 	_, err = j.Compare(t.Context(), p, to, noStep)
 	must(t, err)
 }
 
-func TestReadSidesStandWhereTheyWere(t *testing.T) {
+func TestReadSideCheckpoints(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 30, 10))
 	p, err := opened(t, from).Plan(t.Context(), 9, nil, noStep)
@@ -106,7 +106,7 @@ func TestReadSidesStandWhereTheyWere(t *testing.T) {
 	must(t, opened(t, from).Rows(t.Context(), 0, nil, func(r *Row) error {
 		tag := journaltest.Tag(r.Entity, 9)
 		if tag < 0 {
-			return nil // no read side ever got it
+			return nil // never delivered to any read side
 		}
 		newest[tag] = r.Ordering
 		if r.Ordering <= 150 {
@@ -124,9 +124,9 @@ func TestReadSidesStandWhereTheyWere(t *testing.T) {
 	}
 }
 
-// TestReadSidesAfterAnotherNumberOfShards finds no event behind a cursor that was not handled, and none that was
-// handled lost before it.
-func TestReadSidesAfterAnotherNumberOfShards(t *testing.T) {
+// TestCheckpointsAfterShardCountChange checks that each cursor is placed after the handled events and before the first
+// unhandled one.
+func TestCheckpointsAfterShardCountChange(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 30, 6))
 	made.Shards = 16
@@ -164,7 +164,7 @@ func TestTags(t *testing.T) {
 	}
 }
 
-func TestEventsThatCannotBeRead(t *testing.T) {
+func TestUndecodableEvents(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 3, 4))
 	must(t, made.SQL(t.Context(), `UPDATE event_journal SET event_payload = '\xff' WHERE persistence_id = 'entity-1' AND sequence_number > 2;
@@ -188,7 +188,7 @@ func TestEventsThatCannotBeRead(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoJournal(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	db, from := database(t)
 	refused := func(why string, code errs.Code, from chiefofstate.Journal, found bool, words ...string) {
 		t.Helper()
@@ -200,11 +200,11 @@ func TestWhatIsNoJournal(t *testing.T) {
 		}
 		if there, err := Look(t.Context(), from); there != found || (err == nil) == (code == errs.Invalid ||
 			code == errs.Unavailable) {
-			t.Errorf("%s: a look finds %v, %v", why, there, err)
+			t.Errorf("%s: existence check returned %v, %v", why, there, err)
 		}
 	}
 	refused("an empty database", errs.NotFound, from, false, "COS_DB_NAME")
-	_, err := journaltest.New(t.Context(), db, "Orders", 5) // without quotes, as Chief of State writes it
+	_, err := journaltest.New(t.Context(), db, "Orders", 5) // unquoted, as in Chief of State
 	must(t, err)
 	refused("another schema", errs.NotFound, from, false, "orders", "COS_DB_SCHEMA")
 	from.Schema = "Orders"
@@ -222,7 +222,7 @@ func TestWhatIsNoJournal(t *testing.T) {
 	other.Database = "nowhere"
 	refused("no such database", errs.Invalid, other, false, "COS_DB_NAME")
 	other = from
-	other.Port = silent(t)
+	other.Port = closingPort(t)
 	refused("no server", errs.Unavailable, other, false, "COS_DB_HOST")
 }
 
@@ -234,7 +234,7 @@ func TestRunningChiefOfState(t *testing.T) {
 		fmt.Sprintf("postgres://postgres@%s:%d/%s?sslmode=disable&application_name=PostgreSQL%%20JDBC%%20Driver",
 			from.Host, from.Port, from.Database))
 	if err := opened(t, from).CheckStopped(t.Context(), false); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("an idle one: %v", err)
+		t.Errorf("idle session: %v", err)
 	}
 	must(t, opened(t, from).CheckStopped(t.Context(), true))
 	tx, err := other.Begin(t.Context())
@@ -242,12 +242,12 @@ func TestRunningChiefOfState(t *testing.T) {
 	_, err = tx.Exec(t.Context(), "DELETE FROM event_journal")
 	must(t, err)
 	if err := opened(t, from).CheckStopped(t.Context(), true); errs.CodeOf(err) != errs.Conflict {
-		t.Errorf("one that writes: %v", err)
+		t.Errorf("writing session: %v", err)
 	}
 	must(t, tx.Rollback(t.Context()))
 }
 
-func TestJournalThatGrows(t *testing.T) {
+func TestJournalGrowsDuringImport(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 2, 3))
 	j := opened(t, from)

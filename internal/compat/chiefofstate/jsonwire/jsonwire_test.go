@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// TestMessages holds what is written, and that it is read again as the same.
-func TestMessages(t *testing.T) {
+// TestRoundTrip checks the encoding of messages and that they decode to the same values.
+func TestRoundTrip(t *testing.T) {
 	at := func(nanos int64) *timestamppb.Timestamp { return timestamppb.New(time.Unix(1_700_000_000, nanos)) }
 	state := &anypb.Any{TypeUrl: "a", Value: []byte{1}}
 	for text, m := range map[string]proto.Message{
@@ -41,15 +41,15 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestWhatIsLeftOut has an Any that is set but empty left out, which the original does too.
-func TestWhatIsLeftOut(t *testing.T) {
+// TestEmptyAnyIsOmitted checks that an Any that is set but empty is omitted, as in Chief of State.
+func TestEmptyAnyIsOmitted(t *testing.T) {
 	got, err := Marshal(&cospb.HandleCommandRequest{Command: &anypb.Any{}, PriorEventMeta: &cospb.MetaData{EntityId: "e"}})
 	if want := `{"prior_event_meta":{"entity_id":"e"}}`; err != nil || string(got) != want {
 		t.Errorf("%s, %v; want %s", got, err, want)
 	}
 }
 
-func TestWhatOthersWrite(t *testing.T) {
+func TestLenientDecoding(t *testing.T) {
 	var r cospb.HandleReadSideResponse
 	for text, want := range map[string]bool{`{"successful":"true"}`: true, `{"successful":1}`: true, `{"successful":0}`: false, `{"successful":null}`: false, `{"more":[]}`: false} {
 		if err := Unmarshal([]byte(text), &r); err != nil || r.GetSuccessful() != want {
@@ -62,7 +62,7 @@ func TestWhatOthersWrite(t *testing.T) {
 	}
 	for _, text := range []string{``, `[]`, `{"command":"?"}`, `{"command":"//8="}`, `{"command":1}`, `{"entity_id":1}`, `{"entity_id":`} {
 		if err := Unmarshal([]byte(text), &cospb.ProcessCommandRequest{}); err == nil {
-			t.Errorf("%s is read", text)
+			t.Errorf("%s decoded without an error", text)
 		}
 	}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// TestAnEventComesOnce loses the log between two events that were read together: those before it do not come again.
-func TestAnEventComesOnce(t *testing.T) {
+// TestNoDuplicatesAfterReconnect fails the read between two events of one batch and checks that earlier events are not
+// redelivered.
+func TestNoDuplicatesAfterReconnect(t *testing.T) {
 	shard, topics := gatewaytest.NewShard(), gatewaytest.NewTopics("t")
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, shard), Topics: topics})
 	enough := errors.New("enough")

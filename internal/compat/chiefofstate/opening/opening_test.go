@@ -17,21 +17,21 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// patience is for what succeeds, on however busy a machine.
-const patience = time.Minute
+// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
+const testTimeout = time.Minute
 
 const marks, began, ended = "import", "Began", "Ended"
 
-// door notes whether it is open.
-type door struct{ opened, closed chan struct{} }
+// fakeServer records when it is opened and closed.
+type fakeServer struct{ opened, closed chan struct{} }
 
-func (d door) Serve(l net.Listener) error { <-d.closed; return l.Close() }
+func (d fakeServer) Serve(l net.Listener) error { <-d.closed; return l.Close() }
 
-func (d door) Open(*gateway.Gateway) { close(d.opened) }
+func (d fakeServer) Open(*gateway.Gateway) { close(d.opened) }
 
-func (d door) Close(context.Context) error { close(d.closed); return nil }
+func (d fakeServer) Close(context.Context) error { close(d.closed); return nil }
 
-// journal answers as it is set to.
+// journal is a fake journal check with a configurable result.
 type journal struct {
 	mu    sync.Mutex
 	asked int
@@ -52,15 +52,15 @@ func (j *journal) set(found bool, err error) {
 	j.found, j.err = found, err
 }
 
-// start runs a node in a folder with a door that is held, which it returns.
-func start(t *testing.T, folder string, j *journal) (*node.Node, *Opening, door) {
+// start runs a node in dir with one held server, and returns both.
+func start(t *testing.T, dir string, j *journal) (*node.Node, *Opening, fakeServer) {
 	t.Helper()
 	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = folder, "127.0.0.1:0", "127.0.0.1:0", patience
+	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = dir, "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	p := New(Options{Marks: marks, Ended: ended, Journal: j.look, Logger: slog.New(slog.DiscardHandler)})
-	d := door{make(chan struct{}), make(chan struct{})}
+	d := fakeServer{make(chan struct{}), make(chan struct{})}
 	holds := p.Hold(d)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	n, err := node.Start(ctx, c, node.WithCheck(p.Check), node.WithServer(node.ExtraServer{Name: "held", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return holds }}))
 	if err != nil {
@@ -72,19 +72,19 @@ func start(t *testing.T, folder string, j *journal) (*node.Node, *Opening, door)
 
 func stop(t *testing.T, n *node.Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Error(err)
 	}
 }
 
-// waits waits until the node is not ready for a reason with a text.
-func waits(t *testing.T, n *node.Node, text string) {
+// awaitReason waits until the node is not ready for a reason that contains text.
+func awaitReason(t *testing.T, n *node.Node, text string) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for patient := time.After(patience); ; {
+	for patient := time.After(testTimeout); ; {
 		ready, checks := n.Gate().Ready()
 		last := checks[len(checks)-1]
 		if !ready && strings.Contains(last.Reason, text) {
@@ -93,18 +93,18 @@ func waits(t *testing.T, n *node.Node, text string) {
 		select {
 		case <-tick.C:
 		case <-patient:
-			t.Fatalf("the node does not say %q, but %v", text, last)
+			t.Fatalf("want readiness reason %q, got %v", text, last)
 		}
 	}
 }
 
-func opens(t *testing.T, n *node.Node, d door) {
+func opens(t *testing.T, n *node.Node, d fakeServer) {
 	t.Helper()
 	select {
 	case <-d.opened:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		_, checks := n.Gate().Ready()
-		t.Fatalf("the door does not open: %v", checks)
+		t.Fatalf("server did not open: %v", checks)
 	}
 }
 
@@ -112,7 +112,7 @@ func write(t *testing.T, n *node.Node, topic, kind string) {
 	t.Helper()
 	conn := n.Connect()
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	_, err := gestav1.NewLogClient(conn).Append(ctx, &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: "k", Events: []*gestav1.Event{{Type: kind}}}}})
 	if err != nil {
@@ -120,48 +120,49 @@ func write(t *testing.T, n *node.Node, topic, kind string) {
 	}
 }
 
-// TestDoorsWaitForTheJournal has a journal that is not there, then has events, and is imported. Afterwards nobody asks it.
-func TestDoorsWaitForTheJournal(t *testing.T) {
-	folder, j := filepath.Join(t.TempDir(), "data"), &journal{err: errors.New("nobody answers")}
-	n, _, d := start(t, folder, j)
-	waits(t, n, "nobody answers")
+// TestServersWaitForImport takes a journal from unreachable to populated to imported. It must not be queried after the
+// import.
+func TestServersWaitForImport(t *testing.T) {
+	dir, j := filepath.Join(t.TempDir(), "data"), &journal{err: errors.New("nobody answers")}
+	n, _, d := start(t, dir, j)
+	awaitReason(t, n, "nobody answers")
 	j.set(true, nil)
-	waits(t, n, "gesta import-journal")
+	awaitReason(t, n, "gesta import-journal")
 	write(t, n, marks, began)
-	waits(t, n, "import is incomplete")
+	awaitReason(t, n, "import is incomplete")
 	write(t, n, chiefofstate.Topic, "bank.Opened")
 	write(t, n, marks, ended)
 	opens(t, n, d)
 	stop(t, n)
 
 	never := &journal{err: errors.New("it is gone")}
-	n, _, d = start(t, folder, never)
+	n, _, d = start(t, dir, never)
 	opens(t, n, d)
 	if never.asked > 0 {
-		t.Error("a folder with events asked for the journal")
+		t.Error("journal was queried although the node has events")
 	}
 }
 
-func TestAnEmptyJournalKeepsNoDoorClosed(t *testing.T) {
+func TestEmptyJournalDoesNotBlock(t *testing.T) {
 	n, p, d := start(t, filepath.Join(t.TempDir(), "data"), &journal{})
 	opens(t, n, d)
-	for until := time.After(patience); !p.Check().OK; {
+	for until := time.After(testTimeout); !p.Check().OK; {
 		select {
 		case <-until:
-			t.Fatal("the door is open, and the node not ready")
+			t.Fatal("server is open, but the node is not ready")
 		default:
 		}
 	}
 }
 
-// TestClosedDoorsDoNotHoldUpAStop stops a node that waits.
-func TestClosedDoorsDoNotHoldUpAStop(t *testing.T) {
+// TestShutdownWhileWaiting stops a node whose servers have not opened.
+func TestShutdownWhileWaiting(t *testing.T) {
 	n, _, d := start(t, filepath.Join(t.TempDir(), "data"), &journal{found: true})
-	waits(t, n, "gesta import-journal")
+	awaitReason(t, n, "gesta import-journal")
 	stop(t, n)
 	select {
 	case <-d.opened:
-		t.Error("the door opened as the node stopped")
+		t.Error("server opened during shutdown")
 	default:
 	}
 }

@@ -19,13 +19,13 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// heard is a door that tells where it listens.
-type heard struct {
+// addrReporter wraps a server and reports its listen address.
+type addrReporter struct {
 	*Door
 	at chan string
 }
 
-func (h heard) Serve(l net.Listener) error {
+func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
 	return h.Door.Serve(l)
 }
@@ -48,7 +48,7 @@ func TestProbes(t *testing.T) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.Cluster.NodeID = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "n1"
 	at, closed := make(chan string, 1), atomic.Bool{}
-	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return heard{New(p.Starting), at} }}
+	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return addrReporter{New(p.Starting), at} }}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n, err := node.Start(ctx, c, node.WithServer(own), node.WithCheck(func() gateway.Check {
@@ -73,7 +73,7 @@ func TestProbes(t *testing.T) {
 		t.Errorf("%d %s", status, body)
 	}
 	if status, _ := get(t, addr, "/alive"); status != http.StatusOK {
-		t.Errorf("a node that is not ready is dead: %d", status)
+		t.Errorf("liveness probe failed for a node that is not ready: %d", status)
 	}
 	for path, list := range map[string]string{"/cluster/members": "members", "/bootstrap/seed-nodes": "seedNodes"} {
 		_, body := get(t, addr, path)
@@ -87,17 +87,17 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// waiting is a node that does not serve yet.
-type waiting struct{}
+// notReady simulates a node that is not ready.
+type notReady struct{}
 
-func (waiting) Ready() (bool, []gateway.Check) {
+func (notReady) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "disk", Reason: "the disk of n1 is full"}}
 }
 
-// TestWhatProbesLearn has a closed cluster, of which strangers get the names of checks alone.
-func TestWhatProbesLearn(t *testing.T) {
+// TestEnforcedModeHidesReasons checks that unauthorized callers see only the names of the checks.
+func TestEnforcedModeHidesReasons(t *testing.T) {
 	guard := gatewaytest.Closed(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
-	d, lim := New(waiting{}), limits.Default()
+	d, lim := New(notReady{}), limits.Default()
 	d.Open(gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Cluster: gatewaytest.NewCluster("n1"), Limits: &lim}))
 	for shown, may := range map[string]bool{"Bearer ops": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
 		ask := func(path string) *httptest.ResponseRecorder {

@@ -27,12 +27,13 @@ func (c *counting) HandleReadSide(context.Context, *cospb.HandleReadSideRequest)
 	return &cospb.HandleReadSideResponse{Successful: true}, nil
 }
 
-// BenchmarkSixteenTags has a read side catch up: handler and node share the machine. It also says how much of a processor an event takes.
+// BenchmarkSixteenTags measures a read side catching up, with the handler and node on one machine. It also reports CPU
+// time per event.
 func BenchmarkSixteenTags(b *testing.B) {
 	const entities, together = 64, 50
 	h := &counting{}
 	at, _ := serve(b, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, h) })
-	d := deploy(b, 16, Definition{ID: "reads", Handler: at, Enabled: true}) // it waits until it is resumed
+	d := deploy(b, 16, Definition{ID: "reads", Handler: at, Enabled: true}) // starts paused
 	var sent sync.WaitGroup
 	each := b.N/entities/together + 1
 	for i := range entities {
@@ -46,7 +47,7 @@ func BenchmarkSixteenTags(b *testing.B) {
 	sent.Wait()
 	d.offsets("reads")
 	all := int64(entities * each * together)
-	before, began := processor(), time.Now()
+	before, began := cpuTime(), time.Now()
 	b.ResetTimer()
 	if _, err := d.manager().ResumeReadSide(b.Context(), &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil {
 		b.Fatal(err)
@@ -54,10 +55,10 @@ func BenchmarkSixteenTags(b *testing.B) {
 	testkit.Eventually(b, "all events have arrived", func() bool { return h.events.Load() >= all })
 	b.StopTimer()
 	b.ReportMetric(float64(all)/time.Since(began).Seconds(), "events/s")
-	b.ReportMetric(float64((processor()-before).Microseconds())/float64(all), "µs-cpu/event")
+	b.ReportMetric(float64((cpuTime()-before).Microseconds())/float64(all), "µs-cpu/event")
 }
 
-// inTag gives an entity that has a tag of sixteen.
+// inTag returns an entity ID that maps to the given tag out of 16.
 func inTag(tag, number int) string {
 	for i := 0; ; i++ {
 		if id := fmt.Sprintf("entity-%d-%d", number, i); subscription.LaneOf([]byte(id), 16) == tag {
@@ -66,8 +67,8 @@ func inTag(tag, number int) string {
 	}
 }
 
-// processor is how long this process has used processors.
-func processor() time.Duration {
+// cpuTime returns the CPU time used by this process.
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// TestCompactionIsDeclared starts a node with and without the deletion of events: the entities' topic keeps what the settings say, read sides hold back what they have
-// not handled, and commands are executed all the same.
-func TestCompactionIsDeclared(t *testing.T) {
+// TestCompactionIsApplied starts a node with and without event deletion. The topic's retention must follow the
+// settings, read sides must hold their unhandled events, and commands must keep working.
+func TestCompactionIsApplied(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
 	reads := read1(Definition{ID: "reads", Handler: at})
@@ -44,7 +44,7 @@ func TestCompactionIsDeclared(t *testing.T) {
 		k := keep()
 		return k != nil && k.State == "chief_of_state.v1.StateWrapper/0" && k.States == 30
 	})
-	testkit.Eventually(t, "read sides hold back for as long as they need", func() bool {
+	testkit.Eventually(t, "read sides have an unlimited retention hold", func() bool {
 		s, is := spec(resource.KindSubscription, "reads").(*resource.Subscription)
 		return is && s.Hold == unlimitedHold
 	})

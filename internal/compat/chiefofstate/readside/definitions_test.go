@@ -52,7 +52,7 @@ unknown: {of: later releases}
 	}
 }
 
-func TestWhatIsRefused(t *testing.T) {
+func TestInvalidDefinitions(t *testing.T) {
 	const good = "readSideId: a\nhost: h\nport: 1\n"
 	for text, wants := range map[string]string{
 		"host: h\nport: 1":                            "readSideId",
@@ -72,27 +72,28 @@ func TestWhatIsRefused(t *testing.T) {
 		good + "---\nreadSideId: b":                   "line 5",
 	} {
 		if _, err := define1(t, text); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), wants) {
-			t.Errorf("%s\ngives %v", text, err)
+			t.Errorf("%s\ngot %v", text, err)
 		}
 	}
 	if _, err := Definitions(&chiefofstate.ReadSides{Enabled: true, Config: filepath.Join(t.TempDir(), "none")}); errs.CodeOf(err) != errs.Invalid {
-		t.Errorf("a path that does not exist gives %v", err)
+		t.Errorf("nonexistent path: got %v", err)
 	}
 	if all, err := Definitions(&chiefofstate.ReadSides{Config: "/none", Variables: map[string]string{"X": "y"}}); err != nil || all != nil {
 		t.Errorf("without COS_READ_SIDE_ENABLED: %v %v", all, err)
 	}
 }
 
-// TestMountedConfigMap reads a folder as Kubernetes mounts it: each file is there several times, and an older version may be left.
+// TestMountedConfigMap reads a directory laid out like a Kubernetes ConfigMap, in which each file appears several times
+// and an old version may remain.
 func TestMountedConfigMap(t *testing.T) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	write := func(at, host string) {
 		t.Helper()
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(folder, at)), 0o700); err != nil {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, at)), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		text := "readSideId: " + strings.TrimSuffix(filepath.Base(at), ".yml") + "\nhost: " + host + "\nport: 1\n"
-		if err := os.WriteFile(filepath.Join(folder, at), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, at), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -101,11 +102,11 @@ func TestMountedConfigMap(t *testing.T) {
 	write("..2026_02/two.yml", "new")
 	write("more/and/more/three.yml", "new")
 	for link, to := range map[string]string{"..data": "..2026_02", "one.yml": "..data/one.yml", "two.yml": "..data/two.yml", "gone.yml": "..data/gone.yml", "loop": "."} {
-		if err := os.Symlink(to, filepath.Join(folder, link)); err != nil {
-			t.Skip(err) // not every system has links
+		if err := os.Symlink(to, filepath.Join(dir, link)); err != nil {
+			t.Skip(err) // symlinks are not available everywhere
 		}
 	}
-	all, err := Definitions(&chiefofstate.ReadSides{Enabled: true, Config: folder})
+	all, err := Definitions(&chiefofstate.ReadSides{Enabled: true, Config: dir})
 	if err != nil || len(all) != 3 {
 		t.Fatal(all, err)
 	}
@@ -136,7 +137,7 @@ func TestVariables(t *testing.T) {
 	}
 	for _, wrong := range [][]string{{"COLOUR__READSIDE_1", "red"}, {"HOST__a__b", "x"}, {"HOST", "x"}, {"HOST__second", "x"}, {"PORT__READSIDE_1", "x"}, {"FAILURE_POLICY__READSIDE_1", "x"}} {
 		if all, err := read(wrong...); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "COS_READ_SIDE_CONFIG__") {
-			t.Errorf("%v gives %v %v", wrong, all, err)
+			t.Errorf("%v: got %v %v", wrong, all, err)
 		}
 	}
 }

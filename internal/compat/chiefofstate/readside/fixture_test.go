@@ -25,17 +25,18 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// patience is for what succeeds, on however busy a machine.
-const patience = time.Minute
+// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
+const testTimeout = time.Minute
 
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// writeHandler adds each command's text to the state. "50 events" causes that many, which change nothing.
+// writeHandler appends each command's text to the state. The command "50 events" produces 50 events that leave it
+// unchanged.
 type writeHandler struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
@@ -57,18 +58,18 @@ func message(name, value string) *anypb.Any {
 	return &anypb.Any{TypeUrl: "type.googleapis.com/" + name, Value: []byte(value)}
 }
 
-// call is what a read handler was asked.
+// call records a call to a read handler.
 type call struct {
 	*cospb.HandleReadSideRequest
 	metadata metadata.MD
 }
 
-// readHandler keeps what it is asked, and answers as a test wants.
+// readHandler records its calls and responds as the test configures.
 type readHandler struct {
 	cospb.UnimplementedReadSideHandlerServiceServer
 	mu     sync.Mutex
 	calls  []call
-	answer func(context.Context, *cospb.HandleReadSideRequest) (bool, error) // nil: true
+	answer func(context.Context, *cospb.HandleReadSideRequest) (bool, error) // nil always succeeds
 }
 
 func (h *readHandler) HandleReadSide(ctx context.Context, q *cospb.HandleReadSideRequest) (*cospb.HandleReadSideResponse, error) {
@@ -90,7 +91,7 @@ func (h *readHandler) reachable(how func(context.Context, *cospb.HandleReadSideR
 	h.answer = how
 }
 
-// of gives the calls about an entity, or all.
+// of returns the calls for an entity, or all calls if entity is empty.
 func (h *readHandler) of(entity string) (some []call) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -102,23 +103,23 @@ func (h *readHandler) of(entity string) (some []call) {
 	return some
 }
 
-// place is an address that stays a test's own while its server comes and goes: without one, connections are closed.
-type place struct {
+// stableAddr keeps an address reserved while its server restarts. It closes connections while there is no server.
+type stableAddr struct {
 	net.Listener
 	register func(*grpc.Server)
 	server   *grpc.Server
-	open     atomic.Pointer[visitors]
+	open     atomic.Pointer[connListener]
 }
 
-// visitors is the listener of one server.
-type visitors struct {
+// connListener is the listener of one server instance.
+type connListener struct {
 	net.Listener
 	come   chan net.Conn
 	closed context.Context
 	end    context.CancelFunc
 }
 
-func (v *visitors) Accept() (net.Conn, error) {
+func (v *connListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-v.come:
 		return c, nil
@@ -127,10 +128,10 @@ func (v *visitors) Accept() (net.Conn, error) {
 	}
 }
 
-func (v *visitors) Close() error { v.end(); return nil }
+func (v *connListener) Close() error { v.end(); return nil }
 
-func (p *place) start() {
-	v := &visitors{Listener: p.Listener, come: make(chan net.Conn)}
+func (p *stableAddr) start() {
+	v := &connListener{Listener: p.Listener, come: make(chan net.Conn)}
 	v.closed, v.end = context.WithCancel(context.Background())
 	server := grpc.NewServer()
 	p.register(server)
@@ -139,13 +140,13 @@ func (p *place) start() {
 	go func() { _ = server.Serve(v) }()
 }
 
-func (p *place) stop() {
+func (p *stableAddr) stop() {
 	p.open.Store(nil)
 	p.server.Stop()
 }
 
-// lead brings connections to the server that there is.
-func (p *place) lead() {
+// forward passes accepted connections to the current server.
+func (p *stableAddr) forward() {
 	for {
 		c, err := p.Accept()
 		if err != nil {
@@ -164,27 +165,27 @@ func (p *place) lead() {
 	}
 }
 
-// serve has handlers answer at an address.
-func serve(t testing.TB, register func(*grpc.Server)) (chiefofstate.Handler, *place) {
+// serve serves handlers on a stable address.
+func serve(t testing.TB, register func(*grpc.Server)) (chiefofstate.Handler, *stableAddr) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &place{Listener: l, register: register}
+	p := &stableAddr{Listener: l, register: register}
 	p.start()
-	go p.lead()
+	go p.forward()
 	t.Cleanup(func() { p.stop(); _ = l.Close() })
 	host, port, _ := net.SplitHostPort(l.Addr().String())
 	number, _ := strconv.Atoi(port)
 	return chiefofstate.Handler{Host: host, Port: number}, p
 }
 
-func serveRead(t testing.TB, h *readHandler) (chiefofstate.Handler, *place) {
+func serveRead(t testing.TB, h *readHandler) (chiefofstate.Handler, *stableAddr) {
 	return serve(t, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, h) })
 }
 
-// deployment is a node in the place of Chief of State, on a folder that stays.
+// deployment is a node that replaces Chief of State, with a data directory that survives restarts.
 type deployment struct {
 	t        testing.TB
 	data     string
@@ -194,31 +195,31 @@ type deployment struct {
 	conn     *grpc.ClientConn
 }
 
-// deploy starts a node with read sides; change is for other settings.
+// deploy starts a node with the given read sides.
 func deploy(t testing.TB, tags int, all ...Definition) *deployment {
 	t.Helper()
 	at, _ := serve(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, writeHandler{}) })
 	d := &deployment{t: t, data: t.TempDir(), settings: chiefofstate.Settings{
-		CommandTimeout: patience, Tags: tags, WriteSide: chiefofstate.WriteSide{Handler: at, Timeout: patience},
+		CommandTimeout: testTimeout, Tags: tags, WriteSide: chiefofstate.WriteSide{Handler: at, Timeout: testTimeout},
 	}}
 	t.Cleanup(d.stop)
 	d.start(all...)
 	return d
 }
 
-// heard is a door that tells where it listens, and what it opened for.
-type heard struct {
+// addrReporter wraps a server and reports its listen address and gateway.
+type addrReporter struct {
 	Door
 	at   chan string
 	gate *atomic.Pointer[gateway.Gateway]
 }
 
-func (h heard) Open(g *gateway.Gateway) {
+func (h addrReporter) Open(g *gateway.Gateway) {
 	h.Door.Open(g)
 	h.gate.Store(g)
 }
 
-func (h heard) Serve(l net.Listener) error {
+func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
 	return h.Door.Serve(l)
 }
@@ -235,12 +236,12 @@ func (d *deployment) start(all ...Definition) {
 	door := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 		g := write.GRPC(p.RPC())
 		reads.Register(g)
-		return heard{reads.Beside(g), at, &d.gate}
+		return addrReporter{reads.Beside(g), at, &d.gate}
 	}}
 	c := node.DefaultConfig()
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", patience
+	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	receivers := map[string]subscription.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
 	if d.node, err = node.Start(within(d.t), c, node.WithSinks(receivers), node.WithServer(door)); err != nil {
 		d.t.Fatal(err)
@@ -255,7 +256,7 @@ func (d *deployment) stop() {
 		return
 	}
 	_ = d.conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := d.node.Close(ctx); err != nil {
 		d.t.Error(err)
@@ -263,10 +264,10 @@ func (d *deployment) stop() {
 	d.node = nil
 }
 
-// trace is that of all commands.
+// trace is the trace ID of all test commands.
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 
-// send has a command processed that adds a text, and tries again while nothing is stored.
+// send executes a command that adds text, retrying failures that stored nothing.
 func (d *deployment) send(entity, text string) *cospb.MetaData {
 	d.t.Helper()
 	var r *cospb.ProcessCommandResponse
@@ -284,7 +285,7 @@ func (d *deployment) manager() cospb.ReadSideManagerServiceClient {
 	return cospb.NewReadSideManagerServiceClient(d.conn)
 }
 
-// offsets are those of all tags, once the read side is declared.
+// offsets waits until the read side exists and returns the offsets of all tags.
 func (d *deployment) offsets(id string) (all []uint64) {
 	d.t.Helper()
 	testkit.Eventually(d.t, id+" has offsets", func() bool {
@@ -292,7 +293,7 @@ func (d *deployment) offsets(id string) (all []uint64) {
 		all = nil
 		for i, o := range r.GetOffsets() {
 			if o.GetClusterShardNumber() != uint64(i) {
-				d.t.Fatalf("tag %d stands at %d", o.GetClusterShardNumber(), i)
+				d.t.Fatalf("tag %d is at index %d", o.GetClusterShardNumber(), i)
 			}
 			all = append(all, o.GetOffset())
 		}

@@ -16,31 +16,31 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 )
 
-// silent is a cluster without a majority: it answers when its caller has left.
-type silent struct {
+// noQuorum simulates a cluster without a quorum: calls block until they are canceled.
+type noQuorum struct {
 	gestav1.UnimplementedResourcesServer
 }
 
-func (silent) GetResource(ctx context.Context, _ *gestav1.GetResourceRequest) (*gestav1.GetResourceResponse, error) {
+func (noQuorum) GetResource(ctx context.Context, _ *gestav1.GetResourceRequest) (*gestav1.GetResourceResponse, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-// alone is the gRPC door of a node in it.
-type alone struct {
+// isolatedServer is the gRPC server of a node in that cluster.
+type isolatedServer struct {
 	grpc.ServiceRegistrar
 	gate *gateway.Gateway
 }
 
-func (a alone) Gate() *gateway.Gateway              { return a.gate }
-func (alone) Caller(context.Context) gateway.Caller { return gateway.Caller{Local: true} }
+func (a isolatedServer) Gate() *gateway.Gateway              { return a.gate }
+func (isolatedServer) Caller(context.Context) gateway.Caller { return gateway.Caller{Local: true} }
 
-// TestManagementEnds has every call end whose client would wait for ever.
-func TestManagementEnds(t *testing.T) {
+// TestManagementTimeout checks that every call times out even if the client sets no deadline.
+func TestManagementTimeout(t *testing.T) {
 	topics := gatewaytest.NewTopics()
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
-	gestav1.RegisterResourcesServer(g.Admin(), silent{})
-	m := &management{server: alone{gate: g}, timeout: time.Millisecond}
+	gestav1.RegisterResourcesServer(g.Admin(), noQuorum{})
+	m := &management{server: isolatedServer{gate: g}, timeout: time.Millisecond}
 	ctx := within(t)
 	for name, call := range map[string]func() error{
 		"offsets": func() error {

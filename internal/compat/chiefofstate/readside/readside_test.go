@@ -26,11 +26,11 @@ func read1(at Definition) Definition {
 	return at
 }
 
-// lane is how a read side is with the events of a tag, as `gesta subscriptions` shows it.
+// lane returns the status of a read side's tag, as shown by `gesta subscriptions`.
 func (d *deployment) lane(id string, tag uint32) *gestav1.SubscriptionLane {
 	d.t.Helper()
 	var lane *gestav1.SubscriptionLane
-	testkit.Eventually(d.t, id+" is there", func() bool {
+	testkit.Eventually(d.t, id+" exists", func() bool {
 		q := &gestav1.ListSubscriptionsRequest{Name: id, Lane: &tag}
 		r, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ListSubscriptions(within(d.t), q)
 		if err != nil || len(r.GetLanes()) != 1 {
@@ -42,8 +42,8 @@ func (d *deployment) lane(id string, tag uint32) *gestav1.SubscriptionLane {
 	return lane
 }
 
-// TestEventsArrive has a deployment's commands reach two read sides, and holds offsets and states.
-func TestEventsArrive(t *testing.T) {
+// TestDelivery checks the states and offsets of events delivered to two read sides.
+func TestDelivery(t *testing.T) {
 	one, two := &readHandler{}, &readHandler{}
 	atOne, _ := serveRead(t, one)
 	atTwo, _ := serveRead(t, two)
@@ -56,22 +56,22 @@ func TestEventsArrive(t *testing.T) {
 		testkit.Eventually(t, "three events have arrived", func() bool { return len(h.of("ä")) == 3 })
 		got := h.of("ä")[2]
 		if !proto.Equal(got.GetMeta(), last) || string(got.GetState().GetValue()) != "abc" || string(got.GetEvent().GetValue()) != "c" {
-			t.Errorf("%v, and the command's answer had %v", got, last)
+			t.Errorf("got %v, but the command returned %v", got, last)
 		}
 		if parent := got.metadata.Get("traceparent"); len(parent) != 1 || !strings.Contains(parent[0], trace) {
 			t.Errorf("the command's trace ends before the read side: %v", got.metadata)
 		}
 	}
 	var before []uint64
-	testkit.Eventually(t, "the tag's offset is there", func() bool { before = d.offsets("READSIDE_1"); return before[3] > 2 })
+	testkit.Eventually(t, "the tag's offset is stored", func() bool { before = d.offsets("READSIDE_1"); return before[3] > 2 })
 	if len(before) != 9 || !slices.Equal(before[:3], []uint64{0, 0, 0}) || before[4] != 0 {
 		t.Errorf("tags without events have offsets: %v", before)
 	}
 	d.send("test-id-0", "x") // tag 5
-	testkit.Eventually(t, "an offset is a place in the whole journal", func() bool { return d.offsets("READSIDE_1")[5] > before[3] })
+	testkit.Eventually(t, "offsets are positions in the whole journal", func() bool { return d.offsets("READSIDE_1")[5] > before[3] })
 }
 
-// TestManager holds the calls of the original's command line, and their errors.
+// TestManager checks the management calls and their errors.
 func TestManager(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
@@ -91,18 +91,18 @@ func TestManager(t *testing.T) {
 	}
 	d.send("test-id-0", "y")
 	d.send("test-id-1", "y")
-	testkit.Eventually(t, "the tag that was resumed goes on", func() bool { return len(h.of("test-id-1")) == 2 })
+	testkit.Eventually(t, "the resumed tag continues", func() bool { return len(h.of("test-id-1")) == 2 })
 	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.of("test-id-0")) != 1 {
-		t.Errorf("the others do not wait: %v", d.lane("reads", 5))
+		t.Errorf("other tags are not paused: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "the tag begins again", func() bool { return len(h.of("test-id-1")) == 4 })
+	testkit.Eventually(t, "the tag restarts", func() bool { return len(h.of("test-id-1")) == 4 })
 	if r, err := m.ResumeReadSide(ctx, &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "all go on", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "all tags resume", func() bool { return len(h.of("test-id-0")) == 2 })
 	one, err := m.GetLatestOffsetByShard(ctx, &cospb.GetLatestOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5})
 	if err != nil || one.GetOffsets().GetClusterShardNumber() != 5 || one.GetOffsets().GetOffset() != d.offsets("reads")[5] {
 		t.Errorf("%v %v", one, err)
@@ -115,16 +115,16 @@ func TestManager(t *testing.T) {
 		_, resume := m.ResumeReadSideByShard(ctx, &cospb.ResumeReadSideByShardRequest{ReadSideId: id, ClusterShardNumber: 9})
 		for _, err := range []error{offset, restart, pause, resume} {
 			if status.Code(err) != want {
-				t.Errorf("tag 9 of %s gives %v", id, err)
+				t.Errorf("tag 9 of %s: got %v", id, err)
 			}
 		}
 		if r, err := m.SkipOffsetByShard(ctx, &cospb.SkipOffsetByShardRequest{ReadSideId: id, ClusterShardNumber: 9}); err != nil || !r.GetSuccessful() {
-			t.Errorf("to skip there gives %v %v", r, err)
+			t.Errorf("skip returned %v %v", r, err)
 		}
 	}
 }
 
-// TestSkipOffset holds that a skip passes over the event that fails, that alone, and has done so when it answers.
+// TestSkipOffset checks that a skip removes only the failing event and completes before the call returns.
 func TestSkipOffset(t *testing.T) {
 	h := &readHandler{}
 	h.reachable(func(_ context.Context, q *cospb.HandleReadSideRequest) (bool, error) {
@@ -135,8 +135,8 @@ func TestSkipOffset(t *testing.T) {
 	d.send("test-id-0", "bad")
 	d.send("test-id-1", "good")
 	d.send("test-id-0", "good")
-	testkit.Eventually(t, "it fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
-	testkit.Eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
+	testkit.Eventually(t, "the event fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "the failure is reported", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
 	before := d.offsets("reads")
 	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
@@ -144,14 +144,15 @@ func TestSkipOffset(t *testing.T) {
 	if after := d.offsets("reads"); after[5] <= before[5] || after[4] != before[4] {
 		t.Errorf("the offsets were %v and are %v", before, after)
 	}
-	testkit.Eventually(t, "what follows arrives", func() bool {
+	testkit.Eventually(t, "later events arrive", func() bool {
 		all := h.of("test-id-0")
 		return string(all[len(all)-1].GetEvent().GetValue()) == "good"
 	})
 }
 
-// TestSkipOffsetWhileAway holds that a handler which is away makes no event one that fails, unless somebody names its tag.
-func TestSkipOffsetWhileAway(t *testing.T) {
+// TestSkipOffsetWhileUnreachable checks that no event is skipped while the handler is unreachable, unless the call
+// names the tag.
+func TestSkipOffsetWhileUnreachable(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
 	handler.stop()
@@ -159,7 +160,7 @@ func TestSkipOffsetWhileAway(t *testing.T) {
 	for _, text := range []string{"a", "b", "c"} {
 		d.send("test-id-0", text)
 	}
-	testkit.Eventually(t, "that is known", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
+	testkit.Eventually(t, "the failure is reported", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
 	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() || d.lane("reads", 5).GetSkipped() != 0 {
 		t.Errorf("%v %v, %v", r, err, d.lane("reads", 5))
 	}
@@ -171,7 +172,7 @@ func TestSkipOffsetWhileAway(t *testing.T) {
 	testkit.Eventually(t, "the others arrive", func() bool { return len(h.of("test-id-0")) == 2 })
 }
 
-// TestPolicies holds what becomes of a tag whose handler refuses an event, and that the others go on.
+// TestPolicies checks how each policy treats a rejected event, and that other tags continue.
 func TestPolicies(t *testing.T) {
 	for policy, want := range map[string]struct {
 		onError  string
@@ -181,7 +182,7 @@ func TestPolicies(t *testing.T) {
 	} {
 		s := (&Definition{Policy: policy}).Spec(9)
 		if s.OnError != want.onError || s.Retry.Attempts != want.attempts || policy != "" && s.Retry.Every.String() != "5s" {
-			t.Errorf("%s is declared as %s after %+v", policy, s.OnError, s.Retry)
+			t.Errorf("%s maps to %s after %+v", policy, s.OnError, s.Retry)
 		}
 	}
 	stops, skips := &readHandler{}, &readHandler{}
@@ -197,23 +198,24 @@ func TestPolicies(t *testing.T) {
 	d.send("test-id-0", "bad")
 	d.send("test-id-0", "good")
 	d.send("test-id-1", "good")
-	testkit.Eventually(t, "one goes on", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
+	testkit.Eventually(t, "the skipping read side continues", func() bool { return len(skips.of("test-id-0")) == 2 && len(skips.of("test-id-1")) == 1 })
 	testkit.Eventually(t, "the other has stopped", func() bool { return d.lane("stops", 5).GetState() == subscription.Stopped })
 	if n := len(stops.of("test-id-0")); n != 1 || d.lane("stops", 4).GetState() != subscription.Running {
 		t.Errorf("it was tried %d times; the next tag: %v", n, d.lane("stops", 4))
 	}
 	if held := d.lane("skips", 5).GetHeld(); len(held) != 1 || !held[0].GetParked() || held[0].GetRevision() != 1 {
-		t.Errorf("what was skipped is not kept: %v", held)
+		t.Errorf("skipped event is not parked: %v", held)
 	}
 	skips.reachable(nil)
 	if _, err := gestav1.NewSubscriptionsClient(d.node.Connect()).ReplaySubscription(within(t), &gestav1.ReplaySubscriptionRequest{Name: "skips"}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "what was skipped is delivered", func() bool { return len(skips.of("test-id-0")) == 3 })
+	testkit.Eventually(t, "the skipped event is delivered", func() bool { return len(skips.of("test-id-0")) == 3 })
 }
 
-// TestThreeNodesAtOnce declares the same from several nodes, and holds that it is declared once. What an import has declared is the deployment's, too.
-func TestThreeNodesAtOnce(t *testing.T) {
+// TestConcurrentApply applies the same definitions from several nodes and checks that only one version is created.
+// Subscriptions created by an import are also managed as read sides.
+func TestConcurrentApply(t *testing.T) {
 	at, _ := serveRead(t, &readHandler{})
 	all := []Definition{read1(Definition{ID: "one", Handler: at}), read1(Definition{ID: "TWO", Handler: at, Policy: skip})}
 	d := deploy(t, 9)
@@ -244,7 +246,7 @@ func TestThreeNodesAtOnce(t *testing.T) {
 	}
 }
 
-// TestDefinitionsChange starts a node again with other definitions, and holds what of an operator's commands counts then.
+// TestDefinitionsChange restarts a node with different definitions and checks which operator actions persist.
 func TestDefinitionsChange(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
@@ -252,9 +254,9 @@ func TestDefinitionsChange(t *testing.T) {
 	waits := Definition{ID: "waits", Handler: at, Enabled: true}
 	d := deploy(t, 9, reads, waits)
 	d.send("test-id-0", "x")
-	testkit.Eventually(t, "it arrives", func() bool { return len(h.of("")) == 1 })
+	testkit.Eventually(t, "the event arrives", func() bool { return len(h.of("")) == 1 })
 	if s := d.lane("waits", 5).GetState(); s != subscription.Paused {
-		t.Errorf("without autoStart a new one is %s", s)
+		t.Errorf("new read side without autoStart is %s", s)
 	}
 	if _, err := d.manager().ResumeReadSide(within(t), &cospb.ResumeReadSideRequest{ReadSideId: "waits"}); err != nil {
 		t.Fatal(err)
@@ -262,19 +264,19 @@ func TestDefinitionsChange(t *testing.T) {
 	if _, err := d.manager().PauseReadSide(within(t), &cospb.PauseReadSideRequest{ReadSideId: "reads"}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, "it goes on", func() bool { return len(h.of("")) == 2 })
+	testkit.Eventually(t, "delivery continues", func() bool { return len(h.of("")) == 2 })
 
 	d.stop()
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
-	testkit.Eventually(t, "the one that was resumed goes on", func() bool { return len(h.of("")) == 3 })
+	testkit.Eventually(t, "the resumed read side continues", func() bool { return len(h.of("")) == 3 })
 	if s := d.lane("reads", 5).GetState(); s != subscription.Paused {
-		t.Errorf("a pause is over when the node starts again: %s", s)
+		t.Errorf("pause did not survive the restart: %s", s)
 	}
 
 	d.stop()
 	d.start(reads)
-	testkit.Eventually(t, "one without a definition is disabled", func() bool {
+	testkit.Eventually(t, "the undefined read side is disabled", func() bool {
 		_, err := d.manager().GetLatestOffset(within(t), &cospb.GetLatestOffsetRequest{ReadSideId: "waits"})
 		return status.Code(err) == codes.Internal
 	})
@@ -283,16 +285,16 @@ func TestDefinitionsChange(t *testing.T) {
 	d.stop()
 	d.settings.Tags = 16 // test-id-0 has the tag 7
 	d.start(reads, waits)
-	testkit.Eventually(t, "it goes on where it was", func() bool {
+	testkit.Eventually(t, "delivery resumes from the checkpoint", func() bool {
 		all := h.of("")
 		last := all[len(all)-1]
 		return string(last.GetEvent().GetValue()) == "z" && last.metadata.Get("x-cos-event-tag")[0] == "7"
 	})
 }
 
-// TestNothingIsLost stops handler and node again and again under load, whatever the policy: each event arrives at least once, and those of an
-// entity in their order.
-func TestNothingIsLost(t *testing.T) {
+// TestAtLeastOnceDelivery repeatedly stops the handler and the node under load. Under every policy, each event must
+// arrive at least once and in order per entity.
+func TestAtLeastOnceDelivery(t *testing.T) {
 	const entities, each = 12, 16
 	h := &readHandler{}
 	at, handler := serveRead(t, h)

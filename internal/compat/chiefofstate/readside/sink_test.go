@@ -26,7 +26,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// stored is an event of an entity as a subscription delivers it.
+// stored returns an entity event as a subscription would deliver it.
 func stored(t testing.TB, entity string) subscription.Event {
 	t.Helper()
 	meta := &cospb.MetaData{EntityId: entity, RevisionNumber: 7, RevisionDate: timestamppb.Now(), Headers: []*cospb.Header{
@@ -59,7 +59,7 @@ func open(t testing.TB, d Definition, tags int) subscription.Sink {
 	return r.Sink
 }
 
-// TestTags holds the tags that applications know, by what a handler is told of them, and how ids are that no header can have.
+// TestTags checks that the tag header matches Chief of State's tags, and that IDs are sanitized for use in headers.
 func TestTags(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
@@ -82,7 +82,7 @@ func TestTags(t *testing.T) {
 				id = entity
 			}
 			if got := headers.Get("x-cos-event-tag"); len(got) != 1 || got[0] != strconv.Itoa(tag) {
-				t.Errorf("of %d tags %q has %v, and not %d", tags, entity, got, tag)
+				t.Errorf("with %d tags, %q has tag %v, want %d", tags, entity, got, tag)
 			}
 			if got := headers.Get("x-cos-entity-id"); len(got) != 1 || got[0] != id {
 				t.Errorf("the id %q is sent as %q", entity, got)
@@ -91,9 +91,10 @@ func TestTags(t *testing.T) {
 	}
 }
 
-// TestWhatAHandlerGets holds event, state, meta and headers against what was stored. Variables that name a proxy mean nothing.
-func TestWhatAHandlerGets(t *testing.T) {
-	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a proxy was asked") }))
+// TestHandlerRequest compares the event, state, metadata and headers with the stored values. Proxy variables must be
+// ignored.
+func TestHandlerRequest(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("request went through the proxy") }))
 	defer proxy.Close()
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"} {
 		t.Setenv(name, proxy.URL)
@@ -115,18 +116,18 @@ func TestWhatAHandlerGets(t *testing.T) {
 	}
 }
 
-// faultOf is whose fault a receiver's error is.
+// faultOf returns the fault class of a sink error.
 func faultOf(t *testing.T, err error) subscription.Fault {
 	t.Helper()
 	f, is := err.(*subscription.Failure)
 	if !is {
-		t.Fatalf("%v is no failure", err)
+		t.Fatalf("%v is not a subscription.Failure", err)
 	}
 	return f.Fault
 }
 
-// TestWhatThePolicyDecides holds which failures are answers of the handler, and which are waited for.
-func TestWhatThePolicyDecides(t *testing.T) {
+// TestFailureClassification checks which failures are subject to the failure policy and which are retried indefinitely.
+func TestFailureClassification(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
 	s := open(t, Definition{ID: "r", Handler: at, Timeout: time.Second}, 9)
@@ -136,7 +137,7 @@ func TestWhatThePolicyDecides(t *testing.T) {
 	}
 	h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
 	if f := deliver(); f != subscription.FaultEvent {
-		t.Errorf("successful = false is the fault %d", f)
+		t.Errorf("successful = false: got fault %d", f)
 	}
 	for code := codes.Canceled; code <= codes.Unauthenticated; code++ {
 		h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) {
@@ -147,7 +148,7 @@ func TestWhatThePolicyDecides(t *testing.T) {
 			want = subscription.FaultTransient
 		}
 		if f := deliver(); f != want {
-			t.Errorf("%s is the fault %d", code, f)
+			t.Errorf("%s: got fault %d", code, f)
 		}
 	}
 	h.reachable(func(ctx context.Context, _ *cospb.HandleReadSideRequest) (bool, error) {
@@ -155,16 +156,16 @@ func TestWhatThePolicyDecides(t *testing.T) {
 		return false, ctx.Err()
 	})
 	if f := deliver(); f != subscription.FaultEvent {
-		t.Errorf("no answer in time is the fault %d", f)
+		t.Errorf("timeout: got fault %d", f)
 	}
 	handler.stop()
 	if f := deliver(); f != subscription.FaultTransient {
-		t.Errorf("a handler that is gone is the fault %d", f)
+		t.Errorf("stopped handler: got fault %d", f)
 	}
 }
 
-// TestAFrozenHandler holds that one which takes connections, and says nothing, is away.
-func TestAFrozenHandler(t *testing.T) {
+// TestFrozenHandler checks that a handler that accepts connections but never responds counts as unreachable.
+func TestFrozenHandler(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -175,12 +176,12 @@ func TestAFrozenHandler(t *testing.T) {
 	for _, httpHandler := range []bool{false, true} {
 		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: httpHandler}, Timeout: 50 * time.Millisecond}, 9)
 		if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
-			t.Errorf("by HTTP %v: it is the fault %d", httpHandler, f)
+			t.Errorf("HTTP=%v: got fault %d", httpHandler, f)
 		}
 	}
 }
 
-// TestOverHTTP holds the request that a handler gets as JSON, and what its answers mean.
+// TestOverHTTP checks the JSON request and the interpretation of responses.
 func TestOverHTTP(t *testing.T) {
 	var code int
 	var answer, path string
@@ -212,7 +213,7 @@ func TestOverHTTP(t *testing.T) {
 		code, answer = one.code, one.answer
 		err := s.Deliver(within(t), []subscription.Event{stored(t, "ä")})
 		if one.fine != (err == nil) || err != nil && faultOf(t, err) != one.fault {
-			t.Errorf("%d %s gives %v", one.code, one.answer, err)
+			t.Errorf("%d %s: got %v", one.code, one.answer, err)
 		}
 	}
 	if path != "POST /v1/readside/handle" || headers.Get("X-Cos-Entity-Id") != "?" || headers.Get("X-Cos-Event-Tag") != "3" || headers.Get("Content-Type") != "application/json" {
@@ -223,6 +224,6 @@ func TestOverHTTP(t *testing.T) {
 	}
 	server.Close()
 	if f := faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
-		t.Errorf("a handler that is gone is the fault %d", f)
+		t.Errorf("stopped handler: got fault %d", f)
 	}
 }

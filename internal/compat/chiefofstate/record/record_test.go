@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-func TestEventComesBackAsItWas(t *testing.T) {
+func TestEventRoundTrip(t *testing.T) {
 	for url, want := range map[string]string{
 		"type.googleapis.com/bank.Opened": "bank.Opened",
 		"example.com/types/bank.Opened":   "bank.Opened",
@@ -42,7 +42,7 @@ func TestHeadersAreMetadata(t *testing.T) {
 	}
 }
 
-func TestStateComesBackWithItsMeta(t *testing.T) {
+func TestStateRoundTrip(t *testing.T) {
 	state, meta := &anypb.Any{TypeUrl: "type.googleapis.com/bank.Account", Value: []byte{1}}, &cospb.MetaData{EntityId: "a", RevisionNumber: 3}
 	s, err := State(state, meta)
 	if err != nil || s.Type != StateType {

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// trivial is a write handler that costs as little as one can.
+// trivial is a minimal write handler.
 type trivial struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 }
@@ -28,7 +28,7 @@ func (trivial) HandleEvent(_ context.Context, q *cospb.HandleEventRequest) (*cos
 	return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
 }
 
-// proxy makes the two calls of a command, and stores nothing.
+// proxy makes a command's two handler calls and stores nothing.
 type proxy struct {
 	cospb.UnimplementedChiefOfStateServiceServer
 	handler cospb.WriteSideHandlerServiceClient
@@ -57,7 +57,7 @@ func listenAndServe(b *testing.B, register func(*grpc.Server)) string {
 	return l.Addr().String()
 }
 
-// BenchmarkProcessCommand compares commands with what a proxy manages that makes the same calls of the same handler.
+// BenchmarkProcessCommand compares command throughput with a stateless proxy that makes the same handler calls.
 func BenchmarkProcessCommand(b *testing.B) {
 	handler := listenAndServe(b, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, trivial{}) })
 	c := node.DefaultConfig()

@@ -20,13 +20,13 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// member is a node of a cluster, and a connection to it.
+// member is a cluster node and a connection to it.
 type member struct {
 	*grpc.ClientConn
 	node *node.Node
 }
 
-// cluster runs some nodes with the same application.
+// cluster starts several nodes that share one application.
 func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.Settings)) (members []member) {
 	t.Helper()
 	testkit.Slow(t, "starts a cluster")
@@ -36,7 +36,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	for i := range configs {
 		c := node.DefaultConfig()
 		small(&c)
-		c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", patience
+		c.Data, c.GRPC, c.HTTP, c.DrainTimeout = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", testTimeout
 		c.Cluster.NodeID, c.Cluster.PeerListen = fmt.Sprint("n", i+1), testkit.FreeAddr(t)
 		initial = append(initial, c.Cluster.NodeID+"="+c.Cluster.PeerListen)
 		configs[i] = c
@@ -79,9 +79,9 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	return members
 }
 
-// TestSubscribersOutlastNodes goes on with a subscription while a node stops that may lead the log. The log is at three
-// of four nodes, so the subscriber may read it from afar.
-func TestSubscribersOutlastNodes(t *testing.T) {
+// TestSubscriptionSurvivesNodeStop stops a node that may be the leader during a subscription. Only three of the four
+// nodes have a replica, so the subscriber may be reading remotely.
+func TestSubscriptionSurvivesNodeStop(t *testing.T) {
 	members := cluster(t, &application{}, 4, subscribing)
 	stream, err := cospb.NewChiefOfStateServiceClient(members[0]).SubscribeAll(within(t), &cospb.SubscribeAllRequest{})
 	if err != nil {
@@ -100,8 +100,8 @@ func TestSubscribersOutlastNodes(t *testing.T) {
 	}
 }
 
-// TestAcrossNodes has any node take commands and questions, subscribers of one hear of what others took, and end at a
-// word at a third.
+// TestAcrossNodes checks that any node accepts commands and queries, that subscribers see events written through other
+// nodes, and that any node can cancel a subscription.
 func TestAcrossNodes(t *testing.T) {
 	a, no := &application{}, failing().decide
 	a.decide = func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
@@ -149,11 +149,11 @@ func TestAcrossNodes(t *testing.T) {
 	if n := len(a.calls()); n != 2*entities*len(conns) {
 		t.Errorf("the handler was called %d times", n)
 	}
-	// Headers, errors and repeats are the same wherever an entity is run.
-	told := metadata.AppendToOutgoingContext(ctx, "x-user", "ann", "x-command-id", "c-1")
+	// Headers, errors and duplicates behave the same regardless of which node runs the entity.
+	headerCtx := metadata.AppendToOutgoingContext(ctx, "x-user", "ann", "x-command-id", "c-1")
 	for _, conn := range conns {
 		q := &cospb.ProcessCommandRequest{EntityId: "e0", Command: message("test.Add", "d")}
-		r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(told, q)
+		r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(headerCtx, q)
 		if err != nil || r.GetMeta().GetRevisionNumber() != 4 || len(r.GetMeta().GetHeaders()) != 1 || r.GetMeta().GetHeaders()[0].GetStringValue() != "ann" {
 			t.Errorf("%v %v", r, err)
 		}

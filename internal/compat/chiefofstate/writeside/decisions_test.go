@@ -18,15 +18,15 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// deciding is an application whose commands cause what is written in a table, by the commands' texts.
+// deciding returns an application that looks up its response by the command's text.
 func deciding(table map[string]*cospb.HandleCommandResponse) *application {
 	return &application{decide: func(_ context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 		return table[string(q.GetCommand().GetValue())], nil
 	}}
 }
 
-// TestWhatACommandCauses covers what of an answer counts as events, and what they become.
-func TestWhatACommandCauses(t *testing.T) {
+// TestCommandResponses checks which parts of a response count as events and how they are stored.
+func TestCommandResponses(t *testing.T) {
 	added := func(s string) *anypb.Any { return message("test.Added", s) }
 	conn := start(t, deciding(map[string]*cospb.HandleCommandResponse{
 		"one":      {Event: added("a")},
@@ -59,8 +59,9 @@ func TestWhatACommandCauses(t *testing.T) {
 	}
 }
 
-// TestWhatTheHandlerIsGiven holds that state and meta are always set, and that several events are folded on each other.
-func TestWhatTheHandlerIsGiven(t *testing.T) {
+// TestHandlerRequests checks that the state and metadata are always set, and that multiple events are folded in
+// sequence.
+func TestHandlerRequests(t *testing.T) {
 	a := deciding(map[string]*cospb.HandleCommandResponse{"": {Events: []*anypb.Any{message("test.Added", "a"), message("test.Added", "b")}}, "no": {}})
 	conn := start(t, a)
 	if _, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), &cospb.ProcessCommandRequest{EntityId: "e"}); err != nil {
@@ -89,8 +90,8 @@ func TestWhatTheHandlerIsGiven(t *testing.T) {
 	}
 }
 
-// TestANodeStartsAgain goes on with an entity that is not in memory, and does not ask the handler about its events.
-func TestANodeStartsAgain(t *testing.T) {
+// TestRestart checks that an entity is reloaded after a restart without replaying its events to the handler.
+func TestRestart(t *testing.T) {
 	a, c := &application{}, node.DefaultConfig()
 	small(&c)
 	c.Data = t.TempDir()
@@ -116,7 +117,7 @@ func TestANodeStartsAgain(t *testing.T) {
 	}
 }
 
-// TestHeaders follows a request's headers to the handler and into the meta of its events.
+// TestHeaders checks that request headers reach the handler and the events' metadata.
 func TestHeaders(t *testing.T) {
 	a := &application{}
 	conn := start(t, a, func(s *chiefofstate.Settings) {
@@ -147,13 +148,13 @@ func TestHeaders(t *testing.T) {
 	if event.Get("x-tenant") != nil || event.Get("x-user") != nil || !slices.Equal(event.Get("traceparent"), []string{parent}) {
 		t.Errorf("HandleEvent got %v", event)
 	}
-	// The next command's handler sees what was kept, and an event of a request without headers has none.
+	// The next command's handler sees the persisted headers, but they do not carry over to its events.
 	if next := send(t, conn, "e", "b"); len(next.GetMeta().GetHeaders()) != 0 || !proto.Equal(a.calls()[2].command.PriorEventMeta, r.GetMeta()) {
 		t.Errorf("the next event has %v", next.GetMeta())
 	}
 }
 
-// TestCompressedRequests takes what callers compress.
+// TestCompressedRequests checks that compressed requests are accepted.
 func TestCompressedRequests(t *testing.T) {
 	conn := start(t, &application{})
 	q := &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")}
@@ -163,10 +164,10 @@ func TestCompressedRequests(t *testing.T) {
 	}
 }
 
-// TestAProxyOfTheEnvironment is not asked for the write handler.
-func TestAProxyOfTheEnvironment(t *testing.T) {
+// TestProxyEnvironmentIsIgnored checks that calls to the write handler bypass HTTP proxies.
+func TestProxyEnvironmentIsIgnored(t *testing.T) {
 	for _, name := range []string{"HTTPS_PROXY", "HTTP_PROXY", "https_proxy", "http_proxy"} {
-		t.Setenv(name, "http://127.0.0.1:1") // where nobody listens
+		t.Setenv(name, "http://127.0.0.1:1") // a closed port
 	}
 	a := &application{}
 	_, port := serve(t, a)
@@ -176,9 +177,9 @@ func TestAProxyOfTheEnvironment(t *testing.T) {
 	}
 }
 
-// TestLargeStates takes messages as large as gRPC lets pass by default, 4 MiB, in every direction.
+// TestLargeStates sends messages near gRPC's default limit of 4 MiB in every direction.
 func TestLargeStates(t *testing.T) {
-	const almost = 4<<20 - 1<<10 // the rest is around it
+	const almost = 4<<20 - 1<<10 // leaves room for the enclosing message
 	a := &application{fold: func(context.Context, *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
 		return &cospb.HandleEventResponse{ResultingState: message("test.Large", strings.Repeat("s", almost))}, nil
 	}}

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// TestCallsAreMadeAgain goes through what becomes of calls that do not succeed at once. The last error goes on for ever.
-func TestCallsAreMadeAgain(t *testing.T) {
+// TestRetries covers calls that do not succeed on the first attempt. The last result in each case repeats forever.
+func TestRetries(t *testing.T) {
 	state, err := record.State(nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -22,11 +22,11 @@ func TestCallsAreMadeAgain(t *testing.T) {
 	no := func(code errs.Code) error { return errs.New(code, "%s", code) }
 	stopping := errs.New(errs.Unavailable, "stops").With("reason", "draining")
 	for name, c := range map[string]struct {
-		tries  []error // nil: it succeeds
+		tries  []error // nil means success
 		id     string
 		within time.Duration
 		want   codes.Code
-		calls  int // 0: some
+		calls  int // 0 means any number
 	}{
 		"no leader for a while":               {tries: []error{no(errs.NoLeader), no(errs.Unavailable), nil}, calls: 3},
 		"no leader":                           {tries: []error{no(errs.NoLeader)}, within: 120 * time.Millisecond, want: codes.Internal},
@@ -38,7 +38,7 @@ func TestCallsAreMadeAgain(t *testing.T) {
 		"unknown, and refused when it is new": {tries: []error{no(errs.UnknownOutcome), no(errs.Busy)}, id: "1", want: codes.DeadlineExceeded, calls: 2},
 	} {
 		if c.within == 0 {
-			c.within = patience
+			c.within = testTimeout
 		}
 		w, calls := &WriteSide{settings: &chiefofstate.Settings{CommandTimeout: c.within}}, 0
 		_, err := w.withRetry(within(t), "e", func(time.Time) (entity.Outcome, string, error) {

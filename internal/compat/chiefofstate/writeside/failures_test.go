@@ -24,7 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// fails has a command processed that is to fail, and returns the error and the whole status of the call's trailer.
+// fails executes a command that must fail, and returns its status and the status in the trailer.
 func fails(t *testing.T, conn grpc.ClientConnInterface, id, command string) (*status.Status, *spb.Status) {
 	t.Helper()
 	var trailer metadata.MD
@@ -46,7 +46,7 @@ func whole(t *testing.T, trailer metadata.MD) *spb.Status {
 	return s
 }
 
-// failing is an application that fails at a command as its text says.
+// failing returns an application that fails in the way that the command's text selects.
 func failing() *application {
 	reason := &errdetails.ErrorInfo{Reason: "POOR", Domain: "bank"}
 	a := &application{}
@@ -65,11 +65,11 @@ func failing() *application {
 			if err != nil {
 				return nil, err
 			}
-			told := &spb.Status{Code: int32(codes.NotFound), Message: "in the details", Details: []*anypb.Any{detail}}
+			trailerStatus := &spb.Status{Code: int32(codes.NotFound), Message: "in the details", Details: []*anypb.Any{detail}}
 			if text == "other message" {
-				told.Code = int32(codes.ResourceExhausted)
+				trailerStatus.Code = int32(codes.ResourceExhausted)
 			}
-			data, err := proto.Marshal(told)
+			data, err := proto.Marshal(trailerStatus)
 			if err != nil {
 				return nil, err
 			}
@@ -77,7 +77,7 @@ func failing() *application {
 			return nil, status.Error(codes.ResourceExhausted, "of the call")
 		case "unknown":
 			return &cospb.HandleCommandResponse{Event: message("test.Unknown", "")}, nil
-		default: // an event that cannot be folded, behind one that can
+		default: // a valid event followed by one that cannot be folded
 			return &cospb.HandleCommandResponse{Events: []*anypb.Any{message("test.Added", "a"), message("test.Added", text)}}, nil
 		}
 	}
@@ -97,9 +97,9 @@ func failing() *application {
 	return a
 }
 
-// TestWhatTheHandlerFailsWith holds that code, message and details reach the client, that the trailer says the same as
-// the call, and that nothing is stored.
-func TestWhatTheHandlerFailsWith(t *testing.T) {
+// TestHandlerErrors checks that the code, message and details reach the client, that the trailer matches the status,
+// and that nothing is stored.
+func TestHandlerErrors(t *testing.T) {
 	conn := start(t, failing(), func(s *chiefofstate.Settings) {
 		s.WriteSide.Validate, s.WriteSide.Events, s.WriteSide.States = true, []string{"test.Added"}, []string{"test.List"}
 	})
@@ -118,24 +118,24 @@ func TestWhatTheHandlerFailsWith(t *testing.T) {
 		"unknown state": {codes.InvalidArgument, "invalid state: type.googleapis.com/test.Other", 0},
 		"empty state":   {codes.InvalidArgument, "invalid state: ", 0},
 	} {
-		s, told := fails(t, conn, "e", command)
+		s, trailerStatus := fails(t, conn, "e", command)
 		if s.Code() != want.code || s.Message() != want.message || len(s.Details()) != want.details {
 			t.Errorf("%s: %v, %q with %d details", command, s.Code(), s.Message(), len(s.Details()))
 		}
-		if told.GetCode() != int32(s.Code()) || told.GetMessage() != s.Message() || len(told.GetDetails()) != want.details {
-			t.Errorf("%s: the trailer says %v", command, told)
+		if trailerStatus.GetCode() != int32(s.Code()) || trailerStatus.GetMessage() != s.Message() || len(trailerStatus.GetDetails()) != want.details {
+			t.Errorf("%s: trailer status is %v", command, trailerStatus)
 		}
 	}
 	var trailer metadata.MD
 	_, err := cospb.NewChiefOfStateServiceClient(conn).GetState(within(t), &cospb.GetStateRequest{EntityId: "e"}, grpc.Trailer(&trailer))
 	wantStatus(t, err, codes.NotFound, "")
-	if told := whole(t, trailer); told.GetCode() != int32(codes.NotFound) || told.GetMessage() != "" {
-		t.Errorf("the trailer says %v", told)
+	if trailerStatus := whole(t, trailer); trailerStatus.GetCode() != int32(codes.NotFound) || trailerStatus.GetMessage() != "" {
+		t.Errorf("trailer status is %v", trailerStatus)
 	}
 }
 
-// TestWhatIsNoEntity refuses calls without an id before anybody is asked.
-func TestWhatIsNoEntity(t *testing.T) {
+// TestEmptyEntityID checks that calls without an entity ID are rejected before the handler is called.
+func TestEmptyEntityID(t *testing.T) {
 	a := &application{}
 	conn := start(t, a)
 	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(within(t), &cospb.ProcessCommandRequest{Command: message("test.Add", "a")})
@@ -147,8 +147,9 @@ func TestWhatIsNoEntity(t *testing.T) {
 	}
 }
 
-// TestAHandlerThatIsAway is UNAVAILABLE at once, however long callers would wait, and is found when it comes.
-func TestAHandlerThatIsAway(t *testing.T) {
+// TestUnreachableHandler checks that calls fail immediately with UNAVAILABLE, regardless of the deadline, and succeed
+// once the handler is up.
+func TestUnreachableHandler(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +159,7 @@ func TestAHandlerThatIsAway(t *testing.T) {
 	s := settings(split(t, at))
 	s.CommandTimeout = 24 * time.Hour
 	conn := startWith(t, s)
-	for range 20 { // no breaker opens
+	for range 20 { // there is no circuit breaker
 		if s, _ := fails(t, conn, "e", "a"); s.Code() != codes.Unavailable {
 			t.Fatal(s)
 		}
@@ -186,40 +187,40 @@ func TestAHandlerThatIsAway(t *testing.T) {
 	}
 }
 
-// held is an application whose commands wait until they are let go, or given up.
+// held returns an application whose commands block until they are released or canceled.
 func held() (a *application, begun chan string, release chan struct{}) {
 	begun, release = make(chan string, 16), make(chan struct{})
 	return &application{decide: func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
 		text := string(q.GetCommand().GetValue())
 		begun <- text
 		if text == "hold" {
-			<-release // whether it was given up or not
+			<-release // even if the call was canceled
 		}
 		return &cospb.HandleCommandResponse{Event: message("test.Added", text)}, nil
 	}}, begun, release
 }
 
-// TestACallersTimeIsOver answers INTERNAL when the handler takes longer, though it may; what it then says is dropped, and
-// so is what waited behind it.
-func TestACallersTimeIsOver(t *testing.T) {
+// TestCommandTimeout checks that a command fails with INTERNAL if the handler outlasts the command timeout. The late
+// response and the commands queued behind it are discarded.
+func TestCommandTimeout(t *testing.T) {
 	a, begun, release := held()
 	conn := start(t, a, func(s *chiefofstate.Settings) { s.CommandTimeout = 700 * time.Millisecond })
 	type failure struct {
-		s    *status.Status
-		told *spb.Status
+		s             *status.Status
+		trailerStatus *spb.Status
 	}
 	both := make(chan failure, 2)
 	ask := func() {
-		s, told := fails(t, conn, "e", "hold")
-		both <- failure{s, told}
+		s, trailerStatus := fails(t, conn, "e", "hold")
+		both <- failure{s, trailerStatus}
 	}
 	late := func(f failure) {
 		t.Helper()
-		if f.s.Code() != codes.Internal || !strings.HasPrefix(f.s.Message(), "Ask timed out on [e] after [700 ms].") || f.told.GetMessage() != f.s.Message() {
-			t.Errorf("%v, and in the trailer %v", f.s, f.told)
+		if f.s.Code() != codes.Internal || !strings.HasPrefix(f.s.Message(), "Ask timed out on [e] after [700 ms].") || f.trailerStatus.GetMessage() != f.s.Message() {
+			t.Errorf("%v, and in the trailer %v", f.s, f.trailerStatus)
 		}
 	}
-	for asked := false; !asked; { // on a busy machine its time may be over before
+	for asked := false; !asked; { // on a loaded machine the command may time out earlier
 		go ask()
 		select {
 		case <-begun:
@@ -233,12 +234,12 @@ func TestACallersTimeIsOver(t *testing.T) {
 	late(<-both)
 	close(release)
 	if _, err := state(t, conn, "e"); status.Code(err) != codes.NotFound {
-		t.Errorf("what was given up was stored: %v", err)
+		t.Errorf("timed-out command was stored: %v", err)
 	}
 }
 
-// TestNobodyKnows says DEADLINE_EXCEEDED when a caller's time is over while the events are being written.
-func TestNobodyKnows(t *testing.T) {
+// TestUnknownOutcome checks that a timeout while the events are being written returns DEADLINE_EXCEEDED.
+func TestUnknownOutcome(t *testing.T) {
 	disk, stuck := faultfs.New(vfs.OS()), make(chan struct{})
 	a := &application{}
 	s := settings(serve(t, a))
@@ -248,31 +249,34 @@ func TestNobodyKnows(t *testing.T) {
 	disk.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() { <-stuck }})
 	for ctx, code := within(t), codes.OK; code != codes.DeadlineExceeded; {
 		s, _ := fails(t, conn, "e", "b")
-		if code = s.Code(); code != codes.Internal && code != codes.DeadlineExceeded || ctx.Err() != nil { // on a busy machine its time may be over before
+		// on a loaded machine the command may time out earlier
+		if code = s.Code(); code != codes.Internal && code != codes.DeadlineExceeded || ctx.Err() != nil {
 			t.Fatal(s)
 		}
 	}
 	disk.Heal()
 	close(stuck)
-	s.CommandTimeout = patience
+	s.CommandTimeout = testTimeout
 	if r := send(t, conn, "e", "c"); !strings.HasPrefix(string(r.GetState().GetValue()), "ab") {
-		t.Errorf("what was being written is not there: %v", r)
+		t.Errorf("in-flight write was lost: %v", r)
 	}
 }
 
-// TestWhatCannotBeStored fails as a whole, and is not there when there is room again.
-func TestWhatCannotBeStored(t *testing.T) {
+// TestStorageFailure checks that a command that cannot be stored fails atomically and does not reappear when space is
+// freed.
+func TestStorageFailure(t *testing.T) {
 	a, c := &application{}, node.DefaultConfig()
 	small(&c)
 	c.MinFreeDisk = 1 << 60
 	conn := startNode(t, settings(serve(t, a)), c)
-	if s, told := fails(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || told.GetMessage() != s.Message() {
-		t.Errorf("%v, and in the trailer %v", s, told)
+	if s, trailerStatus := fails(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || trailerStatus.GetMessage() != s.Message() {
+		t.Errorf("%v, and in the trailer %v", s, trailerStatus)
 	}
 }
 
-// TestTheHandlersTimeIsOver says DEADLINE_EXCEEDED when a call of the handler may take less than the caller waits.
-func TestTheHandlersTimeIsOver(t *testing.T) {
+// TestHandlerTimeout checks that DEADLINE_EXCEEDED is returned if the handler timeout expires before the command
+// timeout.
+func TestHandlerTimeout(t *testing.T) {
 	a, _, release := held()
 	defer close(release)
 	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 50 * time.Millisecond })
@@ -281,8 +285,8 @@ func TestTheHandlersTimeIsOver(t *testing.T) {
 	}
 }
 
-// TestTheHandlersDeadline is what the setting says, however little its caller's time is.
-func TestTheHandlersDeadline(t *testing.T) {
+// TestHandlerDeadline checks that the handler sees the configured deadline even if the caller's is shorter.
+func TestHandlerDeadline(t *testing.T) {
 	until := make(chan time.Time, 2)
 	note := func(ctx context.Context) {
 		d, _ := ctx.Deadline()
@@ -303,13 +307,13 @@ func TestTheHandlersDeadline(t *testing.T) {
 	send(t, conn, "e", "a")
 	for range 2 {
 		if d := <-until; d.Before(began.Add(9*time.Hour)) || d.After(began.Add(11*time.Hour)) {
-			t.Errorf("the handler's deadline is %v, and it is %v", d, began)
+			t.Errorf("handler deadline is %v, start time %v", d, began)
 		}
 	}
 }
 
-// TestACallerHasGone drops a command that waited before the handler is asked.
-func TestACallerHasGone(t *testing.T) {
+// TestCallerCancels checks that a queued command is dropped, without calling the handler, if its caller cancels.
+func TestCallerCancels(t *testing.T) {
 	a, begun, release := held()
 	conn := start(t, a)
 	process := func(ctx context.Context, text string) error {
@@ -332,12 +336,12 @@ func TestACallerHasGone(t *testing.T) {
 		t.Errorf("the state is %v", r)
 	}
 	if text := <-begun; text != "last" {
-		t.Errorf("the handler was asked about %s", text)
+		t.Errorf("handler was called for %s", text)
 	}
 }
 
-// TestACommandIsRepeated executes one with an id once, whatever other headers come with the repeat.
-func TestACommandIsRepeated(t *testing.T) {
+// TestDuplicateCommand checks that a command with an ID is executed once, even if the retry has other headers.
+func TestDuplicateCommand(t *testing.T) {
 	a := &application{}
 	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Propagated = []string{"x-try"} })
 	client := cospb.NewChiefOfStateServiceClient(conn)
@@ -354,7 +358,7 @@ func TestACommandIsRepeated(t *testing.T) {
 		}
 	}
 	if !proto.Equal(answers[0], answers[1]) {
-		t.Errorf("the repeat was answered %v, and the first %v", answers[1], answers[0])
+		t.Errorf("duplicate returned %v, original returned %v", answers[1], answers[0])
 	}
 	if got, err := state(t, conn, "e"); err != nil || string(got.GetState().GetValue()) != "ab" {
 		t.Errorf("the state is %v, %v", got, err)

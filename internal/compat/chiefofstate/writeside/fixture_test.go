@@ -22,36 +22,36 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// patience is for what succeeds, on however busy a machine.
-const patience = time.Minute
+// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
+const testTimeout = time.Minute
 
 func within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// asked is a call that a write handler got.
-type asked struct {
+// handlerCall records a call to the write handler.
+type handlerCall struct {
 	command  *cospb.HandleCommandRequest
 	event    *cospb.HandleEventRequest
 	metadata metadata.MD
 }
 
-// application is a write handler as an application has it. Commands are texts: what their first letters say is done with
-// the rest, and the state is a list of all that was added.
+// application is a test write handler. Commands are strings whose prefix selects the operation, and the state
+// accumulates the added strings.
 type application struct {
 	cospb.UnimplementedWriteSideHandlerServiceServer
 
 	mu     sync.Mutex
-	asked  []asked
+	asked  []handlerCall
 	decide func(context.Context, *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error)
 	fold   func(context.Context, *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error)
 }
 
 func (a *application) HandleCommand(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
-	a.note(ctx, asked{command: q})
+	a.note(ctx, handlerCall{command: q})
 	if a.decide == nil {
 		return &cospb.HandleCommandResponse{Event: message("test.Added", string(q.GetCommand().GetValue()))}, nil
 	}
@@ -59,32 +59,32 @@ func (a *application) HandleCommand(ctx context.Context, q *cospb.HandleCommandR
 }
 
 func (a *application) HandleEvent(ctx context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
-	a.note(ctx, asked{event: q})
+	a.note(ctx, handlerCall{event: q})
 	if a.fold == nil {
 		return &cospb.HandleEventResponse{ResultingState: message("test.List", string(q.GetPriorState().GetValue())+string(q.GetEvent().GetValue()))}, nil
 	}
 	return a.fold(ctx, q)
 }
 
-func (a *application) note(ctx context.Context, one asked) {
+func (a *application) note(ctx context.Context, one handlerCall) {
 	one.metadata, _ = metadata.FromIncomingContext(ctx)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asked = append(a.asked, one)
 }
 
-// calls are those that it got so far.
-func (a *application) calls() []asked {
+// calls returns the calls received so far.
+func (a *application) calls() []handlerCall {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return append([]asked(nil), a.asked...)
+	return append([]handlerCall(nil), a.asked...)
 }
 
 func message(name, value string) *anypb.Any {
 	return &anypb.Any{TypeUrl: "type.googleapis.com/" + name, Value: []byte(value)}
 }
 
-// serve has an application answer at an address, and returns that.
+// serve serves an application and returns its address.
 func serve(t testing.TB, a *application) (host string, port int) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -111,38 +111,38 @@ func split(t testing.TB, addr string) (host string, port int) {
 	return host, port
 }
 
-// heard is a door that tells where it listens.
-type heard struct {
+// addrReporter wraps a server and reports its listen address.
+type addrReporter struct {
 	node.Server
 	at chan string
 }
 
-func (h heard) Serve(l net.Listener) error {
+func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
 	return h.Server.Serve(l)
 }
 
-// listens is a door on a free port, and where that is once the node serves.
-func listens(name string, door func(*node.Parts) node.Server) (node.Option, chan string) {
+// listens returns an option that adds a server on a free port, and a channel that receives its address.
+func listens(name string, newServer func(*node.Parts) node.Server) (node.Option, chan string) {
 	at := make(chan string, 1)
-	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return heard{door(p), at} }}), at
+	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return addrReporter{newServer(p), at} }}), at
 }
 
-// settings are those of a deployment whose write handler is somewhere.
+// settings returns the settings for a write handler at the given address.
 func settings(host string, port int) *chiefofstate.Settings {
-	return &chiefofstate.Settings{CommandTimeout: patience, WriteSide: chiefofstate.WriteSide{
-		Handler: chiefofstate.Handler{Host: host, Port: port}, Timeout: patience,
+	return &chiefofstate.Settings{CommandTimeout: testTimeout, WriteSide: chiefofstate.WriteSide{
+		Handler: chiefofstate.Handler{Host: host, Port: port}, Timeout: testTimeout,
 	}}
 }
 
-// served is a client's connection to a node with a door, and what stands behind that.
+// served is a client connection to a test node, with the node's components.
 type served struct {
 	*grpc.ClientConn
 	side *WriteSide
-	web  string // the address of the same by HTTP
+	web  string // address of the HTTP API
 }
 
-// start runs a node with a door for an application.
+// start runs a node that serves an application.
 func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings)) *served {
 	t.Helper()
 	s := settings(serve(t, a))
@@ -168,7 +168,7 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 	if c.Data == node.DefaultConfig().Data {
 		c.Data = t.TempDir()
 	}
-	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", patience
+	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	grpcDoor, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
 	httpDoor, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Server { return side.HTTP(p.RPC()) })
 	n, err := node.Start(within(t), c, append(with, grpcDoor, httpDoor)...)
@@ -181,14 +181,14 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 
 func stopNode(t testing.TB, n *node.Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Error(err)
 	}
 }
 
-// small has segments that are zero-filled quickly.
+// small configures small segments, which are quick to preallocate.
 func small(c *node.Config) {
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
@@ -204,7 +204,7 @@ func dial(t testing.TB, addr string) *grpc.ClientConn {
 	return conn
 }
 
-// send has a command processed that adds a text.
+// send executes a command that adds text.
 func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.ProcessCommandResponse {
 	t.Helper()
 	q := &cospb.ProcessCommandRequest{EntityId: id, Command: message("test.Add", text)}
@@ -215,18 +215,18 @@ func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.P
 	return r
 }
 
-// state is what an entity amounts to.
+// state returns an entity's current state.
 func state(t *testing.T, conn grpc.ClientConnInterface, id string) (*cospb.GetStateResponse, error) {
 	t.Helper()
 	return cospb.NewChiefOfStateServiceClient(conn).GetState(within(t), &cospb.GetStateRequest{EntityId: id})
 }
 
-// wantStatus holds an error against a code and a message.
+// wantStatus checks the code and message of an error.
 func wantStatus(t *testing.T, err error, code codes.Code, text string) *status.Status {
 	t.Helper()
 	s := status.Convert(err)
 	if s.Code() != code || s.Message() != text {
-		t.Errorf("the error is %v, and not %v", err, fmt.Sprintf("%v %q", code, text))
+		t.Errorf("got error %v, want %v", err, fmt.Sprintf("%v %q", code, text))
 	}
 	return s
 }

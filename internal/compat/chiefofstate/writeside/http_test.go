@@ -21,11 +21,11 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 )
 
-// object is JSON as clients and handlers in other languages see it.
+// object is a generic JSON object.
 type object = map[string]any
 
-// coded is an Any in JSON.
-func coded(t *testing.T, m *anypb.Any) string {
+// encodeAny returns the JSON encoding of an Any.
+func encodeAny(t *testing.T, m *anypb.Any) string {
 	t.Helper()
 	b, err := proto.Marshal(m)
 	if err != nil {
@@ -40,12 +40,12 @@ func decoded(t *testing.T, v any) *anypb.Any {
 	b, err := base64.StdEncoding.DecodeString(text)
 	m := &anypb.Any{}
 	if err != nil || proto.Unmarshal(b, m) != nil {
-		t.Errorf("%v is no Any", v)
+		t.Errorf("%v is not an Any", v)
 	}
 	return m
 }
 
-// call makes a request, and returns the answer with its body.
+// call makes a request and returns the response and its body.
 func call(t *testing.T, method, url, body string, headers ...string) (*http.Response, string) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(within(t), method, url, strings.NewReader(body))
@@ -70,10 +70,10 @@ func call(t *testing.T, method, url, body string, headers ...string) (*http.Resp
 	return r, string(text)
 }
 
-// TestClientsByHTTP sends commands and asks for states as JSON.
-func TestClientsByHTTP(t *testing.T) {
+// TestHTTPClients sends commands and gets states as JSON.
+func TestHTTPClients(t *testing.T) {
 	conn := start(t, &application{}, func(s *chiefofstate.Settings) { s.WriteSide.Persisted = []string{"X-User", "x-raw-bin"} })
-	body := `{"entity_id": "another", "command": "` + strings.TrimRight(coded(t, message("test.Add", "ab")), "=") + `"}`
+	body := `{"entity_id": "another", "command": "` + strings.TrimRight(encodeAny(t, message("test.Add", "ab")), "=") + `"}`
 	r, text := call(t, "POST", conn.web+"/v1/commands/a%2Fb%20c/process", body, "x-user", "ann", "X-Raw-Bin", "plain")
 	var got struct {
 		State string
@@ -98,10 +98,10 @@ func TestClientsByHTTP(t *testing.T) {
 	}
 }
 
-// TestWhatHTTPAnswers covers what is not 200.
-func TestWhatHTTPAnswers(t *testing.T) {
+// TestHTTPErrors covers the error responses.
+func TestHTTPErrors(t *testing.T) {
 	conn := start(t, failing())
-	command := func(s string) string { return `{"command":"` + coded(t, message("test.Do", s)) + `"}` }
+	command := func(s string) string { return `{"command":"` + encodeAny(t, message("test.Do", s)) + `"}` }
 	for _, c := range []struct {
 		method, path, body, kind string
 		status                   int
@@ -130,7 +130,7 @@ func TestWhatHTTPAnswers(t *testing.T) {
 	}
 }
 
-// webHandler is a write handler by HTTP, written from the protocol's page.
+// webHandler is an HTTP write handler, implemented from the protocol documentation.
 type webHandler struct {
 	*testing.T
 	mu    sync.Mutex
@@ -158,17 +158,17 @@ func (h *webHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusCreated)
 		case "nothing":
 		default:
-			a = object{"event": coded(h.T, message("test.Added", text)), "events": []string{}}
+			a = object{"event": encodeAny(h.T, message("test.Added", text)), "events": []string{}}
 		}
 	case "/v1/writeside/handleEvent":
 		value := append(decoded(h.T, q["prior_state"]).GetValue(), decoded(h.T, q["event"]).GetValue()...)
-		a = object{"resulting_state": coded(h.T, message("test.List", string(value)))}
+		a = object{"resulting_state": encodeAny(h.T, message("test.List", string(value)))}
 		if strings.HasSuffix(string(value), "bad") {
 			http.Error(w, "cannot fold", http.StatusInternalServerError)
 			return
 		}
 	default:
-		h.Errorf("it is asked at %s", r.URL.Path)
+		h.Errorf("unexpected request path %s", r.URL.Path)
 	}
 	if a == nil {
 		a = object{}
@@ -176,8 +176,8 @@ func (h *webHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(a)
 }
 
-// TestAHandlerByHTTP has a write handler decide that speaks HTTP.
-func TestAHandlerByHTTP(t *testing.T) {
+// TestHTTPHandler runs commands through an HTTP write handler.
+func TestHTTPHandler(t *testing.T) {
 	h := &webHandler{T: t}
 	server := httptest.NewServer(h)
 	defer server.Close()
@@ -216,16 +216,16 @@ func TestAHandlerByHTTP(t *testing.T) {
 	}
 	server.Close()
 	if s, _ := fails(t, conn, "e", "a"); s.Code() != codes.Internal {
-		t.Errorf("a handler that is away: %v", s)
+		t.Errorf("unreachable handler: %v", s)
 	}
 }
 
-// TestBodiesOfUnknownLength takes many commands at once whose clients do not say how long they are.
+// TestBodiesOfUnknownLength sends many concurrent commands without a Content-Length.
 func TestBodiesOfUnknownLength(t *testing.T) {
 	a, begun, release := held()
 	conn := start(t, a)
 	const callers = 8
-	body := `{"command":"` + coded(t, message("test.Do", "hold")) + `"}`
+	body := `{"command":"` + encodeAny(t, message("test.Do", "hold")) + `"}`
 	var all sync.WaitGroup
 	for i := range callers {
 		all.Go(func() {

@@ -11,10 +11,10 @@ import (
 	"testing"
 )
 
-// python runs programs of an application in Python.
-type python struct{ folder, installed string }
+// python runs the programs of the Python test application.
+type python struct{ dir, installed string }
 
-// installPython installs what the application needs, or skips the test.
+// installPython installs the application's dependencies, or skips the test.
 func installPython(t *testing.T) python {
 	t.Helper()
 	if _, err := exec.LookPath("python3"); err != nil {
@@ -24,28 +24,28 @@ func installPython(t *testing.T) python {
 	if cache == "" {
 		user, err := os.UserCacheDir()
 		if err != nil {
-			t.Skip("there is no cache folder to install into: set EXAMPLES_CACHE: ", err)
+			t.Skip("no cache directory to install into; set EXAMPLES_CACHE: ", err)
 		}
 		cache = filepath.Join(user, "gesta", "examples")
 	}
-	folder, err := filepath.Abs("testdata/python")
+	dir, err := filepath.Abs("testdata/python")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := python{folder, filepath.Join(cache, "chief-of-state")}
-	if out, err := exec.Command("sh", filepath.Join(folder, "install.sh"), p.installed).CombinedOutput(); err != nil {
-		t.Skipf("what the application needs cannot be installed into %s: %v\n%s", p.installed, err, out)
+	p := python{dir, filepath.Join(cache, "chief-of-state")}
+	if out, err := exec.Command("sh", filepath.Join(dir, "install.sh"), p.installed).CombinedOutput(); err != nil {
+		t.Skipf("cannot install the application's dependencies into %s: %v\n%s", p.installed, err, out)
 	}
 	return p
 }
 
 func (p python) command(program string, args ...string) *exec.Cmd {
-	c := exec.Command(filepath.Join(p.installed, "venv", "bin", "python"), append([]string{filepath.Join(p.folder, program)}, args...)...)
+	c := exec.Command(filepath.Join(p.installed, "venv", "bin", "python"), append([]string{filepath.Join(p.dir, program)}, args...)...)
 	c.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(p.installed, "stubs"), "PYTHONDONTWRITEBYTECODE=1")
 	return c
 }
 
-// listens runs a program that says its port, until the test ends.
+// listens runs a program until the test ends, and returns the port that it prints.
 func (p python) listens(t *testing.T, program string) (port int) {
 	t.Helper()
 	c := p.command(program)
@@ -61,14 +61,13 @@ func (p python) listens(t *testing.T, program string) (port int) {
 	lines := bufio.NewScanner(out)
 	lines.Scan()
 	if port, err = strconv.Atoi(lines.Text()); err != nil {
-		t.Fatalf("%s says %q", program, lines.Text())
+		t.Fatalf("%s printed %q", program, lines.Text())
 	}
 	return port
 }
 
-// TestAnApplicationInPython has a write handler and a client as others write them, with stubs of their own; then the same
-// by HTTP.
-func TestAnApplicationInPython(t *testing.T) {
+// TestPythonApplication runs a Python write handler and client with their own generated stubs, over gRPC and then HTTP.
+func TestPythonApplication(t *testing.T) {
 	p := installPython(t)
 	t.Run("gRPC", func(t *testing.T) {
 		conn := startWith(t, settings("127.0.0.1", p.listens(t, "handler.py")))

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-func TestACommandIsDecidedAndItsStateRead(t *testing.T) {
+func TestProcessCommandAndGetState(t *testing.T) {
 	a := &application{}
 	conn := start(t, a)
 	if _, err := state(t, conn, "one"); err != nil {
@@ -17,13 +17,13 @@ func TestACommandIsDecidedAndItsStateRead(t *testing.T) {
 	}
 	first, second := send(t, conn, "one", "a"), send(t, conn, "one", "b")
 	if string(first.GetState().GetValue()) != "a" || first.GetMeta().GetRevisionNumber() != 1 || first.GetMeta().GetEntityId() != "one" {
-		t.Errorf("the first answer is %v", first)
+		t.Errorf("first response is %v", first)
 	}
 	if string(second.GetState().GetValue()) != "ab" || second.GetMeta().GetRevisionNumber() != 2 || second.GetMeta().GetRevisionDate() == nil {
-		t.Errorf("the second answer is %v", second)
+		t.Errorf("second response is %v", second)
 	}
 	got, err := state(t, conn, "one")
 	if err != nil || !proto.Equal(got.GetState(), second.GetState()) || !proto.Equal(got.GetMeta(), second.GetMeta()) {
-		t.Errorf("the state is %v %v, and was answered as %v", got, err, second)
+		t.Errorf("state is %v %v, but the command returned %v", got, err, second)
 	}
 }

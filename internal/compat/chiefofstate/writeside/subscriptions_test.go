@@ -19,8 +19,8 @@ import (
 
 func subscribing(s *chiefofstate.Settings) { s.Subscriptions = true }
 
-// TestWithoutSubscriptions has clients go on that try them.
-func TestWithoutSubscriptions(t *testing.T) {
+// TestSubscriptionsDisabled checks the response to subscription calls when they are disabled.
+func TestSubscriptionsDisabled(t *testing.T) {
 	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}))
 	const says = "Subscription is not enabled; configure subscription to use streaming"
 	one, err := client.Subscribe(within(t), &cospb.SubscribeRequest{EntityId: "e"})
@@ -39,14 +39,14 @@ func TestWithoutSubscriptions(t *testing.T) {
 	wantStatus(t, err, codes.Unimplemented, says)
 }
 
-// TestSubscriptions follows events from the moment on at which the headers come, until the subscriptions are ended.
+// TestSubscriptions checks that events are delivered from the time the response headers arrive until cancellation.
 func TestSubscriptions(t *testing.T) {
 	a := deciding(map[string]*cospb.HandleCommandResponse{
 		"a": {Event: message("test.Added", "a")}, "bc": {Events: []*anypb.Any{message("test.Added", "b"), message("test.Added", "c")}}, "no": {},
 	})
 	conn := start(t, a, subscribing)
 	client := cospb.NewChiefOfStateServiceClient(conn)
-	send(t, conn, "one", "a") // before
+	send(t, conn, "one", "a") // before subscribing
 	ctx := within(t)
 	all, err := client.SubscribeAll(ctx, &cospb.SubscribeAllRequest{})
 	if err != nil {
@@ -74,10 +74,10 @@ func TestSubscriptions(t *testing.T) {
 		}
 		entity := m.GetMeta().GetEntityId()
 		if got := fmt.Sprintf("%s %s %s %d", entity, m.GetEvent().GetValue(), m.GetResultingState().GetValue(), m.GetMeta().GetRevisionNumber()); got != want {
-			t.Errorf("it got %s; want %s", got, want)
+			t.Errorf("got %s; want %s", got, want)
 		}
 		if last := answers[entity]; m.GetMeta().GetRevisionNumber() == last.GetMeta().GetRevisionNumber() && !proto.Equal(m.GetMeta(), last.GetMeta()) {
-			t.Errorf("the meta is %v, and was answered as %v", m.GetMeta(), last.GetMeta())
+			t.Errorf("metadata is %v, but the command returned %v", m.GetMeta(), last.GetMeta())
 		}
 		if id == "" {
 			id = m.GetSubscriptionId()
@@ -91,7 +91,7 @@ func TestSubscriptions(t *testing.T) {
 			t.Errorf("%v %v; want %s", m, err, want)
 		}
 	}
-	// Each call ends what the other began, and an id that nobody has is none the worse.
+	// Either call cancels either kind of subscription, and an unknown ID is not an error.
 	if r, err := client.Unsubscribe(ctx, &cospb.UnsubscribeRequest{SubscriptionId: id}); err != nil || r.GetSubscriptionId() != id {
 		t.Errorf("%v %v", r, err)
 	}
@@ -109,8 +109,8 @@ func TestSubscriptions(t *testing.T) {
 	}
 }
 
-// TestSubscriptionsLack covers what is refused.
-func TestSubscriptionsLack(t *testing.T) {
+// TestInvalidSubscriptions covers invalid requests.
+func TestInvalidSubscriptions(t *testing.T) {
 	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}, subscribing))
 	s, err := client.Subscribe(within(t), &cospb.SubscribeRequest{})
 	if err == nil {
@@ -123,12 +123,12 @@ func TestSubscriptionsLack(t *testing.T) {
 	wantStatus(t, err, codes.InvalidArgument, "subscription_id is required")
 }
 
-// TestANodeStopsUnderSubscribers lets a node stop whose subscribers would stay.
-func TestANodeStopsUnderSubscribers(t *testing.T) {
+// TestShutdownWithSubscribers checks that open subscriptions do not block shutdown.
+func TestShutdownWithSubscribers(t *testing.T) {
 	var stream grpc.ServerStreamingClient[cospb.SubscribeAllResponse]
 	outer := t
 	t.Run("node", func(t *testing.T) {
-		conn := dial(outer, start(t, &application{}, subscribing).Target()) // it outlives the node
+		conn := dial(outer, start(t, &application{}, subscribing).Target()) // outlives the node
 		s, err := cospb.NewChiefOfStateServiceClient(conn).SubscribeAll(context.WithoutCancel(t.Context()), &cospb.SubscribeAllRequest{})
 		if err != nil {
 			t.Fatal(err)
