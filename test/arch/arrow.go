@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// module is the prefix of our own packages.
+// module is the import path prefix of this module's packages.
 const module = "github.com/gesta-db/gesta/"
 
-// arrow is one import.
+// importEdge is one import of one package by another.
 type arrow struct {
-	from string // package, from the module's root
+	from string // importing package, relative to the module root
 	to   string // import path as written
-	test bool   // in a _test.go file
+	test bool   // whether the import is in a _test.go file
 	at   string // file and line
 }
 
-// forbid says why the plan has no such arrow, or "".
+// checkImport returns the reason why the import is forbidden, or "" if it is allowed.
 func forbid(a arrow) string {
 	from, known := find(a.from)
 	if !known {
@@ -41,12 +41,14 @@ func forbid(a arrow) string {
 		a.at, a.from, from.floor, to, allowed(a.from, from))
 }
 
-// onGround tells whether a package may use the whole foundation: all but the foundation itself and what others import.
+// mayImportFoundation reports whether a package may import every foundation package. The foundation packages
+// themselves, the public client and the examples may not.
 func onGround(name string, at place) bool {
 	return at.floor > ground && !isClient(name) || isDisk(name) && !isFoundation(name)
 }
 
-// testMay lets a test use everything on its own floor and below, and what upward names.
+// testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
+// lower ones, and the packages listed in upwardTestImports.
 func testMay(name, to string, from place) bool {
 	if within(name, "client") && strings.HasPrefix(to, "internal/") {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
@@ -68,7 +70,7 @@ func forbidGuest(a arrow) string {
 	return ""
 }
 
-// listed reports whether names have one. A name that ends in /... stands for all below it.
+// listed reports whether names contains one. A name ending in /... also matches all subpackages.
 func listed(names []string, one string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		below, all := strings.CutSuffix(name, "/...")
@@ -98,7 +100,7 @@ func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
 
 func isDisk(name string) bool { return within(name, "internal/vfs") }
 
-// allowed lists what a package may import of our own.
+// allowed returns the list of this module's packages that a package may import, for use in an error message.
 func allowed(name string, at place) string {
 	may := slices.Clone(at.may)
 	if onGround(name, at) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Every arrow of the code is in the plan.
+// TestImports checks that plan.go allows every import in the module.
 func TestArrows(t *testing.T) {
 	said := map[string]bool{}
 	every(t, func(s source) {
@@ -24,7 +24,7 @@ func TestArrows(t *testing.T) {
 	})
 }
 
-// The plan itself has no arrow upwards, and none to a package that stands nowhere.
+// TestPlanPointsDown checks that plan.go allows no import of a higher layer or of an unlisted package.
 func TestPlanPointsDown(t *testing.T) {
 	for _, floor := range []map[string]place{foundation, public, plan} {
 		for name, from := range floor {
@@ -41,7 +41,7 @@ func TestPlanPointsDown(t *testing.T) {
 	}
 }
 
-// No door knows another; gRPC's stand on internal/server/rpc, which is none.
+// TestServersAreIndependent checks that no server imports another. internal/server/rpc is a shared base, not a server.
 func TestNoDoorKnowsAnother(t *testing.T) {
 	for name, from := range plan {
 		for _, to := range from.may {

@@ -8,13 +8,13 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// elsewhere are limits that are set where a handler says what it serves.
+// handlerLimits are the limits that a handler sets when it registers. They are not node settings.
 var elsewhere = []string{"queue", "entity_queue", "request_bytes"}
 
 var namedLimit = regexp.MustCompile(`(?s)errs\.New\([^\n]*(?:\n[^\n]*)?\.?With\("limit", "(\w+)"\)|over\("(\w+)"`)
 
-// TestNamedLimitsAreSettings: who is refused for a limit is told to raise it, and looks for a setting of that name. One
-// that has none is said to be fixed.
+// TestNamedLimitsAreSettings checks that every limit named in an error is a setting, because the user will look for a
+// setting of that name to raise. Otherwise the error must say that the limit is fixed.
 func TestNamedLimitsAreSettings(t *testing.T) {
 	known := slices.Clone(elsewhere)
 	for _, row := range limits.Table() {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A program that has a node inside links the packages that reach other products only when it names them: it may have
-// drivers of its own, and two of one database end a Go program when it starts.
+// TestNodeLinksNoConnector checks that embedding a node links no connector. The embedding program may have its own
+// database drivers, and registering two drivers under one name panics at startup.
 func TestANodeLinksNoOtherProduct(t *testing.T) {
 	imports := ownImports(t)
 	for _, root := range []string{"internal/node", "."} {
@@ -35,7 +35,7 @@ func isOutward(pkg string) bool {
 	return slices.ContainsFunc(outward, func(prefix string) bool { return within(pkg, prefix) })
 }
 
-// ownImports are the module's packages and which of its others each links.
+// ownImports maps each package of the module to the module's packages that its non-test files import.
 func ownImports(t *testing.T) map[string][]string {
 	t.Helper()
 	imports := map[string][]string{}
@@ -50,7 +50,7 @@ func ownImports(t *testing.T) map[string][]string {
 	return imports
 }
 
-// reach returns the shortest way from a package to one that is wanted; nil: there is none.
+// reach returns the shortest import chain from a package to one for which wanted returns true, or nil if there is none.
 func reach(imports map[string][]string, from string, wanted func(string) bool) []string {
 	before, queue := map[string]string{from: ""}, []string{from}
 	for len(queue) > 0 {

@@ -12,7 +12,7 @@ import (
 
 const maxLines = 1000
 
-// sleepers are the tests that may sleep, each with its reason. Others wait for what they want, or move a clock by hand.
+// sleepers lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
 var sleepers = map[string]string{
 	"internal/router/leads_test.go":  "its time is virtual",
 	"internal/router/submit_test.go": "its time is virtual",
@@ -51,12 +51,12 @@ func TestNoUnfinishedWork(t *testing.T) {
 	})
 }
 
-// Names say what a thing is; these words say nothing.
+// TestNoGenericNames rejects file and package names that do not describe their contents.
 func TestNoEmptyNames(t *testing.T) {
 	empty := regexp.MustCompile(`^(utils?|commons?|managers?|helpers?|misc|base)$`)
 	every(t, func(s source) {
 		if s.generated() {
-			return // named by a .proto file, which may be another product's
+			return // the name comes from a .proto file, which may belong to another product
 		}
 		file := strings.TrimSuffix(strings.TrimSuffix(path.Base(s.name), ".go"), "_test")
 		for _, word := range append(strings.Split(file, "_"), s.ast.Name.Name) {
@@ -67,7 +67,7 @@ func TestNoEmptyNames(t *testing.T) {
 	})
 }
 
-// A fuzz target may pass over an input without a word.
+// TestSkipsHaveAReason checks that every skip states a reason. Fuzz targets are exempt.
 func TestSkipsHaveAReason(t *testing.T) {
 	every(t, func(s source) {
 		fuzz := fuzzTargets(s)
@@ -118,7 +118,7 @@ func TestTestsDoNotSleep(t *testing.T) {
 	}
 }
 
-// calls runs do on each call of a method or of another package's function.
+// calls invokes do for each call of a method or of another package's function.
 func calls(s source, do func(*ast.CallExpr, *ast.SelectorExpr)) {
 	ast.Inspect(s.ast, func(n ast.Node) bool {
 		if c, ok := n.(*ast.CallExpr); ok {

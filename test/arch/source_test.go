@@ -15,7 +15,7 @@ import (
 
 // source is one Go file of the module.
 type source struct {
-	name string // from the module's root, with slashes
+	name string // slash-separated, relative to the module root
 	text string
 	set  *token.FileSet
 	ast  *ast.File
@@ -37,7 +37,8 @@ func (s source) at(pos token.Pos) string {
 	return s.name + ":" + strconv.Itoa(p.Line)
 }
 
-// sources reads the module's Go files, whatever system they are for; other modules, test data and hidden folders are left out.
+// sources parses the module's Go files regardless of build constraints. It skips nested modules, testdata and hidden
+// directories.
 var sources = sync.OnceValues(func() ([]source, error) {
 	root, err := moduleRoot()
 	if err != nil {
@@ -97,7 +98,7 @@ func moduleRoot() (string, error) {
 	return "", err
 }
 
-// every runs check on each file.
+// forEachSource runs check on each Go file of the module.
 func every(t *testing.T, check func(s source)) {
 	t.Helper()
 	all, err := sources()

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// part is what an operation does to one stream.
+// part is the portion of a commit that appends to one stream.
 type part struct {
 	topic  string
 	key    string
@@ -22,27 +22,27 @@ type part struct {
 type outcome string
 
 const (
-	open     outcome = "open"     // it may have been written
-	acked    outcome = "acked"    //
-	conflict outcome = "conflict" // certainly not written, because the condition did not hold
-	refused  outcome = "refused"  // certainly not written
+	open     outcome = "open"     // the outcome is unknown
+	acked    outcome = "acked"    // written
+	conflict outcome = "conflict" // not written: the expected revision did not match
+	refused  outcome = "refused"  // definitely not written
 )
 
-// op is one operation of one writer, from its first attempt to its last answer.
+// op is one operation of one writer, from its first attempt to its final response.
 type op struct {
 	writer            int
 	read              bool
 	parts             []part
-	invoked, returned time.Duration // since the round began
+	invoked, returned time.Duration // relative to the start of the round
 	outcome           outcome
 	results           []client.StreamResult
-	topic, key        string // the stream that a conflict is about, or that was read; a key is of one topic
-	actual            uint64 // its revision
+	topic, key        string // the stream that conflicted or was read; keys are unique across topics
+	actual            uint64 // that stream's revision
 	tries             int
 	err               error
 }
 
-// invent draws what a writer does next.
+// randomOp returns a writer's next random operation.
 func (r *round) invent(rng *rand.Rand, writer, sequence int) *op {
 	o := &op{writer: writer, outcome: open}
 	topic := r.c.topics()[rng.IntN(len(r.c.topics()))]
@@ -50,9 +50,9 @@ func (r *round) invent(rng *rand.Rand, writer, sequence int) *op {
 		o.read, o.topic, o.key = true, topic, r.key(topic, rng.IntN(keys))
 		return o
 	}
-	first, streams := rng.IntN(keys), 1+rng.IntN(8)/6 // one of four is about two streams
+	first, streams := rng.IntN(keys), 1+rng.IntN(8)/6 // one in four commits spans two streams
 	if topic == partedTopic {
-		streams = 1 // which may be in two shards
+		streams = 1 // two streams could be on different shards
 	}
 	for i := range streams {
 		p := part{topic: topic, key: r.key(topic, (first+i)%keys)}
@@ -74,17 +74,17 @@ func (r *round) invent(rng *rand.Rand, writer, sequence int) *op {
 	return o
 }
 
-// key names a stream of the round.
+// key returns the key of the round's nth stream in a topic.
 func (r *round) key(topic string, n int) string { return r.id(fmt.Sprintf("%s-k%d", topic, n)) }
 
-// perform does an operation, asking again with the same ids when it is left open.
+// perform executes an operation. It retries with the same event IDs while the outcome is unknown.
 func (r *round) perform(c *client.Client, o *op, wait time.Duration) {
 	if o.read {
 		ctx, cancel := context.WithTimeout(context.Background(), wait)
 		defer cancel()
 		h, err := c.Head(ctx, o.topic, o.key)
 		if client.CodeOf(err) == client.CodeNotFound {
-			err = nil // no event yet
+			err = nil // the stream has no events yet
 		}
 		if o.err = err; err == nil {
 			o.outcome, o.actual = acked, h.Revision
@@ -113,7 +113,7 @@ func (r *round) perform(c *client.Client, o *op, wait time.Duration) {
 	}
 }
 
-// judge notes an answer.
+// recordResult classifies a response and stores it in o.
 func (o *op) judge(res client.Result, err error) {
 	o.err = err
 	switch client.CodeOf(err) {
@@ -133,7 +133,7 @@ func (o *op) judge(res client.Result, err error) {
 	}
 }
 
-// foreign is an error that no writer should ever see, whatever happens to the cluster.
+// unexpectedError reports whether the operation failed with an error that no fault should cause.
 func (o *op) foreign() bool {
 	switch client.CodeOf(o.err) {
 	case "", client.CodeConflict, client.CodeUnknownOutcome, client.CodeNoLeader, client.CodeUnavailable, client.CodeBusy, client.CodeNoSpace:

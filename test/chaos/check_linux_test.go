@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// check holds what the clients were told against what every node holds.
+// check verifies the responses that clients received against the contents of every node.
 func (r *round) check() {
 	r.t.Helper()
 	byShard := r.sameEverywhere()
@@ -38,7 +38,7 @@ func (r *round) check() {
 	r.t.Logf("%d events;%s slowest call %v; outcomes %v", len(facts), r.told, r.slowest(), n)
 }
 
-// sameEverywhere reads the round's events of every shard from each node.
+// readAllNodes returns the round's events by shard, and checks that all nodes have the same events.
 func (r *round) sameEverywhere() map[uint32][]fact {
 	r.t.Helper()
 	all := map[uint32][]fact{}
@@ -59,7 +59,7 @@ func (r *round) sameEverywhere() map[uint32][]fact {
 	return all
 }
 
-// read reads the round's events of a shard from one node, which may still have to get the last of them.
+// read returns the round's events in a shard from one node, waiting for the node to catch up if necessary.
 func (r *round) read(n *node, shard uint32) (facts []fact, digest string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), heal)
 	defer cancel()
@@ -86,7 +86,7 @@ func firstDifference(a, b []fact) string {
 	return fmt.Sprintf("%d and %d events, or other content", len(a), len(b))
 }
 
-// numbers checks that offsets and revisions of a shard have no gaps, and that recorded times never go back.
+// checkSequence checks that a shard's offsets and revisions have no gaps and that recorded times never decrease.
 func (r *round) numbers(shard uint32, facts []fact) {
 	r.t.Helper()
 	revisions := map[string]uint64{}
@@ -100,7 +100,7 @@ func (r *round) numbers(shard uint32, facts []fact) {
 			return
 		}
 		if !strings.HasPrefix(f.key, r.id("")) {
-			continue // of an earlier round, or of all
+			continue // the stream is not specific to this round
 		}
 		if revisions[f.key]++; f.revision != revisions[f.key] {
 			r.t.Errorf("event %s has revision %d of %s, %d was due", f.id, f.revision, f.key, revisions[f.key])
@@ -109,7 +109,7 @@ func (r *round) numbers(shard uint32, facts []fact) {
 	}
 }
 
-// outcomes finds what each writer was told.
+// checkOutcomes checks the outcome of every operation against the log.
 func (r *round) outcomes(facts []fact) {
 	r.t.Helper()
 	byID := map[string]fact{}
@@ -129,7 +129,7 @@ func (r *round) outcomes(facts []fact) {
 	}
 }
 
-// holds tells whether the log agrees with what a writer was told.
+// verify returns an error if the log contradicts the response that the writer received.
 func (o *op) holds(byID map[string]fact) error {
 	there, ids := 0, 0
 	for i, p := range o.parts {
@@ -155,9 +155,9 @@ func (o *op) holds(byID map[string]fact) error {
 	return nil
 }
 
-// step is what the model of one stream sees of an operation.
+// step is the input that an operation contributes to the model of one stream.
 type step struct {
-	kind   byte // 'a' an append that was written, 'c' a conflict, 'r' a read
+	kind   byte // 'a' for a written append, 'c' for a conflict, 'r' for a read
 	expect client.Expect
 	count  uint64
 	first  uint64
@@ -176,7 +176,7 @@ func met(e client.Expect, at uint64) bool {
 	return e == client.Revision(at)
 }
 
-// stream is a stream as its users think of it: a number that only appends move.
+// streamModel is the sequential specification of a stream: a revision that only appends advance.
 var stream = porcupine.Model{
 	Init: func() any { return uint64(0) },
 	Step: func(state, input, _ any) (bool, any) {
@@ -192,7 +192,7 @@ var stream = porcupine.Model{
 	DescribeOperation: func(input, _ any) string { return fmt.Sprintf("%+v", input) },
 }
 
-// linearizable asks, stream by stream, whether one order explains every answer.
+// checkLinearizable checks that the operations on each stream are linearizable.
 func (r *round) linearizable(facts []fact) {
 	r.t.Helper()
 	at := map[string]fact{}
@@ -216,7 +216,8 @@ func (r *round) linearizable(facts []fact) {
 	}
 }
 
-// steps are what each stream sees of an operation; one that was left open counts as written when the log says so.
+// steps returns the operation's step for each stream. An append with an unknown outcome counts as written if it is in
+// the log.
 func (o *op) steps(at map[string]fact) map[string]step {
 	steps := map[string]step{}
 	switch {
@@ -241,8 +242,7 @@ func (o *op) steps(at map[string]fact) map[string]step {
 	return steps
 }
 
-// suspects lists operations whose answers no time of theirs allows: a revision that was not yet there when they returned, or no
-// longer the newest when they began.
+// suspects lists the operations that observed a stale revision, one that was superseded before they started.
 func suspects(ops []porcupine.Operation) string {
 	var b strings.Builder
 	appends := slices.DeleteFunc(slices.Clone(ops), func(o porcupine.Operation) bool { return o.Input.(step).kind != 'a' })
@@ -265,7 +265,7 @@ func suspects(ops []porcupine.Operation) string {
 	return b.String()
 }
 
-// watched checks what the readers saw that followed all the while.
+// checkWatchers checks the events seen by the readers that followed the log during the round.
 func (r *round) watched(all map[uint32][]fact) {
 	r.t.Helper()
 	end, tick := time.Now().Add(heal), time.NewTicker(5*time.Millisecond)
@@ -292,7 +292,7 @@ func (r *round) watched(all map[uint32][]fact) {
 	}
 }
 
-// sound stops every node and has its folder checked.
+// checkDataDirs stops every node and runs gesta check on its data directory.
 func (c *cluster) sound() {
 	c.t.Helper()
 	for _, n := range c.nodes {

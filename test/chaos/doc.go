@@ -1,30 +1,34 @@
-// Package chaos tests clusters of the real binary under conditions that nobody wishes for: processes that are killed, frozen and
-// restarted, networks that lose, delay and cut, one way or both, disks that fill up, are slow, hang and fail, clocks that are wrong, and
-// members that come and go. It is nothing but tests.
+// Package chaos tests clusters of the real binary under injected faults: killed, frozen and restarted processes; packet
+// loss, delay and one-way or two-way partitions; full, slow, hanging and failing disks; wrong clocks; and membership
+// changes. It contains only tests.
 //
-// What they promise: after each thing that happens to a cluster of three, what its clients were told is held against what every node
-// holds in the end. Every acknowledged event is there once, with the revision and the offset that its caller was told; what was
-// refused for certain is not; what was left open is there once or not at all. Every node has the same events in the same order. One
-// order of the appends of a stream explains every answer, conflicts among them. Readers that followed all the while saw no gap, no
-// repeat, and no event that vanished. Recorded times never go back. Every data folder passes gesta check. The service is missed for no
-// longer than each condition allows: most bars are wide, because a test shares its processors, but what waits for a deadline is over them.
+// After each scenario, the responses that clients received are checked against the final contents of all three nodes:
 //
-// # The world
+//   - Every acknowledged event is stored once, at the revision and offset that were returned.
+//   - A rejected event is not stored. An event with an unknown outcome is stored at most once.
+//   - All nodes have the same events in the same order, and recorded times never decrease.
+//   - The operations on each stream, including conflicts, are linearizable.
+//   - Readers that followed the log saw no gap, no duplicate and no event that later disappeared.
+//   - Every data directory passes gesta check.
+//   - Downtime stays within the scenario's limit. The limits are generous, because tests share the CPUs,
+//     but a request that waits for its full deadline exceeds them.
 //
-// Each node lives in network and mount namespaces of its own, which have no names: they are gone with the process that holds them,
-// whatever becomes of the test. Between the namespaces there is no kernel bridge but a switch in the test's process, to which every
-// namespace is tied by a TUN device: it sees each packet and can drop, delay or lose it, for each pair and each direction by itself.
-// So nothing beyond TUN is asked of the kernel, no packet filter and no traffic control. The clients are in the test's process, at an
-// address of their own behind the same switch.
+// # Environment
 //
-// This needs Linux, root, /dev/net/tun and the programs ip, unshare and nsenter. Elsewhere the tests are skipped, and say why.
+// Each node runs in its own anonymous network and mount namespaces, which disappear with the process that holds them
+// even if the test crashes. TUN devices connect the namespaces to a switch in the test process. The switch can drop or
+// delay packets for each pair of nodes and each direction, so the kernel needs no bridge, packet filter or traffic
+// control. Clients run in the test process and have their own address on the switch.
 //
-// Disks and clocks cannot be made to fail from outside of a process. For these a second binary is built, test/chaos/faulty: the same
-// command line on a file system and a clock that do as they are told through a socket. The released binary has nothing of it.
+// The tests require Linux, root, /dev/net/tun and the programs ip, unshare and nsenter, and are skipped otherwise.
 //
-// # What it does not do
+// Disk and clock faults cannot be injected from outside a process. They use a second binary, test/chaos/faulty, which
+// has the same command line but a file system and a clock that are controlled through a socket. The released binary
+// contains none of that code.
 //
-// It does not lose what was written without fdatasync, tear writes or rot bits: the simulator (internal/sim) does these to the same code.
-// It cannot replay a run: a seed decides what is done, not what comes of it. When a promise breaks it prints what was done and when, and
-// what clients were told of what did not go well.
+// # Limitations
+//
+// These tests do not drop unsynced writes, tear writes or flip bits; the simulator (internal/sim) does. A run cannot be
+// replayed exactly, because the seed determines the faults but not the timing. On failure, the test prints a timeline
+// of the faults and the operations that failed or were slow.
 package chaos

@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// socket is where a faulty node is told what to do wrong.
+// socket returns the path of a faulty node's control socket.
 func (n *node) socket() string { return filepath.Join(filepath.Dir(n.data), n.name+".control") }
 
-// fault tells a faulty node to do something wrong, or to be well; see test/chaos/faulty.
+// fault sends a command to a faulty node's control socket. See test/chaos/faulty for the commands.
 func (n *node) fault(format string, values ...any) {
 	n.t.Helper()
 	line := fmt.Sprintf(format, values...)
@@ -34,7 +34,7 @@ func (n *node) fault(format string, values ...any) {
 	}
 }
 
-// faults happen to clusters of faulty nodes.
+// faults are the scenarios that require the faulty binary.
 var faults = []event{
 	{name: "the leader's disk is slow", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.leader(), 300*time.Millisecond) }},
 	{name: "a follower's disk is slow", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.follower(), 300*time.Millisecond) }},
@@ -57,7 +57,7 @@ var faults = []event{
 	{name: "the leader's clock drifts", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "drift 900000") }},
 }
 
-// slow lets every sync of a node take that much longer.
+// slowDisk delays every sync on a node for the duration of the fault.
 func (r *round) slow(n *node, by time.Duration) {
 	n.fault("delay sync * %v", by)
 	n.fault("delay syncdir * %v", by)
@@ -65,8 +65,8 @@ func (r *round) slow(n *node, by time.Duration) {
 	n.fault("heal")
 }
 
-// unsynced fails one sync of a group on a node, which must then say that the group stopped there. An operator restarts it. Group 0 is the meta
-// group, which writes only when something is changed.
+// failSync fails one sync of a Raft group on a node, checks that the node reports the group as stopped, and restarts
+// the node. Group 0 is the meta group, which writes only when the metadata changes.
 func (r *round) unsynced(n *node, group uint32) {
 	folder, stopped := "shards/0001", "shard 1 stopped"
 	if group == 0 {
@@ -92,7 +92,7 @@ func (r *round) unsynced(n *node, group uint32) {
 	r.c.start(n)
 }
 
-// wrongClock sets the leader's clock wrong, which must hand the leadership over.
+// wrongClock skews the leader's clock and checks that the node transfers its leadership.
 func (r *round) wrongClock(n *node, how string) {
 	n.fault("%s", how)
 	began := time.Now()
@@ -107,7 +107,7 @@ func (r *round) wrongClock(n *node, how string) {
 	n.fault("clock 0s")
 }
 
-// told asks another node whether it knows that a node's replica of a group has stopped.
+// reportsStopped returns an error unless another node reports that n's replica of a group has stopped.
 func (c *cluster) told(n *node, group uint32) error {
 	other := c.nodes[(slices.Index(c.nodes, n)+1)%len(c.nodes)]
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

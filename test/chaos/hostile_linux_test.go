@@ -18,29 +18,31 @@ var (
 	last = flag.Duration("last", 0, "how long each thing lasts in TestSoak; 0: drawn")
 )
 
-// event is something that happens to a cluster under load.
+// scenario is a fault or an operation applied to a cluster under load.
 type event struct {
 	name string
-	// do makes it happen and ends it.
+	// do injects the fault and then removes it.
 	do func(r *round, rng *rand.Rand)
-	// bar is the longest time without an acknowledged append that is right for it on any machine, however loaded; 0: none.
+	// maxDowntime is the longest allowed time without an acknowledged append, even on a busy machine. Zero means no
+	// limit.
 	bar time.Duration
-	// wait is the longest that a client which knows every node may wait for any answer, and a reader for what is appended; 0: no bar.
+	// maxWait is the longest that a client with all node addresses may wait for a response, or a reader for the next
+	// event. Zero means no limit.
 	wait time.Duration
-	// spotless: no request of a client that knows every node may fail.
+	// noFailures requires every request of a client with all node addresses to succeed.
 	spotless bool
 }
 
-// electing is longer than any election takes, or than a client stays with a silent node.
+// electionBound is longer than any election, and longer than a client waits for an unresponsive node.
 const electing = 2 * time.Second
 
-// span is how long a condition lasts: as short as tells anything in a test, and now and then minutes in the soak.
+// faultDuration returns how long a fault lasts: the useful minimum in a regular test, and up to minutes in a soak test.
 func (r *round) span() time.Duration { return max(electing, r.lasts) }
 
-// longWait is less than the deadline of a client's call, and much more than what it may wait for a majority that is there.
+// longWait is shorter than a client's deadline, but much longer than a request should take while a quorum is available.
 const longWait = 8 * time.Second
 
-// pass lets time pass under load.
+// runFor lets the workload run for d.
 func pass(d time.Duration) { <-time.After(d) }
 
 var events = []event{
@@ -126,8 +128,9 @@ func (r *round) weathered(n *node, out, in weather, withClients bool) {
 	r.c.wire.calm()
 }
 
-// What a lost leader may cost in time without an append. The product's own bars are half a second more than an election at most, for the
-// median 1 s and for the worst of twenty 2 s, on a machine that does nothing else; see docs/benchmarks.md. A test shares its processors.
+// These constants set the number of leader kills and the downtime limits. The product's targets on an idle machine are
+// a median of 1 s and a maximum of 2 s over twenty kills; see docs/benchmarks.md. The limits here are higher because
+// tests share the CPUs.
 const (
 	kills       = 3
 	soakKills   = 20
@@ -135,7 +138,7 @@ const (
 	worstWorst  = 8 * time.Second
 )
 
-// failover kills the leader again and again, and tells how long nobody could append.
+// failover kills the leader repeatedly and checks the resulting write downtime.
 func (r *round) failover(times int) {
 	if *soak > 0 {
 		times = soakKills
@@ -157,7 +160,7 @@ func (r *round) failover(times int) {
 	}
 }
 
-// endure has one thing happen to a cluster under load, and checks every promise. It lasts as long as it says, or longer.
+// runScenario runs one scenario under load and checks all guarantees. The fault lasts at least the given duration.
 func (c *cluster) endure(t *testing.T, e event, rng *rand.Rand, lasts time.Duration) {
 	t.Helper()
 	defer func() {
@@ -190,7 +193,7 @@ func (c *cluster) endure(t *testing.T, e event, rng *rand.Rand, lasts time.Durat
 	}
 }
 
-// eventually waits until something is so.
+// eventually polls until is returns nil, and fails the test on timeout.
 func (r *round) eventually(what string, is func() error) {
 	r.t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -204,7 +207,7 @@ func (r *round) eventually(what string, is func() error) {
 	r.t.Errorf("not within %v: %s: %v", heal, what, err)
 }
 
-// spotless fails the test for every request that failed although its client knew every node.
+// checkNoFailures reports every failed or retried request of a client with all node addresses.
 func (r *round) spotless() {
 	for _, o := range r.patients {
 		if o.outcome == open || o.outcome == refused || o.tries > 1 {
@@ -213,7 +216,7 @@ func (r *round) spotless() {
 	}
 }
 
-// brief are the events that every test run has; the others are for the soak.
+// regularScenarios names the scenarios that every test run includes. The others run only in the soak test.
 var brief = map[string]bool{
 	"kill the leader again and again": true, "kill all at once": true, "freeze the leader": true, "freeze a follower": true,
 	"cut the leader off": true, "a rolling restart": true,
@@ -222,7 +225,7 @@ var brief = map[string]bool{
 	"a node joins and takes the place of the leader's": true, "the leadership is moved and a node drained": true,
 }
 
-// TestHostile has the most telling things happen, one after the other, to one cluster.
+// TestProcessAndNetworkFaults runs the most important process and network scenarios in sequence on one cluster.
 func TestHostile(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, world{})
@@ -235,10 +238,10 @@ func TestHostile(t *testing.T) {
 	c.sound()
 }
 
-// stay is how long the soak stays with one cluster before it makes another of another kind.
+// clusterLifetime is how long the soak test uses a cluster before it creates one with another configuration.
 const stay = 3 * time.Minute
 
-// TestSoak has anything happen to clusters of any kind, drawn from a seed, for as long as -soak says.
+// TestSoak runs random scenarios on random cluster configurations for the duration given by -soak.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("SKIPPED: takes as long as it is told: make soak-hostile DURATION=10m")
@@ -248,7 +251,7 @@ func TestSoak(t *testing.T) {
 	}
 	t.Logf("seed %d", *seed)
 	needs(t)
-	binary(t, "gesta") // which may take a while
+	binary(t, "gesta") // build before the timer starts
 	rng := rand.New(rand.NewPCG(*seed, 0))
 	for end := time.Now().Add(*soak); time.Now().Before(end) && !t.Failed(); {
 		w := world{faulty: rng.IntN(2) == 0, secure: rng.IntN(2) == 0, shards: 1 + 2*rng.IntN(2)}
@@ -269,7 +272,8 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// draw takes something that can happen to such a cluster, and how long it lasts: seconds, and minutes for one of sixteen.
+// randomScenario returns a random scenario for this configuration, and its duration: a few seconds, or minutes in one
+// case out of sixteen.
 func (w world) draw(rng *rand.Rand) (event, time.Duration) {
 	all := append(slices.Clone(events), changes...)
 	if w.faulty {
@@ -285,7 +289,7 @@ func (w world) draw(rng *rand.Rand) (event, time.Duration) {
 	return all[rng.IntN(len(all))], cmp.Or(*last, lasts)
 }
 
-// TestFaults has disks and clocks fail, and nodes come and go.
+// TestFaults runs disk faults, clock faults and membership changes.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, world{faulty: true, secure: true, shards: 3})
@@ -298,7 +302,7 @@ func TestFaults(t *testing.T) {
 	c.sound()
 }
 
-// in has failures count for a subtest until it ends.
+// in makes the cluster report failures to the subtest t until t ends.
 func (c *cluster) in(t *testing.T) *cluster {
 	before := c.t
 	set := func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// keyring is one certificate for all nodes, which is its own authority, and what clients trust. Without one everything is plain text.
+// keyring holds one self-signed certificate that all nodes use and all clients trust. A nil keyring means plaintext.
 type keyring struct {
 	cert, key string
 	trusted   *tls.Config
@@ -58,7 +58,7 @@ func newKeyring(t *testing.T, dir, network string) *keyring {
 	return k
 }
 
-// flags are what nodes are told of it.
+// flags returns the TLS flags for a node.
 func (k *keyring) flags() []string {
 	if k == nil {
 		return []string{"--insecure"}
@@ -66,7 +66,7 @@ func (k *keyring) flags() []string {
 	return []string{"--tls-cert", k.cert, "--tls-key", k.key, "--tls-peer-ca", k.cert}
 }
 
-// config is what clients trust; nil for plain text.
+// config returns the client TLS configuration, or nil for plaintext.
 func (k *keyring) config() *tls.Config {
 	if k == nil {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// The topics of the load: one on each shard, and one divided over all of them where there are several.
+// The workload uses one topic on each shard and, if there are several shards, one topic partitioned across them.
 const partedTopic = "parted"
 
 func topicOn(shard uint32) string { return fmt.Sprint("hostile", shard) }
@@ -32,44 +32,45 @@ func (c *cluster) topics() (all []string) {
 const (
 	writers = 9
 	keys    = 5
-	// pace is a writer's rest between two operations: enough of them to meet every moment, few enough for two cores.
+	// pace is the interval between a writer's operations: short enough to hit every phase of a fault, and long enough
+	// for two cores.
 	pace = 4 * time.Millisecond
-	// patient is how long a writer waits for one answer; a hasty one gives up much earlier, to leave outcomes open.
+	// longTimeout is a writer's timeout for one attempt. One writer uses shortTimeout, to produce unknown outcomes.
 	patient = 10 * time.Second
 	hasty   = 60 * time.Millisecond
-	// attempts is how often a writer that was left without an outcome asks again, with the same ids.
+	// attempts is the maximum number of attempts, with the same event IDs, while the outcome is unknown.
 	attempts = 3
 )
 
-// round is a time under load, with one thing that happens in it.
+// round is one run of the workload, during which one scenario is applied.
 type round struct {
 	t      *testing.T
 	c      *cluster
 	number int64
 	begun  time.Time
-	first  map[uint32]uint64 // offsets of the events that begin the round, by shard
-	last   map[uint32]uint64 // of those that end it
+	first  map[uint32]uint64 // offset of the round's first event, by shard
+	last   map[uint32]uint64 // offset of the round's last event, by shard
 	all    *client.Client
 
 	mu       sync.Mutex
 	history  []*op
-	heads    map[string]uint64 // what somebody saw of the streams' revisions
+	heads    map[string]uint64 // most recently observed revision of each stream
 	acks     []time.Duration   // when appends to shard 1 were acknowledged
-	patients []*op             // of writers that know every node and wait: what an application sees
+	patients []*op             // operations of writers with all addresses and the long timeout
 
-	counted  atomic.Int64 // acks
+	counted  atomic.Int64 // len(acks)
 	writing  sync.WaitGroup
 	stop     chan struct{}
 	watching sync.WaitGroup
 	watchers []*watcher
 	unwatch  context.CancelFunc
-	told     string        // what the round measured
-	lasts    time.Duration // how long what happens in it lasts at least
+	told     string        // the round's measurements, for the test log
+	lasts    time.Duration // minimum duration of the fault
 }
 
 var rounds atomic.Int64
 
-// begin starts writers and watchers.
+// begin starts a round with its writers and watchers.
 func (c *cluster) begin(t *testing.T) *round {
 	t.Helper()
 	r := &round{t: t, c: c, number: rounds.Add(1), heads: map[string]uint64{}, stop: make(chan struct{})}
@@ -81,9 +82,9 @@ func (c *cluster) begin(t *testing.T) *round {
 	for number := range writers {
 		cl, wait := r.all, patient
 		switch {
-		case number%3 == 1: // knows one node only
+		case number%3 == 1: // has the address of one node only
 			cl = c.dial(c.nodes[number/3].addr())
-		case number%3 == 2: // begins with another node
+		case number%3 == 2: // connects to a different node first
 			cl = c.dial(c.addrs(number / 3)...)
 		}
 		if number == writers-2 {
@@ -107,7 +108,7 @@ func (c *cluster) begin(t *testing.T) *round {
 	return r
 }
 
-// mark appends one event to each shard that all can find, and gives their offsets.
+// mark appends a marker event to each shard and returns the offsets.
 func (r *round) mark(what string) map[uint32]uint64 {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), ready)
@@ -123,7 +124,7 @@ func (r *round) mark(what string) map[uint32]uint64 {
 	return at
 }
 
-// skip brings the place from which the partitioned topic is followed to its end.
+// skip advances the saved position in the partitioned topic to the topic's end.
 func (r *round) skip() {
 	r.t.Helper()
 	if len(r.c.shards) < 2 {
@@ -143,7 +144,7 @@ func (r *round) skip() {
 
 func (r *round) id(rest string) string { return fmt.Sprintf("r%d-%s", r.number, rest) }
 
-// until waits for so many more acknowledged appends to shard 1.
+// awaitAppends waits until the given number of further appends to shard 1 have been acknowledged.
 func (r *round) until(more int64, when string) {
 	r.t.Helper()
 	goal, tick := r.counted.Load()+more, time.NewTicker(time.Millisecond)
@@ -158,7 +159,7 @@ func (r *round) until(more int64, when string) {
 	}
 }
 
-// knowsAll tells that a writer knows every node and waits for its answers.
+// isTypicalWriter reports whether a writer has all node addresses and uses the long timeout, like a real application.
 func knowsAll(number int) bool { return number%3 != 1 && number != writers-2 }
 
 func (r *round) write(number int, c *client.Client, wait time.Duration) {
@@ -201,7 +202,7 @@ func (r *round) note(o *op) {
 	}
 }
 
-// finish lets the writers end what they do, and the cluster become whole: every node takes an append and tells of it.
+// finish checks that every node accepts an append again, stops the writers, and marks the end of the round.
 func (r *round) finish() {
 	r.t.Helper()
 	healed := time.Now()
@@ -219,7 +220,7 @@ func (r *round) finish() {
 	r.last = r.mark("end")
 }
 
-// longest is the longest time without an acknowledged append to shard 1, between two moments of the round.
+// longestGap returns the longest time between from and to without an acknowledged append to shard 1.
 func (r *round) longest(from, to time.Duration) (gap time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -236,7 +237,7 @@ func (r *round) longest(from, to time.Duration) (gap time.Duration) {
 	return max(gap, to-before)
 }
 
-// worst is the slowest operation of those of writers that know every node.
+// worst returns the slowest operation of the typical writers.
 func (r *round) worst() *op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -249,7 +250,8 @@ func (r *round) worst() *op {
 	return worst
 }
 
-// waited is how long a client that knows every node waited for an answer, or a reader for the next event, at most.
+// longestWait returns the longest time that a client with all node addresses waited for a response or for the next
+// event.
 func (r *round) waited() time.Duration {
 	worst := r.worst()
 	took := worst.returned - worst.invoked
@@ -272,7 +274,7 @@ func (r *round) slowest() string {
 	return fmt.Sprintf("%v (%s %s, %d tries, from %v, writer %d)", (worst.returned - worst.invoked).Round(time.Millisecond), what, worst.outcome, worst.tries, worst.invoked.Round(time.Millisecond), worst.writer)
 }
 
-// counts tells how the operations ended.
+// counts returns the number of operations with each outcome.
 func (r *round) counts() map[outcome]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -283,10 +285,10 @@ func (r *round) counts() map[outcome]int {
 	return maps.Clone(n)
 }
 
-// mostTroubles bounds what is printed of a round that broke a promise.
+// maxProblems limits the number of operations printed for a failed round.
 const mostTroubles = 60
 
-// troubles lists the newest operations that were neither acknowledged nor in conflict, or took long.
+// problems lists the most recent operations that were slow, were rejected or have an unknown outcome.
 func (r *round) troubles() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,13 +12,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// changes are what an operator does to a cluster that serves. Who knows every node notices nothing of them.
+// changes are the scenarios in which an operator reconfigures a running cluster.
 var changes = []event{
 	{name: "a node joins and takes the place of the leader's", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaced(r.c.leader()) }},
 	{name: "a node joins and takes the place of a follower's", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaced(r.c.follower()) }},
 	{name: "the leadership is moved and a node drained", spotless: true, bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) {
 		to := r.c.leader()
-		if len(r.c.shards) == 1 { // of several shards the cluster spreads the leaders, and takes a second one away from a node again
+		if len(r.c.shards) == 1 { // with several shards, the leader balancer would undo the transfer
 			to = r.c.follower()
 			r.changed("move shard 1 to "+to.name, func(ctx context.Context) error { return r.all.TransferShard(ctx, 1, to.name) })
 			r.eventually(to.name+" leads", r.leads(to, true))
@@ -39,7 +39,7 @@ func (r *round) leads(n *node, does bool) func() error {
 	}
 }
 
-// changed makes a change of the cluster, again where it is not known what became of it.
+// applyChange performs a cluster change, retrying until it succeeds.
 func (r *round) changed(what string, change func(context.Context) error) {
 	r.t.Helper()
 	r.c.story.tell("%s", what)
@@ -50,7 +50,7 @@ func (r *round) changed(what string, change func(context.Context) error) {
 	})
 }
 
-// replaced has the spare node join, and one removed, whose folder is emptied: it is the spare one then.
+// replaceNode joins the spare node and removes out. It then wipes out's data directory and makes out the spare node.
 func (r *round) replaced(out *node) {
 	c, in := r.c, r.c.spare
 	var peers []string
@@ -66,7 +66,7 @@ func (r *round) replaced(out *node) {
 		}
 		return nil
 	})
-	const leaves = heal + 15*time.Second // calls under way have that long to end
+	const leaves = heal + 15*time.Second // includes the grace period for in-flight requests
 	select {
 	case <-out.done:
 	case <-time.After(leaves):
@@ -83,7 +83,7 @@ func (r *round) replaced(out *node) {
 	r.eventually("every node has its replicas", r.whole)
 }
 
-// whole tells what a node still lacks.
+// fullyReplicated returns an error unless every node is a caught-up voter in every shard.
 func (r *round) whole() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -19,14 +19,15 @@ import (
 	"github.com/gesta-db/gesta/internal/testbin"
 )
 
-// Where every node listens, in its own namespace.
+// Every node listens on these ports in its own network namespace.
 const (
 	grpcPort = 7070
 	httpPort = 7080
 	peerPort = 7090
 )
 
-// ready is how long nodes may take until they say that they serve, on a machine that does much else; heal how long a cluster may take that has all it needs again.
+// readyTimeout is how long a node may take to become ready on a busy machine. healTimeout is how long a cluster may
+// take to recover after a fault is removed.
 const (
 	ready = 2 * time.Minute
 	heal  = 10 * time.Second
@@ -39,16 +40,16 @@ func binary(t *testing.T, name string) string {
 	return testbin.Build(t, map[string]string{"gesta": "cmd/gesta", "faulty": "test/chaos/faulty"}[name])
 }
 
-// node is a place for a process: its namespaces, its address, its folder.
+// node holds a node's namespaces, address and data directory, which persist across restarts of its process.
 type node struct {
 	t      *testing.T
 	number int
 	name   string
 	ip     string
-	holder int // the process that holds the namespaces
+	holder int // ID of the process that keeps the namespaces alive
 	data   string
 	flags  []string
-	begins []string // flags that tell how its folder comes to the cluster
+	begins []string // flags for bootstrapping or joining the cluster
 	log    lines
 	story  *story
 	keys   *keyring
@@ -59,7 +60,7 @@ type node struct {
 	up   chan struct{}
 }
 
-// lines is a log that may be read while it is written.
+// logBuffer is a log that is safe for concurrent use.
 type lines struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -79,7 +80,8 @@ func (l *lines) tail(n int) string {
 	return s[max(0, len(s)-n):]
 }
 
-// hold starts a process that holds new namespaces until the test's end, or that of the test's process.
+// holdNamespaces starts a process that keeps new namespaces alive until the test ends or the test process exits. It
+// returns the process ID.
 func hold(t *testing.T) int {
 	t.Helper()
 	cmd := exec.Command("unshare", "--net", "--mount", "--propagation", "private", "sh", "-c", "echo here; exec cat >/dev/null")
@@ -101,7 +103,7 @@ func hold(t *testing.T) int {
 	return cmd.Process.Pid
 }
 
-// within is a command in the node's namespaces.
+// within returns a command that runs in the node's namespaces.
 func (n *node) within(name string, args ...string) *exec.Cmd {
 	proc := fmt.Sprintf("/proc/%d/ns/", n.holder)
 	return exec.Command("nsenter", append([]string{"--net=" + proc + "net", "--mount=" + proc + "mnt", name}, args...)...)
@@ -135,7 +137,7 @@ func (n *node) launch() {
 	go n.follow(n.cmd, out, n.done, n.up)
 }
 
-// follow keeps the node's log, and tells when it is up and when it has ended.
+// follow collects the node's log. It closes up when the node is ready and done when it exits.
 func (n *node) follow(cmd *exec.Cmd, out io.Reader, done, up chan struct{}) {
 	defer close(done)
 	in := bufio.NewScanner(out)
@@ -152,7 +154,7 @@ func (n *node) follow(cmd *exec.Cmd, out io.Reader, done, up chan struct{}) {
 	n.log.add(fmt.Sprint("--- ended: ", cmd.Wait()))
 }
 
-// start starts nodes together and waits until each says that it is ready.
+// start starts the nodes concurrently and waits until all are ready.
 func (c *cluster) start(nodes ...*node) {
 	c.t.Helper()
 	for _, n := range nodes {
@@ -181,7 +183,7 @@ func (n *node) runs() bool {
 	}
 }
 
-// signal sends a signal to the process; one that has ended gets none.
+// signal sends a signal to the node's process if it is running.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
 	if n.runs() {
@@ -192,7 +194,7 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
-// kill ends a node without a word.
+// kill sends SIGKILL and waits for the node to exit.
 func (n *node) kill() {
 	n.t.Helper()
 	if n.runs() {
@@ -201,7 +203,7 @@ func (n *node) kill() {
 	}
 }
 
-// stop ends a node as an operator does.
+// stop shuts the node down gracefully.
 func (n *node) stop() {
 	n.t.Helper()
 	if !n.runs() {
@@ -216,7 +218,7 @@ func (n *node) stop() {
 	}
 }
 
-// end kills what still runs; after a failure it shows the logs.
+// end kills all nodes, and prints their logs if the test failed.
 func (c *cluster) end() {
 	for _, n := range append(c.nodes, c.spare) {
 		n.kill()
@@ -228,7 +230,7 @@ func (c *cluster) end() {
 
 func (n *node) addr() string { return fmt.Sprint(n.ip, ":", grpcPort) }
 
-// addrs are all nodes' addresses, beginning with one.
+// addrs returns the addresses of all nodes, starting with the node at index first.
 func (c *cluster) addrs(first int) (all []string) {
 	for i := range c.nodes {
 		all = append(all, c.nodes[(first+i)%len(c.nodes)].addr())
@@ -236,7 +238,7 @@ func (c *cluster) addrs(first int) (all []string) {
 	return all
 }
 
-// dial makes a client that ends with the test.
+// dial returns a client that is closed when the test ends.
 func (c *cluster) dial(addrs ...string) *client.Client {
 	c.t.Helper()
 	cl, err := client.New(client.Options{Addrs: addrs, TLS: c.keys.config()})
@@ -247,7 +249,7 @@ func (c *cluster) dial(addrs ...string) *client.Client {
 	return cl
 }
 
-// get asks a node by HTTP.
+// get sends an HTTP GET request to the node.
 func (n *node) get(path string) (status int, body string, err error) {
 	h := http.Client{Timeout: 500 * time.Millisecond, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: n.keys.config()}}
 	scheme := "http"
@@ -263,7 +265,7 @@ func (n *node) get(path string) (status int, body string, err error) {
 	return res.StatusCode, string(all), err
 }
 
-// gauge reads one of a node's metrics of shard 1; false when it does not answer.
+// gauge returns the value of a node's metric for shard 1, and whether it could be read.
 func (n *node) gauge(name string) (v float64, ok bool) {
 	_, metrics, err := n.get("/metrics")
 	if err != nil {
@@ -278,7 +280,7 @@ func (n *node) gauge(name string) (v float64, ok bool) {
 	return 0, false
 }
 
-// leader waits until a node says that it leads shard 1, in the highest term of those who say so.
+// leader waits for a node to report that it leads shard 1. If several do, it returns the one with the highest term.
 func (c *cluster) leader() *node {
 	c.t.Helper()
 	for end := time.Now().Add(heal); time.Now().Before(end); {
@@ -299,7 +301,7 @@ func (c *cluster) leader() *node {
 	return nil
 }
 
-// follower is a node that does not lead.
+// follower returns a node that does not lead shard 1.
 func (c *cluster) follower() *node {
 	c.t.Helper()
 	leader := c.leader()

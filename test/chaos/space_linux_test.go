@@ -14,13 +14,13 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// What a node with a small volume may use, and what of it must stay free.
+// volume is the size of each node's file system, and minFreeDisk is the space that the node must leave free.
 const (
 	volume = 384 << 20
 	floor  = 64 << 20
 )
 
-// TestFullDisk fills the volume of the leader, then of every node, and empties them again.
+// TestFullDisk fills the leader's volume and then all volumes, freeing the space after each step.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	c := place(t, world{flags: []string{"--disk-floor", "64MiB"}})
@@ -49,7 +49,7 @@ func TestFullDisk(t *testing.T) {
 	c.sound()
 }
 
-// refusals waits until appends are refused for want of space.
+// awaitNoSpace waits until an append is rejected for lack of disk space.
 func (r *round) refusals() {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -67,7 +67,7 @@ func (r *round) refusals() {
 	}
 }
 
-// fill leaves half of the floor free on the node's volume.
+// fill creates a file that leaves only half of minFreeDisk free on the node's volume, and returns its path.
 func (n *node) fill() string {
 	n.t.Helper()
 	root := fmt.Sprintf("/proc/%d/root%s", n.holder, n.data)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// story is what was done to a cluster, for people who look for why a promise broke.
+// timeline records the actions applied to a cluster, to help diagnose a failure.
 type story struct {
 	mu    sync.Mutex
 	begun time.Time
@@ -16,7 +16,7 @@ type story struct {
 
 func newStory() *story { return &story{begun: time.Now()} }
 
-// begin forgets what was before; times count from now on.
+// begin clears the timeline and makes later entries relative to now.
 func (s *story) begin(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,29 +14,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Ports of the switch: the clients' is 0, node n's is n.
+// Clients use switch port 0, and node n uses port n.
 const (
 	clients = 0
 	ports   = 5
 )
 
-// packetBytes is the MTU; queued is how many packets may be under way between two ports, past which they are lost as on any wire.
+// packetBytes is the MTU. queued is the number of packets that may be in flight between two ports; further packets are
+// dropped.
 const (
 	packetBytes = 9000
 	queued      = 4096
 )
 
-// weather is what happens to packets from one port to another.
+// impairment describes the faults applied to packets from one port to another.
 type weather struct {
 	cut    bool
 	delay  time.Duration
-	jitter time.Duration // beside the delay, at most
-	loss   float64       // share that is lost
+	jitter time.Duration // maximum random delay, in addition to delay
+	loss   float64       // fraction of packets dropped
 }
 
-// wire is the switch: every namespace's device, and the weather between each two.
+// netSwitch forwards packets between the namespaces' TUN devices and applies each link's impairment.
 type wire struct {
-	net   string // the first three parts of every address
+	net   string // the first three octets of every address
 	story *story
 	tun   [ports]*os.File
 	done  sync.WaitGroup
@@ -51,13 +52,13 @@ type packet struct {
 	bytes []byte
 }
 
-// wires are made one at a time: each looks for a free network and a free name.
+// switches serializes the creation of switches, since each must find an unused subnet and unused device names.
 var wires struct {
 	sync.Mutex
 	made int
 }
 
-// newWire makes the switch and puts a device for node n into the namespaces of process holders[n-1].
+// newSwitch creates a switch and puts node n's device into the network namespace of process holders[n-1].
 func newWire(t *testing.T, holders []int, s *story) *wire {
 	t.Helper()
 	wires.Lock()
@@ -93,7 +94,7 @@ func (w *wire) address(t *testing.T, within []string, name string, host int) {
 	}
 }
 
-// freeNet draws a network that this machine does not know, from those that are set apart for tests between devices.
+// freeNet returns a random unused subnet of 198.18.0.0/15, the range reserved for network testing.
 func freeNet(t *testing.T) string {
 	t.Helper()
 	for range 50 {
@@ -117,7 +118,7 @@ func freeNet(t *testing.T) string {
 	return ""
 }
 
-// openTUN makes a device that is gone when its file is closed.
+// openTUN creates a TUN device that is removed when the returned file is closed.
 func openTUN(t *testing.T, name string) *os.File {
 	t.Helper()
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
@@ -147,7 +148,7 @@ func (w *wire) forward() {
 	}
 }
 
-// listen takes what comes from one port and decides what becomes of it.
+// listen reads packets from one port and forwards them.
 func (w *wire) listen(from int) {
 	defer func() {
 		for to := range ports {
@@ -166,7 +167,7 @@ func (w *wire) listen(from int) {
 	}
 }
 
-// port is where an IPv4 packet goes.
+// port returns the destination port of an IPv4 packet.
 func (w *wire) port(b []byte) (int, bool) {
 	if len(b) < 20 || b[0]>>4 != 4 {
 		return 0, false
@@ -193,17 +194,17 @@ func (w *wire) send(from, to int, b []byte) {
 	}
 	select {
 	case w.way[from][to] <- p:
-	default: // lost
+	default: // the queue is full; drop the packet
 	}
 }
 
-// carry keeps the order of the packets of one way.
+// deliver writes the packets of one link in order, each after its delay.
 func (w *wire) carry(way <-chan packet, to *os.File) {
 	for p := range way {
 		if !p.due.IsZero() {
 			<-time.After(time.Until(p.due))
 		}
-		_, _ = to.Write(p.bytes) // a device that is down loses it
+		_, _ = to.Write(p.bytes) // the packet is lost if the device is down
 	}
 }
 
@@ -214,7 +215,7 @@ func (w *wire) close() {
 	w.done.Wait()
 }
 
-// set gives the way from one port to another its weather.
+// set sets the impairment of the link from one port to another.
 func (w *wire) set(from, to int, is weather) {
 	if is != (weather{}) {
 		w.story.tell("the way from %s to %s is %+v", portName(from), portName(to), is)
@@ -231,7 +232,7 @@ func portName(port int) string {
 	return fmt.Sprint("n", port)
 }
 
-// around sets the weather between a node and the other nodes; clients still reach it unless they are named too.
+// around impairs the links between a node and all other nodes, and its links to clients if withClients is true.
 func (w *wire) around(node int, out, in weather, withClients bool) {
 	for other := range ports {
 		if other == node || other == clients && !withClients {
@@ -242,7 +243,7 @@ func (w *wire) around(node int, out, in weather, withClients bool) {
 	}
 }
 
-// calm ends all weather.
+// healAll removes all impairments.
 func (w *wire) calm() {
 	w.story.tell("all ways are well")
 	w.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// fact is an event as a reader got it.
+// seenEvent is an event as a reader received it.
 type fact struct {
 	shard            uint32
 	offset, revision uint64
@@ -22,21 +22,22 @@ func factOf(shard uint32, e *client.Recorded) fact {
 	return fact{shard: shard, offset: e.Offset, revision: e.Revision, topic: e.Topic, key: e.Key, id: e.ID, recorded: e.RecordedTime}
 }
 
-// watcher follows one shard, or the partitioned topic, all the while.
+// watcher follows one shard, or the partitioned topic, for a whole round.
 type watcher struct {
 	name  string
-	free  bool   // it knows every node
-	shard uint32 // 0: the partitioned topic
-	from  string // where it goes on
+	free  bool   // whether it has the addresses of all nodes
+	shard uint32 // 0 for the partitioned topic
+	from  string // the position to resume from
 	facts map[uint32][]fact
 	wrong error
-	again int // how often its reader ended and was made anew
+	again int // number of times the read was restarted
 
-	came    time.Time // when the newest event did
+	came    time.Time // when the latest event arrived
 	longest time.Duration
 }
 
-// watch follows a shard from the round's first event on, or the partitioned topic, for ever again from where it was.
+// watch starts a watcher on a shard from the round's first event, or on the partitioned topic if shard is 0. The
+// watcher resumes at its position whenever the read is interrupted.
 func (r *round) watch(ctx context.Context, name string, shard uint32, addrs ...string) {
 	c := r.c.dial(addrs...)
 	w := &watcher{name: fmt.Sprintf("shard %d at %s", shard, name), free: len(addrs) > 1, shard: shard, facts: map[uint32][]fact{}, came: time.Now()}
@@ -58,7 +59,7 @@ func (r *round) watch(ctx context.Context, name string, shard uint32, addrs ...s
 	})
 }
 
-// follow notes what comes until the reader ends.
+// follow records events until the read ends.
 func (w *watcher) follow(r *round, reader *client.Reader) {
 	for {
 		e, err := reader.Next()
@@ -80,7 +81,7 @@ func (w *watcher) follow(r *round, reader *client.Reader) {
 	}
 }
 
-// due refuses what comes out of turn: a gap or a repeat.
+// checkNext returns an error if f is out of sequence, which indicates a gap or a duplicate.
 func (w *watcher) due(r *round, f fact) error {
 	seen := w.facts[f.shard]
 	switch {
@@ -94,7 +95,7 @@ func (w *watcher) due(r *round, f fact) error {
 	return nil
 }
 
-// wanted are the facts that a watcher must have seen in the end.
+// wanted returns the events that the watcher must have seen by the end of the round.
 func (w *watcher) wanted(all map[uint32][]fact) map[uint32][]fact {
 	if w.shard != 0 {
 		return map[uint32][]fact{w.shard: all[w.shard]}
@@ -110,7 +111,7 @@ func (w *watcher) wanted(all map[uint32][]fact) map[uint32][]fact {
 	return of
 }
 
-// misses tells which shard a watcher has not all of yet; 0: none.
+// laggingShard returns a shard for which the watcher is still missing events, or 0 if there is none.
 func (w *watcher) misses(r *round, wanted map[uint32][]fact) uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

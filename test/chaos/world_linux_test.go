@@ -13,12 +13,12 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// world says what a cluster is made of.
+// clusterConfig describes the cluster to create.
 type world struct {
 	flags  []string
-	faulty bool // its nodes can be told to fail
-	secure bool // TLS with clients, and mutual TLS between nodes
-	shards int  // 0: one
+	faulty bool // use the binary with fault injection
+	secure bool // use TLS for clients and mutual TLS between nodes
+	shards int  // 0 means one shard
 }
 
 func (w world) String() string {
@@ -32,7 +32,7 @@ func (w world) String() string {
 	return strings.Join(said, ", ")
 }
 
-// cluster is three nodes, or what is left of them, and a place for one that may come in.
+// cluster consists of three member nodes and a spare node that can join.
 type cluster struct {
 	t     *testing.T
 	world world
@@ -40,13 +40,13 @@ type cluster struct {
 	nodes []*node
 	spare *node
 	story *story
-	keys  *keyring // nil: plain text
+	keys  *keyring // nil for plaintext
 
 	shards []uint32
-	parted string // position in the partitioned topic at the end of the round before
+	parted string // position in the partitioned topic at the end of the previous round
 }
 
-// needs skips the test where the world cannot be built.
+// requireNamespaces skips the test if namespaces or TUN devices are unavailable.
 func needs(t *testing.T) {
 	t.Helper()
 	testkit.Slow(t, "kills, freezes and partitions real nodes")
@@ -68,7 +68,7 @@ func needs(t *testing.T) {
 	}
 }
 
-// newCluster makes the world, starts three nodes in it and makes the topics.
+// newCluster starts a three-node cluster and creates its shards and topics.
 func newCluster(t *testing.T, w world) *cluster {
 	t.Helper()
 	c := place(t, w)
@@ -77,7 +77,7 @@ func newCluster(t *testing.T, w world) *cluster {
 	return c
 }
 
-// place makes the world with three places for nodes and one to spare.
+// prepareCluster creates the network and namespaces for three nodes and a spare, without starting any node.
 func place(t *testing.T, w world) *cluster {
 	t.Helper()
 	needs(t)
@@ -116,7 +116,7 @@ func place(t *testing.T, w world) *cluster {
 	return c
 }
 
-// furnish makes the shards and the topics on them, beside those that are made by their first append.
+// createTopics creates the additional shards and their topics. The topic on shard 1 is created by its first append.
 func (c *cluster) furnish() {
 	c.t.Helper()
 	if c.world.shards < 2 {

@@ -9,10 +9,10 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// usualDatabase is where pages have a PostgreSQL server.
+// documentedDatabase is the PostgreSQL address that pages use.
 const usualDatabase = "localhost:5432"
 
-// startDatabase starts the server that a page uses, if any.
+// startDatabase starts a PostgreSQL server if the page uses one.
 func (s *session) startDatabase(steps []step) {
 	s.t.Helper()
 	for _, st := range steps {

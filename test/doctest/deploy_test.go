@@ -56,7 +56,7 @@ func alerts(t *testing.T) []alert {
 	return all
 }
 
-// dashboard is what of gesta.json is held against the product.
+// dashboard holds the parts of gesta.json that the tests check.
 type dashboard struct {
 	Panels []struct {
 		ID      int
@@ -78,7 +78,7 @@ func readDashboard(t *testing.T) dashboard {
 	return d
 }
 
-// asked gives every expression that deploy/ and the pages send to Prometheus, with its place.
+// promQueries returns the Prometheus expressions in deploy/ and in the documentation, keyed by location.
 func asked(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -100,13 +100,13 @@ func asked(t *testing.T) map[string]string {
 
 var metric = regexp.MustCompile(`\b(gesta|go|process)_[a-z0-9_]+\b`)
 
-// Every metric that is asked for is shown by a node.
+// TestMetricsExist checks that nodes export every metric that is queried.
 func TestMetricsExist(t *testing.T) {
 	shown := shownMetrics(t)
 	found := 0
 	for where, expr := range asked(t) {
 		for _, name := range metric.FindAllString(expr, -1) {
-			// A page may call a histogram by its name; an expression needs one of its series.
+			// A page may refer to a histogram by its base name, but an expression must use one of its series.
 			if found++; !shown[name] && !(strings.HasPrefix(where, "docs/") && shown[name+"_bucket"]) {
 				t.Errorf("%s: no node shows the metric %s", where, name)
 			}
@@ -117,7 +117,7 @@ func TestMetricsExist(t *testing.T) {
 	}
 }
 
-// shownMetrics asks the nodes of a real cluster: what passes between nodes is counted only where there are some.
+// exportedMetrics returns the metric names that a three-node cluster exports. A single node has no peer metrics.
 func shownMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	s := newSession(t, build(t))
@@ -126,7 +126,8 @@ func shownMetrics(t *testing.T) map[string]bool {
 	}
 	names := map[string]bool{}
 	for i := range 3 {
-		if err := s.run(step{command: "gesta append a/1 T '{}' --addr 127.0.0.1:" + strconv.Itoa(7070+i)}); err != nil { // two of them send it on
+		// two nodes forward the append
+		if err := s.run(step{command: "gesta append a/1 T '{}' --addr 127.0.0.1:" + strconv.Itoa(7070+i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -152,7 +153,7 @@ func metricsOf(t *testing.T, port string) string {
 	return string(text)
 }
 
-// Every metric of ours that is asked for is on the reference page, too.
+// TestMetricsAreDocumented checks that the reference page lists every Gesta metric that is queried.
 func TestMetricsAreDocumented(t *testing.T) {
 	page := readFile(t, "docs/reference/metrics.md")
 	for where, expr := range asked(t) {
@@ -165,7 +166,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 }
 
-// Every alert has what a person needs at night: a severity, a sentence, and an entry of the runbook that shows its expression.
+// TestAlertsHaveRunbooks checks that every alert has a severity, a description and a runbook entry that shows its
+// expression.
 func TestAlertsHaveRunbooks(t *testing.T) {
 	runbook := readPage(t, "docs/operations/runbook.md")
 	named := map[string]bool{}
@@ -202,7 +204,7 @@ func TestDashboardPanels(t *testing.T) {
 	}
 }
 
-// The unit starts the node with flags that it has.
+// TestUnit checks that the systemd unit uses only flags that exist.
 func TestUnit(t *testing.T) {
 	unit := readFile(t, "deploy/systemd/gesta.service")
 	start := regexp.MustCompile(`(?m)^ExecStart=/usr/local/bin/gesta (.*)$`).FindStringSubmatch(unit)
@@ -223,7 +225,7 @@ func TestUnit(t *testing.T) {
 	}
 }
 
-// The certificates that systemd loads are those that the node is given.
+// TestUnitWithTLS checks that the node is configured with the certificates that systemd loads.
 func TestUnitWithTLS(t *testing.T) {
 	text := readFile(t, "deploy/systemd/tls.conf")
 	settings := readFile(t, "docs/reference/configuration.md")

@@ -1,26 +1,26 @@
-// Package doctest holds the documentation against the product. It has tests alone.
+// Package doctest checks the documentation against the product. It contains only tests.
 //
-// What stands in the pages is run: every block of kind "console" in README.md, the guides under docs
-// and examples is a session with the real binary and a real node, in a fresh folder for each page, from top to bottom.
+// The "console" blocks in README.md, docs and examples are run from top to bottom against the real binary, in a new
+// directory for each page. Their lines have these meanings:
 //
-//	$ COMMAND              runs in a shell; it must end with 0, or with N where "# exits with N" stands behind it
-//	> MORE                 goes on with the command above
-//	$ gesta serve …        starts the page's node, which runs until ^C or the page's end
-//	$ env … gesta as …     the same, in the place of another product
-//	$ gesta serve … &      starts one beside it, and does not wait until it serves
-//	$ go run ./examples/… serve   starts a handler, which runs until the page's end
-//	$ gesta dev …          starts the page's cluster, which runs until ^C or the page's end
-//	dev> LINE              is typed there; it is done before the next step
-//	^C                     interrupts the command above if it follows (--follow), once its output is there; else the node,
-//	                       or without one the cluster
-//	anything else          is the command's output, line by line; without any, the output is not compared
+//	$ COMMAND              runs in a shell; must exit with 0, or with N if followed by "# exits with N"
+//	> MORE                 continues the previous command
+//	$ gesta serve …        starts the page's node, which runs until ^C or the end of the page
+//	$ env … gesta as …     the same, in a compatibility mode
+//	$ gesta serve … &      starts an additional node without waiting for it to be ready
+//	$ go run ./examples/… serve   starts a handler, which runs until the end of the page
+//	$ gesta dev …          starts the page's cluster, which runs until ^C or the end of the page
+//	dev> LINE              is typed into gesta dev, and completes before the next step
+//	^C                     interrupts the previous command, once its output has appeared, if it has --follow;
+//	                       otherwise interrupts the node, or the cluster if there is no node
+//	anything else          is the expected output; if there is none, the output is not compared
 //
-// In output … stands for anything within a line, and alone on a line for any lines. The ports 7070, 7080, 7090 and the three after each are other, free ones
-// while a page is run, and localhost:5432 is a PostgreSQL server of the page's own. A block behind the comment <!-- file: NAME --> is what the reader saves under that name.
-// <!-- run: COMMAND --> is a command that the reader does not see: what an application of the reader's own does, such as cosbank for Chief of State.
+// In expected output, … matches any text within a line, or any number of lines if it is alone on a line. The ports
+// 7070, 7080 and 7090, and the three after each, are replaced with free ports. localhost:5432 is replaced with a
+// PostgreSQL server started for the page. A block after the comment <!-- file: NAME --> is saved as that file. The
+// comment <!-- run: COMMAND --> runs a hidden command that stands in for the reader's application, such as cosbank for
+// Chief of State.
 //
-// Besides that: relative links lead somewhere, Go code is part of a program that is compiled, and what deploy/ asks for (metrics,
-// flags, runbook entries) exists.
-//
-// The tests take a few seconds and the time to build the binary, which may be longer.
+// The tests also check that relative links resolve, that Go snippets are part of a compiled program, and that the
+// metrics, flags and runbook entries used in deploy/ exist.
 package doctest

@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// tools are programs that a machine may lack; a page that uses one is then passed over.
+// tools matches optional programs. A page is skipped if it uses one that is not installed.
 var tools = regexp.MustCompile(`\b(curl|jq|openssl|python3|sqlite3|tar|gzip|psql)\b`)
 
-// TestExamples runs what the pages show.
+// TestExamples runs the commands in the documentation.
 func TestExamples(t *testing.T) {
 	built := build(t)
 	for _, p := range pages(t, "README.md", "docs/getting-started", "docs/concepts", "docs/guides", "docs/operations", "docs/migration", "examples") {

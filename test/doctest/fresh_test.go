@@ -23,14 +23,14 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// usualPrograms are what a machine has that has neither Go nor a compiler.
+// basePrograms are the programs expected on a machine without Go or a compiler.
 var usualPrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls test")
 
-// fresh is a machine without Go, with Gesta's source, and a place that Go's archive can be had from.
+// bareMachine simulates a machine without Go. It has Gesta's source and a local server that offers a Go archive.
 type fresh struct {
 	t       *testing.T
-	dir     string // the source
-	path    string // where its programs are
+	dir     string // the source directory
+	path    string // the only directory in PATH
 	archive atomic.Pointer[[]byte]
 	fetched atomic.Int64
 	from    string
@@ -85,13 +85,13 @@ func (f *fresh) archiveName() string {
 	return fmt.Sprintf("go%s.%s-%s.tar.gz", archiveVersion.FindStringSubmatch(readFile(f.t, "tools/golang"))[1], runtime.GOOS, runtime.GOARCH)
 }
 
-// offers has the archive served, and its checksum known as that of the official one.
+// publish serves the archive and records its checksum as the official one.
 func (f *fresh) offers(archive []byte) {
 	f.archive.Store(&archive)
 	f.write(filepath.Join(f.dir, "tools/golang.sums"), fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), f.archiveName()))
 }
 
-// run gives what a command writes, with an error of its own.
+// run runs a command on the machine and returns its combined output.
 func (f *fresh) run(name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = f.dir
@@ -105,7 +105,7 @@ func (f *fresh) run(name string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// packed is a tar.gz of files, which are quick to pack: most of them are programs.
+// tarball returns a tar.gz archive of the files. It skips compression for speed.
 func packed(t *testing.T, files func(add func(name string, text []byte))) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -132,7 +132,7 @@ func packed(t *testing.T, files func(add func(name string, text []byte))) []byte
 	return b.Bytes()
 }
 
-// golang packs the Go that runs this test as the official archive is, without what no build needs.
+// goArchive packs the current Go toolchain like the official archive, omitting files that a build does not need.
 func golang(t *testing.T) []byte {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOROOT").Output()
@@ -166,7 +166,7 @@ func golang(t *testing.T) []byte {
 	})
 }
 
-// The README's commands are all that a machine without Go needs.
+// TestBuildsWithoutGo checks that the README's commands work on a machine without Go.
 func TestBuildsWithoutGo(t *testing.T) {
 	testkit.Slow(t, "builds the binary with a downloaded toolchain")
 	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench)/`)
@@ -187,7 +187,8 @@ func TestBuildsWithoutGo(t *testing.T) {
 	}
 }
 
-// What a machine has decides whether Go is fetched; an archive that is not the official one is never used.
+// TestFetchesGoOnlyIfNeeded checks that Go is downloaded only if no suitable version is installed, and that an archive
+// with the wrong checksum is never used.
 func TestFetchesGoWhereItMust(t *testing.T) {
 	const works, old = "#!/bin/sh\necho github.com/gesta-db/gesta\n", "#!/bin/sh\n[ \"$1\" = version ] && echo go version go1.18.1\nexit 1\n"
 	f := freshMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/go") })

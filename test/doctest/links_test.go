@@ -21,7 +21,7 @@ var (
 	heading = regexp.MustCompile(`(?m)^#{1,6} +(.+)$`)
 )
 
-// Links from page to page lead to a file, and to a heading of it where they name one.
+// TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
 	for _, p := range pages(t, ".") {
 		text := quoted.ReplaceAllString(fenced.ReplaceAllString(p.text, ""), "")
@@ -40,7 +40,7 @@ func broken(t *testing.T, from page, target string) string {
 		return err.Error()
 	}
 	if u.Scheme != "" || u.Host != "" {
-		return "" // of the world outside nothing is asked
+		return "" // external links are not checked
 	}
 	to := from
 	if u.Path != "" {
@@ -59,7 +59,7 @@ func broken(t *testing.T, from page, target string) string {
 	return ""
 }
 
-// anchors are the headings' names in links, as GitHub makes them.
+// anchors returns the anchors that GitHub generates for the page's headings.
 func (p page) anchors() map[string]bool {
 	names := map[string]bool{}
 	for _, m := range heading.FindAllStringSubmatch(fenced.ReplaceAllString(p.text, ""), -1) {
@@ -84,7 +84,7 @@ func anchor(title string) string {
 	}, title)
 }
 
-// Every page of docs can be reached from the map.
+// TestIndexIsComplete checks that every page in docs is reachable from docs/README.md.
 func TestMapIsComplete(t *testing.T) {
 	seen, todo := map[string]bool{}, []string{"docs/README.md"}
 	for len(todo) > 0 {
@@ -110,7 +110,7 @@ func TestMapIsComplete(t *testing.T) {
 	}
 }
 
-// What a page shows of Go is part of a program that is compiled.
+// TestGoCode checks that every Go snippet in the documentation is part of a compiled program.
 func TestGoCode(t *testing.T) {
 	var code strings.Builder
 	for _, pattern := range []string{"examples/*/*.go", "examples/*/*/*.go", "client/*_test.go"} {
@@ -135,7 +135,7 @@ func TestGoCode(t *testing.T) {
 	}
 }
 
-// flat is code without its indentation.
+// unindent removes the leading and trailing whitespace from each line.
 func flat(code string) string {
 	var b strings.Builder
 	for line := range strings.Lines(code) {
@@ -144,7 +144,7 @@ func flat(code string) string {
 	return b.String()
 }
 
-// Every code of the error table has a section that says what to do.
+// TestEveryErrorHasARemedy checks that the error reference has a section with the remedy for every error code.
 func TestEveryErrorHasARemedy(t *testing.T) {
 	page := readPage(t, "docs/reference/errors.md")
 	for _, row := range errs.Table() {

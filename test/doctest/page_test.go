@@ -9,12 +9,12 @@ import (
 	"testing"
 )
 
-// root is the repository's, seen from this package.
+// root is the repository root, relative to this package.
 const root = "../.."
 
 // page is one document.
 type page struct {
-	name   string // from the repository's root
+	name   string // relative to the repository root
 	text   string
 	blocks []block
 }
@@ -22,13 +22,13 @@ type page struct {
 // block is one fenced block.
 type block struct {
 	kind, text string
-	file       string // what the reader saves it as, or ""
+	file       string // the file to save the block as, or ""
 	line       int
 }
 
 var fileMark = regexp.MustCompile(`^<!-- file: (\S+) -->$`)
 
-// beside is a command that readers do not see: it does what their own programs do.
+// runMark matches a hidden command that stands in for the reader's application.
 var beside = regexp.MustCompile(`^<!-- run: (.+) -->$`)
 
 func readPage(t *testing.T, name string) page {
@@ -60,7 +60,7 @@ func readPage(t *testing.T, name string) page {
 	return p
 }
 
-// pages gives the documents below some folders, or the documents themselves.
+// pages returns the Markdown pages at the given paths, which may be files or directories.
 func pages(t *testing.T, names ...string) []page {
 	t.Helper()
 	var found []page

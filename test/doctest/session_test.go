@@ -22,25 +22,25 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// patience is how long one command of a page may take on a busy machine.
+// commandTimeout is how long one command of a page may take on a busy machine.
 const patience = 30 * time.Second
 
 // session runs the commands of one page.
 type session struct {
 	t          *testing.T
 	dir        string
-	grpc, http string // ports, in place of 7070 and 7080; the next ones stand for 7071 and so on
-	peer       string // in place of 7090
-	chief      string // in place of 9000, and the next ones of 8558 and 50051, where applications of Chief of State listen
-	goethe     string // in place of 1337, and the next one of 5000
-	database   string // host and port, in place of localhost:5432
+	grpc, http string // replace ports 7070 and 7080; the following ports replace 7071 and so on
+	peer       string // replaces 7090
+	chief      string // replaces Chief of State's port 9000; the following ports replace 8558 and 50051
+	goethe     string // replaces 1337; the following port replaces 5000
+	database   string // replaces localhost:5432
 	node       *process
-	beside     []*process // nodes that were started with & behind them
-	dev        *process   // gesta dev, and what is typed there
+	beside     []*process // nodes started with a trailing &
+	dev        *process   // gesta dev; keys is its standard input
 	keys       io.WriteCloser
 }
 
-// process is a command that runs beside the test.
+// process is a command that runs concurrently with the test.
 type process struct {
 	cmd   *exec.Cmd
 	out   *transcript
@@ -48,11 +48,11 @@ type process struct {
 	err   error
 }
 
-// transcript is what a command has written so far.
+// transcript collects a command's output.
 type transcript struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
-	grown chan struct{} // holds one token when there is more
+	grown chan struct{} // signaled when there is new output
 }
 
 func (o *transcript) Write(b []byte) (int, error) {
@@ -81,7 +81,7 @@ func newSession(t *testing.T, programs string) *session {
 	return s
 }
 
-// nodePorts is how many nodes a page may have.
+// nodePorts is the maximum number of nodes that a page may start.
 const nodePorts = 4
 
 // freePorts reserves one port for each node that a page may start, and returns the first.
@@ -90,7 +90,8 @@ func freePorts(t *testing.T) string {
 	return strconv.Itoa(testkit.FreePorts(t, nodePorts))
 }
 
-// environ keeps what the machine has set for gesta out, and the segments small: they are quick to fill with zeros.
+// environ returns the environment for a page's commands. It excludes the machine's own Gesta settings, and uses small
+// segments because they are faster to preallocate.
 func (s *session) environ() []string {
 	env := []string{
 		"PATH=" + filepath.Join(s.dir, "bin") + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "COLUMNS=100", "NO_COLOR=1",
@@ -117,7 +118,7 @@ var (
 	startsOne  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b`)
 )
 
-// hide puts the page's ports in place of the usual ones, show does the opposite.
+// toActual replaces the documented addresses with the session's. toDocumented does the opposite.
 func (s *session) hide(text string) string {
 	text = goRun.ReplaceAllString(text, "bin/$1")
 	text = strings.NewReplacer(usualDatabase, cmp.Or(s.database, usualDatabase), "50051", after(s.chief, 2), "50052", after(s.chief, 3)).Replace(text)
@@ -136,9 +137,9 @@ func (s *session) show(text string) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// after is the port i after the first.
+// portAt returns the port first+i.
 func after(first string, i int) string {
-	n, _ := strconv.Atoi(first) // it was made of a number
+	n, _ := strconv.Atoi(first) // first is always a number
 	return strconv.Itoa(n + i)
 }
 
@@ -149,7 +150,7 @@ func (s *session) startWith(command string, in io.Reader) *process {
 	p := &process{cmd: exec.Command("sh", "-c", s.hide(command)), out: &transcript{grown: make(chan struct{}, 1)}, ended: make(chan struct{})}
 	p.cmd.Stdin = in
 	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.dir, s.environ(), p.out, p.out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt must reach what the shell has started
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals must reach the shell's children
 	p.cmd.WaitDelay = time.Second
 	if err := p.cmd.Start(); err != nil {
 		s.t.Fatal(err)
@@ -163,7 +164,7 @@ func (s *session) startWith(command string, in io.Reader) *process {
 
 func (p *process) signal(sig syscall.Signal) { _ = syscall.Kill(-p.cmd.Process.Pid, sig) }
 
-// wait gives the exit code. A command that does not end is ended, and told.
+// wait returns the exit code. If the command times out, wait kills it and returns an error.
 func (p *process) wait() (int, error) {
 	late := time.NewTimer(patience)
 	defer late.Stop()
@@ -208,7 +209,7 @@ func (s *session) run(st step) error {
 	}
 	command := st.command
 	if st.interrupt {
-		command = "exec " + command // the command alone gets the interrupt, not a shell that would die of it
+		command = "exec " + command // replace the shell, which the interrupt would kill
 	}
 	p := s.start(command)
 	if st.interrupt {
@@ -228,7 +229,7 @@ func (s *session) run(st step) error {
 	return nil
 }
 
-// waitFor waits until a command has said what the page shows, or ended.
+// waitFor waits until a command has printed the expected output, has exited, or times out.
 func (s *session) waitFor(p *process, st step) {
 	late := time.NewTimer(patience)
 	defer late.Stop()
@@ -243,13 +244,13 @@ func (s *session) waitFor(p *process, st step) {
 	}
 }
 
-// readyLine is what a node logs when it serves.
+// readyLine matches the line that a node logs when it is ready.
 var readyLine = regexp.MustCompile(`"msg":"ready"|msg=ready`)
 
-// devSays is what gesta dev answers to what is typed, and when its nodes serve.
+// devReply matches the lines that gesta dev prints when its nodes are ready and when a typed command completes.
 var devSays = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d nodes are ready)`)
 
-// startDev starts the page's cluster and waits until it serves.
+// startDev starts the page's cluster and waits until it is ready.
 func (s *session) startDev(command string) error {
 	if s.dev != nil {
 		return errors.New("a cluster runs already: the page must interrupt it first")
@@ -264,7 +265,7 @@ func (s *session) startDev(command string) error {
 	return s.devAnswers(1)
 }
 
-// typeIn types a line and waits until it is done.
+// typeIn sends a line to gesta dev and waits for the command to complete.
 func (s *session) typeIn(line string) error {
 	if s.dev == nil {
 		return errors.New("no cluster runs: the page must start one with gesta dev first")
@@ -306,7 +307,7 @@ func (s *session) stopDev() error {
 	return nil
 }
 
-// startNode starts the page's node and waits until it serves.
+// startNode starts the page's node and waits until it is ready.
 func (s *session) startNode(command string) error {
 	if s.node != nil {
 		return errors.New("a node runs already: the page must interrupt it first")
@@ -326,7 +327,7 @@ func (s *session) startNode(command string) error {
 	return nil
 }
 
-// startHandler starts a handler, which runs until the page's end, and waits until it has said what the page shows.
+// startHandler starts a handler and waits for its expected output. The handler runs until the end of the page.
 func (s *session) startHandler(st step) error {
 	p := s.start("exec " + st.command)
 	s.t.Cleanup(func() {
@@ -342,10 +343,10 @@ func (s *session) startHandler(st step) error {
 	return nil
 }
 
-// logs are the ends of those that the page's nodes write to files.
+// logs returns the tails of the log files that the page's nodes wrote.
 func (s *session) logs() string {
 	var all strings.Builder
-	names, _ := filepath.Glob(filepath.Join(s.dir, "*.log")) // the pattern is right
+	names, _ := filepath.Glob(filepath.Join(s.dir, "*.log")) // the pattern is valid
 	for _, name := range names {
 		if text, err := os.ReadFile(name); err == nil {
 			fmt.Fprintf(&all, "\n%s ends with\n%s", filepath.Base(name), text[max(0, len(text)-2000):])
@@ -354,7 +355,7 @@ func (s *session) logs() string {
 	return all.String()
 }
 
-// stopNode interrupts the node, as Ctrl-C does, and those beside it, and waits for their end.
+// stopNode interrupts the page's node and all background nodes, as Ctrl-C does, and waits for them to exit.
 func (s *session) stopNode() (wrong error) {
 	nodes := s.beside
 	if s.node != nil {

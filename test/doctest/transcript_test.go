@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// step is one command of a page, with what it must do; or, without a command, the interrupt of the node, or a file to save.
+// step is one action on a page: a command with its expected result, a line to type, an interrupt, or a file to save.
 type step struct {
 	line      int
 	command   string
 	exit      int
 	output    []string
-	typed     string // a line for the terminal in which gesta dev runs
-	interrupt bool   // the command, or without one the node, gets an interrupt
+	typed     string // a line to send to gesta dev
+	interrupt bool   // interrupt the command, or the node if there is no command
 	file      string
 	content   string
 }
@@ -23,7 +23,7 @@ var varies = regexp.MustCompile(` *… *`)
 
 var exitMark = regexp.MustCompile(`# exits with (\d+)`)
 
-// steps gives what a page does, from top to bottom.
+// steps returns the page's steps in order.
 func (p page) steps(t *testing.T) []step {
 	t.Helper()
 	var all []step
@@ -70,7 +70,7 @@ func consoleSteps(t *testing.T, name string, b block) []step {
 	return all
 }
 
-// matches tells whether got is the output that the page shows.
+// matches reports whether got matches the output that the page shows.
 func (s step) matches(got string) bool {
 	if len(s.output) == 0 {
 		return true
@@ -82,7 +82,7 @@ func (s step) matches(got string) bool {
 			want.WriteString(`(?:.*\n)*?`)
 			continue
 		}
-		// What varies is shorter on the page; the spaces around it keep its columns straight.
+		// An ellipsis is padded with spaces to keep columns aligned, so the spaces around it are optional.
 		want.WriteString(varies.ReplaceAllString(regexp.QuoteMeta(strings.TrimRight(line, " ")), " *.*? *") + ` *\n`)
 	}
 	want.WriteString(`\z`)

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	_ "modernc.org/sqlite" // a database in memory
+	_ "modernc.org/sqlite" // provides an in-memory database
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// ledger is a read model: the events that were applied, and the position.
+// readModel is a database that stores the applied events and the position.
 type ledger struct {
 	*sql.DB
 	t *testing.T
@@ -29,10 +29,10 @@ func newLedger(t *testing.T) ledger {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	db.SetMaxOpenConns(1) // each connection would have a memory of its own
+	db.SetMaxOpenConns(1) // each connection would get a separate in-memory database
 	l := ledger{db, t}
 	l.exec(`create table progress (name text, position text)`)
-	l.exec(`create table applied (at integer)`) // not unique: what is applied twice is there twice
+	l.exec(`create table applied (at integer)`) // not unique, so that duplicates are visible
 	l.exec(`insert into progress values ('model', ''), ('other', '')`)
 	l.exec(`create trigger lost before update on progress when new.position = ''
 		begin select raise(abort, 'the position is lost'); end`)
@@ -175,14 +175,14 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("at the end of its context: %v", err)
 	}
-	// The last one may have been rolled back.
+	// The last batch may have been rolled back.
 	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
 		t.Error(err)
 	}
 	l.expect(6)
 }
 
-// A model that wants only what is new keeps the place where it began, before there is anything to apply.
+// A projection that starts at the end stores its starting position before it has applied any event.
 func TestProjectFromTheEndKeepsItsPlace(t *testing.T) {
 	f, l := newServer(t), newLedger(t)
 	c := f.client()
@@ -230,7 +230,7 @@ func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
 	l.expect(9)
 }
 
-// Of several processes that keep one model, one applies a batch.
+// When several processes maintain one read model, only one of them applies each batch.
 func TestProjectInSeveralProcesses(t *testing.T) {
 	f, l := newServer(t), newLedger(t)
 	clients := []*client.Client{f.client(), f.client(), f.client()}
@@ -296,7 +296,7 @@ const (
 	unnamed   = `update progress set position = ? where position = ?`
 )
 
-// A topic over several shards is applied whole, each stream in its order, however often the program begins again.
+// A partitioned topic is applied completely, with each stream in order, across any number of restarts.
 func TestProjectOverSeveralShards(t *testing.T) {
 	c := newServer(t).client()
 	for range 2 {
@@ -344,7 +344,7 @@ func TestProjectOverSeveralShards(t *testing.T) {
 		t.Errorf("%d keys, want %d", len(seen), keys)
 	}
 
-	// The model was built from another log: going on here would mix the two.
+	// The read model was built from another log, so resuming here would mix the two.
 	other := position.List{{Shard: 1, History: 7, Offset: 1}, {Shard: 2, History: 7, Offset: 1}, {Shard: 3, History: 7, Offset: 1}}
 	l.exec(`update progress set position = ? where name = 'model'`, other.String())
 	err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{Follow: true})

@@ -1,10 +1,10 @@
-// Package sdk runs those of the examples that are not written in Go, and the read sides of all languages. It has tests
-// alone.
+// Package sdk tests the example handlers that are not written in Go, and the example read sides in all languages. It
+// contains only tests.
 //
-// Each handler is held against the protocol (client/conformance) and then serves the real server's entities. A read side
-// finds accounts there, and is killed in between. What they need is installed from their language's registry, once: into the
-// folder that EXAMPLES_CACHE names, by default gesta/examples in the user's cache folder. Without the language, or with a
-// registry that cannot be reached, the test is skipped and says why.
+// Each handler runs the protocol conformance suite (client/conformance) and then serves entities for a real server.
+// Each read side indexes accounts and is killed and restarted along the way. Dependencies are installed once from the
+// language's package registry into the directory named by EXAMPLES_CACHE, which defaults to gesta/examples in the
+// user's cache directory. A test is skipped if the language is not installed or its registry is unreachable.
 //
-// With all installed the tests take some 20 seconds, and the time to build the binaries.
+// Once the dependencies are installed, the tests take about 20 seconds plus the time to build the binaries.
 package sdk

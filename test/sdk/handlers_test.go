@@ -21,10 +21,10 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// root is the repository's folder.
-var root, _ = filepath.Abs("../..") // fails only when the working directory is gone
+// root is the repository root.
+var root, _ = filepath.Abs("../..") // fails only if the working directory was removed
 
-// language is how an example is installed and run; the folder is where it is installed.
+// language holds the commands that install and run one language's example. Each takes the installation directory.
 type language struct {
 	name    string
 	needs   []string
@@ -83,7 +83,7 @@ func TestHandlers(t *testing.T) {
 	}
 }
 
-// installed installs what the example needs, or skips the test.
+// install installs the example's dependencies and returns their directory, or skips the test.
 func (l language) installed(t *testing.T) string {
 	t.Helper()
 	for _, tool := range l.needs {
@@ -108,7 +108,7 @@ func (l language) installed(t *testing.T) string {
 	return folder
 }
 
-// start runs a handler until the test ends, which interrupts it: it must then end by itself.
+// start runs a handler until the test ends, then checks that it exits cleanly on SIGTERM.
 func (l language) start(t *testing.T, folder, addr string) {
 	t.Helper()
 	cmd := l.handler(folder)
@@ -140,7 +140,7 @@ func (l language) start(t *testing.T, folder, addr string) {
 	})
 }
 
-// everyState is what the examples do beyond what every handler must: they give the log the state after each event.
+// everyState is a script for an optional feature that the examples implement: returning the state after each event.
 const everyState = `
 > {"tasks": [{"id": 1, "kind": "account", "key": "eve", "session": 1, "base": "TASK_BASE_COLD", "state_at": 1, "every_state": true, "commands": [{"name": "Open", "payload": {"data": {"owner": "Eve"}}}, {"name": "Deposit", "payload": {"data": {"amount": 5}}}, {"name": "Withdraw", "payload": {"data": {"amount": 5}}}, {"name": "Close"}]}]}
 < {"task_id": 1, "decisions": [{"acceptance": {"state": {"data": {"owner": "Eve"}, "revision": 1}}}, {"acceptance": {"state": {"data": {"balance": 5}, "revision": 2}}}, {"acceptance": {"state": {"revision": 3}}}, {"acceptance": {"state": {"data": {"owner": "Eve"}}, "delete": true}}]}
@@ -163,12 +163,12 @@ func (l language) conforms(t *testing.T, folder string) {
 	}
 	for _, s := range append(scripts, every) {
 		if err := server.Play(t.Context(), s); err != nil {
-			t.Fatal(err) // what comes after it would be about another attachment
+			t.Fatal(err) // later scripts would run against a different connection
 		}
 	}
 }
 
-// serves has the handler decide for a real server.
+// testWithServer runs the handler against a real server.
 func (l language) serves(t *testing.T, folder string) {
 	addr, _ := startServer(t)
 	c, err := client.New(client.Options{Addrs: []string{addr}, Timeout: 30 * time.Second})
@@ -217,7 +217,7 @@ func (l language) serves(t *testing.T, folder string) {
 	}
 }
 
-// startServer runs the real binary on a fresh folder until the test ends.
+// startServer runs the real binary on a new data directory until the test ends.
 func startServer(t *testing.T) (grpc, http string) {
 	t.Helper()
 	grpc, http = testkit.FreeAddr(t), testkit.FreeAddr(t)
@@ -242,7 +242,7 @@ func startServer(t *testing.T) (grpc, http string) {
 	return grpc, http
 }
 
-// readyLog waits for the line with which a server says that it serves.
+// readyLog collects a server's log and closes ready when the server logs that it is ready.
 type readyLog struct {
 	mu    sync.Mutex
 	text  strings.Builder
@@ -268,7 +268,7 @@ func (l *readyLog) String() string {
 	return l.text.String()
 }
 
-// build makes the binary and the examples in Go, once for all tests, and returns their folder.
+// build builds the binary and the Go examples, once for all tests, and returns their directory.
 func build(t *testing.T) string {
 	t.Helper()
 	testkit.Slow(t, "installs and runs the examples in every language")

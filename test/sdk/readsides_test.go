@@ -29,7 +29,7 @@ func TestReadSides(t *testing.T) {
 	}
 }
 
-// finds looks for accounts with a read side that is killed in between.
+// testSearch checks that a read side finds the right accounts after it is killed and restarted.
 func finds(t *testing.T, search func() *exec.Cmd) {
 	s := newShell(t)
 	s.start(exec.Command(build(t)+"/bank", "serve"))
@@ -60,7 +60,7 @@ func finds(t *testing.T, search func() *exec.Cmd) {
 	kill = s.start(with(search(), "serve"))
 	expect("bob Bob Hannigan 7\n")
 
-	// What it keeps can be lost, and made anew of the log.
+	// The read model can be deleted and rebuilt from the log.
 	kill()
 	kept, err := filepath.Glob(filepath.Join(s.dir, "accounts.*"))
 	if err != nil || len(kept) == 0 {
@@ -81,7 +81,7 @@ func with(cmd *exec.Cmd, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// shell runs commands in a folder, with a server.
+// shell runs commands in a temporary directory against one server.
 type shell struct {
 	t   *testing.T
 	dir string
@@ -94,7 +94,7 @@ func newShell(t *testing.T) *shell {
 	return &shell{t: t, dir: t.TempDir(), env: []string{"GESTA_ADDR=" + grpc, "GESTA_URL=http://" + http}}
 }
 
-// run returns what a command prints.
+// run runs a command and returns its output.
 func (s *shell) run(cmd *exec.Cmd) string {
 	s.t.Helper()
 	cmd.Dir = s.dir
@@ -105,7 +105,7 @@ func (s *shell) run(cmd *exec.Cmd) string {
 	return string(out)
 }
 
-// start runs a command until it is killed, or the test ends.
+// start runs a command until kill is called or the test ends.
 func (s *shell) start(cmd *exec.Cmd) (kill func()) {
 	s.t.Helper()
 	log, err := os.CreateTemp(s.dir, "log")

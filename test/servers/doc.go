@@ -1,6 +1,6 @@
-// Package servers starts real servers of other products for tests: as plain processes on a free port of this machine, each in a folder of its
-// own and as a user that is not root, and ends them by their own process ids. It uses no server that runs already, and installs nothing:
-// tools/servers does.
+// Package servers starts real third-party servers for tests. Each runs as an unprivileged process on a free local port,
+// with its own directory, and is stopped by process ID. The package never uses a server that is already running and
+// installs nothing; tools/servers installs the servers.
 //
-// Where a server is not installed, Need skips the test and says so; in continuous integration it fails.
+// If a server is not installed, Need skips the test, or fails it in CI.
 package servers

@@ -11,12 +11,12 @@ import (
 	"syscall"
 )
 
-// kafkaJars is where tools/servers puts them.
+// kafkaJars is the directory in which tools/servers installs Kafka.
 const kafkaJars = "/usr/local/lib/kafka/lib"
 
-// Kafka is a broker with a data folder of its own.
+// Kafka is a broker with its own data directory.
 type Kafka struct {
-	// Addr is the broker's address: host:port.
+	// Addr is the broker's host:port.
 	Addr string
 
 	dir     string
@@ -24,7 +24,7 @@ type Kafka struct {
 	process *process
 }
 
-// StartKafka makes a broker; settings are like log.retention.ms=1000. Whoever starts it calls Stop.
+// StartKafka creates and starts a broker. Settings have the form log.retention.ms=1000. The caller must call Stop.
 func StartKafka(settings ...string) (k *Kafka, err error) {
 	if err := checkTier(); err != nil {
 		return nil, err
@@ -47,11 +47,11 @@ func StartKafka(settings ...string) (k *Kafka, err error) {
 			return k, nil
 		}
 	}
-	_ = os.RemoveAll(k.dir) // what matters is why there is no broker
+	_ = os.RemoveAll(k.dir) // the startup error takes precedence
 	return nil, err
 }
 
-// configure writes the settings with two free ports, and makes the data folder.
+// configure writes the configuration with two free ports and formats the data directory.
 func (k *Kafka) configure(settings []string) error {
 	port, err := freePort()
 	if err != nil {
@@ -92,23 +92,23 @@ group.initial.rebalance.delay.ms=0
 	return nil
 }
 
-// quickly has Java start in less time, for programs that live for seconds.
+// javaFlags reduce JVM startup time, which matters for short-lived processes.
 var quickly = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-cp", kafkaJars + "/*"}
 
-// Start begins it again after Kill or Halt, on the same port.
+// Start restarts the broker on the same port after Kill or Halt.
 func (k *Kafka) Start() (err error) {
 	args := append(append([]string{}, quickly...), "kafka.Kafka", filepath.Join(k.dir, "server.properties"))
 	k.process, err = start(k.as, "Kafka Server started", "java", args...)
 	return err
 }
 
-// Kill ends it at once, as a crash does.
+// Kill terminates the broker immediately, simulating a crash.
 func (k *Kafka) Kill() { k.process.end(syscall.SIGKILL) }
 
-// Halt ends it in order.
+// Halt shuts the broker down gracefully.
 func (k *Kafka) Halt() { k.process.end(syscall.SIGTERM) }
 
-// Freeze has it stand still, or go on.
+// Freeze suspends the broker process if on is true, and resumes it otherwise.
 func (k *Kafka) Freeze(on bool) error {
 	if on {
 		return k.process.cmd.Process.Signal(syscall.SIGSTOP)
@@ -116,8 +116,8 @@ func (k *Kafka) Freeze(on bool) error {
 	return k.process.cmd.Process.Signal(syscall.SIGCONT)
 }
 
-// Stop ends it and removes its folder.
+// Stop terminates the broker and removes its directory.
 func (k *Kafka) Stop() {
 	k.process.end(syscall.SIGKILL)
-	_ = os.RemoveAll(k.dir) // the system clears what is left of it
+	_ = os.RemoveAll(k.dir) // best effort; this is a temporary directory
 }

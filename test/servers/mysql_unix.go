@@ -12,10 +12,10 @@ import (
 	"syscall"
 )
 
-// MySQL is a server of MySQL or MariaDB with a data folder of its own, a database shop and GTIDs. It has two users: root, without a password,
-// and gesta with the password gesta, who may read everything and follow the binlog.
+// MySQL is a MySQL or MariaDB server with its own data directory, GTIDs enabled and a database named shop. It has two
+// users: root, without a password, and gesta (password gesta), who may read all tables and the binlog.
 type MySQL struct {
-	// URL is the address of the database shop for root, Follower for gesta.
+	// URL and Follower are the URLs of the shop database for the users root and gesta respectively.
 	URL, Follower string
 
 	dir, port string
@@ -25,10 +25,10 @@ type MySQL struct {
 	process   *process
 }
 
-// mysqlPrograms are where the two differ.
+// mysqlPrograms holds the executables and settings that differ between MySQL and MariaDB.
 type mysqlPrograms struct {
 	server, client string
-	initialize     []string // the program that makes a data folder, and its arguments
+	initialize     []string // the command that creates a data directory
 	settings       []string
 }
 
@@ -47,7 +47,8 @@ var mysqls = map[string]mysqlPrograms{
 	},
 }
 
-// StartMySQL makes a server of a kind, mysql or mariadb; settings are like --max-allowed-packet=1M. Whoever starts it calls Stop.
+// StartMySQL creates and starts a server. The kind is "mysql" or "mariadb". Settings have the form
+// --max-allowed-packet=1M. The caller must call Stop.
 func StartMySQL(kind string, settings ...string) (*MySQL, error) {
 	if err := checkTier(); err != nil {
 		return nil, err
@@ -67,7 +68,7 @@ func StartMySQL(kind string, settings ...string) (*MySQL, error) {
 		return nil, err
 	}
 	if err = m.begin(); err != nil {
-		_ = os.RemoveAll(m.dir) // what matters is why there is no server
+		_ = os.RemoveAll(m.dir) // the startup error takes precedence
 		return nil, err
 	}
 	return m, nil
@@ -110,7 +111,7 @@ func (m *MySQL) run(program string, args ...string) error {
 	return nil
 }
 
-// Start begins it again after Kill or Halt, on the same port.
+// Start restarts the server on the same port after Kill or Halt.
 func (m *MySQL) Start() (err error) {
 	args := slices.Concat([]string{"--no-defaults"}, m.programs.settings, []string{
 		"--datadir=" + m.data(), "--bind-address=127.0.0.1", "--port=" + m.port, "--socket=" + m.socket(), "--pid-file=" + filepath.Join(m.dir, "pid"),
@@ -120,14 +121,14 @@ func (m *MySQL) Start() (err error) {
 	return err
 }
 
-// Kill ends it at once, as a crash does.
+// Kill terminates the server immediately, simulating a crash.
 func (m *MySQL) Kill() { m.process.end(syscall.SIGKILL) }
 
-// Halt ends it in order.
+// Halt shuts the server down gracefully.
 func (m *MySQL) Halt() { m.process.end(syscall.SIGTERM) }
 
-// Stop ends it and removes its folder.
+// Stop terminates the server and removes its directory.
 func (m *MySQL) Stop() {
 	m.process.end(syscall.SIGKILL)
-	_ = os.RemoveAll(m.dir) // the system clears what is left of it
+	_ = os.RemoveAll(m.dir) // best effort; this is a temporary directory
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// errMissing is for servers that are not installed.
+// errMissing is returned for a server that is not installed.
 var errMissing = errors.New("is not installed: run tools/servers")
 
-// errNowhere is for those that tools/servers cannot install on this machine.
+// errUnavailable is returned for a server that tools/servers cannot install on this machine.
 var errNowhere = errors.New("cannot be installed without micromamba")
 
 // errQuickTier is returned under -short, where no test may start an external server.
@@ -26,7 +26,7 @@ func checkTier() error {
 
 func missing(name string) error { return fmt.Errorf("%s %w", name, errMissing) }
 
-// Need ends a test whose server could not be started.
+// Need skips or fails the test if err, the result of starting a server, is not nil.
 func Need(t testing.TB, err error) {
 	t.Helper()
 	switch {

@@ -11,7 +11,8 @@ import (
 	"syscall"
 )
 
-// StartPgBouncer puts a pooler in front of a server: each transaction gets any of two connections. It returns the address, and how to end it.
+// StartPgBouncer starts PgBouncer in front of a server, in transaction pooling mode with two connections. It returns
+// the pooler's URL and a function that stops it.
 func StartPgBouncer(behind *Postgres) (url string, stop func(), err error) {
 	path, err := exec.LookPath("pgbouncer")
 	if err != nil {
@@ -41,11 +42,11 @@ func StartPgBouncer(behind *Postgres) (url string, stop func(), err error) {
 		if err = failed; err == nil {
 			return strings.Replace(behind.URL, ":"+behind.port+"/", ":"+port+"/", 1), func() {
 				p.end(syscall.SIGTERM)
-				_ = os.RemoveAll(dir) // the system clears what is left of it
+				_ = os.RemoveAll(dir) // best effort; this is a temporary directory
 			}, nil
 		}
 	}
-	_ = os.RemoveAll(dir) // what matters is why there is no pooler
+	_ = os.RemoveAll(dir) // the startup error takes precedence
 	return "", nil, err
 }
 

@@ -12,9 +12,9 @@ import (
 	"syscall"
 )
 
-// Postgres is a PostgreSQL server with a data folder of its own. Its only user is postgres, without a password.
+// Postgres is a PostgreSQL server with its own data directory. Its only user is postgres, without a password.
 type Postgres struct {
-	// URL is the address of the database postgres.
+	// URL is the URL of the postgres database.
 	URL string
 
 	dir, bin, port string
@@ -23,7 +23,7 @@ type Postgres struct {
 	process        *process
 }
 
-// StartPostgres makes a server; settings are like fsync=off. Whoever starts it calls Stop.
+// StartPostgres creates and starts a server. Settings have the form fsync=off. The caller must call Stop.
 func StartPostgres(settings ...string) (*Postgres, error) {
 	if err := checkTier(); err != nil {
 		return nil, err
@@ -40,14 +40,14 @@ func StartPostgres(settings ...string) (*Postgres, error) {
 	return p.begin((*Postgres).initialize)
 }
 
-// Copy makes a server with what this one has, which must not run: as a restored backup does, or a standby that has lost its primary. It is
-// quicker than StartPostgres.
+// Copy starts a new server from a copy of p's data directory, like a restored backup or a promoted standby. p must be
+// stopped. Copy is faster than StartPostgres.
 func (p *Postgres) Copy(settings ...string) (*Postgres, error) {
 	c := &Postgres{bin: p.bin, as: p.as, settings: settings}
 	return c.begin(func(c *Postgres) error { return c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir) })
 }
 
-// Standby makes a server that follows this one, which must not run now.
+// Standby starts a streaming replica of p, which must be stopped during the call.
 func (p *Postgres) Standby(settings ...string) (*Postgres, error) {
 	from := "primary_conninfo=host=127.0.0.1 user=postgres port=" + p.port
 	c := &Postgres{bin: p.bin, as: p.as, settings: append(settings, from, "wal_retrieve_retry_interval=100ms")}
@@ -59,7 +59,7 @@ func (p *Postgres) Standby(settings ...string) (*Postgres, error) {
 	})
 }
 
-// begin gives a server its folder, which fill fills, and starts it on a free port.
+// create makes the server's directory, populates it with fill, and starts the server on a free port.
 func (p *Postgres) begin(fill func(*Postgres) error) (_ *Postgres, err error) {
 	if p.dir, err = folder(p.as, "postgres"); err != nil {
 		return nil, err
@@ -75,12 +75,13 @@ func (p *Postgres) begin(fill func(*Postgres) error) (_ *Postgres, err error) {
 			}
 		}
 	}
-	_ = os.RemoveAll(p.dir) // what matters is why there is no server
+	_ = os.RemoveAll(p.dir) // the startup error takes precedence
 	return nil, err
 }
 
-// postgresPrograms is the folder of the version that the variable POSTGRES names, as tools/servers installs them, or else of the newest of
-// the system's; Debian has them outside of PATH.
+// postgresPrograms returns the directory of the PostgreSQL executables. If the variable POSTGRES names a version, it
+// uses that version as installed by tools/servers. Otherwise it uses the newest system version, which Debian installs
+// outside PATH.
 func postgresPrograms() string {
 	if version := os.Getenv("POSTGRES"); version != "" {
 		return filepath.Join("/usr/local/lib/postgresql", version, "bin")
@@ -110,13 +111,13 @@ func (p *Postgres) run(program string, args ...string) error {
 	return nil
 }
 
-// Start begins it again after Kill or Halt, on the same port.
+// Start restarts the server on the same port after Kill or Halt.
 func (p *Postgres) Start() error {
 	args := []string{"-D", filepath.Join(p.dir, "data"), "-p", p.port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "logging_collector=off"}
 	for _, setting := range p.settings {
 		args = append(args, "-c", setting)
 	}
-	for tries := 1; ; tries++ { // after Kill its children may still hold its memory
+	for tries := 1; ; tries++ { // after Kill, child processes may still hold the shared memory
 		begun, err := start(p.as, "ready to accept", filepath.Join(p.bin, "postgres"), args...)
 		if err == nil {
 			p.process = begun
@@ -128,14 +129,14 @@ func (p *Postgres) Start() error {
 	}
 }
 
-// Kill ends it at once, as a crash does.
+// Kill terminates the server immediately, simulating a crash.
 func (p *Postgres) Kill() { p.process.end(syscall.SIGKILL) }
 
-// Halt ends it in order, without waiting for clients.
+// Halt shuts the server down cleanly without waiting for clients.
 func (p *Postgres) Halt() { p.process.end(syscall.SIGINT) }
 
-// Stop ends it and removes its folder.
+// Stop terminates the server and removes its directory.
 func (p *Postgres) Stop() {
 	p.process.end(syscall.SIGQUIT)
-	_ = os.RemoveAll(p.dir) // the system clears what is left of it
+	_ = os.RemoveAll(p.dir) // best effort; this is a temporary directory
 }

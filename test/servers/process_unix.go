@@ -17,17 +17,17 @@ import (
 	"github.com/gesta-db/gesta/internal/ports"
 )
 
-// patience is how long a server may take to start or to end, on a machine that does much else.
+// processTimeout is how long a server may take to start or stop on a busy machine.
 const patience = 2 * time.Minute
 
-// process is a server under way.
+// process is a running server process.
 type process struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
 	log   log
 }
 
-// start runs a server as an ordinary user, and returns when it has said that it is ready.
+// start runs a server with the given credentials and waits until its output contains ready.
 func start(as *syscall.Credential, ready, path string, args ...string) (*process, error) {
 	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{}), log: log{ready: ready, seen: make(chan struct{})}}
 	p.cmd.Dir = os.TempDir()
@@ -37,7 +37,7 @@ func start(as *syscall.Credential, ready, path string, args ...string) (*process
 		return nil, err
 	}
 	go func() {
-		_ = p.cmd.Wait() // how it ended is in its log
+		_ = p.cmd.Wait() // the log shows why it exited
 		close(p.ended)
 	}()
 	select {
@@ -51,12 +51,12 @@ func start(as *syscall.Credential, ready, path string, args ...string) (*process
 	}
 }
 
-// end sends a signal and waits until the process is gone.
+// stop sends a signal and waits for the process to exit.
 func (p *process) end(signal syscall.Signal) {
 	if p == nil { // a restart failed
 		return
 	}
-	_ = p.cmd.Process.Signal(signal) // it may have ended by itself
+	_ = p.cmd.Process.Signal(signal) // the process may have exited already
 	select {
 	case <-p.ended:
 	case <-time.After(patience):
@@ -65,7 +65,7 @@ func (p *process) end(signal syscall.Signal) {
 	}
 }
 
-// log keeps what a server says, and looks for the words by which it is ready.
+// log collects a server's output and closes seen when the ready message appears.
 type log struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
@@ -93,7 +93,8 @@ func (l *log) String() string {
 	return l.text.String()
 }
 
-// ordinary is whom a server runs as: ourselves, or the first of the named accounts, since servers refuse root.
+// unprivilegedUser returns the credentials to run a server with. Servers refuse to run as root, so for root it returns
+// the first of the accounts that exists, falling back to nobody. For any other user it returns nil.
 func ordinary(accounts ...string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
@@ -112,7 +113,7 @@ func ordinary(accounts ...string) (*syscall.Credential, error) {
 	return nil, fmt.Errorf("no unprivileged account is available to run the server: %v", accounts)
 }
 
-// folder makes one that the server may write to.
+// makeDir creates a temporary directory that the server's user can write to.
 func folder(as *syscall.Credential, name string) (string, error) {
 	dir, err := os.MkdirTemp("", "gesta-"+name+"-")
 	if err == nil && as != nil {

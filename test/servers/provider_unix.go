@@ -18,19 +18,20 @@ import (
 //go:embed provider.mjs
 var providerProgram []byte
 
-// providerFolder is where tools/servers installs oidc-provider.
+// providerDir is the directory in which tools/servers installs oidc-provider.
 const providerFolder = "/usr/local/lib/oidc-provider"
 
-// Provider is an OpenID Connect provider. Its tokens are those of the user gesta, in the group admins, for the audience gesta.
+// Provider is an OpenID Connect provider. It issues tokens for the user gesta in the group admins, with the audience
+// gesta.
 type Provider struct {
-	// URL is what it calls itself.
+	// URL is the issuer URL.
 	URL string
 
 	dir     string
 	process *process
 }
 
-// StartProvider starts one. Whoever does calls Stop.
+// StartProvider starts a provider. The caller must call Stop.
 func StartProvider() (*Provider, error) {
 	if err := checkTier(); err != nil {
 		return nil, err
@@ -60,14 +61,14 @@ func StartProvider() (*Provider, error) {
 			}
 		}
 	}
-	_ = os.RemoveAll(p.dir) // what matters is why there is no server
+	_ = os.RemoveAll(p.dir) // the startup error takes precedence
 	return nil, err
 }
 
-// Rotate has it sign with a new key, soon.
+// Rotate asks the provider to switch to a new signing key. The switch is asynchronous.
 func (p *Provider) Rotate() error { return p.process.cmd.Process.Signal(syscall.SIGHUP) }
 
-// Token gives a new one.
+// Token returns a new access token.
 func (p *Provider) Token(ctx context.Context) (string, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, p.URL+"/token", strings.NewReader("grant_type=client_credentials"))
 	if err != nil {
@@ -89,8 +90,8 @@ func (p *Provider) Token(ctx context.Context) (string, error) {
 	return answer.Token, nil
 }
 
-// Stop ends it and removes its folder.
+// Stop terminates the provider and removes its directory.
 func (p *Provider) Stop() {
 	p.process.end(syscall.SIGTERM)
-	_ = os.RemoveAll(p.dir) // the system clears what is left of it
+	_ = os.RemoveAll(p.dir) // best effort; this is a temporary directory
 }

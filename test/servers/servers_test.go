@@ -4,7 +4,7 @@ package servers
 
 import "testing"
 
-// TestStartAgain ends each kind of server as a crash does, and begins it again in its folder.
+// TestRestartAfterKill kills a MySQL and a MariaDB server and restarts each on its data directory.
 func TestStartAgain(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {

@@ -27,13 +27,13 @@ import (
 var last = flag.Duration("last", 0, "how long things are killed and frozen, each once at least")
 
 const (
-	// patience is how long everything may take to come to rest, on a machine that does much else.
+	// settleTimeout is how long the system may take to converge on a busy machine.
 	patience = 3 * time.Minute
-	// partitions is how many the topics in Kafka have.
+	// partitions is the number of partitions of each Kafka topic.
 	partitions = 3
 )
 
-// asGesta is the variable by which the test's program is the product's.
+// asGesta is the environment variable that makes the test binary run as gesta.
 const asGesta = "BROKERS_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
@@ -61,7 +61,7 @@ topic: back
 kafka: {brokers: [%[1]q], topic: copies}
 `
 
-// world is what is killed and frozen.
+// testbed holds the processes that the test kills and freezes.
 type world struct {
 	t      *testing.T
 	broker *servers.Kafka
@@ -103,9 +103,9 @@ func carry(t *testing.T, nodes int) {
 	w.compare(said)
 }
 
-// start runs a broker and nodes until the test's end, and declares everything.
+// start runs a broker and nodes until the test ends, and applies the resources.
 func start(t *testing.T, nodes int) *world {
-	// A broker that is killed comes back when its session is over.
+	// A killed broker can rejoin only after its session expires.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
 	servers.Need(t, err)
 	t.Cleanup(k.Stop)
@@ -134,7 +134,7 @@ func start(t *testing.T, nodes int) *world {
 	return w
 }
 
-// kafka is a client of the broker, which reads what is committed.
+// kafka returns a Kafka client with read-committed isolation.
 func (w *world) kafka(options ...kgo.Opt) *kgo.Client {
 	w.t.Helper()
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.broker.Addr), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())...)
@@ -148,10 +148,10 @@ func (w *world) gesta(args ...string) ([]byte, error) {
 	return exec.Command(os.Args[0], append(args, "--addr", strings.Join(w.nodes.Addrs(), ","))...).CombinedOutput()
 }
 
-// harms is how many there are.
+// faultKinds is the number of faults that injectFault supports.
 const harms = 4
 
-// harm kills something and starts it again, or freezes it for a while.
+// injectFault kills and restarts, or briefly freezes, the broker or a node.
 func (w *world) harm(which int) {
 	all := w.nodes.Nodes()
 	node := all[testkit.Random.IntN(len(all))]
@@ -178,7 +178,7 @@ func (w *world) harm(which int) {
 	}
 }
 
-// foreign writes to the topic in Kafka without Gesta, to keys of its own and to those of callers.
+// produceExternally writes directly to the Kafka topic, using both the clients' keys and keys of its own.
 func (w *world) foreign(ctx context.Context) {
 	c := w.kafka(kgo.TransactionalID("foreign"), kgo.TransactionTimeout(5*time.Second))
 	for n := 0; ctx.Err() == nil; pause(ctx, time.Duration(testkit.Random.IntN(200))*time.Millisecond) {
@@ -194,7 +194,7 @@ func (w *world) foreign(ctx context.Context) {
 		within, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		err := c.ProduceSync(within, records...).FirstErr()
 		if pause(ctx, time.Duration(testkit.Random.IntN(100))*time.Millisecond); err == nil {
-			_ = c.EndTransaction(within, testkit.Random.IntN(3) > 0) // what becomes of it is read later
+			_ = c.EndTransaction(within, testkit.Random.IntN(3) > 0) // the final comparison reads the outcome
 		} else {
 			_ = c.EndTransaction(within, kgo.TryAbort)
 		}
@@ -202,7 +202,7 @@ func (w *world) foreign(ctx context.Context) {
 	}
 }
 
-// logs show what the nodes said, if something went wrong.
+// logs prints the connector status and the node logs if the test failed.
 func (w *world) logs() {
 	if !w.t.Failed() {
 		return

@@ -14,10 +14,10 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// streams are what each key has, in order.
+// streams maps each key to its event data, in order.
 type streams map[string][]string
 
-// difference names the first key that has something else.
+// difference describes one key whose events differ, or returns "" if there is none.
 func (s streams) difference(other streams) string {
 	for _, from := range []streams{s, other} {
 		for key := range from {
@@ -29,7 +29,7 @@ func (s streams) difference(other streams) string {
 	return ""
 }
 
-// compare holds the log against Kafka, and both against what callers were told.
+// compare checks the log against Kafka, and both against the results that clients received.
 func (w *world) compare(said *ledger) {
 	w.t.Helper()
 	truth := w.records("payments")
@@ -53,7 +53,7 @@ func (w *world) compare(said *ledger) {
 	}
 }
 
-// becomes waits until something has the same events.
+// awaitEqual waits until read returns the expected streams.
 func (w *world) becomes(what string, want streams, read func() streams) {
 	w.t.Helper()
 	for began := time.Now(); ; pause(w.t.Context(), 200*time.Millisecond) {
@@ -68,7 +68,7 @@ func (w *world) becomes(what string, want streams, read func() streams) {
 	}
 }
 
-// records reads what is committed in a topic of Kafka.
+// records returns the committed records of a Kafka topic.
 func (w *world) records(topic string) streams {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
@@ -102,7 +102,7 @@ func (w *world) records(topic string) streams {
 	return all
 }
 
-// events reads a topic of the log, whose revisions count from 1.
+// events returns the events of a Gesta topic, and checks that revisions are consecutive from 1.
 func (w *world) events(topic string) streams {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)

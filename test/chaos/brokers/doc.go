@@ -1,6 +1,7 @@
-// Package brokers writes to a topic whose truth is in Kafka, carries it into another topic there by a subscription, and back by a source, while
-// nodes and the broker are killed and frozen. Then Kafka and the log are compared record by record. It is nothing but tests.
+// Package brokers tests the Kafka integration while nodes and the broker are killed and frozen. It appends to a
+// Kafka-backed topic, copies it to a second Kafka topic with a subscription, and ingests the copy with a source. It
+// then compares Kafka and the log record by record. It contains only tests.
 //
-// Callers append with conditions, and keep what they were told. Another producer writes the same topic in Kafka, with transactions that it
-// commits, aborts, or leaves open for a while. With -last it goes on for longer.
+// Clients append with expected revisions and record each result. An external producer writes to the same Kafka topic in
+// transactions that it commits, aborts or leaves open for a while. The flag -last extends the run.
 package brokers

@@ -14,12 +14,12 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// keys is how many callers write to. The other producer writes to as many more.
+// keys is the number of keys that clients write to. The external producer uses twice as many.
 const keys = 8
 
 func keyOf(i int) string { return fmt.Sprint("account-", i) }
 
-// ledger is what callers were told.
+// history records the clients' appends and their results.
 type ledger struct {
 	client *client.Client
 	wrote  atomic.Int64
@@ -28,20 +28,20 @@ type ledger struct {
 	all []*told
 }
 
-// told is an append, and what became of it.
+// appendOp is an append and its result.
 type told struct {
 	append client.Append
 	result client.Result
 	err    error
-	unsure bool // an earlier try may have written it
+	unsure bool // an earlier attempt may have written the event
 }
 
-// met reports whether the stream was as the append expected it, if it got that revision.
+// met reports whether the append's expected revision held, given the revision that the event received.
 func (one *told) met(revision int) bool {
 	return one.append.Expect == client.Any() || one.append.Expect == client.Revision(uint64(revision-1))
 }
 
-// work appends one event after the other, to streams that others write too.
+// work appends events one at a time to streams that other workers also write to.
 func (l *ledger) work(ctx context.Context, worker int) {
 	revisions := map[string]uint64{}
 	for n := 0; ctx.Err() == nil; n++ {
@@ -72,7 +72,7 @@ func (l *ledger) try(one *told) {
 	one.unsure = one.unsure || client.CodeOf(one.err) == client.CodeUnknownOutcome
 }
 
-// goesOn waits until something more was appended, and a moment longer.
+// awaitProgress waits for another successful append, and then for a short random time.
 func (l *ledger) goesOn(t *testing.T) {
 	t.Helper()
 	before, began := l.wrote.Load(), time.Now()
@@ -86,7 +86,7 @@ func (l *ledger) goesOn(t *testing.T) {
 	pause(t.Context(), time.Duration(testkit.Random.IntN(1500))*time.Millisecond)
 }
 
-// settle repeats what was left open until the truth is known.
+// settle retries each append with an unknown outcome until its outcome is known.
 func (l *ledger) settle(t *testing.T) {
 	t.Helper()
 	deadline := time.Now().Add(patience)

@@ -26,13 +26,13 @@ var (
 	rows = flag.Int("rows", 50_000, "how many rows a large transaction has")
 )
 
-// patience is how long the copies may take in the end, on a machine that does much else.
+// settleTimeout is how long the target tables may take to catch up on a busy machine.
 const patience = 2 * time.Minute
 
-// enough is how many transactions there are at least, however slow the machine is.
+// minTransactions is the minimum number of transactions in a run, however slow the machine is.
 const enough = 100
 
-// asGesta is the variable by which the test's program is the product's.
+// asGesta is the environment variable that makes the test binary run as gesta.
 const asGesta = "DATABASES_TEST_AS_GESTA"
 
 func TestMain(m *testing.M) {
@@ -91,14 +91,14 @@ func TestTablesAreTheSameWhateverIsKilled(t *testing.T) {
 	}
 }
 
-// world is what is killed.
+// testbed holds the processes that the test kills.
 type world struct {
 	t        *testing.T
 	from, to *servers.Postgres
 	nodes    *localcluster.Fleet
 }
 
-// start runs nodes until the test's end.
+// start runs count nodes until the test ends.
 func (w *world) start(count int) {
 	w.t.Helper()
 	var err error
@@ -114,7 +114,7 @@ func (w *world) start(count int) {
 	must(w.t, w.nodes.Settled(w.t.Context()))
 }
 
-// apply declares what a file says. A machine that does much else may take too long to ask whether it would work.
+// apply applies resources. It uses --force because the connection check may time out on a busy machine.
 func (w *world) apply(text string) {
 	w.t.Helper()
 	file := filepath.Join(w.t.TempDir(), "declared.yaml")
@@ -153,7 +153,7 @@ func carry(t *testing.T, nodes int) {
 	w.once()
 }
 
-// kill ends something, and starts it again.
+// kill kills and restarts a random database or node.
 func (w *world) kill() {
 	switch which := testkit.Random.IntN(4); which {
 	case 0, 1:
@@ -191,7 +191,7 @@ func (w *world) compare() {
 	}
 }
 
-// once waits until each transaction's row has come, and finds none that came twice.
+// checkExactlyOnce waits until the row of every transaction has arrived, and checks that none arrived twice.
 func (w *world) once() {
 	w.t.Helper()
 	want := rowsOf(w.t, w.from, "select id::text from calls")
@@ -209,7 +209,7 @@ func (w *world) once() {
 	}
 }
 
-// difference shows some rows that only one side has.
+// difference lists up to ten rows that only one side has.
 func difference(want, got map[string]bool) string {
 	var b strings.Builder
 	shown := 0
@@ -240,7 +240,7 @@ func rowsOf(t *testing.T, p *servers.Postgres, sql string) map[string]bool {
 	return set
 }
 
-// logs show what the nodes said, if something went wrong.
+// logs prints the connector status and the node logs if the test failed.
 func (w *world) logs() {
 	if !w.t.Failed() {
 		return

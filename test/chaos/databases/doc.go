@@ -1,7 +1,7 @@
-// Package databases carries the tables of one PostgreSQL database through the log into another one, while the nodes and both databases are
-// killed again and again, and compares the tables row by row. Between databases of MySQL and MariaDB it does the same with one table, and
-// carries values of all types, and the tutorial's table. It is nothing but tests.
+// Package databases replicates tables from one PostgreSQL database to another through the log while the nodes and both
+// databases are killed repeatedly, and then compares the tables row by row. For MySQL and MariaDB it does the same with
+// one table, and also replicates values of every type and the tutorial's table. It contains only tests.
 //
-// The load is that of an application: transactions over two tables, some rolled back or in part, changes of keys, deletions, large values
-// that an update leaves out, and transactions that are too large for one commit. With -last it goes on for longer.
+// The workload includes two-table transactions, full and partial rollbacks, primary key changes, deletions, TOASTed
+// values that an update omits, and transactions too large for one commit. The flag -last extends the run.
 package databases

@@ -22,10 +22,11 @@ postgres:
   tables: [public.large]
 `
 
-// mostGrowth is what a large transaction may cost a node beside what it takes at rest.
+// maxGrowth is the memory that a large transaction may add to an idle node's usage.
 const mostGrowth = 256 << 20
 
-// A transaction that is far too large for one commit, and a row that is too large for any event, pass without harm: what follows them comes.
+// TestLargeTransactionsAndRows checks that replication continues after a transaction that is too large for one commit
+// and a row that is too large for one event.
 func TestLargeTransactionsAndRows(t *testing.T) {
 	testkit.Chaos(t)
 	w := &world{t: t, from: database(t, "wal_level=logical")}
@@ -68,12 +69,12 @@ func TestLargeTransactionsAndRows(t *testing.T) {
 	}
 }
 
-// memory is what the only node takes, or has taken at most.
+// memory returns a field of the only node's /proc status, such as VmRSS, in bytes.
 func memory(t *testing.T, field string) (bytes int) {
 	t.Helper()
 	all, _ := filepath.Glob("/proc/[0-9]*/status")
 	for _, file := range all {
-		text, _ := os.ReadFile(file) // it may have ended
+		text, _ := os.ReadFile(file) // the process may have exited
 		if !strings.Contains(string(text), fmt.Sprintf("\nPPid:\t%d\n", os.Getpid())) {
 			continue
 		}

@@ -13,13 +13,13 @@ const schema = `create table orders(id bigint primary key, customer text, total 
 	alter table orders alter notes set storage external;
 	create table lines(order_id bigint, n int, article text, price float8, primary key (order_id, n));`
 
-// calls has a row for each transaction. Its copy has one for each event.
+// calls has one row for each transaction. Its copy has one row for each event.
 const calls = "create table calls(id bigserial primary key, number int)"
 
-// orders is how many there are at once, more or less.
+// orders is the approximate number of orders at any time.
 const orders = 2000
 
-// transactions are what the application does. $1 is an order, $2 any number.
+// transactions are the application's weighted transactions. $1 is an order ID, and $2 is a random number.
 var transactions = []struct {
 	weight int
 	do     []string
@@ -29,7 +29,8 @@ var transactions = []struct {
 	{20, []string{"update orders set total = total + $2 / 100.0 where id = $1"}},
 	{10, []string{"update orders set notes = repeat(md5($2::text), 100) where id = $1", "update lines set price = price * 2 where order_id = $1"}},
 	{10, []string{"delete from lines where order_id = $1", "delete from orders where id = $1 and $2 >= 0"}},
-	{5, []string{"update orders set id = -id where id = $1 and $2 >= 0 and not exists(select from orders where id = -$1)"}}, // with notes that are not sent
+	// The change omits the unchanged TOASTed notes.
+	{5, []string{"update orders set id = -id where id = $1 and $2 >= 0 and not exists(select from orders where id = -$1)"}},
 	{5, []string{"update orders set id = -id where id = -$1 and $2 >= 0 and not exists(select from orders where id = $1)"}},
 	{5, []string{"savepoint s", "update orders set total = 0 where id = $1 + 1", "rollback to s", "update orders set customer = 'after ' || $2 where id = $1"}},
 	{5, []string{"delete from orders where id <= $1", "rollback"}},
@@ -37,7 +38,7 @@ var transactions = []struct {
 	{1, []string{"delete from lines where order_id > 1000000 and $1 + $2 > 0"}},
 }
 
-// shop is an application that writes to its database, which is away now and then.
+// shop is an application that writes to its database and reconnects after an outage.
 type shop struct {
 	url       string
 	committed atomic.Int64
@@ -87,7 +88,7 @@ func (s *shop) transact(ctx context.Context, db *pgx.Conn, rnd *rand.Rand) error
 	if _, err := db.Exec(ctx, "insert into calls(number) values ($1)", pgx.QueryExecModeSimpleProtocol, number); err != nil {
 		return err
 	}
-	_, err := db.Exec(ctx, "commit") // after a rollback it only warns
+	_, err := db.Exec(ctx, "commit") // after a rollback, this only produces a warning
 	return err
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-// onMySQL runs a test with a node, and a server that has the databases shop and reports.
+// onMySQL runs f for MySQL and for MariaDB, each with one node and a server that has the databases shop and reports.
 func onMySQL(t *testing.T, f func(w *world, db *sql.DB, server *servers.MySQL, kind string)) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
@@ -26,7 +26,7 @@ func onMySQL(t *testing.T, f func(w *world, db *sql.DB, server *servers.MySQL, k
 			config := driver.NewConfig()
 			config.User, config.Net, config.MultiStatements, config.Logger = "root", "tcp", true, &driver.NopLogger{}
 			config.Addr, _, _ = strings.Cut(strings.TrimPrefix(server.URL, "mysql://root@"), "/")
-			config.Params = map[string]string{"sql_mode": "''"} // takes dates that are none
+			config.Params = map[string]string{"sql_mode": "''"} // accept invalid dates
 			connector, err := driver.NewConnector(config)
 			must(t, err)
 			db := sql.OpenDB(connector)
@@ -46,7 +46,7 @@ func execute(t *testing.T, db *sql.DB, statements string) {
 	}
 }
 
-// content gives a table's rows as they stand, in the order of their first column.
+// content returns the result of a query as text.
 func content(t *testing.T, db *sql.DB, query string) string {
 	t.Helper()
 	found, err := db.Query(query)
@@ -72,7 +72,7 @@ func content(t *testing.T, db *sql.DB, query string) string {
 	return b.String()
 }
 
-// same waits until two queries find the same.
+// awaitEqual waits until two queries return the same non-empty result.
 func same(t *testing.T, db *sql.DB, want, got string) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); ; pause(t.Context(), 200*time.Millisecond) {
@@ -86,7 +86,7 @@ func same(t *testing.T, db *sql.DB, want, got string) {
 	}
 }
 
-// TestTutorialWithMySQL: the tutorial's files do the same with MySQL once their addresses lead there.
+// TestTutorialWithMySQL checks that the CDC tutorial's files work with MySQL when only the addresses are changed.
 func TestTutorialWithMySQL(t *testing.T) {
 	testkit.Chaos(t)
 	page, err := os.ReadFile("../../../docs/getting-started/cdc-replication.md")
@@ -109,7 +109,7 @@ func TestTutorialWithMySQL(t *testing.T) {
 	})
 }
 
-// TestMySQLTableIsTheSameWhateverIsKilled kills nodes and the server while an application works.
+// TestMySQLReplicationSurvivesKills kills the node and the database while an application writes.
 func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
 	testkit.Chaos(t)
 	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
@@ -143,7 +143,8 @@ func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
 	})
 }
 
-// change works until ctx ends, and says how many transactions were committed. Some are rolled back, some change keys.
+// change runs transactions until ctx is canceled and returns the number committed. Some roll back, and some change
+// primary keys.
 func change(ctx context.Context, db *sql.DB) (committed int) {
 	for i := 1; ctx.Err() == nil; i++ {
 		tx, err := db.BeginTx(ctx, nil)
@@ -162,12 +163,12 @@ func change(ctx context.Context, db *sql.DB) (committed int) {
 		if err == nil && i%5 > 0 && tx.Commit() == nil {
 			committed++
 		}
-		_ = tx.Rollback() // nothing is left of one that was committed
+		_ = tx.Rollback() // a no-op after a commit
 	}
 	return committed
 }
 
-// everyType has a column and a value of each type that both products have.
+// everyType lists a column type and a value for each type that both MySQL and MariaDB support.
 var everyType = [][2]string{
 	{"tinyint", "-7"}, {"int unsigned", "4294967295"}, {"bigint unsigned", "18446744073709551615"}, {"boolean", "true"}, {"int(5) zerofill", "42"},
 	{"decimal(40,10)", "123456789012345678901234567890.0000000010"}, {"float", "16777216"}, {"double", "1e-7"}, {"bit(1)", "1"}, {"bit(64)", "18446744073709551615"},
@@ -178,7 +179,7 @@ var everyType = [][2]string{
 	{"point", "point(1, 2)"}, {"json", `'{"b": 1.5, "a": [1, null, "x\\"y"]}'`}, {"json", `'"text"'`}, {"json", "'[]'"},
 }
 
-// TestEveryTypeOfMySQL carries values of all types into a table like their own.
+// TestEveryTypeOfMySQL replicates values of every type into a table with the same definition.
 func TestEveryTypeOfMySQL(t *testing.T) {
 	testkit.Chaos(t)
 	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// control does what is asked on the socket.
+// control executes the commands received on the control socket.
 type control struct {
 	disk *faultfs.FS
 	wall *wall
@@ -46,7 +46,7 @@ func (c *control) answer(conn net.Conn) {
 	}
 }
 
-// do does what one line asks for.
+// do executes one command.
 func (c *control) do(words []string) (err error) {
 	if len(words) == 0 {
 		return fmt.Errorf("empty command")
@@ -95,7 +95,7 @@ func (c *control) do(words []string) (err error) {
 
 var failures = map[string]error{"EIO": syscall.EIO, "ENOSPC": syscall.ENOSPC}
 
-// operation finds an operation by its name.
+// operation returns the file system operation with the given name.
 func operation(name string) (faultfs.Op, error) {
 	for op := faultfs.Op(1); op <= faultfs.Any; op <<= 1 {
 		if op.String() == name {

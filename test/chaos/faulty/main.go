@@ -1,17 +1,17 @@
-// Command faulty is gesta on a disk and a clock that can be made to fail, for the tests in test/chaos. Nothing of it is in the
+// Command faulty is gesta with disk and clock fault injection, for the tests in test/chaos. It is not part of the
 // released binary.
 //
-// It is the same command line. Beside it, it listens on the Unix socket that FAULTY_CONTROL names. Each connection brings lines, and
-// each line is answered by one: "ok", or what is wrong with it.
+// It has the same command line as gesta, and also listens on the Unix socket named by FAULTY_CONTROL. Each line is a
+// command, and the reply is one line: "ok" or an error message.
 //
-//	delay OP GLOB DURATION    operations wait before they are done: "delay sync * 300ms"
-//	fail OP GLOB ERROR TIMES  operations fail, so many times, or always for 0: "fail sync /data/shards/0001/* EIO 1"
-//	heal                      the disk is well again
-//	clock DURATION            the clock is that much ahead of the machine's, or behind it: "clock -10m"
-//	drift PPM                 from now on it gains so many microseconds a second
+//	delay OP GLOB DURATION    delay operations: "delay sync * 300ms"
+//	fail OP GLOB ERROR TIMES  fail operations TIMES times, or always if 0: "fail sync /data/shards/0001/* EIO 1"
+//	heal                      remove all disk faults
+//	clock DURATION            offset the clock from the machine's: "clock -10m"
+//	drift PPM                 make the clock gain PPM microseconds per second
 //
-// A glob without a slash is about the name that a file was made or opened with, one with a slash about its whole path. What the index keeps beside the log does not go
-// through this disk: it is derived, and lost at will.
+// A glob without a slash matches the name that a file was created or opened with, and a glob with a slash matches its
+// full path. Index files bypass this file system, because they are derived from the log and can be rebuilt.
 package main
 
 import (

@@ -8,18 +8,18 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
-// wall is a clock that can be set wrong, as machines' are: what it says of the date is moved, and what it says of how much time has
-// passed is not. Go keeps both in one time.Time.
+// skewedClock is a clock whose wall time can be offset while its monotonic time stays correct, as on a machine whose
+// clock is set wrong. A time.Time holds both readings.
 type wall struct {
 	mu     sync.Mutex
 	ahead  time.Duration
-	gains  float64   // seconds a second
-	gained time.Time // since when
+	gains  float64   // seconds gained per second
+	gained time.Time // when the drift started
 }
 
 var _ clock.Clock = (*wall)(nil)
 
-// Now is the machine's time, moved.
+// Now returns the machine's time with the offset applied to the wall reading.
 func (w *wall) Now() time.Time {
 	now := time.Now()
 	w.mu.Lock()
@@ -31,14 +31,14 @@ func (w *wall) aheadAt(now time.Time) time.Duration {
 	return w.ahead + time.Duration(w.gains*float64(now.Sub(w.gained)))
 }
 
-// set puts the clock ahead by d, at once.
+// set offsets the clock by d and stops any drift.
 func (w *wall) set(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ahead, w.gains = d, 0
 }
 
-// drift lets it gain from now on.
+// drift makes the clock gain the given number of seconds per second from now on.
 func (w *wall) drift(gains float64) {
 	now := time.Now()
 	w.mu.Lock()
@@ -46,13 +46,13 @@ func (w *wall) drift(gains float64) {
 	w.ahead, w.gained, w.gains = w.aheadAt(now), now, gains
 }
 
-// Where a time.Time with a monotonic reading has its seconds: see the type's definition.
+// These constants describe the bit layout of a time.Time that has a monotonic reading. See the definition of time.Time.
 const (
 	secondsAt = 30
 	nanosMask = 1<<secondsAt - 1
 )
 
-// dated gives t another date and leaves its monotonic reading alone, which package time does for nobody.
+// shiftWall shifts t's wall reading and keeps its monotonic reading, which package time has no API for.
 func dated(t time.Time, by time.Duration) time.Time {
 	moved := t
 	bits := (*uint64)(unsafe.Pointer(&moved))

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestADateIsMovedAndNothingElse holds what is assumed of time.Time.
+// TestShiftWallKeepsMonotonicTime verifies the assumptions about the layout of time.Time.
 func TestADateIsMovedAndNothingElse(t *testing.T) {
 	for _, by := range []time.Duration{0, 1, -1, time.Hour, -10 * time.Minute, 999_999_999, -999_999_999, 1500 * time.Millisecond, -365 * 24 * time.Hour} {
 		now := time.Now()
@@ -33,7 +33,7 @@ func TestAClockIsSetAndDrifts(t *testing.T) {
 	near(time.Hour)
 	w.set(-10 * time.Minute)
 	near(-10 * time.Minute)
-	w.drift(1e9) // a second a nanosecond
+	w.drift(1e9) // one second per nanosecond
 	if first := ahead(); ahead() <= first {
 		t.Error("it gains nothing")
 	}
