@@ -10,236 +10,236 @@ package arch
 
 // rule gives a package's layer and the packages that it may import in addition to the foundation, the public packages
 // and other modules. Every import must point to the same layer or a lower one.
-type place struct {
-	floor int
-	may   []string
+type rule struct {
+	layer   int
+	imports []string
 }
 
 // The layers, from lowest to highest. ARCHITECTURE.md describes them.
 const (
-	ground  = 0
-	words   = 1
-	shelves = 2
-	engine  = 3
-	workers = 4
-	doors   = 5
-	house   = 6
+	layerFoundation = 0
+	layerModel      = 1
+	layerStorage    = 2
+	layerEngine     = 3
+	layerServices   = 4
+	layerServers    = 5
+	layerTop        = 6
 )
 
 // foundation lists the packages that every higher layer may import. They may import each other only as listed.
-var foundation = map[string]place{
-	"internal/errs":   {floor: ground},
-	"internal/clock":  {floor: ground},
-	"internal/limits": {floor: ground, may: []string{"internal/errs"}},
-	"internal/cost":   {floor: ground, may: []string{"internal/errs", "internal/limits"}},
-	"internal/vfs":    {floor: ground, may: []string{"internal/errs"}},
-	"internal/ports":  {floor: ground},
-	"internal/tlsmux": {floor: ground}, // serves TLS and plaintext on one address
+var foundation = map[string]rule{
+	"internal/errs":   {layer: layerFoundation},
+	"internal/clock":  {layer: layerFoundation},
+	"internal/limits": {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/cost":   {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
+	"internal/vfs":    {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/ports":  {layer: layerFoundation},
+	"internal/tlsmux": {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
 // them.
-var public = map[string]place{
-	"api/gesta/v1":    {floor: ground},
-	"api/buffers":     {floor: ground},
-	"api/eventwire":   {floor: ground},
-	"api/handling":    {floor: ground},
-	"api/position":    {floor: ground},
-	"api/jsondata":    {floor: ground},
-	"api/jsonwalk":    {floor: ground},
-	"api/partition":   {floor: ground},
-	"api/wire":        {floor: ground, may: []string{"api/gesta/v1", "api/handling", "api/position"}},
-	"api/cloudevents": {floor: ground, may: []string{"api/eventwire", "api/jsondata", "api/jsonwalk"}},
+var public = map[string]rule{
+	"api/gesta/v1":    {layer: layerFoundation},
+	"api/buffers":     {layer: layerFoundation},
+	"api/eventwire":   {layer: layerFoundation},
+	"api/handling":    {layer: layerFoundation},
+	"api/position":    {layer: layerFoundation},
+	"api/jsondata":    {layer: layerFoundation},
+	"api/jsonwalk":    {layer: layerFoundation},
+	"api/partition":   {layer: layerFoundation},
+	"api/wire":        {layer: layerFoundation, imports: []string{"api/gesta/v1", "api/handling", "api/position"}},
+	"api/cloudevents": {layer: layerFoundation, imports: []string{"api/eventwire", "api/jsondata", "api/jsonwalk"}},
 
-	"api/gesta/peer/v1": {floor: ground}, // the peer protocol; not for clients
+	"api/gesta/peer/v1": {layer: layerFoundation}, // the peer protocol; not for clients
 }
 
 // plan lists all other packages. A name ending in /... also matches all subpackages.
-var plan = map[string]place{
+var plan = map[string]rule{
 	// Simulated file systems are only for tests and the simulator.
-	"internal/vfs/crashfs": {floor: ground},
-	"internal/vfs/faultfs": {floor: ground},
+	"internal/vfs/crashfs": {layer: layerFoundation},
+	"internal/vfs/faultfs": {layer: layerFoundation},
 
-	"internal/event": {floor: words},
+	"internal/event": {layer: layerModel},
 	// authz makes access decisions, independently of rule storage and authentication.
-	"internal/authz": {floor: words},
+	"internal/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/admin": {floor: words, may: []string{"internal/authz"}},
+	"internal/admin": {layer: layerModel, imports: []string{"internal/authz"}},
 	// converts Protobuf messages to JSON; independent of events
-	"internal/schema": {floor: words},
+	"internal/schema": {layer: layerModel},
 
 	// seglog is independent of events, and index is independent of the log, so each can be replaced on its own.
-	"internal/seglog": {floor: shelves},
-	"internal/index":  {floor: shelves},
-	"internal/filter": {floor: shelves}, // evaluates event filters; independent of the log
+	"internal/seglog": {layer: layerStorage},
+	"internal/index":  {layer: layerStorage},
+	"internal/filter": {layer: layerStorage}, // evaluates event filters; independent of the log
 
-	"internal/replica": {floor: engine, may: []string{"internal/seglog"}},
-	"internal/shard":   {floor: engine, may: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/meta":    {floor: engine, may: []string{"internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
-	"internal/cluster": {floor: engine, may: []string{"internal/shard", "internal/meta", "internal/replica", "internal/event"}},
+	"internal/replica": {layer: layerEngine, imports: []string{"internal/seglog"}},
+	"internal/shard":   {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/meta":    {layer: layerEngine, imports: []string{"internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/cluster": {layer: layerEngine, imports: []string{"internal/shard", "internal/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
-	"internal/router":  {floor: engine, may: []string{"internal/event"}},
-	"internal/inspect": {floor: engine, may: []string{"internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
+	"internal/inspect": {layer: layerEngine, imports: []string{"internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {floor: workers, may: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
+	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
-	"internal/entity": {floor: workers, may: []string{"internal/event", "internal/schema"}},
+	"internal/entity": {layer: layerServices, imports: []string{"internal/event", "internal/schema"}},
 
 	// Resource definitions are independent of cluster state and of delivery.
-	"internal/resource": {floor: words, may: []string{"internal/authz", "internal/event"}},
+	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {floor: workers, may: []string{"internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
-	"internal/schema/registry": {floor: workers, may: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema"}},
+	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema"}},
 
 	// These packages authenticate callers and serve the token and access-control API.
 	// authenticates tokens from external issuers
-	"internal/authn/oidc": {floor: workers, may: []string{"internal/authz", "internal/filter", "internal/resource"}},
-	"internal/authn":      {floor: workers, may: []string{"internal/authz", "internal/admin", "internal/event", "internal/resource"}},
+	"internal/authn/oidc": {layer: layerServices, imports: []string{"internal/authz", "internal/filter", "internal/resource"}},
+	"internal/authn":      {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/resource"}},
 
 	// subscription delivers events. Sinks build on it and have no access to the log.
-	"internal/subscription": {floor: workers, may: []string{"internal/resource", "internal/event"}},
+	"internal/subscription": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
-	"internal/subscription/commands": {floor: workers, may: []string{
+	"internal/subscription/commands": {layer: layerServices, imports: []string{
 		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/resource"}},
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
-	"internal/source": {floor: workers, may: []string{"internal/resource", "internal/event"}},
+	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
 	// backed handles appends to Kafka-backed topics. A source reads the events back into the log.
-	"internal/source/backed": {floor: workers, may: []string{"internal/source", "internal/event", "internal/resource"}},
+	"internal/source/backed": {layer: layerServices, imports: []string{"internal/source", "internal/event", "internal/resource"}},
 	// The built-in source that derives topics from other topics. The node registers it.
-	"internal/source/derived": {floor: workers, may: []string{"internal/source", "internal/event", "internal/filter", "internal/resource"}},
+	"internal/source/derived": {layer: layerServices, imports: []string{"internal/source", "internal/event", "internal/filter", "internal/resource"}},
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {floor: workers, may: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
-	"test/servers":     {floor: ground, may: []string{"internal/ports"}}, // third-party servers for tests
-	"internal/testkit": {floor: ground, may: []string{"internal/ports"}},
-	"internal/testbin": {floor: ground},
-	"internal/testrun": {floor: ground},
+	"test/servers":     {layer: layerFoundation, imports: []string{"internal/ports"}}, // third-party servers for tests
+	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/ports"}},
+	"internal/testbin": {layer: layerFoundation},
+	"internal/testrun": {layer: layerFoundation},
 
 	// contract tests
-	"internal/gateway/gatewaytest": {floor: workers, may: []string{"internal/authz", "internal/router", "internal/gateway", "internal/event"}},
+	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/gateway", "internal/event"}},
 
 	// A server imports neither another server nor the packages behind the gateway.
-	"internal/server/grpc": {floor: doors, may: []string{"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
-	"internal/server/http": {floor: doors, may: []string{"internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/http": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
 	// rpc is the protocol-independent base of all gRPC servers.
-	"internal/server/rpc": {floor: doors, may: []string{"internal/authz", "internal/gateway"}},
+	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/authz", "internal/gateway"}},
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
-	"internal/compat/...": {floor: doors, may: []string{
+	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
 		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
-	"internal/transport": {floor: doors, may: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
+	"internal/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
-	"internal/entity/handler/remote":  {floor: doors, may: []string{"internal/entity", "internal/event"}},
-	"internal/entity/handler/webhook": {floor: doors, may: []string{"internal/entity", "internal/event"}},
+	"internal/entity/handler/remote":  {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
+	"internal/entity/handler/webhook": {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
 	// calls user code through api/handling
-	"internal/entity/handler/local": {floor: doors, may: []string{"internal/entity"}},
+	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {floor: doors, may: []string{"internal/subscription/sink/sqlsink", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {floor: doors, may: []string{"internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {floor: doors, may: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/http":     {floor: doors, may: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/kafka":    {floor: doors, may: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// sqlsink maps events to row changes for any SQL database.
-	"internal/subscription/sink/sqlsink": {floor: doors, may: []string{"internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/source/postgres":           {floor: doors, may: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
-	"internal/source/kafka":              {floor: doors, may: []string{"internal/kafka", "internal/source", "internal/resource"}},
-	"internal/source/mysql":              {floor: doors, may: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
+	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/source", "internal/resource"}},
+	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
-	"internal/source/cdc": {floor: doors, may: []string{"internal/source", "internal/resource"}},
+	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource"}},
 	// removes secrets from errors
-	"internal/redact": {floor: doors},
+	"internal/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
-	"internal/kafka": {floor: doors, may: []string{"internal/resource"}},
+	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource"}},
 	// in-memory Kafka for tests
-	"internal/kafka/kafkatest":      {floor: doors, may: []string{"internal/kafka"}},
-	"internal/source/backed/writer": {floor: doors, may: []string{"internal/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
-	"internal/mysql":                {floor: doors}, // shared by the MySQL and MariaDB sink and source
+	"internal/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/kafka"}},
+	"internal/source/backed/writer": {layer: layerServers, imports: []string{"internal/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
+	"internal/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
 
 	// otlp implements the gateway's Tracer and exports spans.
-	"internal/otlp": {floor: doors, may: []string{"internal/gateway"}},
+	"internal/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
 
 	// The peer discovery methods are independent of each other. A setting selects one.
-	"internal/discovery":            {floor: doors, may: []string{"internal/discovery/static", "internal/discovery/dns", "internal/discovery/kubernetes"}},
-	"internal/discovery/static":     {floor: doors},
-	"internal/discovery/dns":        {floor: doors},
-	"internal/discovery/kubernetes": {floor: doors},
+	"internal/discovery":            {layer: layerServers, imports: []string{"internal/discovery/static", "internal/discovery/dns", "internal/discovery/kubernetes"}},
+	"internal/discovery/static":     {layer: layerServers},
+	"internal/discovery/dns":        {layer: layerServers},
+	"internal/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {floor: house, may: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
 		"internal/apply", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/cli/bench": {floor: house, may: []string{".", "client"}},
-	"internal/cli/demo":  {floor: house, may: []string{"client"}},
+	"internal/cli/bench": {layer: layerTop, imports: []string{".", "client"}},
+	"internal/cli/demo":  {layer: layerTop, imports: []string{"client"}},
 	// localcluster runs the binary and uses only its public interfaces.
-	"internal/cli/localcluster": {floor: house, may: []string{"client"}},
-	"internal/cli": {floor: house, may: []string{"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "client", "client/conformance",
+	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
+	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "client", "client/conformance",
 		"internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/..."}},
-	"internal/cli/scripts": {floor: house, may: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
-	"internal/sim": {floor: house, may: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
+	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/vfs/crashfs", "internal/vfs/faultfs"}},
-	"internal/sim/simnet":    {floor: house}, // simulated network; independent of the nodes
-	"internal/sim/whole":     {floor: house, may: []string{"internal/sim", "internal/sim/simnet", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
-	"internal/sim/mutations": {floor: house},
-	"test/arch":              {floor: house},
-	"test/doctest":           {floor: house}, // documentation tests; use only public interfaces
+	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
+	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
+	"internal/sim/mutations": {layer: layerTop},
+	"test/arch":              {layer: layerTop},
+	"test/doctest":           {layer: layerTop}, // documentation tests; use only public interfaces
 
 	// Backward compatibility tests.
-	"test/compat": {floor: house, may: []string{".", "client", "internal/cli/localcluster", "internal/node", "internal/cli"}},
+	"test/compat": {layer: layerTop, imports: []string{".", "client", "internal/cli/localcluster", "internal/node", "internal/cli"}},
 
 	// Chaos tests of the binary.
-	"test/chaos": {floor: house, may: []string{"client"}},
+	"test/chaos": {layer: layerTop, imports: []string{"client"}},
 	// Chaos tests of replication between databases.
-	"test/chaos/databases": {floor: house},
+	"test/chaos/databases": {layer: layerTop},
 	// Chaos tests of the Kafka integration.
-	"test/chaos/brokers": {floor: house},
+	"test/chaos/brokers": {layer: layerTop},
 	// The binary with disk and clock fault injection.
-	"test/chaos/faulty": {floor: house, may: []string{"internal/cli", "internal/node", "internal/vfs/faultfs"}},
+	"test/chaos/faulty": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "internal/vfs/faultfs"}},
 	// Tests of the examples in other languages.
-	"test/sdk": {floor: house, may: []string{"client", "client/conformance"}},
+	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance"}},
 
-	"test/projection": {floor: house},
+	"test/projection": {layer: layerTop},
 
-	"cmd/gesta": {floor: house, may: []string{"internal/cli"}},
+	"cmd/gesta": {layer: layerTop, imports: []string{"internal/cli"}},
 
-	"bench/compare": {floor: house, may: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
+	"bench/compare": {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
-	".": {floor: house, may: []string{"internal/node", "client"}},
+	".": {layer: layerTop, imports: []string{"internal/node", "client"}},
 
-	"gestatest": {floor: house, may: []string{"."}}, // an embedded node for tests
+	"gestatest": {layer: layerTop, imports: []string{"."}}, // an embedded node for tests
 
 	// Other programs import the client, so it depends on api and on nothing internal.
-	"client": {floor: house},
+	"client": {layer: layerTop},
 
 	// Test support for handler authors: unit tests and protocol conformance tests.
-	"client/entitytest":  {floor: house, may: []string{"client"}},
-	"client/conformance": {floor: house},
+	"client/entitytest":  {layer: layerTop, imports: []string{"client"}},
+	"client/conformance": {layer: layerTop},
 
-	"examples/...": {floor: house, may: []string{".", "client", "gestatest", "examples/bank/account"}},
+	"examples/...": {layer: layerTop, imports: []string{".", "client", "gestatest", "examples/bank/account"}},
 }
 
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
-var outward = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
+var connectors = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
 	"internal/source/cdc", "internal/source/backed/writer", "internal/kafka", "internal/mysql", "internal/compat"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
-var guests = map[string][]string{
+var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "internal/sim", "internal/sim/whole"},
 	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/transport", "internal/compat/...", "internal/node"},
@@ -269,7 +269,7 @@ var guests = map[string][]string{
 
 // upwardTestImports lists the packages whose tests may import from higher layers. These tests either run against the
 // whole product or run a contract test defined by the package's consumer.
-var upward = map[string][]string{
+var upwardTestImports = map[string][]string{
 	"internal/shard":         {"internal/gateway/gatewaytest"},                     // contract tests
 	"internal/router":        {"internal/gateway/gatewaytest", "internal/gateway"}, // in-memory logs and topics
 	"internal/meta":          {"internal/gateway/gatewaytest"},

@@ -14,54 +14,54 @@ const maxLines = 1000
 
 // sleepers lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
 var sleepers = map[string]string{
-	"internal/router/leads_test.go":  "its time is virtual",
-	"internal/router/submit_test.go": "its time is virtual",
+	"internal/router/leads_test.go":  "runs in virtual time",
+	"internal/router/submit_test.go": "runs in virtual time",
 }
 
 func TestNoFileIsTooLong(t *testing.T) {
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		if lines := strings.Count(s.text, "\n"); lines > maxLines && !s.generated() {
-			t.Errorf("%s has %d lines, more than %d: split it by what its parts are", s.name, lines, maxLines)
+			t.Errorf("%s has %d lines, more than %d: split it by responsibility", s.name, lines, maxLines)
 		}
 	})
 }
 
-func TestEveryPackageHasADocument(t *testing.T) {
+func TestEveryPackageHasADocComment(t *testing.T) {
 	documented := map[string]bool{}
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		if !s.test() {
 			documented[s.pkg()] = documented[s.pkg()] || s.ast.Doc != nil || s.generated()
 		}
 	})
 	for pkg, ok := range documented {
 		if !ok {
-			t.Errorf("package %s has no package comment: say what it promises, and what it does not know", pkg)
+			t.Errorf("package %s has no package comment: describe its purpose and guarantees", pkg)
 		}
 	}
 }
 
 func TestNoUnfinishedWork(t *testing.T) {
 	unfinished := regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X)\b`)
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		for i, line := range strings.Split(s.text, "\n") {
 			if found := unfinished.FindString(line); found != "" && !s.generated() {
-				t.Errorf("%s:%d: %s: do it, or write down in an issue what is missing", s.name, i+1, found)
+				t.Errorf("%s:%d: %s: finish the work or file an issue", s.name, i+1, found)
 			}
 		}
 	})
 }
 
 // TestNoGenericNames rejects file and package names that do not describe their contents.
-func TestNoEmptyNames(t *testing.T) {
+func TestNoGenericNames(t *testing.T) {
 	empty := regexp.MustCompile(`^(utils?|commons?|managers?|helpers?|misc|base)$`)
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		if s.generated() {
 			return // the name comes from a .proto file, which may belong to another product
 		}
 		file := strings.TrimSuffix(strings.TrimSuffix(path.Base(s.name), ".go"), "_test")
 		for _, word := range append(strings.Split(file, "_"), s.ast.Name.Name) {
 			if empty.MatchString(word) {
-				t.Errorf("%s: %q says nothing: name it by what it is", s.name, word)
+				t.Errorf("%s: %q is too generic; use a descriptive name", s.name, word)
 			}
 		}
 	})
@@ -69,10 +69,10 @@ func TestNoEmptyNames(t *testing.T) {
 
 // TestSkipsHaveAReason checks that every skip states a reason. Fuzz targets are exempt.
 func TestSkipsHaveAReason(t *testing.T) {
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		fuzz := fuzzTargets(s)
 		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
-			skips := f.Sel.Name == "SkipNow" || f.Sel.Name == "Skip" && s.test() && !saysWhy(c)
+			skips := f.Sel.Name == "SkipNow" || f.Sel.Name == "Skip" && s.test() && !hasReason(c)
 			if skips && !slices.ContainsFunc(fuzz, func(n ast.Node) bool { return n.Pos() <= c.Pos() && c.Pos() < n.End() }) {
 				t.Errorf("%s: a test is skipped without a reason: t.Skip(\"why\")", s.at(c.Pos()))
 			}
@@ -90,7 +90,7 @@ func fuzzTargets(s source) []ast.Node {
 	return found
 }
 
-func saysWhy(c *ast.CallExpr) bool {
+func hasReason(c *ast.CallExpr) bool {
 	if len(c.Args) == 0 {
 		return false
 	}
@@ -100,7 +100,7 @@ func saysWhy(c *ast.CallExpr) bool {
 
 func TestTestsDoNotSleep(t *testing.T) {
 	asleep := map[string]bool{}
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
 			if pkg, ok := f.X.(*ast.Ident); !ok || pkg.Name != "time" || f.Sel.Name != "Sleep" || !s.test() {
 				return
@@ -113,7 +113,7 @@ func TestTestsDoNotSleep(t *testing.T) {
 	})
 	for name := range sleepers {
 		if !asleep[name] {
-			t.Errorf("%s no longer sleeps: take it off the list", name)
+			t.Errorf("%s no longer sleeps: remove it from sleepers", name)
 		}
 	}
 }

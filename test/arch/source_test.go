@@ -49,7 +49,7 @@ var sources = sync.OnceValues(func() ([]source, error) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && path != root && leftOut(path, entry.Name()):
+		case entry.IsDir() && path != root && skipDir(path, entry.Name()):
 			return filepath.SkipDir
 		case entry.IsDir() || !strings.HasSuffix(path, ".go"):
 			return nil
@@ -61,7 +61,7 @@ var sources = sync.OnceValues(func() ([]source, error) {
 	return all, err
 })
 
-func leftOut(path, name string) bool {
+func skipDir(path, name string) bool {
 	if strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" {
 		return true
 	}
@@ -99,7 +99,7 @@ func moduleRoot() (string, error) {
 }
 
 // forEachSource runs check on each Go file of the module.
-func every(t *testing.T, check func(s source)) {
+func forEachSource(t *testing.T, check func(s source)) {
 	t.Helper()
 	all, err := sources()
 	if err != nil {

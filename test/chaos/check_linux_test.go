@@ -19,29 +19,29 @@ import (
 // check verifies the responses that clients received against the contents of every node.
 func (r *round) check() {
 	r.t.Helper()
-	byShard := r.sameEverywhere()
+	byShard := r.readAllNodes()
 	if r.t.Failed() {
 		return
 	}
-	var facts []fact
+	var events []seenEvent
 	for _, shard := range r.c.shards {
-		r.numbers(shard, byShard[shard])
-		facts = append(facts, byShard[shard]...)
+		r.checkSequence(shard, byShard[shard])
+		events = append(events, byShard[shard]...)
 	}
-	r.outcomes(facts)
-	r.linearizable(facts)
-	r.watched(byShard)
+	r.checkOutcomes(events)
+	r.checkLinearizable(events)
+	r.checkWatchers(byShard)
 	n := r.counts()
 	if n[acked] == 0 || n[conflict] == 0 {
 		r.t.Errorf("the round tested nothing: %v", n)
 	}
-	r.t.Logf("%d events;%s slowest call %v; outcomes %v", len(facts), r.told, r.slowest(), n)
+	r.t.Logf("%d events;%s slowest call %v; outcomes %v", len(events), r.summary, r.slowest(), n)
 }
 
 // readAllNodes returns the round's events by shard, and checks that all nodes have the same events.
-func (r *round) sameEverywhere() map[uint32][]fact {
+func (r *round) readAllNodes() map[uint32][]seenEvent {
 	r.t.Helper()
-	all := map[uint32][]fact{}
+	all := map[uint32][]seenEvent{}
 	for _, shard := range r.c.shards {
 		want := ""
 		for i, n := range r.c.nodes {
@@ -52,7 +52,7 @@ func (r *round) sameEverywhere() map[uint32][]fact {
 			case i == 0:
 				all[shard], want = got, digest
 			case digest != want:
-				r.t.Errorf("%s and %s hold different events in shard %d: %s", r.c.nodes[0].name, n.name, shard, firstDifference(all[shard], got))
+				r.t.Errorf("%s and %s have different events in shard %d: %s", r.c.nodes[0].name, n.name, shard, firstDifference(all[shard], got))
 			}
 		}
 	}
@@ -60,24 +60,24 @@ func (r *round) sameEverywhere() map[uint32][]fact {
 }
 
 // read returns the round's events in a shard from one node, waiting for the node to catch up if necessary.
-func (r *round) read(n *node, shard uint32) (facts []fact, digest string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), heal)
+func (r *round) read(n *node, shard uint32) (events []seenEvent, digest string, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), healTimeout)
 	defer cancel()
 	reader := r.c.dial(n.addr()).Read(ctx, client.ShardScope(shard), client.ReadOptions{From: strconv.FormatUint(r.first[shard], 10), Follow: true})
 	defer reader.Close()
 	sum := sha256.New()
-	for len(facts) == 0 || facts[len(facts)-1].offset < r.last[shard] {
+	for len(events) == 0 || events[len(events)-1].offset < r.last[shard] {
 		e, err := reader.Next()
 		if err != nil {
-			return nil, "", fmt.Errorf("after %d events: %w", len(facts), err)
+			return nil, "", fmt.Errorf("after %d events: %w", len(events), err)
 		}
-		facts = append(facts, factOf(shard, e))
+		events = append(events, toSeenEvent(shard, e))
 		fmt.Fprintf(sum, "%+v\n", *e)
 	}
-	return facts, hex.EncodeToString(sum.Sum(nil)), nil
+	return events, hex.EncodeToString(sum.Sum(nil)), nil
 }
 
-func firstDifference(a, b []fact) string {
+func firstDifference(a, b []seenEvent) string {
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
 			return fmt.Sprintf("%+v and %+v", a[i], b[i])
@@ -87,70 +87,70 @@ func firstDifference(a, b []fact) string {
 }
 
 // checkSequence checks that a shard's offsets and revisions have no gaps and that recorded times never decrease.
-func (r *round) numbers(shard uint32, facts []fact) {
+func (r *round) checkSequence(shard uint32, events []seenEvent) {
 	r.t.Helper()
 	revisions := map[string]uint64{}
-	for i, f := range facts {
+	for i, f := range events {
 		if due := r.first[shard] + uint64(i); f.offset != due {
-			r.t.Errorf("event %s has offset %d in shard %d, %d was due", f.id, f.offset, shard, due)
+			r.t.Errorf("event %s has offset %d in shard %d, want %d", f.id, f.offset, shard, due)
 			return
 		}
-		if i > 0 && f.recorded.Before(facts[i-1].recorded) {
-			r.t.Errorf("event %s is recorded at %v, the one before it in shard %d at %v", f.id, f.recorded, shard, facts[i-1].recorded)
+		if i > 0 && f.recorded.Before(events[i-1].recorded) {
+			r.t.Errorf("event %s is recorded at %v, the one before it in shard %d at %v", f.id, f.recorded, shard, events[i-1].recorded)
 			return
 		}
 		if !strings.HasPrefix(f.key, r.id("")) {
 			continue // the stream is not specific to this round
 		}
 		if revisions[f.key]++; f.revision != revisions[f.key] {
-			r.t.Errorf("event %s has revision %d of %s, %d was due", f.id, f.revision, f.key, revisions[f.key])
+			r.t.Errorf("event %s has revision %d of %s, want %d", f.id, f.revision, f.key, revisions[f.key])
 			return
 		}
 	}
 }
 
 // checkOutcomes checks the outcome of every operation against the log.
-func (r *round) outcomes(facts []fact) {
+func (r *round) checkOutcomes(events []seenEvent) {
 	r.t.Helper()
-	byID := map[string]fact{}
-	for _, f := range facts {
+	byID := map[string]seenEvent{}
+	for _, f := range events {
 		if was, twice := byID[f.id]; twice {
-			r.t.Errorf("event %s is there twice, at offsets %d and %d", f.id, was.offset, f.offset)
+			r.t.Errorf("event %s is stored twice, at offsets %d and %d", f.id, was.offset, f.offset)
 		}
 		byID[f.id] = f
 	}
 	for _, o := range r.history {
-		if o.foreign() {
+		if o.unexpectedError() {
 			r.t.Errorf("writer %d, at %v: %v", o.writer, o.returned, o.err)
 		}
-		if err := o.holds(byID); err != nil {
+		if err := o.verify(byID); err != nil {
 			r.t.Errorf("writer %d, from %v to %v, %d tries: %v", o.writer, o.invoked, o.returned, o.tries, err)
 		}
 	}
 }
 
 // verify returns an error if the log contradicts the response that the writer received.
-func (o *op) holds(byID map[string]fact) error {
-	there, ids := 0, 0
+func (o *op) verify(byID map[string]seenEvent) error {
+	stored, ids := 0, 0
 	for i, p := range o.parts {
 		for k, id := range p.ids {
 			ids++
 			f, ok := byID[id]
 			if ok {
-				there++
+				stored++
 			}
 			switch {
 			case o.outcome == acked && !ok:
-				return fmt.Errorf("%s was acknowledged as %+v and is lost", id, o.results[i])
+				return fmt.Errorf("%s was acknowledged as %+v but is lost", id, o.results[i])
 			case o.outcome == acked && (f.topic != p.topic || f.key != p.key || f.revision != o.results[i].FirstRevision+uint64(k) || f.offset != o.results[i].FirstOffset+uint64(k)):
-				return fmt.Errorf("%s was acknowledged as %+v and is %+v", id, o.results[i], f)
+				return fmt.Errorf("%s was acknowledged as %+v but is stored as %+v", id, o.results[i], f)
 			case (o.outcome == conflict || o.outcome == refused) && ok:
-				return fmt.Errorf("the answer was %s (revision %d of %s, wanted %v; %v), and %s is there: %+v", o.outcome, o.actual, o.key, p.expect, o.err, id, f)
+				return fmt.Errorf("the outcome was %s (revision %d of %s, expected %v; %v), but %s is stored: %+v", o.outcome, o.actual, o.key, p.expect, o.err, id, f)
 			}
 		}
 	}
-	if there != 0 && there != ids {
-		return fmt.Errorf("%d of %d events of one commit are there: %+v", there, ids, o.parts)
+	if stored != 0 && stored != ids {
+		return fmt.Errorf("%d of %d events of one commit are stored: %+v", stored, ids, o.parts)
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func met(e client.Expect, at uint64) bool {
 }
 
 // streamModel is the sequential specification of a stream: a revision that only appends advance.
-var stream = porcupine.Model{
+var streamModel = porcupine.Model{
 	Init: func() any { return uint64(0) },
 	Step: func(state, input, _ any) (bool, any) {
 		at, s := state.(uint64), input.(step)
@@ -193,24 +193,24 @@ var stream = porcupine.Model{
 }
 
 // checkLinearizable checks that the operations on each stream are linearizable.
-func (r *round) linearizable(facts []fact) {
+func (r *round) checkLinearizable(events []seenEvent) {
 	r.t.Helper()
-	at := map[string]fact{}
-	for _, f := range facts {
+	at := map[string]seenEvent{}
+	for _, f := range events {
 		at[f.id] = f
 	}
 	byKey := map[string][]porcupine.Operation{}
 	for _, o := range r.history {
 		for key, s := range o.steps(at) {
 			end := int64(o.returned)
-			if o.outcome == open {
+			if o.outcome == unknown {
 				end = math.MaxInt64
 			}
 			byKey[key] = append(byKey[key], porcupine.Operation{ClientId: o.writer, Input: s, Call: int64(o.invoked), Return: end})
 		}
 	}
 	for key, ops := range byKey {
-		if got := porcupine.CheckOperationsTimeout(stream, ops, 20*time.Second); got != porcupine.Ok {
+		if got := porcupine.CheckOperationsTimeout(streamModel, ops, 20*time.Second); got != porcupine.Ok {
 			r.t.Errorf("stream %s is not linearizable (%v) over %d operations: %s", key, got, len(ops), suspects(ops))
 		}
 	}
@@ -218,7 +218,7 @@ func (r *round) linearizable(facts []fact) {
 
 // steps returns the operation's step for each stream. An append with an unknown outcome counts as written if it is in
 // the log.
-func (o *op) steps(at map[string]fact) map[string]step {
+func (o *op) steps(at map[string]seenEvent) map[string]step {
 	steps := map[string]step{}
 	switch {
 	case o.read:
@@ -266,34 +266,34 @@ func suspects(ops []porcupine.Operation) string {
 }
 
 // checkWatchers checks the events seen by the readers that followed the log during the round.
-func (r *round) watched(all map[uint32][]fact) {
+func (r *round) checkWatchers(all map[uint32][]seenEvent) {
 	r.t.Helper()
-	end, tick := time.Now().Add(heal), time.NewTicker(5*time.Millisecond)
+	end, tick := time.Now().Add(healTimeout), time.NewTicker(5*time.Millisecond)
 	defer tick.Stop()
 	for _, w := range r.watchers {
-		for wanted := w.wanted(all); w.misses(r, wanted) != 0 && time.Now().Before(end); {
+		for wanted := w.wanted(all); w.laggingShard(r, wanted) != 0 && time.Now().Before(end); {
 			<-tick.C
 		}
 	}
 	r.unwatch()
 	r.watching.Wait()
 	for _, w := range r.watchers {
-		for shard, facts := range w.wanted(all) {
-			seen := w.facts[shard]
+		for shard, events := range w.wanted(all) {
+			seen := w.events[shard]
 			switch {
-			case w.wrong != nil && len(seen) < len(facts):
-				r.t.Errorf("reader of %s: %v", w.name, w.wrong)
-			case len(seen) < len(facts):
-				r.t.Errorf("reader of %s has %d of %d events of shard %d, %v after everything was well again", w.name, len(seen), len(facts), shard, heal)
-			case !slices.Equal(seen[:len(facts)], facts):
-				r.t.Errorf("reader of %s saw what is not there: %s", w.name, firstDifference(seen, facts))
+			case w.err != nil && len(seen) < len(events):
+				r.t.Errorf("reader of %s: %v", w.name, w.err)
+			case len(seen) < len(events):
+				r.t.Errorf("reader of %s has %d of %d events of shard %d, %v after the fault was removed", w.name, len(seen), len(events), shard, healTimeout)
+			case !slices.Equal(seen[:len(events)], events):
+				r.t.Errorf("reader of %s saw events that differ from the log: %s", w.name, firstDifference(seen, events))
 			}
 		}
 	}
 }
 
 // checkDataDirs stops every node and runs gesta check on its data directory.
-func (c *cluster) sound() {
+func (c *cluster) checkDataDirs() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		n.stop()

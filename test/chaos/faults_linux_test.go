@@ -21,73 +21,73 @@ func (n *node) socket() string { return filepath.Join(filepath.Dir(n.data), n.na
 func (n *node) fault(format string, values ...any) {
 	n.t.Helper()
 	line := fmt.Sprintf(format, values...)
-	n.story.tell("%s: %s", n.name, line)
+	n.timeline.logf("%s: %s", n.name, line)
 	conn, err := net.DialTimeout("unix", n.socket(), time.Second)
 	if err != nil {
-		n.t.Errorf("%s cannot be told %q: %v", n.name, line, err)
+		n.t.Errorf("cannot send to %s the command %q: %v", n.name, line, err)
 		return
 	}
 	defer conn.Close()
 	fmt.Fprintln(conn, line)
-	if said, err := bufio.NewReader(conn).ReadString('\n'); err != nil || said != "ok\n" {
-		n.t.Errorf("%s was told %q: %s %v", n.name, line, strings.TrimSpace(said), err)
+	if reply, err := bufio.NewReader(conn).ReadString('\n'); err != nil || reply != "ok\n" {
+		n.t.Errorf("%s rejected %q: %s %v", n.name, line, strings.TrimSpace(reply), err)
 	}
 }
 
 // faults are the scenarios that require the faulty binary.
-var faults = []event{
-	{name: "the leader's disk is slow", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.leader(), 300*time.Millisecond) }},
-	{name: "a follower's disk is slow", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.follower(), 300*time.Millisecond) }},
-	{name: "the leader's disk hangs", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.leader(), 5*time.Second) }},
-	{name: "a follower's disk hangs", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slow(r.c.follower(), 5*time.Second) }},
-	{name: "the leader cannot sync", bar: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.leader(), 1) }},
-	{name: "a follower cannot sync", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.follower(), 1) }},
-	{name: "the leader cannot sync its meta group", bar: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.unsynced(r.c.leader(), 0) }},
-	{name: "the leader's clock is an hour ahead", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock 1h") }},
-	{name: "the leader's clock is ten minutes behind", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock -10m") }},
-	{name: "a follower's clock is an hour ahead", bar: 2 * time.Second, do: func(r *round, _ *rand.Rand) {
+var faults = []scenario{
+	{name: "the leader's disk is slow", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.leader(), 300*time.Millisecond) }},
+	{name: "a follower's disk is slow", maxDowntime: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.follower(), 300*time.Millisecond) }},
+	{name: "the leader's disk hangs", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.leader(), 5*time.Second) }},
+	{name: "a follower's disk hangs", maxDowntime: 2 * time.Second, do: func(r *round, _ *rand.Rand) { r.slowDisk(r.c.follower(), 5*time.Second) }},
+	{name: "the leader cannot sync", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.leader(), 1) }},
+	{name: "a follower cannot sync", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.follower(), 1) }},
+	{name: "the leader cannot sync its meta group", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) { r.failSync(r.c.leader(), 0) }},
+	{name: "the leader's clock is an hour ahead", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock 1h") }},
+	{name: "the leader's clock is ten minutes behind", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "clock -10m") }},
+	{name: "a follower's clock is an hour ahead", maxDowntime: 2 * time.Second, do: func(r *round, _ *rand.Rand) {
 		n, led := r.c.follower(), r.c.leader()
 		n.fault("clock 1h")
-		pass(r.span())
+		runFor(r.faultDuration())
 		if r.c.leader() != led {
-			r.t.Errorf("%s does not lead any more, although its clock is right", led.name)
+			r.t.Errorf("%s lost leadership although its clock is correct", led.name)
 		}
 		n.fault("clock 0s")
 	}},
-	{name: "the leader's clock drifts", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "drift 900000") }},
+	{name: "the leader's clock drifts", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.wrongClock(r.c.leader(), "drift 900000") }},
 }
 
 // slowDisk delays every sync on a node for the duration of the fault.
-func (r *round) slow(n *node, by time.Duration) {
+func (r *round) slowDisk(n *node, by time.Duration) {
 	n.fault("delay sync * %v", by)
 	n.fault("delay syncdir * %v", by)
-	pass(r.span())
+	runFor(r.faultDuration())
 	n.fault("heal")
 }
 
 // failSync fails one sync of a Raft group on a node, checks that the node reports the group as stopped, and restarts
 // the node. Group 0 is the meta group, which writes only when the metadata changes.
-func (r *round) unsynced(n *node, group uint32) {
-	folder, stopped := "shards/0001", "shard 1 stopped"
+func (r *round) failSync(n *node, group uint32) {
+	dir, stopped := "shards/0001", "shard 1 stopped"
 	if group == 0 {
-		folder, stopped = "meta", "meta group stopped"
+		dir, stopped = "meta", "meta group stopped"
 	}
-	n.fault("fail sync %s/%s/* EIO 1", n.data, folder)
+	n.fault("fail sync %s/%s/* EIO 1", n.data, dir)
 	if group == 0 {
-		r.changed("change the meta group's state", func(ctx context.Context) error { return r.all.DrainNode(ctx, n.name, false) })
+		r.applyChange("change the meta group's state", func(ctx context.Context) error { return r.all.DrainNode(ctx, n.name, false) })
 	}
-	r.eventually(n.name+" tells that "+stopped, func() error {
+	r.eventually(n.name+" reports: "+stopped, func() error {
 		status, body, err := n.get("/ready")
 		if err != nil {
 			return err
 		}
 		if status == 200 || !strings.Contains(body, stopped) {
-			return fmt.Errorf("it says %d: %s", status, body)
+			return fmt.Errorf("status %d: %s", status, body)
 		}
 		return nil
 	})
-	r.eventually("the others tell that it stopped on "+n.name, func() error { return r.c.told(n, group) })
-	r.until(200, "without the replica of "+n.name)
+	r.eventually("other nodes report the stopped replica on "+n.name, func() error { return r.c.reportsStopped(n, group) })
+	r.awaitAppends(200, "without the replica of "+n.name)
 	n.stop()
 	r.c.start(n)
 }
@@ -96,19 +96,19 @@ func (r *round) unsynced(n *node, group uint32) {
 func (r *round) wrongClock(n *node, how string) {
 	n.fault("%s", how)
 	began := time.Now()
-	r.eventually(n.name+" leads nothing with its wrong clock", func() error {
+	r.eventually(n.name+" gives up leadership because of its clock", func() error {
 		if leader := r.c.leader(); leader == n {
 			return fmt.Errorf("%s leads", n.name)
 		}
 		return nil
 	})
-	r.told += fmt.Sprintf(" handed over in %v;", time.Since(began).Round(time.Millisecond))
-	r.until(200, "while the clock is wrong")
+	r.summary += fmt.Sprintf(" handed over in %v;", time.Since(began).Round(time.Millisecond))
+	r.awaitAppends(200, "while the clock is wrong")
 	n.fault("clock 0s")
 }
 
 // reportsStopped returns an error unless another node reports that n's replica of a group has stopped.
-func (c *cluster) told(n *node, group uint32) error {
+func (c *cluster) reportsStopped(n *node, group uint32) error {
 	other := c.nodes[(slices.Index(c.nodes, n)+1)%len(c.nodes)]
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -127,7 +127,7 @@ func (c *cluster) told(n *node, group uint32) error {
 				return nil
 			}
 		}
-		return fmt.Errorf("%s says: %+v", other.name, m)
+		return fmt.Errorf("%s reports: %+v", other.name, m)
 	}
 	return err
 }

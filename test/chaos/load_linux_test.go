@@ -15,7 +15,7 @@ import (
 )
 
 // The workload uses one topic on each shard and, if there are several shards, one topic partitioned across them.
-const partedTopic = "parted"
+const partitionedTopic = "parted"
 
 func topicOn(shard uint32) string { return fmt.Sprint("hostile", shard) }
 
@@ -24,7 +24,7 @@ func (c *cluster) topics() (all []string) {
 		all = append(all, topicOn(s))
 	}
 	if len(c.shards) > 1 {
-		all = append(all, partedTopic)
+		all = append(all, partitionedTopic)
 	}
 	return all
 }
@@ -36,8 +36,8 @@ const (
 	// for two cores.
 	pace = 4 * time.Millisecond
 	// longTimeout is a writer's timeout for one attempt. One writer uses shortTimeout, to produce unknown outcomes.
-	patient = 10 * time.Second
-	hasty   = 60 * time.Millisecond
+	longTimeout  = 10 * time.Second
+	shortTimeout = 60 * time.Millisecond
 	// attempts is the maximum number of attempts, with the same event IDs, while the outcome is unknown.
 	attempts = 3
 )
@@ -52,11 +52,11 @@ type round struct {
 	last   map[uint32]uint64 // offset of the round's last event, by shard
 	all    *client.Client
 
-	mu       sync.Mutex
-	history  []*op
-	heads    map[string]uint64 // most recently observed revision of each stream
-	acks     []time.Duration   // when appends to shard 1 were acknowledged
-	patients []*op             // operations of writers with all addresses and the long timeout
+	mu         sync.Mutex
+	history    []*op
+	heads      map[string]uint64 // most recently observed revision of each stream
+	acks       []time.Duration   // when appends to shard 1 were acknowledged
+	typicalOps []*op             // operations of writers with all addresses and the long timeout
 
 	counted  atomic.Int64 // len(acks)
 	writing  sync.WaitGroup
@@ -64,8 +64,8 @@ type round struct {
 	watching sync.WaitGroup
 	watchers []*watcher
 	unwatch  context.CancelFunc
-	told     string        // the round's measurements, for the test log
-	lasts    time.Duration // minimum duration of the fault
+	summary  string        // the round's measurements, for the test log
+	duration time.Duration // minimum duration of the fault
 }
 
 var rounds atomic.Int64
@@ -78,9 +78,9 @@ func (c *cluster) begin(t *testing.T) *round {
 	r.skip()
 	r.first = r.mark("begin")
 	r.begun = time.Now()
-	c.story.begin(r.begun)
+	c.timeline.begin(r.begun)
 	for number := range writers {
-		cl, wait := r.all, patient
+		cl, wait := r.all, longTimeout
 		switch {
 		case number%3 == 1: // has the address of one node only
 			cl = c.dial(c.nodes[number/3].addr())
@@ -88,7 +88,7 @@ func (c *cluster) begin(t *testing.T) *round {
 			cl = c.dial(c.addrs(number / 3)...)
 		}
 		if number == writers-2 {
-			wait = hasty
+			wait = shortTimeout
 		}
 		r.writing.Go(func() { r.write(number, cl, wait) })
 	}
@@ -104,14 +104,14 @@ func (c *cluster) begin(t *testing.T) *round {
 	if len(c.shards) > 1 {
 		r.watch(ctx, "any node", 0, c.addrs(2)...)
 	}
-	r.until(200, "before anything happens")
+	r.awaitAppends(200, "before the fault")
 	return r
 }
 
 // mark appends a marker event to each shard and returns the offsets.
 func (r *round) mark(what string) map[uint32]uint64 {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), ready)
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
 	at := map[uint32]uint64{}
 	for _, shard := range r.c.shards {
@@ -130,37 +130,37 @@ func (r *round) skip() {
 	if len(r.c.shards) < 2 {
 		return
 	}
-	reader := r.all.Read(r.t.Context(), client.TopicScope(partedTopic), client.ReadOptions{From: r.c.parted})
+	reader := r.all.Read(r.t.Context(), client.TopicScope(partitionedTopic), client.ReadOptions{From: r.c.partitionedPos})
 	defer reader.Close()
 	for _, err := range reader.All() {
 		if err != nil {
-			r.t.Fatalf("read %s: %v", partedTopic, err)
+			r.t.Fatalf("read %s: %v", partitionedTopic, err)
 		}
 	}
 	if token := reader.Position(); token != "" {
-		r.c.parted = "pos:" + token
+		r.c.partitionedPos = "pos:" + token
 	}
 }
 
 func (r *round) id(rest string) string { return fmt.Sprintf("r%d-%s", r.number, rest) }
 
 // awaitAppends waits until the given number of further appends to shard 1 have been acknowledged.
-func (r *round) until(more int64, when string) {
+func (r *round) awaitAppends(more int64, when string) {
 	r.t.Helper()
 	goal, tick := r.counted.Load()+more, time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	end := time.After(ready)
+	end := time.After(readyTimeout)
 	for r.counted.Load() < goal {
 		select {
 		case <-tick.C:
 		case <-end:
-			r.t.Fatalf("%s: not %d more appends within %v", when, more, ready)
+			r.t.Fatalf("%s: fewer than %d appends within %v", when, more, readyTimeout)
 		}
 	}
 }
 
 // isTypicalWriter reports whether a writer has all node addresses and uses the long timeout, like a real application.
-func knowsAll(number int) bool { return number%3 != 1 && number != writers-2 }
+func isTypicalWriter(number int) bool { return number%3 != 1 && number != writers-2 }
 
 func (r *round) write(number int, c *client.Client, wait time.Duration) {
 	rng := rand.New(rand.NewPCG(uint64(r.number), uint64(number)))
@@ -172,20 +172,20 @@ func (r *round) write(number int, c *client.Client, wait time.Duration) {
 			return
 		case <-rest.C:
 		}
-		o := r.invent(rng, number, sequence)
+		o := r.randomOp(rng, number, sequence)
 		o.invoked = time.Since(r.begun)
 		r.perform(c, o, wait)
 		o.returned = time.Since(r.begun)
-		r.note(o)
+		r.record(o)
 	}
 }
 
-func (r *round) note(o *op) {
+func (r *round) record(o *op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.history = append(r.history, o)
-	if knowsAll(o.writer) {
-		r.patients = append(r.patients, o)
+	if isTypicalWriter(o.writer) {
+		r.typicalOps = append(r.typicalOps, o)
 	}
 	if o.outcome == conflict || o.read && o.outcome == acked {
 		r.heads[o.key] = o.actual
@@ -207,21 +207,21 @@ func (r *round) finish() {
 	r.t.Helper()
 	healed := time.Now()
 	for _, n := range r.c.nodes {
-		ctx, cancel := context.WithTimeout(context.Background(), ready)
+		ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 		_, err := r.c.dial(n.addr()).Append(ctx, client.Append{Topic: topicOn(1), Key: "marks", Events: []client.Event{{ID: r.id("healed-" + n.name), Type: "Healed"}}})
 		cancel()
-		if took := time.Since(healed); err != nil || took > heal {
-			r.t.Errorf("%s took an append %v after everything was well again: %v", n.name, took, err)
+		if took := time.Since(healed); err != nil || took > healTimeout {
+			r.t.Errorf("append through %s returned %v after the fault was removed: %v", n.name, took, err)
 		}
 	}
-	r.told += fmt.Sprintf(" healed in %v;", time.Since(healed).Round(time.Millisecond))
+	r.summary += fmt.Sprintf(" healed in %v;", time.Since(healed).Round(time.Millisecond))
 	close(r.stop)
 	r.writing.Wait()
 	r.last = r.mark("end")
 }
 
 // longestGap returns the longest time between from and to without an acknowledged append to shard 1.
-func (r *round) longest(from, to time.Duration) (gap time.Duration) {
+func (r *round) longestGap(from, to time.Duration) (gap time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before := from
@@ -242,7 +242,7 @@ func (r *round) worst() *op {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	worst := &op{}
-	for _, o := range r.patients {
+	for _, o := range r.typicalOps {
 		if o.returned-o.invoked > worst.returned-worst.invoked {
 			worst = o
 		}
@@ -252,13 +252,13 @@ func (r *round) worst() *op {
 
 // longestWait returns the longest time that a client with all node addresses waited for a response or for the next
 // event.
-func (r *round) waited() time.Duration {
+func (r *round) longestWait() time.Duration {
 	worst := r.worst()
 	took := worst.returned - worst.invoked
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, w := range r.watchers {
-		if w.free {
+		if w.allAddrs {
 			took = max(took, w.longest)
 		}
 	}
@@ -286,19 +286,19 @@ func (r *round) counts() map[outcome]int {
 }
 
 // maxProblems limits the number of operations printed for a failed round.
-const mostTroubles = 60
+const maxProblems = 60
 
 // problems lists the most recent operations that were slow, were rejected or have an unknown outcome.
-func (r *round) troubles() string {
+func (r *round) problems() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var lines []string
 	for _, o := range r.history {
-		if o.outcome == open || o.outcome == refused || o.returned-o.invoked > time.Second {
+		if o.outcome == unknown || o.outcome == refused || o.returned-o.invoked > time.Second {
 			lines = append(lines, o.String())
 		}
 	}
-	return strings.Join(lines[max(0, len(lines)-mostTroubles):], "\n")
+	return strings.Join(lines[max(0, len(lines)-maxProblems):], "\n")
 }
 
 func (o *op) String() string {
@@ -309,9 +309,9 @@ func (o *op) String() string {
 			what += fmt.Sprintf(" %d to %s expecting %v", len(p.ids), p.key, p.expect)
 		}
 	}
-	said := fmt.Sprintf("%9s to %9s  writer %d %s: %s", o.invoked.Round(time.Millisecond), o.returned.Round(time.Millisecond), o.writer, what, o.outcome)
+	text := fmt.Sprintf("%9s to %9s  writer %d %s: %s", o.invoked.Round(time.Millisecond), o.returned.Round(time.Millisecond), o.writer, what, o.outcome)
 	if o.err != nil {
-		said += ": " + o.err.Error()
+		text += ": " + o.err.Error()
 	}
-	return said
+	return text
 }

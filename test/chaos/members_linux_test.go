@@ -13,20 +13,20 @@ import (
 )
 
 // changes are the scenarios in which an operator reconfigures a running cluster.
-var changes = []event{
-	{name: "a node joins and takes the place of the leader's", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaced(r.c.leader()) }},
-	{name: "a node joins and takes the place of a follower's", bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaced(r.c.follower()) }},
-	{name: "the leadership is moved and a node drained", spotless: true, bar: 4 * time.Second, do: func(r *round, _ *rand.Rand) {
+var changes = []scenario{
+	{name: "replace the leader's node", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaceNode(r.c.leader()) }},
+	{name: "replace a follower's node", maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) { r.replaceNode(r.c.follower()) }},
+	{name: "transfer leadership and drain a node", noFailures: true, maxDowntime: 4 * time.Second, do: func(r *round, _ *rand.Rand) {
 		to := r.c.leader()
 		if len(r.c.shards) == 1 { // with several shards, the leader balancer would undo the transfer
 			to = r.c.follower()
-			r.changed("move shard 1 to "+to.name, func(ctx context.Context) error { return r.all.TransferShard(ctx, 1, to.name) })
+			r.applyChange("move shard 1 to "+to.name, func(ctx context.Context) error { return r.all.TransferShard(ctx, 1, to.name) })
 			r.eventually(to.name+" leads", r.leads(to, true))
 		}
-		r.changed("drain "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, true) })
-		r.eventually(to.name+" leads nothing", r.leads(to, false))
-		r.until(100, "while "+to.name+" is drained")
-		r.changed("end the draining of "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, false) })
+		r.applyChange("drain "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, true) })
+		r.eventually(to.name+" gives up leadership", r.leads(to, false))
+		r.awaitAppends(100, "while "+to.name+" is drained")
+		r.applyChange("undrain "+to.name, func(ctx context.Context) error { return r.all.DrainNode(ctx, to.name, false) })
 	}},
 }
 
@@ -40,33 +40,33 @@ func (r *round) leads(n *node, does bool) func() error {
 }
 
 // applyChange performs a cluster change, retrying until it succeeds.
-func (r *round) changed(what string, change func(context.Context) error) {
+func (r *round) applyChange(what string, change func(context.Context) error) {
 	r.t.Helper()
-	r.c.story.tell("%s", what)
+	r.c.timeline.logf("%s", what)
 	r.eventually(what, func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), heal/2)
+		ctx, cancel := context.WithTimeout(context.Background(), healTimeout/2)
 		defer cancel()
 		return change(ctx)
 	})
 }
 
 // replaceNode joins the spare node and removes out. It then wipes out's data directory and makes out the spare node.
-func (r *round) replaced(out *node) {
+func (r *round) replaceNode(out *node) {
 	c, in := r.c, r.c.spare
 	var peers []string
 	for _, n := range c.nodes {
 		peers = append(peers, fmt.Sprintf("%s:%d", n.ip, peerPort))
 	}
-	in.begins = []string{"--join", strings.Join(peers, ",")}
+	in.joinFlags = []string{"--join", strings.Join(peers, ",")}
 	c.start(in)
-	r.until(50, in.name+" has joined")
-	r.changed("remove "+out.name, func(ctx context.Context) error {
+	r.awaitAppends(50, in.name+" has joined")
+	r.applyChange("remove "+out.name, func(ctx context.Context) error {
 		if err := r.all.RemoveNode(ctx, out.name); client.CodeOf(err) != client.CodeNotFound {
 			return err
 		}
 		return nil
 	})
-	const leaves = heal + 15*time.Second // includes the grace period for in-flight requests
+	const leaves = healTimeout + 15*time.Second // includes the grace period for in-flight requests
 	select {
 	case <-out.done:
 	case <-time.After(leaves):
@@ -80,11 +80,11 @@ func (r *round) replaced(out *node) {
 		r.t.Error(err)
 	}
 	c.nodes[slices.Index(c.nodes, out)], c.spare = in, out
-	r.eventually("every node has its replicas", r.whole)
+	r.eventually("every node has its replicas", r.fullyReplicated)
 }
 
 // fullyReplicated returns an error unless every node is a caught-up voter in every shard.
-func (r *round) whole() error {
+func (r *round) fullyReplicated() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	s, err := r.all.Cluster(ctx)

@@ -29,8 +29,8 @@ const (
 // readyTimeout is how long a node may take to become ready on a busy machine. healTimeout is how long a cluster may
 // take to recover after a fault is removed.
 const (
-	ready = 2 * time.Minute
-	heal  = 10 * time.Second
+	readyTimeout = 2 * time.Minute
+	healTimeout  = 10 * time.Second
 )
 
 // binary returns the path of "gesta", or of "faulty", which is the same program with a disk and a clock that can be made
@@ -42,18 +42,18 @@ func binary(t *testing.T, name string) string {
 
 // node holds a node's namespaces, address and data directory, which persist across restarts of its process.
 type node struct {
-	t      *testing.T
-	number int
-	name   string
-	ip     string
-	holder int // ID of the process that keeps the namespaces alive
-	data   string
-	flags  []string
-	begins []string // flags for bootstrapping or joining the cluster
-	log    lines
-	story  *story
-	keys   *keyring
-	faulty bool
+	t         *testing.T
+	number    int
+	name      string
+	ip        string
+	holder    int // ID of the process that keeps the namespaces alive
+	data      string
+	flags     []string
+	joinFlags []string // flags for bootstrapping or joining the cluster
+	log       logBuffer
+	timeline  *timeline
+	keys      *keyring
+	faulty    bool
 
 	cmd  *exec.Cmd
 	done chan struct{}
@@ -61,19 +61,19 @@ type node struct {
 }
 
 // logBuffer is a log that is safe for concurrent use.
-type lines struct {
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (l *lines) add(s string) {
+func (l *logBuffer) add(s string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.text.WriteString(s)
 	l.text.WriteByte('\n')
 }
 
-func (l *lines) tail(n int) string {
+func (l *logBuffer) tail(n int) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.text.String()
@@ -82,7 +82,7 @@ func (l *lines) tail(n int) string {
 
 // holdNamespaces starts a process that keeps new namespaces alive until the test ends or the test process exits. It
 // returns the process ID.
-func hold(t *testing.T) int {
+func holdNamespaces(t *testing.T) int {
 	t.Helper()
 	cmd := exec.Command("unshare", "--net", "--mount", "--propagation", "private", "sh", "-c", "echo here; exec cat >/dev/null")
 	in, err := cmd.StdinPipe()
@@ -112,14 +112,14 @@ func (n *node) within(name string, args ...string) *exec.Cmd {
 func (n *node) launch() {
 	n.t.Helper()
 	n.log.add("--- started")
-	n.story.tell("%s is started", n.name)
+	n.timeline.logf("%s is started", n.name)
 	program := "gesta"
 	if n.faulty {
 		program = "faulty"
 	}
 	args := []string{"serve", "--data", n.data, "--node-id", n.name, "--log-format", "json",
 		"--grpc", fmt.Sprint(n.ip, ":", grpcPort), "--http", fmt.Sprint(n.ip, ":", httpPort), "--peer-listen", fmt.Sprint(n.ip, ":", peerPort)}
-	args = append(append(append(args, n.begins...), n.keys.flags()...), n.flags...)
+	args = append(append(append(args, n.joinFlags...), n.keys.flags()...), n.flags...)
 	n.cmd = n.within(binary(n.t, program), args...)
 	if n.faulty {
 		_ = os.Remove(n.socket())
@@ -142,11 +142,11 @@ func (n *node) follow(cmd *exec.Cmd, out io.Reader, done, up chan struct{}) {
 	defer close(done)
 	in := bufio.NewScanner(out)
 	in.Buffer(nil, 1<<20)
-	said := false
+	signaled := false
 	for in.Scan() {
 		var line struct{ Msg string }
-		if json.Unmarshal(in.Bytes(), &line) == nil && line.Msg == "ready" && !said {
-			said = true
+		if json.Unmarshal(in.Bytes(), &line) == nil && line.Msg == "ready" && !signaled {
+			signaled = true
 			close(up)
 		}
 		n.log.add(in.Text())
@@ -165,13 +165,13 @@ func (c *cluster) start(nodes ...*node) {
 		case <-n.up:
 		case <-n.done:
 			c.t.Fatalf("%s ended:\n%s", n.name, n.log.tail(4000))
-		case <-time.After(ready):
-			c.t.Fatalf("%s is not ready after %v:\n%s", n.name, ready, n.log.tail(4000))
+		case <-time.After(readyTimeout):
+			c.t.Fatalf("%s is not ready after %v:\n%s", n.name, readyTimeout, n.log.tail(4000))
 		}
 	}
 }
 
-func (n *node) runs() bool {
+func (n *node) running() bool {
 	if n.done == nil {
 		return false
 	}
@@ -186,9 +186,9 @@ func (n *node) runs() bool {
 // signal sends a signal to the node's process if it is running.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
-	if n.runs() {
-		n.story.tell("%s gets %v", n.name, s)
-		if err := n.cmd.Process.Signal(s); err != nil && n.runs() {
+	if n.running() {
+		n.timeline.logf("%s gets %v", n.name, s)
+		if err := n.cmd.Process.Signal(s); err != nil && n.running() {
 			n.t.Errorf("signal %v to %s: %v", s, n.name, err)
 		}
 	}
@@ -197,7 +197,7 @@ func (n *node) signal(s syscall.Signal) {
 // kill sends SIGKILL and waits for the node to exit.
 func (n *node) kill() {
 	n.t.Helper()
-	if n.runs() {
+	if n.running() {
 		n.signal(syscall.SIGKILL)
 		<-n.done
 	}
@@ -206,13 +206,13 @@ func (n *node) kill() {
 // stop shuts the node down gracefully.
 func (n *node) stop() {
 	n.t.Helper()
-	if !n.runs() {
+	if !n.running() {
 		return
 	}
 	n.signal(syscall.SIGTERM)
 	select {
 	case <-n.done:
-	case <-time.After(ready):
+	case <-time.After(readyTimeout):
 		n.t.Errorf("%s does not stop:\n%s", n.name, n.log.tail(4000))
 		n.kill()
 	}
@@ -283,13 +283,13 @@ func (n *node) gauge(name string) (v float64, ok bool) {
 // leader waits for a node to report that it leads shard 1. If several do, it returns the one with the highest term.
 func (c *cluster) leader() *node {
 	c.t.Helper()
-	for end := time.Now().Add(heal); time.Now().Before(end); {
+	for end := time.Now().Add(healTimeout); time.Now().Before(end); {
 		var best *node
-		most := 0.0
+		maxTerm := 0.0
 		for _, n := range c.nodes {
 			if leads, ok := n.gauge("gesta_shard_leader"); ok && leads == 1 {
-				if term, _ := n.gauge("gesta_shard_term"); term > most {
-					best, most = n, term
+				if term, _ := n.gauge("gesta_shard_term"); term > maxTerm {
+					best, maxTerm = n, term
 				}
 			}
 		}
@@ -297,7 +297,7 @@ func (c *cluster) leader() *node {
 			return best
 		}
 	}
-	c.t.Fatalf("no node leads shard 1 after %v", heal)
+	c.t.Fatalf("no node leads shard 1 after %v", healTimeout)
 	return nil
 }
 

@@ -4,6 +4,6 @@ package chaos
 
 import "testing"
 
-func TestHostile(t *testing.T) {
-	t.Skip("SKIPPED: nodes get namespaces of their own, which only Linux has")
+func TestProcessAndNetworkFaults(t *testing.T) {
+	t.Skip("SKIPPED: requires Linux namespaces")
 }

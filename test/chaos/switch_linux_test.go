@@ -28,7 +28,7 @@ const (
 )
 
 // impairment describes the faults applied to packets from one port to another.
-type weather struct {
+type impairment struct {
 	cut    bool
 	delay  time.Duration
 	jitter time.Duration // maximum random delay, in addition to delay
@@ -36,15 +36,15 @@ type weather struct {
 }
 
 // netSwitch forwards packets between the namespaces' TUN devices and applies each link's impairment.
-type wire struct {
-	net   string // the first three octets of every address
-	story *story
-	tun   [ports]*os.File
-	done  sync.WaitGroup
+type netSwitch struct {
+	net      string // the first three octets of every address
+	timeline *timeline
+	tun      [ports]*os.File
+	done     sync.WaitGroup
 
-	mu      sync.Mutex
-	weather [ports][ports]weather
-	way     [ports][ports]chan packet
+	mu         sync.Mutex
+	impairment [ports][ports]impairment
+	link       [ports][ports]chan packet
 }
 
 type packet struct {
@@ -53,20 +53,20 @@ type packet struct {
 }
 
 // switches serializes the creation of switches, since each must find an unused subnet and unused device names.
-var wires struct {
+var switches struct {
 	sync.Mutex
 	made int
 }
 
 // newSwitch creates a switch and puts node n's device into the network namespace of process holders[n-1].
-func newWire(t *testing.T, holders []int, s *story) *wire {
+func newSwitch(t *testing.T, holders []int, s *timeline) *netSwitch {
 	t.Helper()
-	wires.Lock()
-	defer wires.Unlock()
-	wires.made++
-	w := &wire{net: freeNet(t), story: s}
+	switches.Lock()
+	defer switches.Unlock()
+	switches.made++
+	w := &netSwitch{net: freeNet(t), timeline: s}
 	for port := range ports {
-		name := fmt.Sprintf("g%x.%d.%d", os.Getpid(), wires.made, port)
+		name := fmt.Sprintf("g%x.%d.%d", os.Getpid(), switches.made, port)
 		w.tun[port] = openTUN(t, name)
 		if port == clients {
 			w.address(t, nil, name, 254)
@@ -81,7 +81,7 @@ func newWire(t *testing.T, holders []int, s *story) *wire {
 	return w
 }
 
-func (w *wire) address(t *testing.T, within []string, name string, host int) {
+func (w *netSwitch) address(t *testing.T, within []string, name string, host int) {
 	t.Helper()
 	ip := func(args ...string) {
 		args = append(append([]string{}, append(within, "ip")...), args...)
@@ -136,11 +136,11 @@ func openTUN(t *testing.T, name string) *os.File {
 	return os.NewFile(uintptr(fd), name)
 }
 
-func (w *wire) forward() {
+func (w *netSwitch) forward() {
 	for from := range ports {
 		for to := range ports {
-			w.way[from][to] = make(chan packet, queued)
-			w.done.Go(func() { w.carry(w.way[from][to], w.tun[to]) })
+			w.link[from][to] = make(chan packet, queued)
+			w.done.Go(func() { w.deliver(w.link[from][to], w.tun[to]) })
 		}
 	}
 	for from := range ports {
@@ -149,10 +149,10 @@ func (w *wire) forward() {
 }
 
 // listen reads packets from one port and forwards them.
-func (w *wire) listen(from int) {
+func (w *netSwitch) listen(from int) {
 	defer func() {
 		for to := range ports {
-			close(w.way[from][to])
+			close(w.link[from][to])
 		}
 	}()
 	buffer := make([]byte, packetBytes)
@@ -168,7 +168,7 @@ func (w *wire) listen(from int) {
 }
 
 // port returns the destination port of an IPv4 packet.
-func (w *wire) port(b []byte) (int, bool) {
+func (w *netSwitch) port(b []byte) (int, bool) {
 	if len(b) < 20 || b[0]>>4 != 4 {
 		return 0, false
 	}
@@ -181,9 +181,9 @@ func (w *wire) port(b []byte) (int, bool) {
 	return 0, false
 }
 
-func (w *wire) send(from, to int, b []byte) {
+func (w *netSwitch) send(from, to int, b []byte) {
 	w.mu.Lock()
-	is := w.weather[from][to]
+	is := w.impairment[from][to]
 	w.mu.Unlock()
 	if is.cut || is.loss > 0 && rand.Float64() < is.loss {
 		return
@@ -193,14 +193,14 @@ func (w *wire) send(from, to int, b []byte) {
 		p.due = time.Now().Add(is.delay + time.Duration(rand.Int64N(int64(is.jitter)+1)))
 	}
 	select {
-	case w.way[from][to] <- p:
+	case w.link[from][to] <- p:
 	default: // the queue is full; drop the packet
 	}
 }
 
 // deliver writes the packets of one link in order, each after its delay.
-func (w *wire) carry(way <-chan packet, to *os.File) {
-	for p := range way {
+func (w *netSwitch) deliver(link <-chan packet, to *os.File) {
+	for p := range link {
 		if !p.due.IsZero() {
 			<-time.After(time.Until(p.due))
 		}
@@ -208,7 +208,7 @@ func (w *wire) carry(way <-chan packet, to *os.File) {
 	}
 }
 
-func (w *wire) close() {
+func (w *netSwitch) close() {
 	for _, f := range w.tun {
 		_ = f.Close()
 	}
@@ -216,13 +216,13 @@ func (w *wire) close() {
 }
 
 // set sets the impairment of the link from one port to another.
-func (w *wire) set(from, to int, is weather) {
-	if is != (weather{}) {
-		w.story.tell("the way from %s to %s is %+v", portName(from), portName(to), is)
+func (w *netSwitch) set(from, to int, is impairment) {
+	if is != (impairment{}) {
+		w.timeline.logf("link from %s to %s: %+v", portName(from), portName(to), is)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.weather[from][to] = is
+	w.impairment[from][to] = is
 }
 
 func portName(port int) string {
@@ -233,7 +233,7 @@ func portName(port int) string {
 }
 
 // around impairs the links between a node and all other nodes, and its links to clients if withClients is true.
-func (w *wire) around(node int, out, in weather, withClients bool) {
+func (w *netSwitch) around(node int, out, in impairment, withClients bool) {
 	for other := range ports {
 		if other == node || other == clients && !withClients {
 			continue
@@ -244,11 +244,11 @@ func (w *wire) around(node int, out, in weather, withClients bool) {
 }
 
 // healAll removes all impairments.
-func (w *wire) calm() {
-	w.story.tell("all ways are well")
+func (w *netSwitch) healAll() {
+	w.timeline.logf("all links are healed")
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.weather = [ports][ports]weather{}
+	w.impairment = [ports][ports]impairment{}
 }
 
 func run(t *testing.T, name string, args ...string) {

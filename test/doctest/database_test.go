@@ -10,13 +10,13 @@ import (
 )
 
 // documentedDatabase is the PostgreSQL address that pages use.
-const usualDatabase = "localhost:5432"
+const documentedDatabase = "localhost:5432"
 
 // startDatabase starts a PostgreSQL server if the page uses one.
 func (s *session) startDatabase(steps []step) {
 	s.t.Helper()
 	for _, st := range steps {
-		if !strings.Contains(st.command+st.content, usualDatabase) {
+		if !strings.Contains(st.command+st.content, documentedDatabase) {
 			continue
 		}
 		p, err := servers.StartPostgres("wal_level=logical")

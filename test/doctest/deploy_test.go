@@ -79,7 +79,7 @@ func readDashboard(t *testing.T) dashboard {
 }
 
 // promQueries returns the Prometheus expressions in deploy/ and in the documentation, keyed by location.
-func asked(t *testing.T) map[string]string {
+func promQueries(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for _, a := range alerts(t) {
@@ -102,23 +102,23 @@ var metric = regexp.MustCompile(`\b(gesta|go|process)_[a-z0-9_]+\b`)
 
 // TestMetricsExist checks that nodes export every metric that is queried.
 func TestMetricsExist(t *testing.T) {
-	shown := shownMetrics(t)
+	shown := exportedMetrics(t)
 	found := 0
-	for where, expr := range asked(t) {
+	for where, expr := range promQueries(t) {
 		for _, name := range metric.FindAllString(expr, -1) {
 			// A page may refer to a histogram by its base name, but an expression must use one of its series.
 			if found++; !shown[name] && !(strings.HasPrefix(where, "docs/") && shown[name+"_bucket"]) {
-				t.Errorf("%s: no node shows the metric %s", where, name)
+				t.Errorf("%s: no node exports the metric %s", where, name)
 			}
 		}
 	}
 	if found < 50 {
-		t.Errorf("only %d metrics were looked for", found)
+		t.Errorf("only %d metrics were checked", found)
 	}
 }
 
 // exportedMetrics returns the metric names that a three-node cluster exports. A single node has no peer metrics.
-func shownMetrics(t *testing.T) map[string]bool {
+func exportedMetrics(t *testing.T) map[string]bool {
 	t.Helper()
 	s := newSession(t, build(t))
 	if err := s.startDev("gesta dev --nodes 3"); err != nil {
@@ -132,7 +132,7 @@ func shownMetrics(t *testing.T) map[string]bool {
 		}
 	}
 	for i := range 3 {
-		for _, m := range regexp.MustCompile(`(?m)^(\w+)`).FindAllString(metricsOf(t, after(s.http, i)), -1) {
+		for _, m := range regexp.MustCompile(`(?m)^(\w+)`).FindAllString(metricsOf(t, portAt(s.http, i)), -1) {
 			names[m] = true
 		}
 	}
@@ -141,12 +141,12 @@ func shownMetrics(t *testing.T) map[string]bool {
 
 func metricsOf(t *testing.T, port string) string {
 	t.Helper()
-	answer, err := http.Get("http://127.0.0.1:" + port + "/metrics")
+	response, err := http.Get("http://127.0.0.1:" + port + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func metricsOf(t *testing.T, port string) string {
 // TestMetricsAreDocumented checks that the reference page lists every Gesta metric that is queried.
 func TestMetricsAreDocumented(t *testing.T) {
 	page := readFile(t, "docs/reference/metrics.md")
-	for where, expr := range asked(t) {
+	for where, expr := range promQueries(t) {
 		for _, name := range metric.FindAllString(expr, -1) {
 			plain := regexp.MustCompile(`_(bucket|sum|count)$`).ReplaceAllString(name, "")
 			if strings.HasPrefix(name, "gesta_") && !strings.Contains(page, "`"+name+"`") && !strings.Contains(page, "`"+plain+"`") {
@@ -198,7 +198,7 @@ func TestDashboardPanels(t *testing.T) {
 	ids := map[int]bool{}
 	for _, p := range readDashboard(t).Panels {
 		if p.Title == "" || p.Type == "" || ids[p.ID] || p.Type != "row" && len(p.Targets) == 0 {
-			t.Errorf("panel %d %q: it needs a title, a type, a number of its own, and something to show", p.ID, p.Title)
+			t.Errorf("panel %d %q: needs a title, a type, a unique ID and a query", p.ID, p.Title)
 		}
 		ids[p.ID] = true
 	}
@@ -221,7 +221,7 @@ func TestUnit(t *testing.T) {
 		}
 	}
 	if state := regexp.MustCompile(`(?m)^StateDirectory=(.*)$`).FindStringSubmatch(unit); state == nil || !strings.Contains(start[1], "--data /var/lib/"+state[1]) {
-		t.Error("the data folder is not the unit's own")
+		t.Error("the data directory is not the unit's StateDirectory")
 	}
 }
 
@@ -232,7 +232,7 @@ func TestUnitWithTLS(t *testing.T) {
 	given := regexp.MustCompile(`(GESTA_\w+)=%d/(\S+)`).FindAllStringSubmatch(text, -1)
 	for _, m := range given {
 		if !strings.Contains(settings, "`"+m[1]+"`") || !strings.Contains(text, "\nLoadCredential="+m[2]+":/etc/gesta/"+m[2]+"\n") {
-			t.Errorf("%s is no setting, or %s is not loaded", m[1], m[2])
+			t.Errorf("%s is not a setting, or %s is not loaded", m[1], m[2])
 		}
 	}
 	if len(given) != 2 {

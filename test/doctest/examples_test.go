@@ -62,7 +62,7 @@ func needTools(t *testing.T, steps []step) {
 	for _, st := range steps {
 		for _, tool := range tools.FindAllString(st.command, -1) {
 			if _, err := exec.LookPath(tool); err != nil {
-				t.Skip("this machine has no " + tool)
+				t.Skip("missing program: " + tool)
 			}
 		}
 	}

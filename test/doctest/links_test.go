@@ -27,7 +27,7 @@ func TestLinks(t *testing.T) {
 		text := quoted.ReplaceAllString(fenced.ReplaceAllString(p.text, ""), "")
 		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			if why := broken(t, p, m[1]); why != "" {
-				t.Errorf("%s: the link %s leads nowhere: %s", p.name, m[1], why)
+				t.Errorf("%s: the link %s is broken: %s", p.name, m[1], why)
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func anchor(title string) string {
 }
 
 // TestIndexIsComplete checks that every page in docs is reachable from docs/README.md.
-func TestMapIsComplete(t *testing.T) {
+func TestIndexIsComplete(t *testing.T) {
 	seen, todo := map[string]bool{}, []string{"docs/README.md"}
 	for len(todo) > 0 {
 		name := todo[0]
@@ -105,7 +105,7 @@ func TestMapIsComplete(t *testing.T) {
 	}
 	for _, p := range pages(t, "docs") {
 		if !seen[p.name] {
-			t.Errorf("no page leads from docs/README.md to %s", p.name)
+			t.Errorf("%s is not reachable from docs/README.md", p.name)
 		}
 	}
 }
@@ -123,20 +123,20 @@ func TestGoCode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			code.WriteString(flat(string(text)))
+			code.WriteString(unindent(string(text)))
 		}
 	}
 	for _, p := range pages(t, "README.md", "docs") {
 		for _, b := range p.blocks {
-			if b.kind == "go" && !strings.Contains(code.String(), flat(b.text)) {
-				t.Errorf("%s:%d: this code stands in no program under examples/, and in no example of client/", p.name, b.line)
+			if b.kind == "go" && !strings.Contains(code.String(), unindent(b.text)) {
+				t.Errorf("%s:%d: this code is not part of a program in examples/ or an example in client/", p.name, b.line)
 			}
 		}
 	}
 }
 
 // unindent removes the leading and trailing whitespace from each line.
-func flat(code string) string {
+func unindent(code string) string {
 	var b strings.Builder
 	for line := range strings.Lines(code) {
 		b.WriteString(strings.TrimSpace(line) + "\n")

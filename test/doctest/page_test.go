@@ -29,7 +29,7 @@ type block struct {
 var fileMark = regexp.MustCompile(`^<!-- file: (\S+) -->$`)
 
 // runMark matches a hidden command that stands in for the reader's application.
-var beside = regexp.MustCompile(`^<!-- run: (.+) -->$`)
+var runMark = regexp.MustCompile(`^<!-- run: (.+) -->$`)
 
 func readPage(t *testing.T, name string) page {
 	t.Helper()
@@ -48,8 +48,8 @@ func readPage(t *testing.T, name string) page {
 			open.text += line + "\n"
 		case strings.HasPrefix(fence, "```"):
 			open, file = &block{kind: strings.TrimPrefix(fence, "```"), file: file, line: i + 1}, ""
-		case beside.MatchString(fence):
-			p.blocks = append(p.blocks, block{kind: "console", text: "$ " + beside.FindStringSubmatch(fence)[1] + "\n", line: i})
+		case runMark.MatchString(fence):
+			p.blocks = append(p.blocks, block{kind: "console", text: "$ " + runMark.FindStringSubmatch(fence)[1] + "\n", line: i})
 		case fileMark.MatchString(fence):
 			file = fileMark.FindStringSubmatch(fence)[1]
 		}

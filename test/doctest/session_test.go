@@ -23,7 +23,7 @@ import (
 )
 
 // commandTimeout is how long one command of a page may take on a busy machine.
-const patience = 30 * time.Second
+const commandTimeout = 30 * time.Second
 
 // session runs the commands of one page.
 type session struct {
@@ -35,7 +35,7 @@ type session struct {
 	goethe     string // replaces 1337; the following port replaces 5000
 	database   string // replaces localhost:5432
 	node       *process
-	beside     []*process // nodes started with a trailing &
+	background []*process // nodes started with a trailing &
 	dev        *process   // gesta dev; keys is its standard input
 	keys       io.WriteCloser
 }
@@ -97,8 +97,8 @@ func (s *session) environ() []string {
 		"PATH=" + filepath.Join(s.dir, "bin") + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "COLUMNS=100", "NO_COLOR=1",
 		"GESTA_ADDR=127.0.0.1:" + s.grpc, "GESTA_GRPC=127.0.0.1:" + s.grpc, "GESTA_HTTP=127.0.0.1:" + s.http,
 		"GESTA_DEV_GRPC=127.0.0.1:" + s.grpc, "GESTA_DEV_HTTP=127.0.0.1:" + s.http, "GESTA_DEV_PEER=127.0.0.1:" + s.peer,
-		"COS=127.0.0.1:" + s.chief, "COS_ADDRESS=127.0.0.1", "COS_PORT=" + s.chief, "GESTA_PROBES=127.0.0.1:" + after(s.chief, 1),
-		"GOETHE_SERVER=127.0.0.1:" + s.goethe, "GOETHE_PORT=" + s.goethe, "GOETHE_PROMETHEUS_PORT=" + after(s.goethe, 1),
+		"COS=127.0.0.1:" + s.chief, "COS_ADDRESS=127.0.0.1", "COS_PORT=" + s.chief, "GESTA_PROBES=127.0.0.1:" + portAt(s.chief, 1),
+		"GOETHE_SERVER=127.0.0.1:" + s.goethe, "GOETHE_PORT=" + s.goethe, "GOETHE_PROMETHEUS_PORT=" + portAt(s.goethe, 1),
 		"GESTA_LIMITS_EVENT_BYTES=1MiB", "GESTA_LIMITS_STATE_BYTES=1MiB",
 		"GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB",
 	}
@@ -111,34 +111,34 @@ func (s *session) environ() []string {
 }
 
 var (
-	usualPort  = regexp.MustCompile(`\b(127\.0\.0\.1|0\.0\.0\.0|localhost|):(70[789][0-3])\b`)
-	goRun      = regexp.MustCompile(`\bgo run \./examples/(\w+)`)
-	startsDev  = regexp.MustCompile(`^(bin/)?gesta dev\b`)
-	startsNode = regexp.MustCompile(`^(bin/)?gesta serve\b|^(env .*)?\bgesta as\b`)
-	startsOne  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b`)
+	documentedPort = regexp.MustCompile(`\b(127\.0\.0\.1|0\.0\.0\.0|localhost|):(70[789][0-3])\b`)
+	goRun          = regexp.MustCompile(`\bgo run \./examples/(\w+)`)
+	startsDev      = regexp.MustCompile(`^(bin/)?gesta dev\b`)
+	startsNode     = regexp.MustCompile(`^(bin/)?gesta serve\b|^(env .*)?\bgesta as\b`)
+	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b`)
 )
 
 // toActual replaces the documented addresses with the session's. toDocumented does the opposite.
-func (s *session) hide(text string) string {
+func (s *session) toActual(text string) string {
 	text = goRun.ReplaceAllString(text, "bin/$1")
-	text = strings.NewReplacer(usualDatabase, cmp.Or(s.database, usualDatabase), "50051", after(s.chief, 2), "50052", after(s.chief, 3)).Replace(text)
-	return usualPort.ReplaceAllStringFunc(text, func(m string) string {
+	text = strings.NewReplacer(documentedDatabase, cmp.Or(s.database, documentedDatabase), "50051", portAt(s.chief, 2), "50052", portAt(s.chief, 3)).Replace(text)
+	return documentedPort.ReplaceAllStringFunc(text, func(m string) string {
 		host, port, _ := strings.Cut(m, ":")
 		first := map[byte]string{'7': s.grpc, '8': s.http, '9': s.peer}[port[2]]
-		return host + ":" + after(first, int(port[3]-'0'))
+		return host + ":" + portAt(first, int(port[3]-'0'))
 	})
 }
 
-func (s *session) show(text string) string {
-	pairs := []string{cmp.Or(s.database, usualDatabase), usualDatabase}
+func (s *session) toDocumented(text string) string {
+	pairs := []string{cmp.Or(s.database, documentedDatabase), documentedDatabase}
 	for i := range nodePorts {
-		pairs = append(pairs, ":"+after(s.grpc, i), fmt.Sprint(":", 7070+i), ":"+after(s.http, i), fmt.Sprint(":", 7080+i), ":"+after(s.peer, i), fmt.Sprint(":", 7090+i))
+		pairs = append(pairs, ":"+portAt(s.grpc, i), fmt.Sprint(":", 7070+i), ":"+portAt(s.http, i), fmt.Sprint(":", 7080+i), ":"+portAt(s.peer, i), fmt.Sprint(":", 7090+i))
 	}
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
 // portAt returns the port first+i.
-func after(first string, i int) string {
+func portAt(first string, i int) string {
 	n, _ := strconv.Atoi(first) // first is always a number
 	return strconv.Itoa(n + i)
 }
@@ -147,7 +147,7 @@ func (s *session) start(command string) *process { return s.startWith(command, n
 
 func (s *session) startWith(command string, in io.Reader) *process {
 	s.t.Helper()
-	p := &process{cmd: exec.Command("sh", "-c", s.hide(command)), out: &transcript{grown: make(chan struct{}, 1)}, ended: make(chan struct{})}
+	p := &process{cmd: exec.Command("sh", "-c", s.toActual(command)), out: &transcript{grown: make(chan struct{}, 1)}, ended: make(chan struct{})}
 	p.cmd.Stdin = in
 	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.dir, s.environ(), p.out, p.out
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // signals must reach the shell's children
@@ -166,14 +166,14 @@ func (p *process) signal(sig syscall.Signal) { _ = syscall.Kill(-p.cmd.Process.P
 
 // wait returns the exit code. If the command times out, wait kills it and returns an error.
 func (p *process) wait() (int, error) {
-	late := time.NewTimer(patience)
-	defer late.Stop()
+	timeout := time.NewTimer(commandTimeout)
+	defer timeout.Stop()
 	select {
 	case <-p.ended:
-	case <-late.C:
+	case <-timeout.C:
 		p.signal(syscall.SIGKILL)
 		<-p.ended
-		return 0, fmt.Errorf("it did not end within %v", patience)
+		return 0, fmt.Errorf("the command did not exit within %v", commandTimeout)
 	}
 	var ended *exec.ExitError
 	if errors.As(p.err, &ended) {
@@ -190,7 +190,7 @@ var errOutputDiffers = errors.New("the output differs from the page")
 func (s *session) run(st step) error {
 	switch {
 	case st.file != "":
-		return os.WriteFile(filepath.Join(s.dir, st.file), []byte(s.hide(st.content)), 0o644)
+		return os.WriteFile(filepath.Join(s.dir, st.file), []byte(s.toActual(st.content)), 0o644)
 	case st.typed != "":
 		return s.typeIn(st.typed)
 	case st.command == "" && s.node == nil:
@@ -200,11 +200,11 @@ func (s *session) run(st step) error {
 	case startsDev.MatchString(st.command):
 		return s.startDev(st.command)
 	case startsNode.MatchString(st.command) && strings.HasSuffix(st.command, " &"):
-		s.beside = append(s.beside, s.start("exec "+strings.TrimSuffix(st.command, " &")))
+		s.background = append(s.background, s.start("exec "+strings.TrimSuffix(st.command, " &")))
 		return nil
 	case startsNode.MatchString(st.command) && st.exit == 0:
 		return s.startNode(st.command)
-	case startsOne.MatchString(st.command):
+	case startsHandler.MatchString(st.command):
 		return s.startHandler(st)
 	}
 	command := st.command
@@ -217,12 +217,12 @@ func (s *session) run(st step) error {
 		p.signal(syscall.SIGINT)
 	}
 	exit, err := p.wait()
-	got := s.show(p.out.String())
+	got := s.toDocumented(p.out.String())
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w; it said\n%s", err, got)
+		return fmt.Errorf("%w; output:\n%s", err, got)
 	case exit != st.exit:
-		return fmt.Errorf("exits with %d, not %d; it said\n%s", exit, st.exit, got)
+		return fmt.Errorf("exits with %d, not %d; output:\n%s", exit, st.exit, got)
 	case !st.matches(got):
 		return fmt.Errorf("%w\n--- page:\n%s\n--- actual:\n%s--- end", errOutputDiffers, strings.Join(st.output, "\n"), got)
 	}
@@ -231,14 +231,14 @@ func (s *session) run(st step) error {
 
 // waitFor waits until a command has printed the expected output, has exited, or times out.
 func (s *session) waitFor(p *process, st step) {
-	late := time.NewTimer(patience)
-	defer late.Stop()
-	for !st.matches(s.show(p.out.String())) {
+	timeout := time.NewTimer(commandTimeout)
+	defer timeout.Stop()
+	for !st.matches(s.toDocumented(p.out.String())) {
 		select {
 		case <-p.out.grown:
 		case <-p.ended:
 			return
-		case <-late.C:
+		case <-timeout.C:
 			return
 		}
 	}
@@ -248,12 +248,12 @@ func (s *session) waitFor(p *process, st step) {
 var readyLine = regexp.MustCompile(`"msg":"ready"|msg=ready`)
 
 // devReply matches the lines that gesta dev prints when its nodes are ready and when a typed command completes.
-var devSays = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d nodes are ready)`)
+var devReply = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d nodes are ready)`)
 
 // startDev starts the page's cluster and waits until it is ready.
 func (s *session) startDev(command string) error {
 	if s.dev != nil {
-		return errors.New("a cluster runs already: the page must interrupt it first")
+		return errors.New("a cluster is already running; the page must interrupt it first")
 	}
 	in, keys, err := os.Pipe()
 	if err != nil {
@@ -262,31 +262,31 @@ func (s *session) startDev(command string) error {
 	defer in.Close()
 	s.keys = keys
 	s.dev = s.startWith("exec "+command, in)
-	return s.devAnswers(1)
+	return s.awaitDevReplies(1)
 }
 
 // typeIn sends a line to gesta dev and waits for the command to complete.
 func (s *session) typeIn(line string) error {
 	if s.dev == nil {
-		return errors.New("no cluster runs: the page must start one with gesta dev first")
+		return errors.New("no cluster is running; the page must start one with gesta dev first")
 	}
-	before := len(devSays.FindAllString(s.dev.out.String(), -1))
+	before := len(devReply.FindAllString(s.dev.out.String(), -1))
 	if _, err := io.WriteString(s.keys, line+"\n"); err != nil {
 		return err
 	}
-	return s.devAnswers(before + 1)
+	return s.awaitDevReplies(before + 1)
 }
 
-func (s *session) devAnswers(n int) error {
-	late := time.NewTimer(patience)
-	defer late.Stop()
-	for len(devSays.FindAllString(s.dev.out.String(), -1)) < n {
+func (s *session) awaitDevReplies(n int) error {
+	timeout := time.NewTimer(commandTimeout)
+	defer timeout.Stop()
+	for len(devReply.FindAllString(s.dev.out.String(), -1)) < n {
 		select {
 		case <-s.dev.out.grown:
 		case <-s.dev.ended:
-			return fmt.Errorf("gesta dev ended: %v; it said\n%s", s.dev.err, s.dev.out)
-		case <-late.C:
-			return fmt.Errorf("gesta dev has not done it; it said\n%s", s.dev.out)
+			return fmt.Errorf("gesta dev ended: %v; output:\n%s", s.dev.err, s.dev.out)
+		case <-timeout.C:
+			return fmt.Errorf("timed out waiting for gesta dev; output:\n%s", s.dev.out)
 		}
 	}
 	return nil
@@ -302,7 +302,7 @@ func (s *session) stopDev() error {
 	defer s.keys.Close()
 	dev.signal(syscall.SIGINT)
 	if exit, err := dev.wait(); err != nil || exit != 0 {
-		return fmt.Errorf("gesta dev ended with %d, %v; it said\n%s", exit, err, dev.out)
+		return fmt.Errorf("gesta dev exited with %d, %v; output:\n%s", exit, err, dev.out)
 	}
 	return nil
 }
@@ -310,18 +310,18 @@ func (s *session) stopDev() error {
 // startNode starts the page's node and waits until it is ready.
 func (s *session) startNode(command string) error {
 	if s.node != nil {
-		return errors.New("a node runs already: the page must interrupt it first")
+		return errors.New("a node is already running; the page must interrupt it first")
 	}
 	s.node = s.start("exec " + command)
-	late := time.NewTimer(patience)
-	defer late.Stop()
+	timeout := time.NewTimer(commandTimeout)
+	defer timeout.Stop()
 	for !readyLine.MatchString(s.node.out.String()) {
 		select {
 		case <-s.node.out.grown:
 		case <-s.node.ended:
-			return fmt.Errorf("the node ended: %v; it said\n%s", s.node.err, s.node.out)
-		case <-late.C:
-			return fmt.Errorf("the node is not ready; it said\n%s", s.node.out)
+			return fmt.Errorf("the node ended: %v; output:\n%s", s.node.err, s.node.out)
+		case <-timeout.C:
+			return fmt.Errorf("the node is not ready; output:\n%s", s.node.out)
 		}
 	}
 	return nil
@@ -333,12 +333,12 @@ func (s *session) startHandler(st step) error {
 	s.t.Cleanup(func() {
 		p.signal(syscall.SIGINT)
 		if exit, err := p.wait(); err != nil || exit != 0 {
-			s.t.Errorf("the handler ended with %d, %v; it said\n%s", exit, err, p.out)
+			s.t.Errorf("the handler exited with %d, %v; output:\n%s", exit, err, p.out)
 		}
 	})
 	s.waitFor(p, st)
-	if !st.matches(s.show(p.out.String())) {
-		return fmt.Errorf("the handler said\n%s", p.out)
+	if !st.matches(s.toDocumented(p.out.String())) {
+		return fmt.Errorf("unexpected handler output:\n%s", p.out)
 	}
 	return nil
 }
@@ -356,19 +356,19 @@ func (s *session) logs() string {
 }
 
 // stopNode interrupts the page's node and all background nodes, as Ctrl-C does, and waits for them to exit.
-func (s *session) stopNode() (wrong error) {
-	nodes := s.beside
+func (s *session) stopNode() (errs error) {
+	nodes := s.background
 	if s.node != nil {
 		nodes = append(nodes, s.node)
 	}
-	s.node, s.beside = nil, nil
+	s.node, s.background = nil, nil
 	for _, n := range nodes {
 		n.signal(syscall.SIGINT)
 	}
 	for _, n := range nodes {
 		if exit, err := n.wait(); err != nil || exit != 0 {
-			wrong = errors.Join(wrong, fmt.Errorf("the node ended with %d, %v; it said\n%s", exit, err, n.out))
+			errs = errors.Join(errs, fmt.Errorf("the node exited with %d, %v; output:\n%s", exit, err, n.out))
 		}
 	}
-	return wrong
+	return errs
 }

@@ -44,7 +44,7 @@ func consoleSteps(t *testing.T, name string, b block) []step {
 	for i, line := range strings.Split(strings.TrimSuffix(b.text, "\n"), "\n") {
 		command, isCommand := strings.CutPrefix(line, "$ ")
 		typed, isTyped := strings.CutPrefix(line, "dev> ")
-		more, goesOn := strings.CutPrefix(line, "> ")
+		more, isContinuation := strings.CutPrefix(line, "> ")
 		switch {
 		case isCommand:
 			all = append(all, step{line: b.line + 1 + i, command: command})
@@ -56,7 +56,7 @@ func consoleSteps(t *testing.T, name string, b block) []step {
 			all = append(all, step{line: b.line + 1 + i, interrupt: true})
 		case len(all) == 0 || all[len(all)-1].command == "":
 			t.Errorf("%s:%d: output without a command", name, b.line+1+i)
-		case goesOn && len(all[len(all)-1].output) == 0:
+		case isContinuation && len(all[len(all)-1].output) == 0:
 			all[len(all)-1].command += "\n" + more
 		default:
 			all[len(all)-1].output = append(all[len(all)-1].output, line)

@@ -17,12 +17,12 @@ import (
 )
 
 // readModel is a database that stores the applied events and the position.
-type ledger struct {
+type readModel struct {
 	*sql.DB
 	t *testing.T
 }
 
-func newLedger(t *testing.T) ledger {
+func newReadModel(t *testing.T) readModel {
 	t.Helper()
 	db, err := sql.Open("sqlite", ":memory:")
 	if err != nil {
@@ -30,7 +30,7 @@ func newLedger(t *testing.T) ledger {
 	}
 	t.Cleanup(func() { db.Close() })
 	db.SetMaxOpenConns(1) // each connection would get a separate in-memory database
-	l := ledger{db, t}
+	l := readModel{db, t}
 	l.exec(`create table progress (name text, position text)`)
 	l.exec(`create table applied (at integer)`) // not unique, so that duplicates are visible
 	l.exec(`insert into progress values ('model', ''), ('other', '')`)
@@ -39,14 +39,14 @@ func newLedger(t *testing.T) ledger {
 	return l
 }
 
-func (l ledger) exec(statement string, args ...any) {
+func (l readModel) exec(statement string, args ...any) {
 	l.t.Helper()
 	if _, err := l.Exec(statement, args...); err != nil {
 		l.t.Fatal(err)
 	}
 }
 
-func (l ledger) projection() client.Projection {
+func (l readModel) projection() client.Projection {
 	return client.Projection{
 		DB:       l.DB,
 		Position: `select position from progress where name = 'model'`,
@@ -63,7 +63,7 @@ func (l ledger) projection() client.Projection {
 }
 
 // expect fails unless revisions 1 to n are applied, once each and in order.
-func (l ledger) expect(n uint64) {
+func (l readModel) expect(n uint64) {
 	l.t.Helper()
 	rows, err := l.Query(`select at from applied order by rowid`)
 	if err != nil {
@@ -92,7 +92,7 @@ func (l ledger) expect(n uint64) {
 
 // A projection that loses its server resumes after the last event that it applied.
 func TestProjectSurvivesServerRestarts(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+	f, l := newServer(t), newReadModel(t)
 	f.fill(7)
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -120,7 +120,7 @@ func TestProjectSurvivesServerRestarts(t *testing.T) {
 
 // A projection that is started again resumes at its stored position.
 func TestProjectContinuesAtItsPosition(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	for n := uint64(30); n <= 90; n += 30 {
 		f.fill(30)
@@ -137,7 +137,7 @@ func TestProjectContinuesAtItsPosition(t *testing.T) {
 
 // Each event is applied without waiting for the next one, also long after the read has caught up.
 func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(3)
 	ctx, stop := context.WithCancel(t.Context())
@@ -173,7 +173,7 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 	}
 	stop()
 	if err := <-ended; err != nil {
-		t.Errorf("at the end of its context: %v", err)
+		t.Errorf("after cancellation: %v", err)
 	}
 	// The last batch may have been rolled back.
 	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
@@ -183,8 +183,8 @@ func TestProjectWaitsForNoFurtherEvents(t *testing.T) {
 }
 
 // A projection that starts at the end stores its starting position before it has applied any event.
-func TestProjectFromTheEndKeepsItsPlace(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+func TestProjectFromTheEndStoresItsPosition(t *testing.T) {
+	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(2)
 	ctx, stop := context.WithCancel(t.Context())
@@ -203,7 +203,7 @@ func TestProjectFromTheEndKeepsItsPlace(t *testing.T) {
 }
 
 func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+	f, l := newServer(t), newReadModel(t)
 	c := f.client()
 	f.fill(9)
 	p, broken := l.projection(), errors.New("no such customer")
@@ -232,7 +232,7 @@ func TestProjectAppliesAllOfABatchOrNothing(t *testing.T) {
 
 // When several processes maintain one read model, only one of them applies each batch.
 func TestProjectInSeveralProcesses(t *testing.T) {
-	f, l := newServer(t), newLedger(t)
+	f, l := newServer(t), newReadModel(t)
 	clients := []*client.Client{f.client(), f.client(), f.client()}
 	for range 20 {
 		f.fill(2)
@@ -249,11 +249,11 @@ func TestProjectInSeveralProcesses(t *testing.T) {
 	l.expect(40)
 }
 
-func TestProjectRefuses(t *testing.T) {
+func TestProjectRejectsBadInput(t *testing.T) {
 	f := newServer(t)
 	f.fill(3)
 	type set struct {
-		ledger
+		readModel
 		client.Projection
 		client.ReadOptions
 	}
@@ -278,7 +278,7 @@ func TestProjectRefuses(t *testing.T) {
 		"the position of others": {func(s *set) { s.Advance = unnamed }, "changed 2 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLedger(t)
+			l := newReadModel(t)
 			s := set{l, l.projection(), client.ReadOptions{Follow: true}}
 			c.spoil(&s)
 			err := f.client().Project(t.Context(), client.TopicScope("t"), s.Projection, s.ReadOptions)
@@ -314,7 +314,7 @@ func TestProjectOverSeveralShards(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	l, seen := newLedger(t), map[string]uint64{}
+	l, seen := newReadModel(t), map[string]uint64{}
 	p, stopped := l.projection(), errors.New("stopped")
 	for stops := 0; ; stops++ {
 		n := 0

@@ -26,39 +26,39 @@ var root, _ = filepath.Abs("../..") // fails only if the working directory was r
 
 // language holds the commands that install and run one language's example. Each takes the installation directory.
 type language struct {
-	name    string
-	needs   []string
-	install func(folder string) *exec.Cmd
-	handler func(folder string) *exec.Cmd
-	search  func(folder string) *exec.Cmd // the read side, without arguments
-	tests   func(folder string) *exec.Cmd
+	name       string
+	needs      []string
+	installCmd func(dir string) *exec.Cmd
+	handler    func(dir string) *exec.Cmd
+	search     func(dir string) *exec.Cmd // the read side, without arguments
+	tests      func(dir string) *exec.Cmd
 }
 
 func languages() []language {
 	return []language{
 		{
 			name: "python", needs: []string{"python3"},
-			install: func(folder string) *exec.Cmd { return exec.Command("sh", root+"/examples/python/install.sh", folder) },
-			handler: func(folder string) *exec.Cmd {
-				return withEnv(exec.Command(folder+"/venv/bin/python", root+"/examples/python/handler.py"), "PYTHONPATH="+folder+"/stubs", "PYTHONDONTWRITEBYTECODE=1")
+			installCmd: func(dir string) *exec.Cmd { return exec.Command("sh", root+"/examples/python/install.sh", dir) },
+			handler: func(dir string) *exec.Cmd {
+				return withEnv(exec.Command(dir+"/venv/bin/python", root+"/examples/python/handler.py"), "PYTHONPATH="+dir+"/stubs", "PYTHONDONTWRITEBYTECODE=1")
 			},
 			search: func(string) *exec.Cmd { return exec.Command("python3", root+"/examples/python/search.py") },
-			tests: func(folder string) *exec.Cmd {
-				c := exec.Command(folder+"/venv/bin/python", "-m", "unittest", "-q", "test_account")
+			tests: func(dir string) *exec.Cmd {
+				c := exec.Command(dir+"/venv/bin/python", "-m", "unittest", "-q", "test_account")
 				c.Dir = root + "/examples/python"
 				return withEnv(c, "PYTHONDONTWRITEBYTECODE=1")
 			},
 		},
 		{
 			name: "typescript", needs: []string{"node", "npm"},
-			install: func(folder string) *exec.Cmd {
-				return exec.Command("sh", root+"/examples/typescript/install.sh", folder)
+			installCmd: func(dir string) *exec.Cmd {
+				return exec.Command("sh", root+"/examples/typescript/install.sh", dir)
 			},
-			handler: func(folder string) *exec.Cmd {
-				return withEnv(exec.Command("node", folder+"/out/src/handler.js"), "GESTA_PROTO="+folder+"/proto")
+			handler: func(dir string) *exec.Cmd {
+				return withEnv(exec.Command("node", dir+"/out/src/handler.js"), "GESTA_PROTO="+dir+"/proto")
 			},
-			search: func(folder string) *exec.Cmd { return exec.Command("node", folder+"/out/src/search.js") },
-			tests:  func(folder string) *exec.Cmd { return exec.Command("node", "--test", folder+"/out/src") },
+			search: func(dir string) *exec.Cmd { return exec.Command("node", dir+"/out/src/search.js") },
+			tests:  func(dir string) *exec.Cmd { return exec.Command("node", "--test", dir+"/out/src") },
 		},
 	}
 }
@@ -71,71 +71,71 @@ func withEnv(c *exec.Cmd, env ...string) *exec.Cmd {
 func TestHandlers(t *testing.T) {
 	for _, l := range languages() {
 		t.Run(l.name, func(t *testing.T) {
-			folder := l.installed(t)
+			dir := l.install(t)
 			t.Run("own tests", func(t *testing.T) {
-				if out, err := l.tests(folder).CombinedOutput(); err != nil {
+				if out, err := l.tests(dir).CombinedOutput(); err != nil {
 					t.Fatalf("%v\n%s", err, out)
 				}
 			})
-			t.Run("conformance", func(t *testing.T) { l.conforms(t, folder) })
-			t.Run("server", func(t *testing.T) { l.serves(t, folder) })
+			t.Run("conformance", func(t *testing.T) { l.testConformance(t, dir) })
+			t.Run("server", func(t *testing.T) { l.testWithServer(t, dir) })
 		})
 	}
 }
 
 // install installs the example's dependencies and returns their directory, or skips the test.
-func (l language) installed(t *testing.T) string {
+func (l language) install(t *testing.T) string {
 	t.Helper()
 	for _, tool := range l.needs {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip("this machine has no " + tool)
+			t.Skip("missing program: " + tool)
 		}
 	}
 	cache := os.Getenv("EXAMPLES_CACHE")
 	if cache == "" {
 		user, err := os.UserCacheDir()
 		if err != nil {
-			t.Skip("there is no cache folder to install into: set EXAMPLES_CACHE: ", err)
+			t.Skip("no cache directory; set EXAMPLES_CACHE: ", err)
 		}
 		cache = filepath.Join(user, "gesta", "examples")
 	}
-	folder := filepath.Join(cache, l.name)
+	dir := filepath.Join(cache, l.name)
 	began := time.Now()
-	if out, err := l.install(folder).CombinedOutput(); err != nil {
-		t.Skipf("what the %s handler needs cannot be installed into %s: %v\n%s", l.name, folder, err, out)
+	if out, err := l.installCmd(dir).CombinedOutput(); err != nil {
+		t.Skipf("cannot install the %s handler's dependencies into %s: %v\n%s", l.name, dir, err, out)
 	}
-	t.Logf("installed in %s (%v)", folder, time.Since(began).Round(time.Millisecond))
-	return folder
+	t.Logf("installed in %s (%v)", dir, time.Since(began).Round(time.Millisecond))
+	return dir
 }
 
 // start runs a handler until the test ends, then checks that it exits cleanly on SIGTERM.
-func (l language) start(t *testing.T, folder, addr string) {
+func (l language) start(t *testing.T, dir, addr string) {
 	t.Helper()
-	cmd := l.handler(folder)
+	cmd := l.handler(dir)
 	cmd.Env = append(cmd.Env, "GESTA_ADDR="+addr)
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
-		late := time.NewTimer(15 * time.Second)
-		defer late.Stop()
+		timeout := time.NewTimer(15 * time.Second)
+		defer timeout.Stop()
 		select {
-		case err := <-ended:
+		case err := <-exited:
 			if err != nil {
-				t.Errorf("the handler ended with %v", err)
+				t.Errorf("the handler exited with %v", err)
 			}
-		case <-late.C:
-			t.Error("the handler does not end when it is asked to")
+		case <-timeout.C:
+			t.Error("the handler did not exit after SIGTERM")
 			_ = cmd.Process.Kill()
-			<-ended
+			<-exited
 		}
 		if t.Failed() {
-			t.Logf("the handler said:\n%s", out.String())
+			t.Logf("handler output:\n%s", out.String())
 		}
 	})
 }
@@ -146,13 +146,13 @@ const everyState = `
 < {"task_id": 1, "decisions": [{"acceptance": {"state": {"data": {"owner": "Eve"}, "revision": 1}}}, {"acceptance": {"state": {"data": {"balance": 5}, "revision": 2}}}, {"acceptance": {"state": {"revision": 3}}}, {"acceptance": {"state": {"data": {"owner": "Eve"}}, "delete": true}}]}
 `
 
-func (l language) conforms(t *testing.T, folder string) {
+func (l language) testConformance(t *testing.T, dir string) {
 	server, err := conformance.New()
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Close)
-	l.start(t, folder, server.Addr())
+	l.start(t, dir, server.Addr())
 	scripts, err := conformance.Scripts()
 	if err != nil {
 		t.Fatal(err)
@@ -169,15 +169,15 @@ func (l language) conforms(t *testing.T, folder string) {
 }
 
 // testWithServer runs the handler against a real server.
-func (l language) serves(t *testing.T, folder string) {
+func (l language) testWithServer(t *testing.T, dir string) {
 	addr, _ := startServer(t)
 	c, err := client.New(client.Options{Addrs: []string{addr}, Timeout: 30 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	l.start(t, folder, addr)
-	ask := func(command, data, id string) (client.Outcome, error) {
+	l.start(t, dir, addr)
+	execute := func(command, data, id string) (client.Outcome, error) {
 		return c.Execute(t.Context(), client.Command{Kind: "account", Key: "ann", Name: command, ID: id, Payload: client.Payload{Data: []byte(data)}})
 	}
 	type summary struct{ Balance, Available int }
@@ -191,7 +191,7 @@ func (l language) serves(t *testing.T, folder string) {
 		{"Deposit", `{"amount":50}`, "d-1", summary{50, 150}},
 		{"Capture", `{"id":"h"}`, "", summary{20, 120}},
 	} {
-		out, err := ask(s.command, s.data, s.id)
+		out, err := execute(s.command, s.data, s.id)
 		var got summary
 		if err == nil {
 			err = out.Reply.Into(&got)
@@ -200,7 +200,7 @@ func (l language) serves(t *testing.T, folder string) {
 			t.Fatalf("%s %s: %+v %v", s.command, s.data, got, err)
 		}
 	}
-	_, err = ask("Withdraw", `{"amount":121}`, "")
+	_, err = execute("Withdraw", `{"amount":121}`, "")
 	if no := client.RejectionOf(err); no == nil || no.Code != "insufficient_funds" || no.Details["available"] != "120" {
 		t.Errorf("%v", err)
 	}
@@ -237,7 +237,7 @@ func startServer(t *testing.T) (grpc, http string) {
 	select {
 	case <-log.ready:
 	case <-ctx.Done():
-		t.Fatalf("the server is not ready; it said\n%s", log)
+		t.Fatalf("the server is not ready; output:\n%s", log)
 	}
 	return grpc, http
 }

@@ -19,18 +19,18 @@ to: {consumers: {ack_timeout: 1s}}
 
 func TestReadSides(t *testing.T) {
 	t.Run("go", func(t *testing.T) {
-		finds(t, func() *exec.Cmd { return exec.Command(build(t) + "/search") })
+		testSearch(t, func() *exec.Cmd { return exec.Command(build(t) + "/search") })
 	})
 	for _, l := range languages() {
 		t.Run(l.name, func(t *testing.T) {
-			folder := l.installed(t)
-			finds(t, func() *exec.Cmd { return l.search(folder) })
+			dir := l.install(t)
+			testSearch(t, func() *exec.Cmd { return l.search(dir) })
 		})
 	}
 }
 
 // testSearch checks that a read side finds the right accounts after it is killed and restarted.
-func finds(t *testing.T, search func() *exec.Cmd) {
+func testSearch(t *testing.T, search func() *exec.Cmd) {
 	s := newShell(t)
 	s.start(exec.Command(build(t)+"/bank", "serve"))
 	bank := func(args ...string) { s.run(exec.Command(build(t)+"/bank", args...)) }
@@ -122,8 +122,8 @@ func (s *shell) start(cmd *exec.Cmd) (kill func()) {
 	}
 	s.t.Cleanup(func() {
 		kill()
-		if said, err := os.ReadFile(log.Name()); s.t.Failed() {
-			s.t.Logf("%v said\n%s%v", cmd.Args, said, err)
+		if output, err := os.ReadFile(log.Name()); s.t.Failed() {
+			s.t.Logf("output of %v:\n%s%v", cmd.Args, output, err)
 		}
 		log.Close()
 	})

@@ -19,9 +19,9 @@ type Kafka struct {
 	// Addr is the broker's host:port.
 	Addr string
 
-	dir     string
-	as      *syscall.Credential
-	process *process
+	dir        string
+	credential *syscall.Credential
+	process    *process
 }
 
 // StartKafka creates and starts a broker. Settings have the form log.retention.ms=1000. The caller must call Stop.
@@ -33,10 +33,10 @@ func StartKafka(settings ...string) (k *Kafka, err error) {
 		return nil, missing("Kafka")
 	}
 	k = &Kafka{}
-	if k.as, err = ordinary(); err != nil {
+	if k.credential, err = unprivilegedUser(); err != nil {
 		return nil, err
 	}
-	if k.dir, err = folder(k.as, "kafka"); err != nil {
+	if k.dir, err = makeDir(k.credential, "kafka"); err != nil {
 		return nil, err
 	}
 	for range 5 {
@@ -84,8 +84,8 @@ group.initial.rebalance.delay.ms=0
 	if err := os.RemoveAll(filepath.Join(k.dir, "data")); err != nil {
 		return err
 	}
-	format := exec.Command("java", append(quickly, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", file)...)
-	format.Dir, format.SysProcAttr = k.dir, &syscall.SysProcAttr{Credential: k.as}
+	format := exec.Command("java", append(javaFlags, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", file)...)
+	format.Dir, format.SysProcAttr = k.dir, &syscall.SysProcAttr{Credential: k.credential}
 	if out, err := format.CombinedOutput(); err != nil {
 		return fmt.Errorf("cannot format the broker's data directory: %w: %s", err, out)
 	}
@@ -93,20 +93,20 @@ group.initial.rebalance.delay.ms=0
 }
 
 // javaFlags reduce JVM startup time, which matters for short-lived processes.
-var quickly = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-cp", kafkaJars + "/*"}
+var javaFlags = []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-cp", kafkaJars + "/*"}
 
 // Start restarts the broker on the same port after Kill or Halt.
 func (k *Kafka) Start() (err error) {
-	args := append(append([]string{}, quickly...), "kafka.Kafka", filepath.Join(k.dir, "server.properties"))
-	k.process, err = start(k.as, "Kafka Server started", "java", args...)
+	args := append(append([]string{}, javaFlags...), "kafka.Kafka", filepath.Join(k.dir, "server.properties"))
+	k.process, err = start(k.credential, "Kafka Server started", "java", args...)
 	return err
 }
 
 // Kill terminates the broker immediately, simulating a crash.
-func (k *Kafka) Kill() { k.process.end(syscall.SIGKILL) }
+func (k *Kafka) Kill() { k.process.stop(syscall.SIGKILL) }
 
 // Halt shuts the broker down gracefully.
-func (k *Kafka) Halt() { k.process.end(syscall.SIGTERM) }
+func (k *Kafka) Halt() { k.process.stop(syscall.SIGTERM) }
 
 // Freeze suspends the broker process if on is true, and resumes it otherwise.
 func (k *Kafka) Freeze(on bool) error {
@@ -118,6 +118,6 @@ func (k *Kafka) Freeze(on bool) error {
 
 // Stop terminates the broker and removes its directory.
 func (k *Kafka) Stop() {
-	k.process.end(syscall.SIGKILL)
+	k.process.stop(syscall.SIGKILL)
 	_ = os.RemoveAll(k.dir) // best effort; this is a temporary directory
 }

@@ -18,11 +18,11 @@ type MySQL struct {
 	// URL and Follower are the URLs of the shop database for the users root and gesta respectively.
 	URL, Follower string
 
-	dir, port string
-	programs  mysqlPrograms
-	as        *syscall.Credential
-	settings  []string
-	process   *process
+	dir, port  string
+	programs   mysqlPrograms
+	credential *syscall.Credential
+	settings   []string
+	process    *process
 }
 
 // mysqlPrograms holds the executables and settings that differ between MySQL and MariaDB.
@@ -32,13 +32,13 @@ type mysqlPrograms struct {
 	settings       []string
 }
 
-const mysqlFolder = "/usr/local/lib/mysql-9.6.0"
+const mysqlDir = "/usr/local/lib/mysql-9.6.0"
 
 var mysqls = map[string]mysqlPrograms{
 	"mysql": {
-		server: mysqlFolder + "/bin/mysqld", client: mysqlFolder + "/bin/mysql",
-		initialize: []string{mysqlFolder + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlFolder},
-		settings:   []string{"--basedir=" + mysqlFolder, "--mysqlx=OFF", "--performance-schema=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"},
+		server: mysqlDir + "/bin/mysqld", client: mysqlDir + "/bin/mysql",
+		initialize: []string{mysqlDir + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlDir},
+		settings:   []string{"--basedir=" + mysqlDir, "--mysqlx=OFF", "--performance-schema=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"},
 	},
 	"mariadb": {
 		server: "/usr/sbin/mariadbd", client: "/usr/bin/mariadb",
@@ -56,25 +56,25 @@ func StartMySQL(kind string, settings ...string) (*MySQL, error) {
 	m := &MySQL{programs: mysqls[kind], settings: settings}
 	if !exists(m.programs.server) {
 		if _, err := exec.LookPath("micromamba"); err != nil && kind == "mysql" {
-			return nil, fmt.Errorf("MySQL %w", errNowhere)
+			return nil, fmt.Errorf("MySQL %w", errUnavailable)
 		}
 		return nil, missing(kind)
 	}
 	var err error
-	if m.as, err = ordinary("mysql"); err != nil {
+	if m.credential, err = unprivilegedUser("mysql"); err != nil {
 		return nil, err
 	}
-	if m.dir, err = folder(m.as, kind); err != nil {
+	if m.dir, err = makeDir(m.credential, kind); err != nil {
 		return nil, err
 	}
-	if err = m.begin(); err != nil {
+	if err = m.create(); err != nil {
 		_ = os.RemoveAll(m.dir) // the startup error takes precedence
 		return nil, err
 	}
 	return m, nil
 }
 
-func (m *MySQL) begin() (err error) {
+func (m *MySQL) create() (err error) {
 	if err := m.run(m.programs.initialize[0], append(slices.Clone(m.programs.initialize[1:]), "--datadir="+m.data())...); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (m *MySQL) socket() string { return filepath.Join(m.dir, "s") }
 
 func (m *MySQL) run(program string, args ...string) error {
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.SysProcAttr, cmd.Env = m.dir, &syscall.SysProcAttr{Credential: m.as}, append(os.Environ(), "TMPDIR="+m.dir)
+	cmd.Dir, cmd.SysProcAttr, cmd.Env = m.dir, &syscall.SysProcAttr{Credential: m.credential}, append(os.Environ(), "TMPDIR="+m.dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", filepath.Base(program), err, strings.TrimSpace(string(out)))
 	}
@@ -117,18 +117,18 @@ func (m *MySQL) Start() (err error) {
 		"--datadir=" + m.data(), "--bind-address=127.0.0.1", "--port=" + m.port, "--socket=" + m.socket(), "--pid-file=" + filepath.Join(m.dir, "pid"),
 		"--tmpdir=" + m.dir, "--server-id=1", "--log-bin=bin", "--binlog-row-metadata=FULL",
 	}, m.settings)
-	m.process, err = start(m.as, "ready for connections", m.programs.server, args...)
+	m.process, err = start(m.credential, "ready for connections", m.programs.server, args...)
 	return err
 }
 
 // Kill terminates the server immediately, simulating a crash.
-func (m *MySQL) Kill() { m.process.end(syscall.SIGKILL) }
+func (m *MySQL) Kill() { m.process.stop(syscall.SIGKILL) }
 
 // Halt shuts the server down gracefully.
-func (m *MySQL) Halt() { m.process.end(syscall.SIGTERM) }
+func (m *MySQL) Halt() { m.process.stop(syscall.SIGTERM) }
 
 // Stop terminates the server and removes its directory.
 func (m *MySQL) Stop() {
-	m.process.end(syscall.SIGKILL)
+	m.process.stop(syscall.SIGKILL)
 	_ = os.RemoveAll(m.dir) // best effort; this is a temporary directory
 }

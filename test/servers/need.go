@@ -11,7 +11,7 @@ import (
 var errMissing = errors.New("is not installed: run tools/servers")
 
 // errUnavailable is returned for a server that tools/servers cannot install on this machine.
-var errNowhere = errors.New("cannot be installed without micromamba")
+var errUnavailable = errors.New("cannot be installed without micromamba")
 
 // errQuickTier is returned under -short, where no test may start an external server.
 var errQuickTier = errors.New("the quick tier starts no external servers")
@@ -33,7 +33,7 @@ func Need(t testing.TB, err error) {
 	case err == nil:
 	case errors.Is(err, errQuickTier):
 		t.Skip(err.Error())
-	case errors.Is(err, errMissing) && os.Getenv("CI") == "", errors.Is(err, errNowhere):
+	case errors.Is(err, errMissing) && os.Getenv("CI") == "", errors.Is(err, errUnavailable):
 		t.Skipf("NOTE: skipped because %v", err)
 	default:
 		t.Fatal(err)

@@ -13,18 +13,18 @@ import (
 
 // StartPgBouncer starts PgBouncer in front of a server, in transaction pooling mode with two connections. It returns
 // the pooler's URL and a function that stops it.
-func StartPgBouncer(behind *Postgres) (url string, stop func(), err error) {
+func StartPgBouncer(server *Postgres) (url string, stop func(), err error) {
 	path, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if path = "/usr/sbin/pgbouncer"; !exists(path) {
 			return "", nil, missing("PgBouncer")
 		}
 	}
-	as, err := ordinary("postgres")
+	credential, err := unprivilegedUser("postgres")
 	if err != nil {
 		return "", nil, err
 	}
-	dir, err := folder(as, "pgbouncer")
+	dir, err := makeDir(credential, "pgbouncer")
 	if err != nil {
 		return "", nil, err
 	}
@@ -34,14 +34,14 @@ func StartPgBouncer(behind *Postgres) (url string, stop func(), err error) {
 			break
 		}
 		config := filepath.Join(dir, "pgbouncer.ini")
-		text := fmt.Sprintf("[databases]\n* = host=127.0.0.1 port=%s user=postgres\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %s\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 2\n", behind.port, port)
+		text := fmt.Sprintf("[databases]\n* = host=127.0.0.1 port=%s user=postgres\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %s\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 2\n", server.port, port)
 		if err = os.WriteFile(config, []byte(text), 0o644); err != nil {
 			break
 		}
-		p, failed := start(as, "process up", path, config)
+		p, failed := start(credential, "process up", path, config)
 		if err = failed; err == nil {
-			return strings.Replace(behind.URL, ":"+behind.port+"/", ":"+port+"/", 1), func() {
-				p.end(syscall.SIGTERM)
+			return strings.Replace(server.URL, ":"+server.port+"/", ":"+port+"/", 1), func() {
+				p.stop(syscall.SIGTERM)
 				_ = os.RemoveAll(dir) // best effort; this is a temporary directory
 			}, nil
 		}

@@ -18,7 +18,7 @@ type Postgres struct {
 	URL string
 
 	dir, bin, port string
-	as             *syscall.Credential
+	credential     *syscall.Credential
 	settings       []string
 	process        *process
 }
@@ -32,26 +32,26 @@ func StartPostgres(settings ...string) (*Postgres, error) {
 	if bin == "" {
 		return nil, missing("PostgreSQL")
 	}
-	as, err := ordinary("postgres")
+	credential, err := unprivilegedUser("postgres")
 	if err != nil {
 		return nil, err
 	}
-	p := &Postgres{bin: bin, as: as, settings: settings}
-	return p.begin((*Postgres).initialize)
+	p := &Postgres{bin: bin, credential: credential, settings: settings}
+	return p.create((*Postgres).initialize)
 }
 
 // Copy starts a new server from a copy of p's data directory, like a restored backup or a promoted standby. p must be
 // stopped. Copy is faster than StartPostgres.
 func (p *Postgres) Copy(settings ...string) (*Postgres, error) {
-	c := &Postgres{bin: p.bin, as: p.as, settings: settings}
-	return c.begin(func(c *Postgres) error { return c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir) })
+	c := &Postgres{bin: p.bin, credential: p.credential, settings: settings}
+	return c.create(func(c *Postgres) error { return c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir) })
 }
 
 // Standby starts a streaming replica of p, which must be stopped during the call.
 func (p *Postgres) Standby(settings ...string) (*Postgres, error) {
 	from := "primary_conninfo=host=127.0.0.1 user=postgres port=" + p.port
-	c := &Postgres{bin: p.bin, as: p.as, settings: append(settings, from, "wal_retrieve_retry_interval=100ms")}
-	return c.begin(func(c *Postgres) error {
+	c := &Postgres{bin: p.bin, credential: p.credential, settings: append(settings, from, "wal_retrieve_retry_interval=100ms")}
+	return c.create(func(c *Postgres) error {
 		if err := c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir); err != nil {
 			return err
 		}
@@ -60,8 +60,8 @@ func (p *Postgres) Standby(settings ...string) (*Postgres, error) {
 }
 
 // create makes the server's directory, populates it with fill, and starts the server on a free port.
-func (p *Postgres) begin(fill func(*Postgres) error) (_ *Postgres, err error) {
-	if p.dir, err = folder(p.as, "postgres"); err != nil {
+func (p *Postgres) create(fill func(*Postgres) error) (_ *Postgres, err error) {
+	if p.dir, err = makeDir(p.credential, "postgres"); err != nil {
 		return nil, err
 	}
 	if err = fill(p); err == nil {
@@ -104,7 +104,7 @@ func (p *Postgres) initialize() error {
 // run runs a program as the server's user.
 func (p *Postgres) run(program string, args ...string) error {
 	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.SysProcAttr = p.dir, &syscall.SysProcAttr{Credential: p.as}
+	cmd.Dir, cmd.SysProcAttr = p.dir, &syscall.SysProcAttr{Credential: p.credential}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", filepath.Base(program), err, strings.TrimSpace(string(out)))
 	}
@@ -118,9 +118,9 @@ func (p *Postgres) Start() error {
 		args = append(args, "-c", setting)
 	}
 	for tries := 1; ; tries++ { // after Kill, child processes may still hold the shared memory
-		begun, err := start(p.as, "ready to accept", filepath.Join(p.bin, "postgres"), args...)
+		started, err := start(p.credential, "ready to accept", filepath.Join(p.bin, "postgres"), args...)
 		if err == nil {
-			p.process = begun
+			p.process = started
 			return nil
 		}
 		if tries == 20 || !strings.Contains(err.Error(), "still in use") {
@@ -130,13 +130,13 @@ func (p *Postgres) Start() error {
 }
 
 // Kill terminates the server immediately, simulating a crash.
-func (p *Postgres) Kill() { p.process.end(syscall.SIGKILL) }
+func (p *Postgres) Kill() { p.process.stop(syscall.SIGKILL) }
 
 // Halt shuts the server down cleanly without waiting for clients.
-func (p *Postgres) Halt() { p.process.end(syscall.SIGINT) }
+func (p *Postgres) Halt() { p.process.stop(syscall.SIGINT) }
 
 // Stop terminates the server and removes its directory.
 func (p *Postgres) Stop() {
-	p.process.end(syscall.SIGQUIT)
+	p.process.stop(syscall.SIGQUIT)
 	_ = os.RemoveAll(p.dir) // best effort; this is a temporary directory
 }

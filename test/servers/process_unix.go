@@ -18,50 +18,50 @@ import (
 )
 
 // processTimeout is how long a server may take to start or stop on a busy machine.
-const patience = 2 * time.Minute
+const processTimeout = 2 * time.Minute
 
 // process is a running server process.
 type process struct {
-	cmd   *exec.Cmd
-	ended chan struct{}
-	log   log
+	cmd    *exec.Cmd
+	exited chan struct{}
+	log    log
 }
 
 // start runs a server with the given credentials and waits until its output contains ready.
-func start(as *syscall.Credential, ready, path string, args ...string) (*process, error) {
-	p := &process{cmd: exec.Command(path, args...), ended: make(chan struct{}), log: log{ready: ready, seen: make(chan struct{})}}
+func start(credential *syscall.Credential, ready, path string, args ...string) (*process, error) {
+	p := &process{cmd: exec.Command(path, args...), exited: make(chan struct{}), log: log{ready: ready, seen: make(chan struct{})}}
 	p.cmd.Dir = os.TempDir()
 	p.cmd.Stdout, p.cmd.Stderr = &p.log, &p.log
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credential}
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
 	go func() {
 		_ = p.cmd.Wait() // the log shows why it exited
-		close(p.ended)
+		close(p.exited)
 	}()
 	select {
 	case <-p.log.seen:
 		return p, nil
-	case <-p.ended:
+	case <-p.exited:
 		return nil, fmt.Errorf("%s exited: %s", path, p.log.String())
-	case <-time.After(patience):
-		p.end(syscall.SIGKILL)
-		return nil, fmt.Errorf("%s is not ready after %s: %s", path, patience, p.log.String())
+	case <-time.After(processTimeout):
+		p.stop(syscall.SIGKILL)
+		return nil, fmt.Errorf("%s is not ready after %s: %s", path, processTimeout, p.log.String())
 	}
 }
 
 // stop sends a signal and waits for the process to exit.
-func (p *process) end(signal syscall.Signal) {
+func (p *process) stop(signal syscall.Signal) {
 	if p == nil { // a restart failed
 		return
 	}
 	_ = p.cmd.Process.Signal(signal) // the process may have exited already
 	select {
-	case <-p.ended:
-	case <-time.After(patience):
+	case <-p.exited:
+	case <-time.After(processTimeout):
 		_ = p.cmd.Process.Kill()
-		<-p.ended
+		<-p.exited
 	}
 }
 
@@ -95,7 +95,7 @@ func (l *log) String() string {
 
 // unprivilegedUser returns the credentials to run a server with. Servers refuse to run as root, so for root it returns
 // the first of the accounts that exists, falling back to nobody. For any other user it returns nil.
-func ordinary(accounts ...string) (*syscall.Credential, error) {
+func unprivilegedUser(accounts ...string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
 	}
@@ -114,10 +114,10 @@ func ordinary(accounts ...string) (*syscall.Credential, error) {
 }
 
 // makeDir creates a temporary directory that the server's user can write to.
-func folder(as *syscall.Credential, name string) (string, error) {
+func makeDir(credential *syscall.Credential, name string) (string, error) {
 	dir, err := os.MkdirTemp("", "gesta-"+name+"-")
-	if err == nil && as != nil {
-		err = os.Chown(dir, int(as.Uid), int(as.Gid))
+	if err == nil && credential != nil {
+		err = os.Chown(dir, int(credential.Uid), int(credential.Gid))
 	}
 	return dir, err
 }

@@ -1,5 +1,5 @@
-// An OpenID Connect provider for tests: node provider.mjs PORT FOLDER, where FOLDER has node_modules. Its one client is gesta, with the
-// password gesta. At SIGHUP it begins to sign with a new key.
+// An OpenID Connect provider for tests. Usage: node provider.mjs PORT DIR, where DIR contains node_modules.
+// Its only client is gesta, with the secret gesta. SIGHUP rotates the signing key.
 import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
 import { createRequire } from 'node:module'

@@ -19,7 +19,7 @@ import (
 var providerProgram []byte
 
 // providerDir is the directory in which tools/servers installs oidc-provider.
-const providerFolder = "/usr/local/lib/oidc-provider"
+const providerDir = "/usr/local/lib/oidc-provider"
 
 // Provider is an OpenID Connect provider. It issues tokens for the user gesta in the group admins, with the audience
 // gesta.
@@ -37,15 +37,15 @@ func StartProvider() (*Provider, error) {
 		return nil, err
 	}
 	node, err := exec.LookPath("node")
-	if err != nil || !exists(filepath.Join(providerFolder, "node_modules")) {
+	if err != nil || !exists(filepath.Join(providerDir, "node_modules")) {
 		return nil, missing("oidc-provider")
 	}
-	as, err := ordinary()
+	credential, err := unprivilegedUser()
 	if err != nil {
 		return nil, err
 	}
 	p := &Provider{}
-	if p.dir, err = folder(as, "provider"); err != nil {
+	if p.dir, err = makeDir(credential, "provider"); err != nil {
 		return nil, err
 	}
 	program := filepath.Join(p.dir, "provider.mjs")
@@ -56,7 +56,7 @@ func StartProvider() (*Provider, error) {
 				break
 			}
 			p.URL = "http://127.0.0.1:" + port
-			if p.process, err = start(as, "it serves", node, program, port, providerFolder); err == nil {
+			if p.process, err = start(credential, "it serves", node, program, port, providerDir); err == nil {
 				return p, nil
 			}
 		}
@@ -81,17 +81,17 @@ func (p *Provider) Token(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer a.Body.Close()
-	var answer struct {
+	var response struct {
 		Token string `json:"access_token"`
 	}
-	if err := json.NewDecoder(a.Body).Decode(&answer); err != nil || answer.Token == "" {
+	if err := json.NewDecoder(a.Body).Decode(&response); err != nil || response.Token == "" {
 		return "", fmt.Errorf("the provider returned %s without a token: %v", a.Status, err)
 	}
-	return answer.Token, nil
+	return response.Token, nil
 }
 
 // Stop terminates the provider and removes its directory.
 func (p *Provider) Stop() {
-	p.process.end(syscall.SIGTERM)
+	p.process.stop(syscall.SIGTERM)
 	_ = os.RemoveAll(p.dir) // best effort; this is a temporary directory
 }

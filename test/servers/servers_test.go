@@ -5,7 +5,7 @@ package servers
 import "testing"
 
 // TestRestartAfterKill kills a MySQL and a MariaDB server and restarts each on its data directory.
-func TestStartAgain(t *testing.T) {
+func TestRestartAfterKill(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			m, err := StartMySQL(kind)

@@ -24,11 +24,11 @@ import (
 	"github.com/gesta-db/gesta/test/servers"
 )
 
-var last = flag.Duration("last", 0, "how long things are killed and frozen, each once at least")
+var last = flag.Duration("last", 0, "how long to inject faults; each fault runs at least once")
 
 const (
 	// settleTimeout is how long the system may take to converge on a busy machine.
-	patience = 3 * time.Minute
+	settleTimeout = 3 * time.Minute
 	// partitions is the number of partitions of each Kafka topic.
 	partitions = 3
 )
@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-const declared = `kind: topic
+const resources = `kind: topic
 name: payments
 kafka: {brokers: [%[1]q], topic: payments, partitions: 3}
 ---
@@ -62,54 +62,54 @@ kafka: {brokers: [%[1]q], topic: copies}
 `
 
 // testbed holds the processes that the test kills and freezes.
-type world struct {
+type testbed struct {
 	t      *testing.T
 	broker *servers.Kafka
 	nodes  *localcluster.Fleet
 	client *client.Client
 }
 
-func TestKafkaAndTheLogAreTheSameWhateverIsKilled(t *testing.T) {
+func TestLogMatchesKafkaAfterFaults(t *testing.T) {
 	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { carry(t, nodes) })
+		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { runWithFaults(t, nodes) })
 	}
 }
 
-func carry(t *testing.T, nodes int) {
+func runWithFaults(t *testing.T, nodes int) {
 	w := start(t, nodes)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var working sync.WaitGroup
-	said := &ledger{client: w.client}
+	appends := &history{client: w.client}
 	for i := range 6 {
-		working.Go(func() { said.work(ctx, i) })
+		working.Go(func() { appends.work(ctx, i) })
 	}
-	working.Go(func() { w.foreign(ctx) })
-	said.goesOn(t)
+	working.Go(func() { w.produceExternally(ctx) })
+	appends.awaitProgress(t)
 	for began, first := time.Now(), true; first || time.Since(began) < *last; first = false {
-		for _, which := range testkit.Random.Perm(harms) {
-			w.harm(which)
+		for _, which := range testkit.Random.Perm(faultKinds) {
+			w.injectFault(which)
 			if testkit.Random.IntN(3) > 0 {
-				said.goesOn(t)
+				appends.awaitProgress(t)
 			}
 		}
 	}
-	said.goesOn(t)
+	appends.awaitProgress(t)
 	cancel()
 	working.Wait()
-	said.settle(t)
-	t.Logf("%d appends have succeeded", said.wrote.Load())
-	w.compare(said)
+	appends.settle(t)
+	t.Logf("%d appends have succeeded", appends.wrote.Load())
+	w.compare(appends)
 }
 
 // start runs a broker and nodes until the test ends, and applies the resources.
-func start(t *testing.T, nodes int) *world {
+func start(t *testing.T, nodes int) *testbed {
 	// A killed broker can rejoin only after its session expires.
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
 	servers.Need(t, err)
 	t.Cleanup(k.Stop)
-	w := &world{t: t, broker: k}
+	w := &testbed{t: t, broker: k}
 	_, err = kadm.NewClient(w.kafka()).CreateTopic(t.Context(), partitions, 1, nil, "copies")
 	must(t, err)
 	const free = "127.0.0.1:0"
@@ -124,7 +124,7 @@ func start(t *testing.T, nodes int) *world {
 	must(t, w.nodes.StartAll(t.Context()))
 	must(t, w.nodes.Settled(t.Context()))
 	file := filepath.Join(t.TempDir(), "declared.yaml")
-	must(t, os.WriteFile(file, fmt.Appendf(nil, declared, k.Addr), 0o600))
+	must(t, os.WriteFile(file, fmt.Appendf(nil, resources, k.Addr), 0o600))
 	if out, err := w.gesta("apply", file, "--force"); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -135,7 +135,7 @@ func start(t *testing.T, nodes int) *world {
 }
 
 // kafka returns a Kafka client with read-committed isolation.
-func (w *world) kafka(options ...kgo.Opt) *kgo.Client {
+func (w *testbed) kafka(options ...kgo.Opt) *kgo.Client {
 	w.t.Helper()
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.broker.Addr), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())...)
 	must(w.t, err)
@@ -144,15 +144,15 @@ func (w *world) kafka(options ...kgo.Opt) *kgo.Client {
 }
 
 // gesta runs a command against the nodes.
-func (w *world) gesta(args ...string) ([]byte, error) {
+func (w *testbed) gesta(args ...string) ([]byte, error) {
 	return exec.Command(os.Args[0], append(args, "--addr", strings.Join(w.nodes.Addrs(), ","))...).CombinedOutput()
 }
 
 // faultKinds is the number of faults that injectFault supports.
-const harms = 4
+const faultKinds = 4
 
 // injectFault kills and restarts, or briefly freezes, the broker or a node.
-func (w *world) harm(which int) {
+func (w *testbed) injectFault(which int) {
 	all := w.nodes.Nodes()
 	node := all[testkit.Random.IntN(len(all))]
 	frozen := time.Duration(500+testkit.Random.IntN(2500)) * time.Millisecond
@@ -179,7 +179,7 @@ func (w *world) harm(which int) {
 }
 
 // produceExternally writes directly to the Kafka topic, using both the clients' keys and keys of its own.
-func (w *world) foreign(ctx context.Context) {
+func (w *testbed) produceExternally(ctx context.Context) {
 	c := w.kafka(kgo.TransactionalID("foreign"), kgo.TransactionTimeout(5*time.Second))
 	for n := 0; ctx.Err() == nil; pause(ctx, time.Duration(testkit.Random.IntN(200))*time.Millisecond) {
 		if c.BeginTransaction() != nil {
@@ -203,7 +203,7 @@ func (w *world) foreign(ctx context.Context) {
 }
 
 // logs prints the connector status and the node logs if the test failed.
-func (w *world) logs() {
+func (w *testbed) logs() {
 	if !w.t.Failed() {
 		return
 	}

@@ -30,48 +30,48 @@ func (s streams) difference(other streams) string {
 }
 
 // compare checks the log against Kafka, and both against the results that clients received.
-func (w *world) compare(said *ledger) {
+func (w *testbed) compare(appends *history) {
 	w.t.Helper()
-	truth := w.records("payments")
-	w.becomes("the log", truth, func() streams { return w.events("payments") })
-	w.becomes("the copy in Kafka", truth, func() streams { return w.records("copies") })
-	w.becomes("what came back from there", truth, func() streams { return w.events("back") })
-	for _, one := range said.all {
-		key, data := one.append.Key, string(one.append.Events[0].Data)
-		at := slices.Index(truth[key], data) + 1
+	want := w.records("payments")
+	w.awaitEqual("the log", want, func() streams { return w.events("payments") })
+	w.awaitEqual("the copy in Kafka", want, func() streams { return w.records("copies") })
+	w.awaitEqual("the topic ingested from the copy", want, func() streams { return w.events("back") })
+	for _, op := range appends.all {
+		key, data := op.append.Key, string(op.append.Events[0].Data)
+		at := slices.Index(want[key], data) + 1
 		switch {
-		case one.err != nil && at > 0:
-			w.t.Errorf("%s is in Kafka at revision %d of %s, and its caller was told: %v", data, at, key, one.err)
-		case one.err != nil:
-		case one.result.Streams[0].FirstRevision != uint64(at):
-			w.t.Errorf("%s is in Kafka at revision %d of %s, and its caller was told %d", data, at, key, one.result.Streams[0].FirstRevision)
-		case one.result.Overtaken == one.met(at):
-			w.t.Errorf("%s expected %s and has revision %d, overtaken: %t", data, one.append.Expect, at, one.result.Overtaken)
-		case slices.Contains(truth[key][at:], data):
+		case op.err != nil && at > 0:
+			w.t.Errorf("%s is in Kafka at revision %d of %s, but the append failed: %v", data, at, key, op.err)
+		case op.err != nil:
+		case op.result.Streams[0].FirstRevision != uint64(at):
+			w.t.Errorf("%s is in Kafka at revision %d of %s, but the append returned revision %d", data, at, key, op.result.Streams[0].FirstRevision)
+		case op.result.Overtaken == op.met(at):
+			w.t.Errorf("%s expected %s and has revision %d, overtaken: %t", data, op.append.Expect, at, op.result.Overtaken)
+		case slices.Contains(want[key][at:], data):
 			w.t.Errorf("%s is in Kafka more than once", data)
 		}
 	}
 }
 
 // awaitEqual waits until read returns the expected streams.
-func (w *world) becomes(what string, want streams, read func() streams) {
+func (w *testbed) awaitEqual(what string, want streams, read func() streams) {
 	w.t.Helper()
 	for began := time.Now(); ; pause(w.t.Context(), 200*time.Millisecond) {
 		different := want.difference(read())
 		if different == "" {
-			w.t.Logf("%s has everything after %s", what, time.Since(began).Round(time.Millisecond))
+			w.t.Logf("%s caught up after %s", what, time.Since(began).Round(time.Millisecond))
 			return
 		}
-		if time.Since(began) > patience {
-			w.t.Fatalf("%s is not what Kafka has: %s", what, different)
+		if time.Since(began) > settleTimeout {
+			w.t.Fatalf("%s differs from Kafka: %s", what, different)
 		}
 	}
 }
 
 // records returns the committed records of a Kafka topic.
-func (w *world) records(topic string) streams {
+func (w *testbed) records(topic string) streams {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.t.Context(), settleTimeout)
 	defer cancel()
 	c := w.kafka(kgo.ConsumeTopics(topic))
 	defer c.Close()
@@ -103,9 +103,9 @@ func (w *world) records(topic string) streams {
 }
 
 // events returns the events of a Gesta topic, and checks that revisions are consecutive from 1.
-func (w *world) events(topic string) streams {
+func (w *testbed) events(topic string) streams {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.t.Context(), settleTimeout)
 	defer cancel()
 	all := streams{}
 	for e, err := range w.client.Read(ctx, client.TopicScope(topic), client.ReadOptions{}).All() {

@@ -20,16 +20,16 @@ const keys = 8
 func keyOf(i int) string { return fmt.Sprint("account-", i) }
 
 // history records the clients' appends and their results.
-type ledger struct {
+type history struct {
 	client *client.Client
 	wrote  atomic.Int64
 
 	mu  sync.Mutex
-	all []*told
+	all []*appendOp
 }
 
 // appendOp is an append and its result.
-type told struct {
+type appendOp struct {
 	append client.Append
 	result client.Result
 	err    error
@@ -37,63 +37,63 @@ type told struct {
 }
 
 // met reports whether the append's expected revision held, given the revision that the event received.
-func (one *told) met(revision int) bool {
-	return one.append.Expect == client.Any() || one.append.Expect == client.Revision(uint64(revision-1))
+func (op *appendOp) met(revision int) bool {
+	return op.append.Expect == client.Any() || op.append.Expect == client.Revision(uint64(revision-1))
 }
 
 // work appends events one at a time to streams that other workers also write to.
-func (l *ledger) work(ctx context.Context, worker int) {
+func (l *history) work(ctx context.Context, worker int) {
 	revisions := map[string]uint64{}
 	for n := 0; ctx.Err() == nil; n++ {
 		key, id := keyOf(testkit.Random.IntN(keys)), fmt.Sprintf("%d-%d", worker, n)
-		one := &told{append: client.Append{Topic: "payments", Key: key, Events: []client.Event{{ID: id, Type: "Paid", Data: fmt.Appendf(nil, "%q", id)}}}}
+		op := &appendOp{append: client.Append{Topic: "payments", Key: key, Events: []client.Event{{ID: id, Type: "Paid", Data: fmt.Appendf(nil, "%q", id)}}}}
 		if testkit.Random.IntN(3) > 0 {
-			one.append.Expect = client.Revision(revisions[key])
+			op.append.Expect = client.Revision(revisions[key])
 		}
-		l.try(one)
-		if revisions[key]++; one.err == nil {
-			revisions[key] = one.result.Streams[0].LastRevision
+		l.try(op)
+		if revisions[key]++; op.err == nil {
+			revisions[key] = op.result.Streams[0].LastRevision
 		} else if head, err := l.client.Head(ctx, "payments", key); err == nil {
 			revisions[key] = head.Revision
 		}
 		l.mu.Lock()
-		l.all = append(l.all, one)
+		l.all = append(l.all, op)
 		l.mu.Unlock()
 	}
 }
 
-func (l *ledger) try(one *told) {
+func (l *history) try(op *appendOp) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(1+testkit.Random.IntN(10))*time.Second)
 	defer cancel()
-	one.result, one.err = l.client.Append(ctx, one.append)
-	if one.err == nil {
+	op.result, op.err = l.client.Append(ctx, op.append)
+	if op.err == nil {
 		l.wrote.Add(1)
 	}
-	one.unsure = one.unsure || client.CodeOf(one.err) == client.CodeUnknownOutcome
+	op.unsure = op.unsure || client.CodeOf(op.err) == client.CodeUnknownOutcome
 }
 
 // awaitProgress waits for another successful append, and then for a short random time.
-func (l *ledger) goesOn(t *testing.T) {
+func (l *history) awaitProgress(t *testing.T) {
 	t.Helper()
 	before, began := l.wrote.Load(), time.Now()
 	for l.wrote.Load() == before {
-		if time.Since(began) > patience {
-			t.Fatalf("nothing was appended for %s", patience)
+		if time.Since(began) > settleTimeout {
+			t.Fatalf("nothing was appended for %s", settleTimeout)
 		}
 		pause(t.Context(), 20*time.Millisecond)
 	}
-	t.Logf("appends go on after %s", time.Since(began).Round(time.Millisecond))
+	t.Logf("appends resumed after %s", time.Since(began).Round(time.Millisecond))
 	pause(t.Context(), time.Duration(testkit.Random.IntN(1500))*time.Millisecond)
 }
 
 // settle retries each append with an unknown outcome until its outcome is known.
-func (l *ledger) settle(t *testing.T) {
+func (l *history) settle(t *testing.T) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
-	for _, one := range l.all {
-		for one.unsure && one.err != nil && client.CodeOf(one.err) != client.CodeConflict {
-			if l.try(one); time.Now().After(deadline) {
-				t.Fatalf("what became of %s is not known: %v", one.append.Events[0].ID, one.err)
+	deadline := time.Now().Add(settleTimeout)
+	for _, op := range l.all {
+		for op.unsure && op.err != nil && client.CodeOf(op.err) != client.CodeConflict {
+			if l.try(op); time.Now().After(deadline) {
+				t.Fatalf("the outcome of %s is unknown: %v", op.append.Events[0].ID, op.err)
 			}
 		}
 	}

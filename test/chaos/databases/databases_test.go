@@ -22,15 +22,15 @@ import (
 )
 
 var (
-	last = flag.Duration("last", 6*time.Second, "how long the application works while things are killed")
+	last = flag.Duration("last", 6*time.Second, "how long to run the workload while killing processes")
 	rows = flag.Int("rows", 50_000, "how many rows a large transaction has")
 )
 
 // settleTimeout is how long the target tables may take to catch up on a busy machine.
-const patience = 2 * time.Minute
+const settleTimeout = 2 * time.Minute
 
 // minTransactions is the minimum number of transactions in a run, however slow the machine is.
-const enough = 100
+const minTransactions = 100
 
 // asGesta is the environment variable that makes the test binary run as gesta.
 const asGesta = "DATABASES_TEST_AS_GESTA"
@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-const declared = `kind: source
+const resources = `kind: source
 name: shop
 topic: "{table}"
 postgres:
@@ -84,22 +84,22 @@ to:
     table: calls
 `
 
-func TestTablesAreTheSameWhateverIsKilled(t *testing.T) {
+func TestPostgresReplicationSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { carry(t, nodes) })
+		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { runWithFaults(t, nodes) })
 	}
 }
 
 // testbed holds the processes that the test kills.
-type world struct {
+type testbed struct {
 	t        *testing.T
 	from, to *servers.Postgres
 	nodes    *localcluster.Fleet
 }
 
 // start runs count nodes until the test ends.
-func (w *world) start(count int) {
+func (w *testbed) start(count int) {
 	w.t.Helper()
 	var err error
 	w.nodes, err = localcluster.New(localcluster.Options{Program: os.Args[0], Dir: w.t.TempDir(), Nodes: count, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
@@ -115,7 +115,7 @@ func (w *world) start(count int) {
 }
 
 // apply applies resources. It uses --force because the connection check may time out on a busy machine.
-func (w *world) apply(text string) {
+func (w *testbed) apply(text string) {
 	w.t.Helper()
 	file := filepath.Join(w.t.TempDir(), "declared.yaml")
 	must(w.t, os.WriteFile(file, []byte(text), 0o600))
@@ -125,16 +125,16 @@ func (w *world) apply(text string) {
 }
 
 // gesta runs a command against the nodes.
-func (w *world) gesta(args ...string) ([]byte, error) {
+func (w *testbed) gesta(args ...string) ([]byte, error) {
 	return exec.Command(os.Args[0], append(args, "--addr", strings.Join(w.nodes.Addrs(), ","))...).CombinedOutput()
 }
 
-func carry(t *testing.T, nodes int) {
-	w := &world{t: t, from: database(t, "wal_level=logical"), to: database(t)}
+func runWithFaults(t *testing.T, nodes int) {
+	w := &testbed{t: t, from: database(t, "wal_level=logical"), to: database(t)}
 	run(t, w.from, calls)
 	run(t, w.from, "insert into orders select n, 'there before', n, now(), repeat(md5(n::text), 100) from generate_series(1, 1000) n")
 	w.start(nodes)
-	w.apply(fmt.Sprintf(declared, w.from.URL, w.to.URL))
+	w.apply(fmt.Sprintf(resources, w.from.URL, w.to.URL))
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -143,18 +143,18 @@ func carry(t *testing.T, nodes int) {
 	for i := range uint64(3) {
 		working.Go(func() { app.work(ctx, rand.New(rand.NewPCG(i, uint64(nodes)))) })
 	}
-	for began := time.Now(); time.Since(began) < *last || app.committed.Load() < enough; pause(ctx, time.Duration(testkit.Random.IntN(1500))*time.Millisecond) {
+	for began := time.Now(); time.Since(began) < *last || app.committed.Load() < minTransactions; pause(ctx, time.Duration(testkit.Random.IntN(1500))*time.Millisecond) {
 		w.kill()
 	}
 	cancel()
 	working.Wait()
-	t.Logf("the application has done %d transactions", app.committed.Load())
+	t.Logf("the application committed %d transactions", app.committed.Load())
 	w.compare()
-	w.once()
+	w.checkExactlyOnce()
 }
 
 // kill kills and restarts a random database or node.
-func (w *world) kill() {
+func (w *testbed) kill() {
 	switch which := testkit.Random.IntN(4); which {
 	case 0, 1:
 		server := []*servers.Postgres{w.from, w.to}[which]
@@ -171,9 +171,9 @@ func (w *world) kill() {
 }
 
 // compare waits until both databases have the same rows.
-func (w *world) compare() {
+func (w *testbed) compare() {
 	w.t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(settleTimeout)
 	for _, table := range []string{"orders", "lines"} {
 		want := rowsOf(w.t, w.from, "select t::text from "+table+" t")
 		for {
@@ -192,10 +192,10 @@ func (w *world) compare() {
 }
 
 // checkExactlyOnce waits until the row of every transaction has arrived, and checks that none arrived twice.
-func (w *world) once() {
+func (w *testbed) checkExactlyOnce() {
 	w.t.Helper()
 	want := rowsOf(w.t, w.from, "select id::text from calls")
-	for deadline := time.Now().Add(patience); ; pause(w.t.Context(), 200*time.Millisecond) {
+	for deadline := time.Now().Add(settleTimeout); ; pause(w.t.Context(), 200*time.Millisecond) {
 		different := difference(want, rowsOf(w.t, w.to, "select key from calls"))
 		if different == "" {
 			break
@@ -205,7 +205,7 @@ func (w *world) once() {
 		}
 	}
 	if twice := rowsOf(w.t, w.to, "select key || ' ' || type from calls group by key, type having count(*) > 1"); len(twice) > 0 {
-		w.t.Fatalf("%d events came twice: %v", len(twice), twice)
+		w.t.Fatalf("%d events were delivered twice: %v", len(twice), twice)
 	}
 }
 
@@ -213,7 +213,7 @@ func (w *world) once() {
 func difference(want, got map[string]bool) string {
 	var b strings.Builder
 	shown := 0
-	for side, sets := range map[string][2]map[string]bool{"only there": {want, got}, "only here": {got, want}} {
+	for side, sets := range map[string][2]map[string]bool{"only in the source": {want, got}, "only in the target": {got, want}} {
 		for row := range sets[0] {
 			if !sets[1][row] && shown < 10 {
 				fmt.Fprintf(&b, "%s: %.200s\n", side, row)
@@ -241,7 +241,7 @@ func rowsOf(t *testing.T, p *servers.Postgres, sql string) map[string]bool {
 }
 
 // logs prints the connector status and the node logs if the test failed.
-func (w *world) logs() {
+func (w *testbed) logs() {
 	if !w.t.Failed() {
 		return
 	}

@@ -23,20 +23,20 @@ postgres:
 `
 
 // maxGrowth is the memory that a large transaction may add to an idle node's usage.
-const mostGrowth = 256 << 20
+const maxGrowth = 256 << 20
 
 // TestLargeTransactionsAndRows checks that replication continues after a transaction that is too large for one commit
 // and a row that is too large for one event.
 func TestLargeTransactionsAndRows(t *testing.T) {
 	testkit.Chaos(t)
-	w := &world{t: t, from: database(t, "wal_level=logical")}
+	w := &testbed{t: t, from: database(t, "wal_level=logical")}
 	run(t, w.from, "create table large(id bigint primary key, note text)")
 	w.start(1)
 	w.apply(fmt.Sprintf(largeSource, w.from.URL))
 	c, err := client.New(client.Options{Addrs: w.nodes.Addrs()})
 	must(t, err)
 	defer c.Close()
-	comes := func(where string) *client.Recorded {
+	awaitEvent := func(where string) *client.Recorded {
 		t.Helper()
 		events := c.Read(t.Context(), client.TopicScope("large"), client.ReadOptions{Where: where, Follow: true})
 		defer events.Close()
@@ -45,20 +45,20 @@ func TestLargeTransactionsAndRows(t *testing.T) {
 		return client.Clone(e)
 	}
 	run(t, w.from, "insert into large values (-1, 'first')")
-	comes("data.key.id == -1")
+	awaitEvent("data.key.id == -1")
 	rest := memory(t, "VmRSS")
 
 	run(t, w.from, fmt.Sprintf("insert into large select n, repeat('x', 100) from generate_series(1, %d) n", *rows))
 	run(t, w.from, "insert into large values (0, 'behind them')")
-	comes("data.key.id == 0")
-	if peak := memory(t, "VmHWM"); peak > rest+mostGrowth {
-		t.Errorf("a node that took %d MiB at rest took %d MiB", rest>>20, peak>>20)
+	awaitEvent("data.key.id == 0")
+	if peak := memory(t, "VmHWM"); peak > rest+maxGrowth {
+		t.Errorf("memory grew from %d MiB to %d MiB", rest>>20, peak>>20)
 	} else {
-		t.Logf("%d MiB at rest, %d at most", rest>>20, peak>>20)
+		t.Logf("idle %d MiB, peak %d MiB", rest>>20, peak>>20)
 	}
 	run(t, w.from, "insert into large values (-2, repeat('x', 20 << 20)); insert into large values (-3, 'last')")
-	last := comes("data.key.id == -3")
-	refused := comes("type == 'gesta.refused'")
+	last := awaitEvent("data.key.id == -3")
+	refused := awaitEvent("type == 'gesta.refused'")
 	if refused.Offset >= last.Offset || refused.Key != "-2" {
 		t.Errorf("the large row is %+v", refused)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // onMySQL runs f for MySQL and for MariaDB, each with one node and a server that has the databases shop and reports.
-func onMySQL(t *testing.T, f func(w *world, db *sql.DB, server *servers.MySQL, kind string)) {
+func onMySQL(t *testing.T, f func(w *testbed, db *sql.DB, server *servers.MySQL, kind string)) {
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			server, err := servers.StartMySQL(kind, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2")
@@ -32,7 +32,7 @@ func onMySQL(t *testing.T, f func(w *world, db *sql.DB, server *servers.MySQL, k
 			db := sql.OpenDB(connector)
 			t.Cleanup(func() { _ = db.Close() })
 			execute(t, db, "create database reports")
-			w := &world{t: t}
+			w := &testbed{t: t}
 			w.start(1)
 			f(w, db, server, kind)
 		})
@@ -73,15 +73,15 @@ func content(t *testing.T, db *sql.DB, query string) string {
 }
 
 // awaitEqual waits until two queries return the same non-empty result.
-func same(t *testing.T, db *sql.DB, want, got string) {
+func awaitEqual(t *testing.T, db *sql.DB, want, got string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; pause(t.Context(), 200*time.Millisecond) {
+	for deadline := time.Now().Add(settleTimeout); ; pause(t.Context(), 200*time.Millisecond) {
 		there, here := content(t, db, want), content(t, db, got)
 		if there == here && there != "" {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("there is\n%s\nand here\n%s", there, here)
+			t.Fatalf("source:\n%s\ntarget:\n%s", there, here)
 		}
 	}
 }
@@ -95,24 +95,24 @@ func TestTutorialWithMySQL(t *testing.T) {
 	for _, block := range regexp.MustCompile("(?s)<!-- file: (\\S+) -->\n```\\w+\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		files[block[1]] = block[2]
 	}
-	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
+	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		url := strings.TrimSuffix(server.URL, "/shop")
 		execute(t, db, "use shop; "+files["shop.sql"])
 		w.apply(strings.NewReplacer("postgres://postgres@localhost:5432", url, "postgres:", "mysql:").Replace(files["orders.yaml"]))
 		const shop, report = "select id, customer, total, status from shop.orders order by id", "select id, customer, total, status from reports.orders order by id"
-		for deadline := time.Now().Add(patience); time.Now().Before(deadline) && content(t, db, "show tables in reports like 'orders'") == ""; {
+		for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline) && content(t, db, "show tables in reports like 'orders'") == ""; {
 			pause(t.Context(), 100*time.Millisecond)
 		}
-		same(t, db, shop, report)
+		awaitEqual(t, db, shop, report)
 		execute(t, db, "use shop; "+files["busy.sql"])
-		same(t, db, shop, report)
+		awaitEqual(t, db, shop, report)
 	})
 }
 
 // TestMySQLReplicationSurvivesKills kills the node and the database while an application writes.
-func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
+func TestMySQLReplicationSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
-	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
+	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		execute(t, db, "create table shop.orders (id int primary key, n int not null, note varchar(99))")
 		w.apply(fmt.Sprintf(`{kind: source, name: shop, topic: "{table}", mysql: {url: "%[1]s", tables: [orders]}}
 ---
@@ -137,9 +137,9 @@ func TestMySQLTableIsTheSameWhateverIsKilled(t *testing.T) {
 			}
 		}
 		cancel()
-		t.Logf("the application has done %d transactions", <-committed)
+		t.Logf("the application committed %d transactions", <-committed)
 		execute(t, db, "replace shop.orders values (0, 1, 'the last')")
-		same(t, db, "select id, n, note from shop.orders order by id", "select id, n, note from reports.orders order by id")
+		awaitEqual(t, db, "select id, n, note from shop.orders order by id", "select id, n, note from reports.orders order by id")
 	})
 }
 
@@ -182,7 +182,7 @@ var everyType = [][2]string{
 // TestEveryTypeOfMySQL replicates values of every type into a table with the same definition.
 func TestEveryTypeOfMySQL(t *testing.T) {
 	testkit.Chaos(t)
-	onMySQL(t, func(w *world, db *sql.DB, server *servers.MySQL, kind string) {
+	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		url := strings.TrimSuffix(server.URL, "/shop")
 		types := everyType
 		if kind == "mariadb" {
@@ -196,8 +196,8 @@ func TestEveryTypeOfMySQL(t *testing.T) {
 		w.apply(fmt.Sprintf(`{kind: source, name: shop, topic: "{table}", mysql: {url: "%[1]s/shop", tables: [kinds]}}
 ---
 {kind: subscription, name: kinds, topic: kinds, from: start, to: {mysql: {url: "%[1]s/reports", table: kinds, upsert: {id: data.key.id}, columns: data.after, delete: type == "RowDeleted"}}}`, url))
-		same(t, db, "select * from shop.kinds order by id", "select * from reports.kinds order by id")
+		awaitEqual(t, db, "select * from shop.kinds order by id", "select * from reports.kinds order by id")
 		execute(t, db, "use shop; update kinds set id = 'b'; insert into kinds (id) values ('c'); insert into kinds values ("+values+")")
-		same(t, db, "select * from shop.kinds order by id", "select * from reports.kinds order by id")
+		awaitEqual(t, db, "select * from shop.kinds order by id", "select * from reports.kinds order by id")
 	})
 }

@@ -15,7 +15,7 @@ import (
 // control executes the commands received on the control socket.
 type control struct {
 	disk *faultfs.FS
-	wall *wall
+	wall *skewedClock
 }
 
 func listen(socket string, c *control) error {
@@ -29,20 +29,20 @@ func listen(socket string, c *control) error {
 			if err != nil {
 				return
 			}
-			go c.answer(conn)
+			go c.serve(conn)
 		}
 	}()
 	return nil
 }
 
-func (c *control) answer(conn net.Conn) {
+func (c *control) serve(conn net.Conn) {
 	defer conn.Close()
 	for in := bufio.NewScanner(conn); in.Scan(); {
-		said := "ok"
+		reply := "ok"
 		if err := c.do(strings.Fields(in.Text())); err != nil {
-			said = err.Error()
+			reply = err.Error()
 		}
-		fmt.Fprintln(conn, said)
+		fmt.Fprintln(conn, reply)
 	}
 }
 

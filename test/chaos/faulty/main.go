@@ -25,14 +25,14 @@ import (
 )
 
 func main() {
-	disk, wall := faultfs.New(vfs.OS()), &wall{}
+	disk, wall := faultfs.New(vfs.OS()), &skewedClock{}
 	if socket := os.Getenv("FAULTY_CONTROL"); socket != "" {
 		if err := listen(socket, &control{disk: disk, wall: wall}); err != nil {
 			fmt.Fprintln(os.Stderr, "faulty:", err)
 			os.Exit(1)
 		}
 	}
-	world := cli.Process("faulty")
-	world.Node = []node.Option{node.WithFS(disk), node.WithClock(wall)}
-	os.Exit(cli.Main(os.Args[1:], world))
+	process := cli.Process("faulty")
+	process.Node = []node.Option{node.WithFS(disk), node.WithClock(wall)}
+	os.Exit(cli.Main(os.Args[1:], process))
 }

@@ -14,40 +14,40 @@ import (
 )
 
 // clusterConfig describes the cluster to create.
-type world struct {
+type clusterConfig struct {
 	flags  []string
 	faulty bool // use the binary with fault injection
 	secure bool // use TLS for clients and mutual TLS between nodes
 	shards int  // 0 means one shard
 }
 
-func (w world) String() string {
-	said := []string{fmt.Sprint(max(1, w.shards), " shards")}
+func (w clusterConfig) String() string {
+	text := []string{fmt.Sprint(max(1, w.shards), " shards")}
 	if w.faulty {
-		said = append(said, "faulty disks and clocks")
+		text = append(text, "faulty disks and clocks")
 	}
 	if w.secure {
-		said = append(said, "mutual TLS")
+		text = append(text, "mutual TLS")
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(text, ", ")
 }
 
 // cluster consists of three member nodes and a spare node that can join.
 type cluster struct {
-	t     *testing.T
-	world world
-	wire  *wire
-	nodes []*node
-	spare *node
-	story *story
-	keys  *keyring // nil for plaintext
+	t        *testing.T
+	config   clusterConfig
+	network  *netSwitch
+	nodes    []*node
+	spare    *node
+	timeline *timeline
+	keys     *keyring // nil for plaintext
 
-	shards []uint32
-	parted string // position in the partitioned topic at the end of the previous round
+	shards         []uint32
+	partitionedPos string // position in the partitioned topic at the end of the previous round
 }
 
 // requireNamespaces skips the test if namespaces or TUN devices are unavailable.
-func needs(t *testing.T) {
+func requireNamespaces(t *testing.T) {
 	t.Helper()
 	testkit.Slow(t, "kills, freezes and partitions real nodes")
 	if os.Geteuid() != 0 {
@@ -55,7 +55,7 @@ func needs(t *testing.T) {
 	}
 	for _, program := range []string{"ip", "unshare", "nsenter"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("SKIPPED: the program %s is not there", program)
+			t.Skipf("SKIPPED: %s is not installed", program)
 		}
 	}
 	f, err := os.OpenFile("/dev/net/tun", os.O_RDWR, 0)
@@ -69,24 +69,24 @@ func needs(t *testing.T) {
 }
 
 // newCluster starts a three-node cluster and creates its shards and topics.
-func newCluster(t *testing.T, w world) *cluster {
+func newCluster(t *testing.T, w clusterConfig) *cluster {
 	t.Helper()
-	c := place(t, w)
+	c := prepareCluster(t, w)
 	c.start(c.nodes...)
-	c.furnish()
+	c.createTopics()
 	return c
 }
 
 // prepareCluster creates the network and namespaces for three nodes and a spare, without starting any node.
-func place(t *testing.T, w world) *cluster {
+func prepareCluster(t *testing.T, w clusterConfig) *cluster {
 	t.Helper()
-	needs(t)
+	requireNamespaces(t)
 	binary(t, "gesta")
-	c := &cluster{t: t, world: w, story: newStory(), shards: []uint32{1}, parted: "start"}
+	c := &cluster{t: t, config: w, timeline: newTimeline(), shards: []uint32{1}, partitionedPos: "start"}
 	dir := t.TempDir()
 	var holders []int
 	for number := 1; number < ports; number++ {
-		n := &node{t: t, number: number, name: fmt.Sprint("n", number), holder: hold(t), flags: w.flags, story: c.story, faulty: w.faulty}
+		n := &node{t: t, number: number, name: fmt.Sprint("n", number), holder: holdNamespaces(t), flags: w.flags, timeline: c.timeline, faulty: w.faulty}
 		n.data = filepath.Join(dir, n.name)
 		if err := os.Mkdir(n.data, 0o700); err != nil {
 			t.Fatal(err)
@@ -94,9 +94,9 @@ func place(t *testing.T, w world) *cluster {
 		holders = append(holders, n.holder)
 		c.nodes = append(c.nodes, n)
 	}
-	c.wire = newWire(t, holders, c.story)
+	c.network = newSwitch(t, holders, c.timeline)
 	for _, n := range c.nodes {
-		n.ip = fmt.Sprintf("%s.%d", c.wire.net, n.number)
+		n.ip = fmt.Sprintf("%s.%d", c.network.net, n.number)
 	}
 	c.nodes, c.spare = c.nodes[:ports-2], c.nodes[ports-2]
 	var list []string
@@ -104,10 +104,10 @@ func place(t *testing.T, w world) *cluster {
 		list = append(list, fmt.Sprintf("%s=%s:%d", n.name, n.ip, peerPort))
 	}
 	for _, n := range c.nodes {
-		n.begins = []string{"--initial-members", strings.Join(list, ",")}
+		n.joinFlags = []string{"--initial-members", strings.Join(list, ",")}
 	}
 	if w.secure {
-		c.keys = newKeyring(t, dir, c.wire.net)
+		c.keys = newKeyring(t, dir, c.network.net)
 	}
 	for _, n := range append(c.nodes, c.spare) {
 		n.keys = c.keys
@@ -117,15 +117,15 @@ func place(t *testing.T, w world) *cluster {
 }
 
 // createTopics creates the additional shards and their topics. The topic on shard 1 is created by its first append.
-func (c *cluster) furnish() {
+func (c *cluster) createTopics() {
 	c.t.Helper()
-	if c.world.shards < 2 {
+	if c.config.shards < 2 {
 		return
 	}
 	cl := c.dial(c.addrs(0)...)
-	ctx, cancel := context.WithTimeout(context.Background(), ready)
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
-	for len(c.shards) < c.world.shards {
+	for len(c.shards) < c.config.shards {
 		s, err := cl.AddShard(ctx, 3)
 		if err != nil {
 			c.t.Fatalf("add a shard: %v", err)
@@ -135,7 +135,7 @@ func (c *cluster) furnish() {
 			c.t.Fatalf("create a topic on shard %d: %v", s.Shard, err)
 		}
 	}
-	if _, err := cl.CreateTopic(ctx, partedTopic, client.OnShards(c.shards...)); err != nil {
+	if _, err := cl.CreateTopic(ctx, partitionedTopic, client.OnShards(c.shards...)); err != nil {
 		c.t.Fatalf("create a partitioned topic: %v", err)
 	}
 }

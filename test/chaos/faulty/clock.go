@@ -10,36 +10,36 @@ import (
 
 // skewedClock is a clock whose wall time can be offset while its monotonic time stays correct, as on a machine whose
 // clock is set wrong. A time.Time holds both readings.
-type wall struct {
+type skewedClock struct {
 	mu     sync.Mutex
 	ahead  time.Duration
 	gains  float64   // seconds gained per second
 	gained time.Time // when the drift started
 }
 
-var _ clock.Clock = (*wall)(nil)
+var _ clock.Clock = (*skewedClock)(nil)
 
 // Now returns the machine's time with the offset applied to the wall reading.
-func (w *wall) Now() time.Time {
+func (w *skewedClock) Now() time.Time {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return dated(now, w.aheadAt(now))
+	return shiftWall(now, w.aheadAt(now))
 }
 
-func (w *wall) aheadAt(now time.Time) time.Duration {
+func (w *skewedClock) aheadAt(now time.Time) time.Duration {
 	return w.ahead + time.Duration(w.gains*float64(now.Sub(w.gained)))
 }
 
 // set offsets the clock by d and stops any drift.
-func (w *wall) set(d time.Duration) {
+func (w *skewedClock) set(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ahead, w.gains = d, 0
 }
 
 // drift makes the clock gain the given number of seconds per second from now on.
-func (w *wall) drift(gains float64) {
+func (w *skewedClock) drift(gains float64) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +53,7 @@ const (
 )
 
 // shiftWall shifts t's wall reading and keeps its monotonic reading, which package time has no API for.
-func dated(t time.Time, by time.Duration) time.Time {
+func shiftWall(t time.Time, by time.Duration) time.Time {
 	moved := t
 	bits := (*uint64)(unsafe.Pointer(&moved))
 	nanos := int64(*bits&nanosMask) + int64(by%time.Second)

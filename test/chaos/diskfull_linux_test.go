@@ -16,44 +16,44 @@ import (
 
 // volume is the size of each node's file system, and minFreeDisk is the space that the node must leave free.
 const (
-	volume = 384 << 20
-	floor  = 64 << 20
+	volume      = 384 << 20
+	minFreeDisk = 64 << 20
 )
 
 // TestFullDisk fills the leader's volume and then all volumes, freeing the space after each step.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	c := place(t, world{flags: []string{"--disk-floor", "64MiB"}})
+	c := prepareCluster(t, clusterConfig{flags: []string{"--disk-floor", "64MiB"}})
 	for _, n := range c.nodes {
 		if out, err := n.within("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", volume), "none", n.data).CombinedOutput(); err != nil {
 			t.Skipf("SKIPPED: no tmpfs can be mounted: %v: %s", err, out)
 		}
 	}
 	c.start(c.nodes...)
-	c.endure(t, event{name: "the leader's disk is full", bar: 8 * time.Second, do: func(r *round, _ *rand.Rand) {
+	c.runScenario(t, scenario{name: "the leader's disk is full", maxDowntime: 8 * time.Second, do: func(r *round, _ *rand.Rand) {
 		n := c.leader()
 		ballast := n.fill()
-		r.until(200, n.name+" is full")
+		r.awaitAppends(200, n.name+" is full")
 		n.empty(ballast)
 	}}, rand.New(rand.NewPCG(1, 1)), 0)
-	c.endure(t, event{name: "all disks are full", do: func(r *round, _ *rand.Rand) {
+	c.runScenario(t, scenario{name: "all disks are full", do: func(r *round, _ *rand.Rand) {
 		var full []string
 		for _, n := range c.nodes {
 			full = append(full, n.fill())
 		}
-		r.refusals()
+		r.awaitNoSpace()
 		for i, n := range c.nodes {
 			n.empty(full[i])
 		}
 	}}, rand.New(rand.NewPCG(1, 1)), 0)
-	c.sound()
+	c.checkDataDirs()
 }
 
 // awaitNoSpace waits until an append is rejected for lack of disk space.
-func (r *round) refusals() {
+func (r *round) awaitNoSpace() {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for end := time.Now().Add(heal); ; <-tick.C {
+	for end := time.Now().Add(healTimeout); ; <-tick.C {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		_, err := r.all.Append(ctx, client.Append{Topic: topicOn(1), Key: "marks", Events: []client.Event{{Type: "Tried"}}})
 		cancel()
@@ -61,7 +61,7 @@ func (r *round) refusals() {
 			return
 		}
 		if time.Now().After(end) {
-			r.t.Errorf("every disk is full, and an append ends with %v", err)
+			r.t.Errorf("all disks are full, but an append returned %v", err)
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func (n *node) fill() string {
 		n.t.Fatal(err)
 	}
 	defer f.Close()
-	if err := unix.Fallocate(int(f.Fd()), 0, 0, int64(fs.Bavail)*fs.Bsize-floor/2); err != nil {
+	if err := unix.Fallocate(int(f.Fd()), 0, 0, int64(fs.Bavail)*fs.Bsize-minFreeDisk/2); err != nil {
 		n.t.Fatal(err)
 	}
 	return ballast

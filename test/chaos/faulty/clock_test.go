@@ -6,10 +6,10 @@ import (
 )
 
 // TestShiftWallKeepsMonotonicTime verifies the assumptions about the layout of time.Time.
-func TestADateIsMovedAndNothingElse(t *testing.T) {
+func TestShiftWallKeepsMonotonicTime(t *testing.T) {
 	for _, by := range []time.Duration{0, 1, -1, time.Hour, -10 * time.Minute, 999_999_999, -999_999_999, 1500 * time.Millisecond, -365 * 24 * time.Hour} {
 		now := time.Now()
-		got := dated(now, by)
+		got := shiftWall(now, by)
 		if d := got.Sub(now); d != 0 {
 			t.Errorf("by %v: %v passed", by, d)
 		}
@@ -19,8 +19,8 @@ func TestADateIsMovedAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAClockIsSetAndDrifts(t *testing.T) {
-	w := &wall{}
+func TestClockOffsetAndDrift(t *testing.T) {
+	w := &skewedClock{}
 	ahead := func() time.Duration { return time.Duration(w.Now().UnixNano() - time.Now().UnixNano()) }
 	near := func(want time.Duration) {
 		t.Helper()
@@ -35,7 +35,7 @@ func TestAClockIsSetAndDrifts(t *testing.T) {
 	near(-10 * time.Minute)
 	w.drift(1e9) // one second per nanosecond
 	if first := ahead(); ahead() <= first {
-		t.Error("it gains nothing")
+		t.Error("the clock does not drift")
 	}
 	w.set(0)
 	near(0)

@@ -22,7 +22,7 @@ type part struct {
 type outcome string
 
 const (
-	open     outcome = "open"     // the outcome is unknown
+	unknown  outcome = "open"     // the outcome is unknown
 	acked    outcome = "acked"    // written
 	conflict outcome = "conflict" // not written: the expected revision did not match
 	refused  outcome = "refused"  // definitely not written
@@ -43,15 +43,15 @@ type op struct {
 }
 
 // randomOp returns a writer's next random operation.
-func (r *round) invent(rng *rand.Rand, writer, sequence int) *op {
-	o := &op{writer: writer, outcome: open}
+func (r *round) randomOp(rng *rand.Rand, writer, sequence int) *op {
+	o := &op{writer: writer, outcome: unknown}
 	topic := r.c.topics()[rng.IntN(len(r.c.topics()))]
 	if rng.IntN(10) == 0 {
 		o.read, o.topic, o.key = true, topic, r.key(topic, rng.IntN(keys))
 		return o
 	}
 	first, streams := rng.IntN(keys), 1+rng.IntN(8)/6 // one in four commits spans two streams
-	if topic == partedTopic {
+	if topic == partitionedTopic {
 		streams = 1 // two streams could be on different shards
 	}
 	for i := range streams {
@@ -103,18 +103,18 @@ func (r *round) perform(c *client.Client, o *op, wait time.Duration) {
 		res, err := c.Commit(ctx, commit)
 		cancel()
 		o.tries++
-		o.judge(res, err)
+		o.recordResult(res, err)
 		if o.outcome == refused && unsure {
-			o.outcome = open
+			o.outcome = unknown
 		}
-		if o.outcome != open || o.tries == attempts || client.CodeOf(err) != client.CodeUnknownOutcome {
+		if o.outcome != unknown || o.tries == attempts || client.CodeOf(err) != client.CodeUnknownOutcome {
 			return
 		}
 	}
 }
 
 // recordResult classifies a response and stores it in o.
-func (o *op) judge(res client.Result, err error) {
+func (o *op) recordResult(res client.Result, err error) {
 	o.err = err
 	switch client.CodeOf(err) {
 	case "":
@@ -124,17 +124,17 @@ func (o *op) judge(res client.Result, err error) {
 		errors.As(err, &e)
 		o.outcome, o.key = conflict, e.Details["key"]
 		if o.actual, err = strconv.ParseUint(e.Details["actual_revision"], 10, 64); err != nil {
-			o.outcome = open
+			o.outcome = unknown
 		}
 	case client.CodeNoLeader, client.CodeUnavailable, client.CodeBusy, client.CodeNoSpace:
 		o.outcome = refused
 	default:
-		o.outcome = open
+		o.outcome = unknown
 	}
 }
 
 // unexpectedError reports whether the operation failed with an error that no fault should cause.
-func (o *op) foreign() bool {
+func (o *op) unexpectedError() bool {
 	switch client.CodeOf(o.err) {
 	case "", client.CodeConflict, client.CodeUnknownOutcome, client.CodeNoLeader, client.CodeUnavailable, client.CodeBusy, client.CodeNoSpace:
 		return false

@@ -9,37 +9,37 @@ import (
 
 // TestNodeLinksNoConnector checks that embedding a node links no connector. The embedding program may have its own
 // database drivers, and registering two drivers under one name panics at startup.
-func TestANodeLinksNoOtherProduct(t *testing.T) {
+func TestNodeLinksNoConnector(t *testing.T) {
 	imports := ownImports(t)
 	for _, root := range []string{"internal/node", "."} {
 		if len(imports[root]) == 0 {
 			t.Fatalf("%s imports nothing", root)
 		}
-		if chain := reach(imports, root, isOutward); chain != nil {
-			t.Errorf("%s: internal/cli gives such packages to a node, as options", strings.Join(chain, " → "))
+		if chain := reach(imports, root, isConnector); chain != nil {
+			t.Errorf("%s: internal/cli must pass connectors to the node as options", strings.Join(chain, " → "))
 		}
 	}
 }
 
 func TestReach(t *testing.T) {
 	imports := map[string][]string{"a": {"b", "c"}, "b": {"a"}, "c": {"internal/subscription/sink/x"}, "d": {"internal/sinking"}}
-	if chain := reach(imports, "a", isOutward); !slices.Equal(chain, []string{"a", "c", "internal/subscription/sink/x"}) {
+	if chain := reach(imports, "a", isConnector); !slices.Equal(chain, []string{"a", "c", "internal/subscription/sink/x"}) {
 		t.Error(chain)
 	}
-	if chain := reach(imports, "d", isOutward); chain != nil {
+	if chain := reach(imports, "d", isConnector); chain != nil {
 		t.Error(chain)
 	}
 }
 
-func isOutward(pkg string) bool {
-	return slices.ContainsFunc(outward, func(prefix string) bool { return within(pkg, prefix) })
+func isConnector(pkg string) bool {
+	return slices.ContainsFunc(connectors, func(prefix string) bool { return within(pkg, prefix) })
 }
 
 // ownImports maps each package of the module to the module's packages that its non-test files import.
 func ownImports(t *testing.T) map[string][]string {
 	t.Helper()
 	imports := map[string][]string{}
-	every(t, func(s source) {
+	forEachSource(t, func(s source) {
 		for _, spec := range s.ast.Imports {
 			path, err := strconv.Unquote(spec.Path.Value)
 			if to, own := strings.CutPrefix(path, module); err == nil && own && !s.test() {

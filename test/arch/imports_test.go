@@ -7,18 +7,18 @@ import (
 )
 
 // TestImports checks that plan.go allows every import in the module.
-func TestArrows(t *testing.T) {
-	said := map[string]bool{}
-	every(t, func(s source) {
+func TestImports(t *testing.T) {
+	reported := map[string]bool{}
+	forEachSource(t, func(s source) {
 		for _, spec := range s.ast.Imports {
 			to, err := strconv.Unquote(spec.Path.Value)
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := arrow{from: s.pkg(), to: to, test: s.test(), at: s.at(spec.Pos())}
-			if why := forbid(a); why != "" && !said[why] {
-				said[why] = true
-				t.Error(why)
+			a := importEdge{from: s.pkg(), to: to, test: s.test(), at: s.at(spec.Pos())}
+			if reason := checkImport(a); reason != "" && !reported[reason] {
+				reported[reason] = true
+				t.Error(reason)
 			}
 		}
 	})
@@ -26,15 +26,15 @@ func TestArrows(t *testing.T) {
 
 // TestPlanPointsDown checks that plan.go allows no import of a higher layer or of an unlisted package.
 func TestPlanPointsDown(t *testing.T) {
-	for _, floor := range []map[string]place{foundation, public, plan} {
-		for name, from := range floor {
-			for _, to := range from.may {
+	for _, layer := range []map[string]rule{foundation, public, plan} {
+		for name, from := range layer {
+			for _, to := range from.imports {
 				at, known := find(to)
 				if !known {
-					t.Errorf("%s may import %s, which has no place", name, to)
+					t.Errorf("%s may import %s, which is not assigned to a layer", name, to)
 				}
-				if at.floor > from.floor {
-					t.Errorf("%s (floor %d) may import %s (floor %d), which is above it", name, from.floor, to, at.floor)
+				if at.layer > from.layer {
+					t.Errorf("%s (layer %d) may import %s (layer %d), which is in a higher layer", name, from.layer, to, at.layer)
 				}
 			}
 		}
@@ -42,9 +42,9 @@ func TestPlanPointsDown(t *testing.T) {
 }
 
 // TestServersAreIndependent checks that no server imports another. internal/server/rpc is a shared base, not a server.
-func TestNoDoorKnowsAnother(t *testing.T) {
+func TestServersAreIndependent(t *testing.T) {
 	for name, from := range plan {
-		for _, to := range from.may {
+		for _, to := range from.imports {
 			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" {
 				t.Errorf("%s may import %s", name, to)
 			}
@@ -52,7 +52,7 @@ func TestNoDoorKnowsAnother(t *testing.T) {
 	}
 }
 
-func TestForbid(t *testing.T) {
+func TestCheckImport(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
 		test     bool
@@ -90,9 +90,9 @@ func TestForbid(t *testing.T) {
 		{"internal/shard", "testing", false, false},
 		{"internal/shard", "net/http", false, false},
 	} {
-		why := forbid(arrow{from: c.from, to: c.to, test: c.test, at: "x.go:1"})
-		if (why == "") != c.allowed {
-			t.Errorf("%s → %s (test: %v): %q", c.from, c.to, c.test, why)
+		reason := checkImport(importEdge{from: c.from, to: c.to, test: c.test, at: "x.go:1"})
+		if (reason == "") != c.allowed {
+			t.Errorf("%s → %s (test: %v): %q", c.from, c.to, c.test, reason)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 const module = "github.com/gesta-db/gesta/"
 
 // importEdge is one import of one package by another.
-type arrow struct {
+type importEdge struct {
 	from string // importing package, relative to the module root
 	to   string // import path as written
 	test bool   // whether the import is in a _test.go file
@@ -18,7 +18,7 @@ type arrow struct {
 }
 
 // checkImport returns the reason why the import is forbidden, or "" if it is allowed.
-func forbid(a arrow) string {
+func checkImport(a importEdge) string {
 	from, known := find(a.from)
 	if !known {
 		return fmt.Sprintf("package %s is not assigned to a layer; add it to test/arch/plan.go and write a decision record", a.from)
@@ -29,42 +29,42 @@ func forbid(a arrow) string {
 	}
 	switch {
 	case !own:
-		return forbidGuest(a)
-	case to == a.from, listed(from.may, to), isPublic(to):
+		return checkRestricted(a)
+	case to == a.from, listed(from.imports, to), isPublic(to):
 		return ""
-	case isFoundation(to) && onGround(a.from, from):
+	case isFoundation(to) && mayImportFoundation(a.from, from):
 		return ""
-	case a.test && testMay(a.from, to, from):
+	case a.test && testMayImport(a.from, to, from):
 		return ""
 	}
 	return fmt.Sprintf("%s: %s (layer %d) may not import %s; allowed imports: %s. To allow it, edit test/arch/plan.go and write a decision record",
-		a.at, a.from, from.floor, to, allowed(a.from, from))
+		a.at, a.from, from.layer, to, allowed(a.from, from))
 }
 
 // mayImportFoundation reports whether a package may import every foundation package. The foundation packages
 // themselves, the public client and the examples may not.
-func onGround(name string, at place) bool {
-	return at.floor > ground && !isClient(name) || isDisk(name) && !isFoundation(name)
+func mayImportFoundation(name string, at rule) bool {
+	return at.layer > layerFoundation && !isClient(name) || isDisk(name) && !isFoundation(name)
 }
 
 // testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
 // lower ones, and the packages listed in upwardTestImports.
-func testMay(name, to string, from place) bool {
+func testMayImport(name, to string, from rule) bool {
 	if within(name, "client") && strings.HasPrefix(to, "internal/") {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
-		return to == "internal/testkit" || to == "internal/testbin" || slices.Contains(upward[name], to)
+		return to == "internal/testkit" || to == "internal/testbin" || slices.Contains(upwardTestImports[name], to)
 	}
 	at, known := find(to)
-	return known && at.floor <= from.floor || isDisk(to) || slices.Contains(upward[name], to)
+	return known && at.layer <= from.layer || isDisk(to) || slices.Contains(upwardTestImports[name], to)
 }
 
-func forbidGuest(a arrow) string {
+func checkRestricted(a importEdge) string {
 	if a.test {
 		return ""
 	}
-	for guest, hosts := range guests {
-		if within(a.to, guest) && !listed(hosts, a.from) {
-			return fmt.Sprintf("%s: %s may not import %s; only %s may. See guests in test/arch/plan.go", a.at, a.from, a.to, list(hosts))
+	for dependency, importers := range restrictedImports {
+		if within(a.to, dependency) && !listed(importers, a.from) {
+			return fmt.Sprintf("%s: %s may not import %s; only %s may. See restrictedImports in test/arch/plan.go", a.at, a.from, a.to, list(importers))
 		}
 	}
 	return ""
@@ -80,9 +80,9 @@ func listed(names []string, one string) bool {
 
 func within(path, prefix string) bool { return path == prefix || strings.HasPrefix(path, prefix+"/") }
 
-func find(name string) (place, bool) {
-	for _, floor := range []map[string]place{foundation, public, plan} {
-		if at, ok := floor[name]; ok {
+func find(name string) (rule, bool) {
+	for _, layer := range []map[string]rule{foundation, public, plan} {
+		if at, ok := layer[name]; ok {
 			return at, true
 		}
 	}
@@ -91,7 +91,7 @@ func find(name string) (place, bool) {
 			return at, true
 		}
 	}
-	return place{}, false
+	return rule{}, false
 }
 
 func isPublic(name string) bool { _, ok := public[name]; return ok }
@@ -101,12 +101,12 @@ func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
 func isDisk(name string) bool { return within(name, "internal/vfs") }
 
 // allowed returns the list of this module's packages that a package may import, for use in an error message.
-func allowed(name string, at place) string {
-	may := slices.Clone(at.may)
-	if onGround(name, at) {
-		may = append(may, "the base layer (errs, limits, clock, vfs)")
+func allowed(name string, at rule) string {
+	imports := slices.Clone(at.imports)
+	if mayImportFoundation(name, at) {
+		imports = append(imports, "the foundation layer (errs, limits, clock, vfs)")
 	}
-	return list(append(may, "api/..."))
+	return list(append(imports, "api/..."))
 }
 
 func isClient(name string) bool { return name == "client" || strings.HasPrefix(name, "examples/") }

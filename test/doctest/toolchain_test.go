@@ -24,10 +24,10 @@ import (
 )
 
 // basePrograms are the programs expected on a machine without Go or a compiler.
-var usualPrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls test")
+var basePrograms = strings.Fields("sh make git curl tar gzip sha256sum uname mkdir mktemp rm mv cp cut grep head dirname cat env awk ls test")
 
 // bareMachine simulates a machine without Go. It has Gesta's source and a local server that offers a Go archive.
-type fresh struct {
+type bareMachine struct {
 	t       *testing.T
 	dir     string // the source directory
 	path    string // the only directory in PATH
@@ -36,10 +36,10 @@ type fresh struct {
 	from    string
 }
 
-func freshMachine(t *testing.T, source func(name string) bool) *fresh {
+func newBareMachine(t *testing.T, source func(name string) bool) *bareMachine {
 	t.Helper()
-	f := &fresh{t: t, dir: t.TempDir(), path: t.TempDir()}
-	for _, name := range usualPrograms {
+	f := &bareMachine{t: t, dir: t.TempDir(), path: t.TempDir()}
+	for _, name := range basePrograms {
 		if at, err := exec.LookPath(name); err != nil {
 			t.Skipf("there is no %s here", name)
 		} else if err := os.Symlink(at, filepath.Join(f.path, name)); err != nil {
@@ -50,7 +50,7 @@ func freshMachine(t *testing.T, source func(name string) bool) *fresh {
 	list.Dir = root
 	names, err := list.Output()
 	if err != nil {
-		t.Skipf("the source is in no clone: %v", err)
+		t.Skipf("the source is not a Git checkout: %v", err)
 	}
 	for name := range strings.SplitSeq(string(names), "\x00") {
 		if text, err := os.ReadFile(filepath.Join(root, name)); err == nil && name != "" && source(name) {
@@ -69,7 +69,7 @@ func freshMachine(t *testing.T, source func(name string) bool) *fresh {
 	return f
 }
 
-func (f *fresh) write(name string, text []byte) {
+func (f *bareMachine) write(name string, text []byte) {
 	f.t.Helper()
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		f.t.Fatal(err)
@@ -81,18 +81,18 @@ func (f *fresh) write(name string, text []byte) {
 
 var archiveVersion = regexp.MustCompile(`(?m)^version=(.+)$`)
 
-func (f *fresh) archiveName() string {
+func (f *bareMachine) archiveName() string {
 	return fmt.Sprintf("go%s.%s-%s.tar.gz", archiveVersion.FindStringSubmatch(readFile(f.t, "tools/golang"))[1], runtime.GOOS, runtime.GOARCH)
 }
 
 // publish serves the archive and records its checksum as the official one.
-func (f *fresh) offers(archive []byte) {
+func (f *bareMachine) publish(archive []byte) {
 	f.archive.Store(&archive)
 	f.write(filepath.Join(f.dir, "tools/golang.sums"), fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), f.archiveName()))
 }
 
 // run runs a command on the machine and returns its combined output.
-func (f *fresh) run(name string, args ...string) (string, error) {
+func (f *bareMachine) run(name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = f.dir
 	for _, v := range os.Environ() {
@@ -106,14 +106,14 @@ func (f *fresh) run(name string, args ...string) (string, error) {
 }
 
 // tarball returns a tar.gz archive of the files. It skips compression for speed.
-func packed(t *testing.T, files func(add func(name string, text []byte))) []byte {
+func tarball(t *testing.T, files func(add func(name string, text []byte))) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	squeezed, err := gzip.NewWriterLevel(&b, gzip.NoCompression)
+	compressed, err := gzip.NewWriterLevel(&b, gzip.NoCompression)
 	if err != nil {
 		t.Fatal(err)
 	}
-	archive := tar.NewWriter(squeezed)
+	archive := tar.NewWriter(compressed)
 	files(func(name string, text []byte) {
 		err := archive.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(text))})
 		if err == nil {
@@ -126,21 +126,21 @@ func packed(t *testing.T, files func(add func(name string, text []byte))) []byte
 	if err := archive.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := squeezed.Close(); err != nil {
+	if err := compressed.Close(); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
 }
 
 // goArchive packs the current Go toolchain like the official archive, omitting files that a build does not need.
-func golang(t *testing.T) []byte {
+func goArchive(t *testing.T) []byte {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	from := strings.TrimSpace(string(out))
-	return packed(t, func(add func(string, []byte)) {
+	return tarball(t, func(add func(string, []byte)) {
 		for _, part := range []string{"VERSION", "go.env", "bin", "pkg", "src"} {
 			real, err := filepath.EvalSymlinks(filepath.Join(from, part))
 			if err != nil {
@@ -170,8 +170,8 @@ func golang(t *testing.T) []byte {
 func TestBuildsWithoutGo(t *testing.T) {
 	testkit.Slow(t, "builds the binary with a downloaded toolchain")
 	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench)/`)
-	f := freshMachine(t, func(name string) bool { return !tests.MatchString(name) })
-	f.offers(golang(t))
+	f := newBareMachine(t, func(name string) bool { return !tests.MatchString(name) })
+	f.publish(goArchive(t))
 	out, err := f.run("make", "build")
 	if err != nil || !strings.Contains(out, "Go is not installed; downloading "+f.from) {
 		t.Fatalf("make build: %v\n%s", err, out)
@@ -183,31 +183,31 @@ func TestBuildsWithoutGo(t *testing.T) {
 		t.Errorf("after that Go was fetched %d times, %v\n%s", f.fetched.Load(), err, out)
 	}
 	if out, err := f.run(filepath.Join(f.dir, "bin/tools/go/bin/go"), "list", "./..."); err != nil || strings.Contains(out, "/bin/") {
-		t.Errorf("what Go consists of is among Gesta's packages, %v:\n%s", err, out)
+		t.Errorf("go list includes the downloaded toolchain, %v:\n%s", err, out)
 	}
 }
 
 // TestFetchesGoOnlyIfNeeded checks that Go is downloaded only if no suitable version is installed, and that an archive
 // with the wrong checksum is never used.
-func TestFetchesGoWhereItMust(t *testing.T) {
+func TestFetchesGoOnlyIfNeeded(t *testing.T) {
 	const works, old = "#!/bin/sh\necho github.com/gesta-db/gesta\n", "#!/bin/sh\n[ \"$1\" = version ] && echo go version go1.18.1\nexit 1\n"
-	f := freshMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/go") })
+	f := newBareMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/go") })
 	f.write(filepath.Join(f.path, "go"), []byte(works))
 	if out, err := f.run("tools/golang"); err != nil || strings.TrimSpace(out) != f.path || f.fetched.Load() != 0 {
 		t.Errorf("with a Go that builds Gesta: %v, fetched %d times\n%s", err, f.fetched.Load(), out)
 	}
 	f.write(filepath.Join(f.path, "go"), []byte(old))
-	archive := packed(t, func(add func(string, []byte)) { add("go/bin/go", []byte(works)) })
-	f.offers(archive)
+	archive := tarball(t, func(add func(string, []byte)) { add("go/bin/go", []byte(works)) })
+	f.publish(archive)
 	altered := append([]byte{}, archive...)
 	altered[len(altered)-1]++
 	f.archive.Store(&altered)
 	out, err := f.run("make", "build")
 	if err == nil || !strings.Contains(out, "checksum mismatch") || !strings.Contains(out, "install Go") {
-		t.Errorf("with another archive: %v\n%s", err, out)
+		t.Errorf("with a tampered archive: %v\n%s", err, out)
 	}
 	if left, _ := filepath.Glob(filepath.Join(f.dir, "bin/tools/*")); len(left) != 0 {
-		t.Errorf("of another archive there is %v", left)
+		t.Errorf("a tampered archive left files behind: %v", left)
 	}
 	f.archive.Store(&archive)
 	out, err = f.run("tools/golang")
