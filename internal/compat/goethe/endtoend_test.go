@@ -104,7 +104,7 @@ func BenchmarkWaiting(b *testing.B) {
 			}
 			defer all.Wait()
 			defer cancel()
-			for int(c.door.waiting.Load()) < consumers*3/4 {
+			for int(c.server.waiting.Load()) < consumers*3/4 {
 				<-time.After(10 * time.Millisecond)
 			}
 			for b.Loop() {

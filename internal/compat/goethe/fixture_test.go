@@ -41,7 +41,7 @@ func (h addrReporter) Serve(l net.Listener) error {
 type client struct {
 	goethepb.GoetheClient
 	node    *node.Node
-	door    *Door
+	server  *Door
 	metrics string // URL of the metrics endpoint
 }
 
@@ -58,11 +58,11 @@ func small(t testing.TB) node.Config {
 // run starts a node with the Goethe and metrics servers.
 func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
-	m, door := NewMetrics(false), (*Door)(nil)
+	m, server := NewMetrics(false), (*Door)(nil)
 	n, err := node.Start(ctx, c,
 		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
-			door = New(p.RPC(), m)
-			return addrReporter{door, rpcAt}
+			server = New(p.RPC(), m)
+			return addrReporter{server, rpcAt}
 		}}),
 		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Addr: "127.0.0.1:0", New: func(*node.Parts) node.Server { return addrReporter{m, webAt} }}))
 	if err != nil {
@@ -72,7 +72,7 @@ func run(ctx context.Context, c node.Config) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &client{goethepb.NewGoetheClient(conn), n, door, "http://" + <-webAt + "/metrics"}, nil
+	return &client{goethepb.NewGoetheClient(conn), n, server, "http://" + <-webAt + "/metrics"}, nil
 }
 
 // start runs one node until the test ends.

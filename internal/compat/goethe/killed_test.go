@@ -56,8 +56,8 @@ func (s *server) start(t *testing.T, initial string) {
 	t.Helper()
 	s.cmd = exec.Command(os.Args[0], "as", "goethe", "--grpc", s.own, "--http", "127.0.0.1:0", "--node-id", s.id, "--peer-listen", s.peer, "--initial-members", initial)
 	s.cmd.Env = append(os.Environ(), asGesta+"=1", "PORT=0", "PROMETHEUS_PORT=0", "STORAGE_FILE="+s.data)
-	log, said := io.Pipe()
-	s.cmd.Stderr = said
+	log, output := io.Pipe()
+	s.cmd.Stderr = output
 	if err := s.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func (s *server) start(t *testing.T, initial string) {
 	s.ended, s.at = ended, at
 	go func() {
 		_ = cmd.Wait()
-		said.Close()
+		output.Close()
 		close(ended)
 	}()
 	go func() {

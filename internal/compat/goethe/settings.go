@@ -15,7 +15,7 @@ type Settings struct {
 	LogLevel string // as in node.Config; empty if unset
 }
 
-// Folder is Goethe's default data directory.
+// DefaultDataDir is Goethe's default data directory.
 const Folder = "/var/lib/goethe/data"
 
 // ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.

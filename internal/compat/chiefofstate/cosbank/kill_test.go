@@ -29,9 +29,9 @@ import (
 )
 
 const (
-	patience = time.Minute
-	rounds   = 8
-	callers  = 8
+	testTimeout = time.Minute
+	rounds      = 8
+	callers     = 8
 )
 
 // programEnv is the environment variable that selects the program that the test binary runs as.
@@ -94,7 +94,7 @@ func (p *process) start() {
 		if !ok {
 			p.t.Errorf("%s %v exited during startup", p.program, p.args)
 		}
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		p.t.Errorf("%s %v did not start serving", p.program, p.args)
 	}
 }
@@ -162,7 +162,7 @@ func (d *deployment) node(i int, peers, env []string) {
 
 // ask sends a command to any node, waiting for the node if it is down.
 func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessCommandResponse, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	return d.clients[testkit.Random.IntN(len(d.clients))].ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: id, Command: pack(command, amount)}, grpc.WaitForReady(true))
 }
@@ -170,13 +170,13 @@ func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessComma
 // open opens an account, retrying while the nodes elect a leader.
 func (d *deployment) open(id string) {
 	d.t.Helper()
-	for patient := time.Now().Add(patience); ; {
+	for waitCtx := time.Now().Add(testTimeout); ; {
 		_, err := d.ask(id, "open", 0)
 		switch status.Code(err) {
 		case codes.OK, codes.AlreadyExists:
 			return
 		case codes.Unavailable, codes.DeadlineExceeded, codes.Internal:
-			if time.Now().Before(patient) {
+			if time.Now().Before(waitCtx) {
 				continue
 			}
 		}
@@ -250,9 +250,9 @@ func (d *deployment) delivered() (last map[string]uint64, err error) {
 // awaitDelivery waits until the read side has all events up to these revisions.
 func (d *deployment) awaitDelivery(want map[string]uint64) {
 	d.t.Helper()
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for patient := time.After(patience); ; {
+	check := time.NewTicker(50 * time.Millisecond)
+	defer check.Stop()
+	for waitCtx := time.After(testTimeout); ; {
 		got, err := d.delivered()
 		if err != nil {
 			d.t.Fatal(err)
@@ -261,8 +261,8 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 			return
 		}
 		select {
-		case <-look.C:
-		case <-patient:
+		case <-check.C:
+		case <-waitCtx:
 			d.t.Fatalf("the read side has %v, not %v", got, want)
 		}
 	}
@@ -324,15 +324,15 @@ func (d *deployment) killUnderLoad(accounts []account) {
 
 // state gets an entity's state, retrying until there is a leader.
 func (d *deployment) state(id string) (resp *cospb.GetStateResponse, err error) {
-	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(d.t.Context(), testTimeout)
 	defer cancel()
-	look := time.NewTicker(20 * time.Millisecond)
-	defer look.Stop()
+	check := time.NewTicker(20 * time.Millisecond)
+	defer check.Stop()
 	for {
 		resp, err = d.clients[0].GetState(ctx, &cospb.GetStateRequest{EntityId: id}, grpc.WaitForReady(true))
 		if err == nil || ctx.Err() != nil {
 			return resp, err
 		}
-		<-look.C
+		<-check.C
 	}
 }

@@ -59,7 +59,7 @@ func (j *Journal) Close() {
 	_ = j.conn.Close(ctx) // the transaction is read-only
 }
 
-// Look reports whether a journal with events exists. It returns the errors of Open, except errs.NotFound and
+// Exists reports whether a journal with events exists. It returns the errors of Open, except errs.NotFound and
 // errs.Unsupported.
 func Look(ctx context.Context, from chiefofstate.Journal) (found bool, err error) {
 	j, err := Open(ctx, from)

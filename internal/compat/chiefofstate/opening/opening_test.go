@@ -39,7 +39,7 @@ type journal struct {
 	err   error
 }
 
-func (j *journal) look(context.Context) (bool, error) {
+func (j *journal) check(context.Context) (bool, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.asked++
@@ -57,7 +57,7 @@ func start(t *testing.T, dir string, j *journal) (*node.Node, *Opening, fakeServ
 	t.Helper()
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = dir, "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	p := New(Options{Marks: marks, Ended: ended, Journal: j.look, Logger: slog.New(slog.DiscardHandler)})
+	p := New(Options{Marks: marks, Ended: ended, Journal: j.check, Logger: slog.New(slog.DiscardHandler)})
 	d := fakeServer{make(chan struct{}), make(chan struct{})}
 	holds := p.Hold(d)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -84,7 +84,7 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for patient := time.After(testTimeout); ; {
+	for waitCtx := time.After(testTimeout); ; {
 		ready, checks := n.Gate().Ready()
 		last := checks[len(checks)-1]
 		if !ready && strings.Contains(last.Reason, text) {
@@ -92,7 +92,7 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 		}
 		select {
 		case <-tick.C:
-		case <-patient:
+		case <-waitCtx:
 			t.Fatalf("want readiness reason %q, got %v", text, last)
 		}
 	}
@@ -123,9 +123,9 @@ func write(t *testing.T, n *node.Node, topic, kind string) {
 // TestServersWaitForImport takes a journal from unreachable to populated to imported. It must not be queried after the
 // import.
 func TestServersWaitForImport(t *testing.T) {
-	dir, j := filepath.Join(t.TempDir(), "data"), &journal{err: errors.New("nobody answers")}
+	dir, j := filepath.Join(t.TempDir(), "data"), &journal{err: errors.New("connection refused")}
 	n, _, d := start(t, dir, j)
-	awaitReason(t, n, "nobody answers")
+	awaitReason(t, n, "connection refused")
 	j.set(true, nil)
 	awaitReason(t, n, "gesta import-journal")
 	write(t, n, marks, began)

@@ -65,7 +65,7 @@ func (d *Door) Serve(l net.Listener) error {
 	return nil
 }
 
-// Open gives the server access to the gateway.
+// Open stores the gateway, which enables authentication and the membership endpoints.
 func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.

@@ -233,7 +233,7 @@ func (d *deployment) start(all ...Definition) {
 	}
 	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.Behind(), log: log}
 	at := make(chan string, 1)
-	door := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
+	server := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 		g := write.GRPC(p.RPC())
 		reads.Register(g)
 		return addrReporter{reads.Beside(g), at, &d.gate}
@@ -243,7 +243,7 @@ func (d *deployment) start(all ...Definition) {
 	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
 	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", testTimeout
 	receivers := map[string]subscription.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
-	if d.node, err = node.Start(within(d.t), c, node.WithSinks(receivers), node.WithServer(door)); err != nil {
+	if d.node, err = node.Start(within(d.t), c, node.WithSinks(receivers), node.WithServer(server)); err != nil {
 		d.t.Fatal(err)
 	}
 	if d.conn, err = grpc.NewClient(<-at, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {

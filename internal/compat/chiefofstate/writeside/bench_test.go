@@ -61,7 +61,7 @@ func listenAndServe(b *testing.B, register func(*grpc.Server)) string {
 func BenchmarkProcessCommand(b *testing.B) {
 	handler := listenAndServe(b, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, trivial{}) })
 	c := node.DefaultConfig()
-	doors := map[string]*grpc.ClientConn{
+	targets := map[string]*grpc.ClientConn{
 		"node": startNode(b, settings(split(b, handler)), c).ClientConn,
 		"proxy": dial(b, listenAndServe(b, func(s *grpc.Server) {
 			cospb.RegisterChiefOfStateServiceServer(s, proxy{handler: cospb.NewWriteSideHandlerServiceClient(dial(b, handler))})
@@ -70,7 +70,7 @@ func BenchmarkProcessCommand(b *testing.B) {
 	for _, callers := range []int{64, 256} {
 		for _, name := range []string{"proxy", "node"} {
 			b.Run(fmt.Sprintf("%s/%d", name, callers), func(b *testing.B) {
-				client := cospb.NewChiefOfStateServiceClient(doors[name])
+				client := cospb.NewChiefOfStateServiceClient(targets[name])
 				var done atomic.Int64
 				var all sync.WaitGroup
 				for i := range callers {

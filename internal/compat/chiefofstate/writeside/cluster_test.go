@@ -55,8 +55,8 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 			t.Fatal(err)
 		}
 		go func() {
-			door, at := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
-			n, err := node.Start(ctx, c, door)
+			server, at := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
+			n, err := node.Start(ctx, c, server)
 			if err != nil {
 				got <- started{err: err}
 				return

@@ -34,7 +34,7 @@ func TestRetries(t *testing.T) {
 		"busy":                                {tries: []error{no(errs.Busy)}, want: codes.Internal, calls: 1},
 		"unknown without an id":               {tries: []error{no(errs.UnknownOutcome)}, want: codes.DeadlineExceeded, calls: 1},
 		"unknown, and it was":                 {tries: []error{no(errs.UnknownOutcome), nil}, id: "1", calls: 2},
-		"unknown, and nobody can say":         {tries: []error{no(errs.UnknownOutcome), no(errs.NoLeader)}, id: "1", within: 120 * time.Millisecond, want: codes.DeadlineExceeded},
+		"unknown, then no leader":             {tries: []error{no(errs.UnknownOutcome), no(errs.NoLeader)}, id: "1", within: 120 * time.Millisecond, want: codes.DeadlineExceeded},
 		"unknown, and refused when it is new": {tries: []error{no(errs.UnknownOutcome), no(errs.Busy)}, id: "1", want: codes.DeadlineExceeded, calls: 2},
 	} {
 		if c.within == 0 {

@@ -169,9 +169,9 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 		c.Data = t.TempDir()
 	}
 	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	grpcDoor, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
-	httpDoor, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Server { return side.HTTP(p.RPC()) })
-	n, err := node.Start(within(t), c, append(with, grpcDoor, httpDoor)...)
+	grpcOption, grpcAt := listens("chief-of-state", func(p *node.Parts) node.Server { return side.GRPC(p.RPC()) })
+	httpOption, httpAt := listens("chief-of-state-http", func(p *node.Parts) node.Server { return side.HTTP(p.RPC()) })
+	n, err := node.Start(within(t), c, append(with, grpcOption, httpOption)...)
 	if err != nil {
 		t.Fatal(err)
 	}

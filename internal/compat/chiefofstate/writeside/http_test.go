@@ -105,7 +105,7 @@ func TestHTTPErrors(t *testing.T) {
 	for _, c := range []struct {
 		method, path, body, kind string
 		status                   int
-		says, code               string
+		wantText, code           string
 	}{
 		{"POST", "/v1/commands/e/process", command("plain"), "", 500, `{"error":"ALREADY_EXISTS: account already exists"}`, "6"},
 		{"GET", "/v1/entities/e/state", "", "", 500, `{"error":"NOT_FOUND: "}`, "5"},
@@ -124,7 +124,7 @@ func TestHTTPErrors(t *testing.T) {
 		}
 		r, text := call(t, c.method, conn.web+c.path, c.body, more...)
 		isJSON := r.Header.Get("Content-Type") == "application/json"
-		if r.StatusCode != c.status || c.says != "" && text != c.says || isJSON != (c.status == 500) || r.Header.Get("Grpc-Status") != c.code {
+		if r.StatusCode != c.status || c.wantText != "" && text != c.wantText || isJSON != (c.status == 500) || r.Header.Get("Grpc-Status") != c.code {
 			t.Errorf("%s %s %s: %d %v %s", c.method, c.path, c.body, r.StatusCode, r.Header, text)
 		}
 	}

@@ -22,21 +22,21 @@ func subscribing(s *chiefofstate.Settings) { s.Subscriptions = true }
 // TestSubscriptionsDisabled checks the response to subscription calls when they are disabled.
 func TestSubscriptionsDisabled(t *testing.T) {
 	client := cospb.NewChiefOfStateServiceClient(start(t, &application{}))
-	const says = "Subscription is not enabled; configure subscription to use streaming"
+	const wantText = "Subscription is not enabled; configure subscription to use streaming"
 	one, err := client.Subscribe(within(t), &cospb.SubscribeRequest{EntityId: "e"})
 	if err == nil {
 		_, err = one.Recv()
 	}
-	wantStatus(t, err, codes.Unimplemented, says)
+	wantStatus(t, err, codes.Unimplemented, wantText)
 	all, err := client.SubscribeAll(within(t), &cospb.SubscribeAllRequest{})
 	if err == nil {
 		_, err = all.Recv()
 	}
-	wantStatus(t, err, codes.Unimplemented, says)
+	wantStatus(t, err, codes.Unimplemented, wantText)
 	_, err = client.Unsubscribe(within(t), &cospb.UnsubscribeRequest{SubscriptionId: "s"})
-	wantStatus(t, err, codes.Unimplemented, says)
+	wantStatus(t, err, codes.Unimplemented, wantText)
 	_, err = client.UnsubscribeAll(within(t), &cospb.UnsubscribeAllRequest{SubscriptionId: "s"})
-	wantStatus(t, err, codes.Unimplemented, says)
+	wantStatus(t, err, codes.Unimplemented, wantText)
 }
 
 // TestSubscriptions checks that events are delivered from the time the response headers arrive until cancellation.

@@ -1,4 +1,4 @@
-"""Accounts as an application of Chief of State has them: what is decided, and how it is folded."""
+"""Account logic of a Chief of State application: deciding commands and folding events."""
 
 from google.protobuf.any_pb2 import Any
 from google.protobuf.wrappers_pb2 import Int64Value, StringValue
@@ -22,7 +22,7 @@ class Refused(Exception):
 
 
 def decide(command, state):
-    """Gives the events of a command: "+5", "-5", or nothing."""
+    """Returns the events for a command: "+5", "-5", or nothing."""
     text = StringValue()
     if not command.Unpack(text):
         raise Refused("the command is unknown")

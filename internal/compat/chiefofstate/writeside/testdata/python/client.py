@@ -1,4 +1,4 @@
-"""A client of accounts, and what it expects of them: client.py HOST:PORT, of a write handler that speaks gRPC."""
+"""Sends account commands and checks the responses, for use with handler.py. Usage: client.py HOST:PORT"""
 
 import sys
 
@@ -28,7 +28,7 @@ def expect(got, want):
 
 
 def fails(call, code, text):
-    """Expects an error, whose details say the same as the call: from_call raises an error otherwise."""
+    """Expects an error whose details match the call status; from_call raises an exception otherwise."""
     try:
         call()
     except grpc.RpcError as error:

@@ -1,4 +1,4 @@
-"""A write handler. It says at which port it listens."""
+"""A gRPC write handler that prints the port it listens on."""
 
 from concurrent.futures import ThreadPoolExecutor
 

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs what the application needs into a folder: a virtual environment, and stubs made of the .proto files. It does
-# nothing when that was done before for the same files.
+# Installs a virtual environment and the stubs generated from the .proto files into a directory. Does nothing if they
+# are already installed for the same files.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 protocol=$(cd "$here/../../../proto" && pwd)

@@ -1,4 +1,4 @@
-"""The same client by HTTP: webclient.py http://HOST:PORT, of a write handler that speaks HTTP."""
+"""HTTP version of client.py, for use with webhandler.py. Usage: webclient.py http://HOST:PORT"""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""The same write handler by HTTP with JSON."""
+"""HTTP/JSON version of handler.py."""
 
 import json
 from base64 import b64decode, b64encode
