@@ -170,13 +170,13 @@ func (d *deployment) ask(id, command string, amount uint64) (*cospb.ProcessComma
 // open opens an account, retrying while the nodes elect a leader.
 func (d *deployment) open(id string) {
 	d.t.Helper()
-	for waitCtx := time.Now().Add(testTimeout); ; {
+	for deadline := time.Now().Add(testTimeout); ; {
 		_, err := d.ask(id, "open", 0)
 		switch status.Code(err) {
 		case codes.OK, codes.AlreadyExists:
 			return
 		case codes.Unavailable, codes.DeadlineExceeded, codes.Internal:
-			if time.Now().Before(waitCtx) {
+			if time.Now().Before(deadline) {
 				continue
 			}
 		}
@@ -252,7 +252,7 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 	d.t.Helper()
 	check := time.NewTicker(50 * time.Millisecond)
 	defer check.Stop()
-	for waitCtx := time.After(testTimeout); ; {
+	for deadline := time.After(testTimeout); ; {
 		got, err := d.delivered()
 		if err != nil {
 			d.t.Fatal(err)
@@ -262,7 +262,7 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 		}
 		select {
 		case <-check.C:
-		case <-waitCtx:
+		case <-deadline:
 			d.t.Fatalf("the read side has %v, not %v", got, want)
 		}
 	}

@@ -84,7 +84,7 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for waitCtx := time.After(testTimeout); ; {
+	for deadline := time.After(testTimeout); ; {
 		ready, checks := n.Gate().Ready()
 		last := checks[len(checks)-1]
 		if !ready && strings.Contains(last.Reason, text) {
@@ -92,7 +92,7 @@ func awaitReason(t *testing.T, n *node.Node, text string) {
 		}
 		select {
 		case <-tick.C:
-		case <-waitCtx:
+		case <-deadline:
 			t.Fatalf("want readiness reason %q, got %v", text, last)
 		}
 	}
