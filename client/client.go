@@ -57,8 +57,8 @@ type Options struct {
 	// addresses. It is intended for a node's local admin token, which is not valid elsewhere.
 	LocalTokenSource TokenSource
 	// Timeout limits each call whose context has no deadline, including its retries. It also limits how long a Reader
-	// that does not follow waits without contact to a server. The default is DefaultTimeout. Set a very large value to
-	// wait out any outage.
+	// without Follow waits for an unreachable server. The default is DefaultTimeout. Set a very large value to wait out
+	// any outage.
 	Timeout time.Duration
 	// NoWait makes a call fail immediately if the servers are still starting (CodeUnavailable with the detail
 	// reason=starting), instead of retrying until one is ready. Appends, reads and commands always wait.
@@ -67,8 +67,8 @@ type Options struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// UserAgent identifies the program in the server's logs.
 	UserAgent string
-	// Logger receives a message when following readers, appends or commands start waiting for an unavailable server. By
-	// default, nothing is logged.
+	// Logger receives a message when readers with Follow, appends or commands start waiting for an unavailable server.
+	// By default, nothing is logged.
 	Logger *slog.Logger
 }
 

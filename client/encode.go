@@ -60,7 +60,7 @@ func appendStream(c *wire.Codec, a *Append, add eventDefaults) {
 	c.Close()
 }
 
-// sizeEvent returns the encoded size of e, including the defaults.
+// sizeEvent returns the encoded size of e, including the ID and trace context that add supplies if e lacks them.
 func sizeEvent(e *Event, add eventDefaults) int {
 	n := eventwire.SizeEvent(e) + sizeTrace(e, add.traceparent)
 	if add.id && e.ID == "" {

@@ -15,8 +15,8 @@ const (
 	outageResetInterval = 10 * time.Second
 )
 
-// outage tracks backoff and logging for a caller that is waiting for a server, such as a following reader, a handler or
-// a lane.
+// outage tracks backoff and logging for a caller that is waiting for a server, such as a reader with Follow, a handler
+// or a lane.
 type outage struct {
 	tries  int
 	tried  time.Time // end of the last attempt

@@ -78,13 +78,13 @@ type ReadOptions struct {
 	// Filters see the migrated events. [Reader.Unmigrated] counts the failed migrations. A server that does not support
 	// it returns CodeUnsupported.
 	Latest bool
-	// OnLive is called by Next when a following read has caught up, before it waits for new events, and again after
+	// OnLive is called by Next when a read with Follow has caught up, before it waits for new events, and again after
 	// each reconnect.
 	OnLive func()
 }
 
 // Reader reads events. If its connection breaks, it resumes after the last returned event, without gaps or duplicates.
-// A following Reader keeps reconnecting until its context is done. Only Close is safe for concurrent use.
+// With Follow, a Reader keeps reconnecting until its context is done. Only Close is safe for concurrent use.
 type Reader struct {
 	client *Client
 	scope  Scope
@@ -150,10 +150,10 @@ func (c *Client) Read(ctx context.Context, scope Scope, o ReadOptions) *Reader {
 // Errors:
 //   - CodeInvalid for an invalid starting point or filter.
 //   - CodeTooLarge for an expression that is too expensive.
-//   - CodeNotFound for a missing event ID or topic. A following read waits for the topic instead.
+//   - CodeNotFound for a missing event ID or topic. With Follow, the reader waits for the topic instead.
 //   - CodeTrimmed for a starting point that is no longer retained.
 //   - CodeCorrupt for corrupt data.
-//   - CodeUnavailable after Options.Timeout without contact to a server. A following read waits instead.
+//   - CodeUnavailable after Options.Timeout without reaching a server. With Follow, the reader keeps waiting instead.
 func (r *Reader) Next() (*Recorded, error) {
 	for r.err == nil {
 		if r.closed.Load() {
@@ -210,7 +210,7 @@ func (r *Reader) Position() string {
 // Shard returns the shard of the last returned event or of the next one. It is 0 until the server has responded.
 func (r *Reader) Shard() uint32 { return r.at.Shard }
 
-// Live reports whether a following read has caught up, so that Next returns only events recorded since then.
+// Live reports whether a read with Follow has caught up, so that Next returns only events recorded since then.
 func (r *Reader) Live() bool { return r.live }
 
 // Resolved returns the offset of the first event if the starting point fell into a gap, and 0 otherwise. It is valid

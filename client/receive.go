@@ -161,7 +161,7 @@ func (r *Reader) open() *Error {
 }
 
 // startTimer cancels the stream if no frame arrives within the client's timeout, since a node without a leader stays
-// silent for a while. A following read has no timeout.
+// silent for a while. A read with Follow has no timeout.
 func (r *Reader) startTimer() {
 	if r.quietSince.IsZero() {
 		r.quietSince = time.Now()
@@ -242,7 +242,7 @@ func (r *Reader) backOff(e *Error, n int) {
 	_ = sleep(r.ctx, retryDelay(n))
 }
 
-// topicMissing reports whether a following read failed because its topic has not been created yet.
+// topicMissing reports whether a read with Follow failed because its topic has not been created yet.
 func (r *Reader) topicMissing(e *Error) bool {
 	return r.opts.Follow && e.Code == CodeNotFound && e.Details["topic"] != "" && r.Position() == "" &&
 		!strings.HasPrefix(r.from, "pos:") && !strings.HasPrefix(r.from, "id:")

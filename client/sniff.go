@@ -34,7 +34,8 @@ func (c *sniffedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// sniff diagnoses the result of the first read.
+// sniff inspects the first read from the connection and records why connecting failed, for example because the server
+// speaks HTTP/1 or requires TLS. It ignores later reads.
 func (c *sniffedConn) sniff(b []byte, err error) {
 	select {
 	case <-c.first:

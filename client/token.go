@@ -84,8 +84,9 @@ func (p *tokenCache) sentTo(host string, secure bool) (sent, may bool) {
 	return true, secure || loopback(host)
 }
 
-// validAt reports whether the node that returned s accepts the client's identity. A local admin token is valid only at
-// its own node, and in enforced mode a node returns only its names, without the uptime, to an unauthenticated caller.
+// validAt reports whether the client's token can be used at the node that returned the status s. Only a local admin
+// token is in question, because only the node that issued it accepts it. In enforced mode, a node omits the uptime from
+// the status for an unauthenticated caller, so a missing uptime means that it did not accept the token.
 func (p *tokenCache) validAt(s *gestav1.StatusResponse) bool {
 	if p == nil || !p.local || s.GetUptime() != nil {
 		return true

@@ -52,8 +52,8 @@ func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
 	}
 }
 
-// leaderless reports whether n responds and lacks a leader for some shard, and none of the others knows a leader that n
-// lacks.
+// leaderless reports whether n responds but has a shard without a leader, and the other nodes know no leader for those
+// shards either. An election, rather than a fault of n, can then explain why its calls are stalled.
 func (c *Client) leaderless(n *node, others []*node) bool {
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), leaderProbeTimeout)
 	defer cancel()

@@ -14,7 +14,8 @@ type wantedStates struct {
 	budget int    // remaining budget in bytes
 }
 
-// last reports whether to attach the state after a decision that produced the given events and revision.
+// last reports whether the server wants a snapshot of the state after a decision's last event. events is the number of
+// events in the decision, and revision is the entity's revision after them.
 func (w *wantedStates) last(events int, revision uint64) bool {
 	return w.at != 0 && revision >= w.at || w.every && w.budget > 0 && events > 0
 }

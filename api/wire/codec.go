@@ -333,7 +333,7 @@ func (c *Codec) Text(number uint32, v *string) {
 	}
 }
 
-// Texts encodes or decodes a repeated string field. Empty strings are not written.
+// Texts encodes or decodes a repeated string field. Empty strings are not written. (plain-words:ignore)
 func (c *Codec) Texts(number uint32, v *[]string) {
 	if c.writing {
 		for i := range *v {

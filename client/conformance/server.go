@@ -16,8 +16,7 @@ import (
 
 // Server is a scripted server for one handler. It listens on a loopback address until it is closed.
 type Server struct {
-	// Patience is the timeout for each step. The default is 10 seconds.
-	Patience time.Duration
+	Patience time.Duration // timeout for each step; the default is 10 seconds
 
 	addr     string
 	server   *grpc.Server

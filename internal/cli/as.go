@@ -36,7 +36,7 @@ All "gesta serve" settings are also available, with different defaults: higher l
 See docs/migration/chief-of-state.md.`
 }
 
-// Run starts a server that replaces Chief of State.
+// Run starts a server in Chief of State compatibility mode, as a drop-in replacement for that product.
 func (c *chiefOfStateCmd) Run(a *app) error {
 	s, ignored, err := chiefofstate.ParseSettings(a.Environ)
 	if err != nil {

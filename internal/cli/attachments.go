@@ -106,8 +106,8 @@ func (a *attachments) addProto(d *resource.Declaration, dir, name, file string) 
 	return nil
 }
 
-// excludeFrom removes the attached files from texts. They may share a directory with resource files, but are not
-// resources.
+// excludeFrom removes the attached files from a list of resource files. Attachments may share a directory with resource
+// files, but are not resources.
 func (a *attachments) excludeFrom(texts []client.Declarations) []client.Declarations {
 	return slices.DeleteFunc(texts,
 		func(t client.Declarations) bool { return a.known[path.Clean(filepath.ToSlash(t.Name))] })

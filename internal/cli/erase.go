@@ -161,8 +161,8 @@ func (c *eraseCmd) printSummary(a *app, all []client.Erasure) error {
 	return nil
 }
 
-// streamCount returns the number of streams that the erasures cover. Erasures of individual events all belong to one
-// stream.
+// streamCount returns the number of streams that the erasures cover. all must not be empty. It holds either one erasure
+// per stream, or erasures of individual events of a single stream.
 func streamCount(all []client.Erasure) uint64 {
 	if all[0].EventID != "" {
 		return 1

@@ -51,8 +51,8 @@ func (r *readSideImport) importOne(ctx context.Context, side *journal.ReadSide) 
 	return r.apply(ctx, side.Name, spec)
 }
 
-// spec returns the subscription for a read side. A read side without a definition gets a placeholder handler, which the
-// server replaces when it starts as Chief of State.
+// spec returns the subscription that replaces a Chief of State read side (a projection). A read side without a
+// definition gets a placeholder handler, which the server replaces when it starts in Chief of State compatibility mode.
 func (r *readSideImport) spec(name string) *resource.Subscription {
 	if i := slices.IndexFunc(r.defined, func(d readside.Definition) bool { return d.ID == name }); i >= 0 {
 		spec := r.defined[i].Spec(r.tags)

@@ -9,8 +9,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// streamCache caches the events that short streams contained before the import reached them, so that those events need
-// no individual lookups. Events that the import itself writes are covered by the server's deduplication.
+// streamCache caches the events that already existed in short streams when the import first read them, so that the
+// import can skip those events without looking up each one. Events that the import itself writes are covered by the
+// server's deduplication.
 type streamCache struct {
 	read func(ctx context.Context, key string, limit int) eventReader
 

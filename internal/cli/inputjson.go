@@ -27,7 +27,7 @@ func (w valueError) Unwrap() error { return w.error }
 type inputLine struct {
 	text   []byte
 	long   bool // exceeded maxLine and was discarded
-	hashed bool
+	hashed bool // already added to lineSource.prefix
 }
 
 // next returns the next JSON value, which the caller may retain. A value may occupy one line or several. Values may

@@ -2,8 +2,8 @@ package cli
 
 import "slices"
 
-// nearest returns up to three likely corrections for name, best first. A candidate matches if it starts with name, or
-// if its edit distance is at most a third of name's length (at least 1 and at most 3).
+// nearest returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes
+// and is a prefix of it, or if its edit distance is at most a third of name's length (at least 1 and at most 3).
 func nearest(name string, names []string) []string {
 	type candidate struct {
 		name     string

@@ -201,7 +201,8 @@ func (s declaredSchema) jsonVersions() map[uint32]*schema.JSON {
 }
 
 // mergeInto merges the registered versions into the drafted ones. A registered version is kept if it has no events or
-// all its events satisfy it. Otherwise only its migration is carried over.
+// all its events satisfy it. Otherwise only its migration is carried over. fits holds the registered schemas that all
+// their events satisfy, by version.
 func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)

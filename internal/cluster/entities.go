@@ -65,7 +65,7 @@ type kindInfo struct {
 	at             []handlerNode // sorted by node
 }
 
-// handlerNode is a node that has handlers for a kind.
+// handlerNode is a node with the number of handler processes that are attached to it for one entity kind.
 type handlerNode struct {
 	node      uint64
 	processes int

@@ -19,6 +19,7 @@ type group struct {
 type groupControl interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
+	// Settled returns the members, or an error while a membership change is in progress.
 	Settled() ([]replica.Member, error)
 }
 

@@ -146,7 +146,7 @@ func (Alone) CallAddr(context.Context, string, string, []byte) ([]byte, error) {
 	return nil, errAlone()
 }
 
-// Fetch always fails.
+// Fetch always fails, because there is no peer to fetch from.
 func (Alone) Fetch(context.Context, uint64, uint32, string, int64, func([]byte) error) error {
 	return errAlone()
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Closed reports whether access control is enforced, according to this node's copy of the metadata.
+// Closed reports whether access control is in enforced mode, according to this node's copy of the metadata.
 func (h *Host) Closed() bool {
 	m, err := h.openedMeta()
 	return err == nil && m.Access().Closed

@@ -190,8 +190,8 @@ func (h *Host) notifyRemoved(node string) {
 	}
 }
 
-// checkRemoved asks the other nodes whether this node was removed. A group sends nothing to a replica that it has
-// dropped.
+// checkRemoved asks the other nodes whether this node was removed. The node has to ask, because a Raft group sends
+// nothing to a replica that it has dropped.
 func (h *Host) checkRemoved() {
 	for _, id := range h.others() { // includes the founders, since the members may not be known yet
 		addr, known := h.Addr(id)

@@ -80,7 +80,8 @@ func (h *Host) fork(ctx context.Context, s meta.Shard) error {
 	return nil
 }
 
-// newHistory returns a random history ID. It is never 0, which means no history.
+// newHistory returns a random ID for a new history, which is comparable to a PostgreSQL timeline. It never returns 0,
+// which means that the ID is unset.
 func newHistory() uint64 {
 	var b [8]byte
 	for binary.LittleEndian.Uint64(b[:]) == 0 {

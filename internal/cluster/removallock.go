@@ -132,8 +132,9 @@ func (h *Host) handleProbeReplica(_ context.Context, body []byte) (any, error) {
 	return struct{}{}, err
 }
 
-// hasIntactReplica reports whether this node has a running replica of a group that is not in doubt about the end of its
-// log. A replica in doubt may depend on the very node that is being removed.
+// hasIntactReplica reports whether this node runs a replica of the group that cannot have lost acknowledged entries
+// (see replica.Doubt). A replica that may have lost some could need the very node that is being removed to recover
+// them.
 func (h *Host) hasIntactReplica(group uint32) bool {
 	if group == metaGroup {
 		m, err := h.openedMeta()

@@ -30,7 +30,7 @@ type entityBreaker struct {
 	streak uint64 // the handler's failure streak in which the entity was last counted
 }
 
-// succeeded closes a handler's circuit breaker.
+// succeeded records a success of a handler for one entity kind, which closes its circuit breaker for that kind.
 func (c *Core) succeeded(s *binding) {
 	s.breaker = breaker{}
 	c.reportBreaker(s, false)

@@ -65,8 +65,8 @@ type Outcome struct {
 	Revision uint64
 	Position position.Position
 	State    *event.State // set for ReturnState and for state queries
-	Events   int
-	Repeated bool
+	Events   int          // number of events that the command wrote
+	Repeated bool         // the command is a duplicate, and this is the outcome of the original
 	// Overtaken is true if another producer wrote to the stream while the command was being decided. State is then nil.
 	Overtaken bool
 }

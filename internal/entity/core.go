@@ -30,7 +30,7 @@ type Config struct {
 	Redispatch func(*Call) bool
 }
 
-// Moved is the "reason" detail of the error for a call that must be sent to another node.
+// Moved is the value of the error detail "reason" when a call must be sent to another node.
 const Moved = "moved"
 
 // Losses is the error detail that holds the number of handler processes that a command has crashed.

@@ -50,8 +50,8 @@ type foldedState struct {
 	revision   uint64
 	position   position.Position
 	state      *event.State
-	fromEvents bool      // it depends on no snapshot
-	since      time.Time // when the first of the results that it builds on was computed
+	fromEvents bool      // computed from events alone, without a snapshot
+	since      time.Time // when the oldest cached state that this one derives from was computed
 }
 
 // get returns the memo of an entity, and creates it if there is none.
@@ -118,7 +118,8 @@ func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
 	}
 }
 
-// applyCache reconciles the first load of a read with the memo. It returns false if the read must start again.
+// applyCache checks the first load of a past-state read against the entity's cached results (f.memo), and lets the load
+// start from the cached state if that is still valid. It returns false if the read must restart from a different base.
 func (c *Core) applyCache(f *fold, l *Loading) bool {
 	if f.memo == nil || l.task != 0 || l.Err != nil {
 		return true

@@ -60,7 +60,8 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 	}
 }
 
-// Results passes results and credit to the dispatcher, which retains the results.
+// Results passes a handler's results to the dispatcher and grants it credit to send that many more commands. The
+// dispatcher takes ownership of rs.
 func (h *Attached) Results(rs []*Result, credit int) {
 	h.d.do(func(c *Core) {
 		for _, r := range rs {

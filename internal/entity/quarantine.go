@@ -113,7 +113,8 @@ type crashStats struct {
 	last      time.Time
 }
 
-// lookup returns the crash statistics of a command, or the zero value if there are none.
+// lookup returns the recent handler crashes attributed to a command, or the zero value if there are none. name is the
+// command's name. command returns its hash, and is called only if subj has recent crashes.
 func (l *crashTracker) lookup(subj subject, name string, command func() [32]byte, now time.Time) (found crashStats) {
 	if !l.nonEmpty.Load() {
 		return found

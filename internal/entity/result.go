@@ -129,7 +129,8 @@ func (c *Core) keepSession(t *activeTask, r *Result, last *event.State, wrote bo
 	}
 }
 
-// takeState records the result of a state query, which is answered once the state is known to be stored.
+// takeState records the state that a handler returned for a state query. The query is answered only after the events
+// behind that state are known to be committed.
 func (c *Core) takeState(t *activeTask, s *event.State) {
 	cmd := t.commands.pop()
 	if err := c.checkState(s); err != nil {

@@ -68,7 +68,8 @@ func (c *Core) waitFor(e *entity) {
 	e.kind.waiting = append(e.kind.waiting, e)
 }
 
-// isBehind reports whether the handler's session is valid but lacks newer events.
+// isBehind reports whether the handler still holds the entity's state in memory (a session), but that state lacks
+// events that other writers have appended since.
 func (e *entity) isBehind() bool { return e.session != 0 && e.session == e.behind }
 
 // pruneQueue drops canceled and answered commands from the front of the queue. It reports whether any command remains.

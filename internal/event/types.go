@@ -80,8 +80,7 @@ type Append struct {
 	// None. If it is 0, the events continue the stream.
 	FirstRevision uint64
 	Events        []Prepared
-	// Beside holds the decision data for individual events, in event order, if the commit has Stands set.
-	Beside []DecisionData
+	Beside        []DecisionData // decision data for each event, in event order, if the commit has Stands set
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.

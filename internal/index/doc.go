@@ -10,15 +10,12 @@
 // # Guarantees
 //
 //   - Every added event is found by every kind of lookup, in log order, whether its segment is active, ingested or
-//     moving
-//     from one to the other. A reader may span that move at any point.
+//     moving from one to the other. A reader may span that move at any point.
 //   - ActiveHead and ActiveIDs read only memory. SealedHead and SealedIDs may read the disk, but an unknown ID or
-//     stream
-//     costs about a microsecond and no disk access.
+//     stream costs about a microsecond and no disk access.
 //   - As long as Merge is called, the cost of a lookup neither grows with the log nor depends on earlier lookups.
 //   - Memory use has a budget that is independent of the number of streams and ingested events. The active tables are
-//     in
-//     addition to it (see Options).
+//     in addition to it (see Options).
 //   - Ingested is accurate after any crash: a segment is ingested completely or not at all.
 //   - Equal segments produce byte-identical tables.
 //

@@ -34,7 +34,7 @@ func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 	d.t.addState(topic, key, revision, loc)
 }
 
-// Write atomically writes the table to a synced file.
+// Write atomically writes the table to a synced file. past is stored in the table's SegmentMark.
 func (d *Draft) Write(file string, past Past) (Built, error) {
 	d.t.past = past
 	d.t.freeze()

@@ -203,8 +203,9 @@ func (p *idPart) merge(more []uint32, dead *[windowSlots]bool) {
 	p.words = mergeWords(p.words, more)
 }
 
-// mergeWords merges the sorted list more into words, from the back. It moves the range between two new words with one
-// copy, because more is usually much shorter.
+// mergeWords merges the sorted slice more into the sorted slice words and returns the result. It works from the back,
+// and shifts the existing elements between two insertion points with a single copy, because more is usually much
+// shorter.
 func mergeWords(words, more []uint32) []uint32 {
 	end := len(words)
 	words = append(words, more...)

@@ -98,8 +98,8 @@ func (q *listQuery) start() []byte {
 	return q.prefix
 }
 
-// list merges the lists of all segments. Each can be cut to the limit, because the lowest keys overall are among the
-// lowest keys of each.
+// list returns the streams that match q, in key order, by merging the results of all segments. Each segment's result
+// can be truncated to the limit, because the lowest keys overall are among the lowest keys of each segment.
 func (ix *Index) list(q *listQuery) ([]StreamHead, error) {
 	v := ix.view.Load()
 	var all []StreamHead

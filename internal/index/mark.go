@@ -19,10 +19,11 @@ type SegmentMark struct {
 	Events uint64
 	// FirstTime and LastTime are recorded times in Unix nanoseconds.
 	FirstTime, LastTime int64
+	// Past describes the segment's compaction and its removal records.
 	Past
 }
 
-// Past is the part of a segment's mark that describes its compaction and its removal records.
+// Past is the part of a SegmentMark that describes the segment's compaction and its removal records.
 type Past struct {
 	// Generation is the generation of the segment file if it was compacted. EndOffset and EndTime then describe the
 	// newest event that the segment ever contained.

@@ -75,7 +75,7 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 
 var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
 
-// openMerged opens a merged table and reads its mark. The rest is verified when it is read.
+// openMerged opens a merged table and reads its metadata. The rest of the file is verified on access.
 func openMerged(fs vfs.FS, path string) (*mergedTable, error) {
 	f, err := fs.Open(path, vfs.RandomReadsOption)
 	if err != nil {

@@ -188,7 +188,7 @@ func pick(s *segment, t *table, backwards bool) segmentRef {
 	return segmentRef{table: t}
 }
 
-// from returns the first readable segment at or after segment.
+// from returns the first segment at or after segment that is either active, or ingested and not empty.
 func (v *view) from(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment >= segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= segment })

@@ -12,8 +12,8 @@
 //   - Only one process uses a data directory at a time. A directory that has a newer format, or is not a data
 //     directory, is rejected without being modified.
 //   - No non-loopback address is served without TLS unless insecure is set.
-//   - Close drains the node: it rejects new requests, lets in-flight requests finish within the drain timeout,
-//     notifies following readers, and closes the log with a durable marker. A second signal stops the node
+//   - Close drains the node: it rejects new requests, lets in-flight requests finish within the drain timeout, notifies
+//     readers that follow the log, and closes the log with a durable marker. A second signal stops the node
 //     immediately, which is as safe as a crash.
 //   - While free disk space is below min_free_disk, appends fail with no_space and reads continue. Appends resume
 //     automatically once space is freed.

@@ -43,8 +43,8 @@ type listenerSpec struct {
 	abortMessage string // logged if requests are aborted at shutdown; may be empty
 }
 
-// builtinListeners returns the listeners that every node supports. To add one, add a line here and a setting for its
-// address.
+// builtinListeners returns the listeners that every node supports. A new listener needs an entry in this list and a
+// setting for its address.
 func builtinListeners() []listenerSpec {
 	return []listenerSpec{
 		{"grpc", "grpc", stageClients, (*Node).newGRPCServer, "canceled in-flight gRPC requests"},

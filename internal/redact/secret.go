@@ -17,7 +17,7 @@ const mask = "***"
 
 // Redactor removes a fixed set of secrets from text.
 type Redactor struct {
-	// texts are redacted wherever they occur, longest first.
+	// These secrets are redacted wherever they occur, longest first.
 	texts []string
 	// names are redacted only as whole words, so that the user "shop" does not match "shopping".
 	names []*regexp.Regexp

@@ -60,9 +60,8 @@
 // an entry that was acknowledged here, committed, and lost only here.
 //
 //   - Suppose e was committed under K or its successor. (It cannot be a later one: a leader proposes a change only
-//     after
-//     applying the previous one, its messages mark that one as committed, and this replica acknowledges only after
-//     applying and saving it.) Then a majority of one half of K has e: of K itself, of the old half of the joint
+//     after applying the previous one, its messages mark that one as committed, and this replica acknowledges only
+//     after applying and saving it.) Then a majority of one half of K has e: of K itself, of the old half of the joint
 //     configuration that follows K, or, if K is joint, of the half that remains.
 //   - Suppose e was committed under an earlier configuration. The entry that created K follows e in the log and was
 //     committed under K's predecessor. That is the old half of K if K is joint, and otherwise a joint configuration whose

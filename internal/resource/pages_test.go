@@ -10,8 +10,8 @@ import (
 
 var declared = regexp.MustCompile("(?ms)^```yaml\n((?:#[^\n]*\n)*kind: .*?)^```$")
 
-// The resources in the documentation must be valid. test/doctest applies those that readers are told to save. Most
-// others need an external system.
+// The resources in the documentation must be valid. test/doctest applies those that the pages instruct readers to save.
+// Most others need an external system.
 func TestPagesDeclare(t *testing.T) {
 	found := 0
 	err := filepath.WalkDir(filepath.Join("..", "..", "docs"), func(path string, d fs.DirEntry, err error) error {

@@ -100,7 +100,7 @@ func (c *Complexity) addPattern(text string) {
 // sourceComplexity accumulates the cost of compiling a .proto file and its imports.
 type sourceComplexity struct{ sourceBytes, codeBytes int }
 
-// add accounts for a file, and returns a too_large error if it exceeds a limit.
+// add adds the complexity of a .proto source file to the totals, and returns a too_large error if a limit is exceeded.
 func (c *sourceComplexity) add(text string) error {
 	const remedy = "remove the definitions that the message does not need"
 	if c.sourceBytes += len(text); c.sourceBytes > maxSourceBytes {

@@ -36,7 +36,8 @@ func leaves(e *jsonschema.ValidationError) (all []*jsonschema.ValidationError) {
 	return all
 }
 
-// ofItsType returns the error of the only alternative that has the value's type, or otherwise e itself.
+// ofItsType picks the most useful error for a union that no alternative matched. It discards the type mismatches from
+// all, which it modifies. If exactly one error remains, it returns that error, and otherwise the union's own error e.
 func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError) []*jsonschema.ValidationError {
 	all = slices.DeleteFunc(all, func(leaf *jsonschema.ValidationError) bool {
 		_, other := leaf.ErrorKind.(*kind.Type)

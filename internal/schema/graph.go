@@ -161,7 +161,8 @@ func newNode(s *jsonschema.Schema) *node {
 	return n
 }
 
-// newPattern weighs a regular expression by the size of its program. An unanchored one is tried at every position.
+// newPattern estimates the cost of matching a regular expression from the size of its compiled program. An unanchored
+// expression costs more, because it is tried at every position.
 func newPattern(re jsonschema.Regexp) pattern {
 	size, _ := cost.RegexpSize(re.String()) // it has been compiled already
 	if !strings.HasPrefix(re.String(), "^") {

@@ -9,8 +9,8 @@ import (
 )
 
 // The full validator decodes every document, which takes many allocations. A schema is therefore also compiled into a
-// table for a single pass over the bytes, which can only confirm that they are valid. Everything else goes to the full
-// validator, whose verdict counts.
+// table for a fast path that scans the bytes once. The fast path can only confirm that a document is valid. In every
+// other case, the full validator decides.
 
 // quick describes the values allowed at one location. If unsure is set, only the full validator can decide.
 type quick struct {

@@ -17,9 +17,9 @@ type Violation struct {
 	Rule string
 	// Known lists the valid names to suggest if the last name in Field is unknown.
 	Known []string
-	// Limit is set if there is no verdict because the check exceeded this limit.
+	// Limit is set if validation was abandoned because it exceeded this limit.
 	Limit string
-	// Panic is set if there is no verdict because the check panicked. It wraps an *errs.Panic.
+	// Panic is set if validation was abandoned because it panicked. It wraps an *errs.Panic.
 	Panic error
 }
 
@@ -32,7 +32,7 @@ func Guard(check func() *Violation) (m *Violation) {
 	return m
 }
 
-// overLimit converts a too_large error about the data.
+// overLimit converts a too_large error from decoding the data into a Violation that names the exceeded limit.
 func overLimit(err error) *Violation {
 	return &Violation{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
 }

@@ -68,7 +68,7 @@ func (g *graph) check(doc any, size int) *Violation {
 // done reports whether there is no need to evaluate more keywords.
 func (v *validator) done(o *outcome) bool { return !v.exhaustive && !o.valid() || v.exhausted() }
 
-// apply applies a subschema to a value. The outcome is meaningless once the meter is exhausted.
+// apply applies a subschema to a value. The outcome is meaningless once the step budget (see meter) is exhausted.
 func (v *validator) apply(s *jsonschema.Schema, in *instance) (o outcome) {
 	if len(v.stack) == maxApplyDepth {
 		v.remaining = -1
@@ -198,7 +198,8 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 	}
 }
 
-// outermost returns the first target that find reports for the subschemas being applied, or else fallback.
+// outermost resolves a $dynamicRef or $recursiveRef. It calls find on each subschema in the dynamic scope, outermost
+// first, and returns the first result that is not nil, or fallback if there is none.
 func (v *validator) outermost(
 	fallback *jsonschema.Schema, find func(*jsonschema.Schema) *jsonschema.Schema,
 ) *jsonschema.Schema {

@@ -138,8 +138,8 @@ func (l *Log) synced(began time.Time, entries []Entry) {
 	}
 }
 
-// ensureSpace extends the file if the next batch would not leave the margin free. The new size is durable before a
-// batch header records it.
+// ensureSpace extends the file if the next batch would leave fewer than margin bytes free at its end. The new size is
+// durable before a batch header records it.
 func (l *Log) ensureSpace(t *tail, entries []Entry) error {
 	size := t.requiredSize(entries)
 	if size <= t.size {

@@ -8,10 +8,14 @@
 //
 // Entry indexes have no gaps. Append returns once the entries are on stable storage (one write and one SyncData per
 // batch), or with an error that indicates whether the log is still writable. Open either finds every acknowledged entry
-// or fails with errs.Corrupt and names the file and offset. The one exception is a last batch that is followed by no
-// mark or later batch. If it is corrupt, a torn write and later corruption are indistinguishable, so Open truncates it
-// and always reports that. The highest index that the batch may have held is called the doubt. Every byte is verified
-// against a checksum before it is returned. Reads never wait for the writer.
+// or fails with errs.Corrupt and names the file and offset. Every byte is verified against a checksum before it is
+// returned. Reads never wait for the writer.
+//
+// The one exception to Open's guarantee is the last batch, unless a mark follows it. A mark is a batch without entries,
+// which proves that the earlier batches were written completely. Without one, a torn write is indistinguishable from
+// later corruption, so Open truncates an invalid last batch and always reports that. It also reports the highest index
+// that the batch may have held, because acknowledged entries up to that index may be lost. The code calls this index
+// the doubt.
 //
 // # Scope
 //

@@ -96,7 +96,9 @@ func appendTrailer(b []byte, tail int, s *segment, sparse bool, blocks int) []by
 	return b
 }
 
-// trailerSum returns the checksum of the trailer and the lists between it and the positions, bound to the file.
+// trailerSum returns the checksum of the trailer t, excluding its checksum field, and of lists, the part of the footer
+// between the position blocks and the trailer. It is seeded with the shard and first index, so that the footer of
+// another segment does not verify.
 func trailerSum(h *header, lists, t []byte) uint32 {
 	sum := crc32.Update(uint32(mix(mix(h.shard, h.first), 0x666f6f746572)), castagnoli, lists)
 	sum = crc32.Update(sum, castagnoli, t[:8])

@@ -254,8 +254,8 @@ func (l *Log) Bytes() int64 {
 	return s.bytes + s.active.end
 }
 
-// Close writes a mark, unless the log is poisoned, and closes the files. Reads in progress complete normally; later
-// reads fail.
+// Close writes a mark (see [Log.Mark]), unless the log is poisoned, and closes the files. Reads in progress complete
+// normally; later reads fail.
 func (l *Log) Close() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

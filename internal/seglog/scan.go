@@ -233,7 +233,8 @@ func (s *scan) classifyRest() {
 	}
 }
 
-// findRest finds the last nonzero byte after the valid batches.
+// findRest sets s.rest to the offset just past the last nonzero byte that follows the valid batches, or to the end of
+// those batches if only zeros follow.
 func (s *scan) findRest() {
 	s.rest = s.tail.end
 	s.eachRest(func(pos int64, b []byte) bool {

@@ -18,7 +18,7 @@ import (
 type file struct {
 	f          vfs.File
 	path       string
-	refs       atomic.Int64 // 1 for the log, 2 for each read, plus evictedFlag
+	refs       atomic.Int64 // sum of 1 while the log holds it, 2 per active read, and evictedFlag
 	cache      *fileCache
 	referenced atomic.Bool // read since the eviction hand last passed
 	opening    sync.Mutex

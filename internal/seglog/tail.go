@@ -56,7 +56,8 @@ func (t *tail) requiredSize(entries []Entry) int64 {
 	return alignPage(need + growth(t.head.segmentBytes))
 }
 
-// encode encodes the next batch, overwriting b.
+// encode encodes the next batch, overwriting b. note is a header field whose meaning depends on kind; see batchCut and
+// batchTrim.
 func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, note uint64) []byte {
 	b = append(b[:0], zeros[:batchHeader]...)
 	for i := range entries {

@@ -46,8 +46,8 @@ func (c *Core) startServing() {
 	c.proposed.reset(c.lastOffset, c.lastTime)
 }
 
-// settingsProposed reports whether this term's settings entry is in flight. No other entry is proposed before serving
-// starts.
+// settingsProposed reports whether the settings entry that a new leader proposes is still unapplied. The leader
+// proposes nothing else before it starts serving, so any unapplied entry must be that one.
 func (c *Core) settingsProposed() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
 
 // fold checks an entry against the term, offset and time for which it was validated, and indexes its events.

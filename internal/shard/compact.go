@@ -271,7 +271,8 @@ func canFree(log *seglog.Log, l *removalView, full bool) bool {
 	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
 }
 
-// free deletes the trimmed segments and their index tables, and then drops them from the index while holding the lock.
+// free deletes the segments that precede the entry index before, along with their index table files. It then calls
+// Index.Free through locked, which must run its argument with all reads excluded.
 func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked func(func() error) error) error {
 	if err := log.Trim(before); err != nil {
 		return err

@@ -36,7 +36,8 @@ func (k *maintainer) applyRemovals() {
 	}
 }
 
-// free deletes the segments before the given one, and then immediately retries work that failed for lack of space.
+// free deletes the segments that precede the entry index before, and then immediately retries work that failed for lack
+// of space.
 func (k *maintainer) free(before uint64) {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
@@ -136,7 +137,8 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	}
 }
 
-// maxHoldTime is the longest time that files keep deleted events so that late retries can be deduplicated.
+// maxHoldTime limits how long compaction leaves deleted events in the segment files so that late retries of their
+// appends can still be deduplicated.
 const maxHoldTime = 24 * time.Hour
 
 // recentSegments is the number of segments before the active one to which followerGracePeriod applies.

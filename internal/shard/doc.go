@@ -20,7 +20,7 @@
 // [Core] contains all logic for validating, proposing, applying and completing calls. One goroutine drives it, and
 // time, messages and completed writes are passed in as arguments, so a simulator can run several cores
 // deterministically from a seed. [Shard] is the runtime around one Core: the main loop, a goroutine that writes to disk
-// (and writes marks when idle), goroutines that prepare, seal and compact segments, and the readers.
+// (and calls seglog.Log.Mark when idle), goroutines that prepare, seal and compact segments, and the readers.
 //
 // The core never reads the disk. The submitting goroutine looks up the data that validation needs from sealed segments
 // (stream heads and events with the same ID) before it queues the task. The index generation shows whether a segment

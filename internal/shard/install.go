@@ -136,8 +136,8 @@ func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, 
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err
 }
 
-// Installing reports whether a directory has an unfinished installation, and returns the path of its intent file. The
-// next Open completes it.
+// Installing reports whether dir has an unfinished Install of fetched segments, which the next Open completes. note is
+// the path of the intent file that records it.
 func Installing(fsys vfs.FS, dir string) (note string, ok bool) {
 	note = filepath.Join(dir, intentName)
 	_, err := fsys.Stat(note)

@@ -39,7 +39,8 @@ func (l *Lineage) history(original uint64) uint64 {
 }
 
 // contains reports whether a position belongs to this log: to its current history, or to an earlier one at or before
-// the fork. An empty log issues positions without a history.
+// the fork. original is the history recorded in the log. A position with history 0 and offset 0, which an empty log
+// issues, always belongs to it.
 func (l *Lineage) contains(original uint64, p position.Position) bool {
 	if p.History == l.history(original) || p.History == 0 && p.Offset == 0 {
 		return true
@@ -61,7 +62,8 @@ func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 	return 0, false
 }
 
-// Recover makes the replica in a closed directory the only member of its shard; see replica.Alone.
+// Recover makes the replica in dir the only member of its shard, for a forced recovery. The shard must not be open. See
+// replica.Alone.
 func Recover(cfg Config, fsys vfs.FS, dir string) error {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return err

@@ -94,8 +94,8 @@ func (k *maintainer) seal() {
 	k.applyBackpressure()
 }
 
-// prepare preallocates the next segment, a whole segment in advance. While that fails, new appends are rejected; those
-// in flight still fit in the active segment.
+// prepare preallocates the next segment file, well before the active segment is full. If the disk is full, the shard
+// rejects new appends until a later call succeeds; appends in flight still fit in the active segment.
 func (k *maintainer) prepare() {
 	err := k.s.disk.Log.Prepare()
 	k.starved.Store(errs.CodeOf(err) == errs.NoSpace)

@@ -102,7 +102,8 @@ type Weight struct {
 	Events uint64
 	Bytes  int64
 	Next   uint64
-	// Kept excludes removed events that are still in the files.
+	// Kept is set by the caller to count only retained events, and not those that were removed but are still in the
+	// segment files.
 	Kept bool
 }
 

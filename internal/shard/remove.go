@@ -41,7 +41,8 @@ func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	}
 }
 
-// remove proposes the next removal once the previous one is settled.
+// remove proposes the removal record for the next queued request to delete events. It does nothing while an earlier
+// removal record is in flight, because each record builds on the previous one.
 func (c *Core) remove() {
 	if len(c.removals) == 0 || slices.ContainsFunc(c.inFlight, func(f *proposal) bool { return f.removal != nil }) {
 		return

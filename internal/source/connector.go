@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Connector gives access to the upstream system of one source.
+// Connector provides access to the upstream system of one source.
 type Connector interface {
 	// Open starts a feed at the given checkpoint, or from the beginning if at is empty. It returns a *Gap if the
 	// upstream system cannot resume from the checkpoint, and a *Stop if an operator must intervene. Any other error is

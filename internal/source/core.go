@@ -75,7 +75,8 @@ type Write struct {
 	Patch, Full []byte
 	// Expect is the expected revision of the checkpoint stream.
 	Expect uint64
-	// Renamed gives all events generated IDs. It is set when an upstream ID was already used for a different event.
+	// Renamed replaces the IDs of all events with generated ones. It is set when an upstream ID was already used for a
+	// different event.
 	Renamed bool
 	// Built caches the commit on behalf of the caller. If it is nil, the commit must be built or rebuilt.
 	Built any

@@ -65,7 +65,7 @@ func (r *streamBuffer) add(e *Event) {
 	r.counts[at]++
 }
 
-// allocate gives each stream a slice with capacity for its events.
+// allocate reserves a slice for each stream, with capacity for that stream's events.
 func (r *streamBuffer) allocate() {
 	if cap(r.events) < len(r.at) {
 		r.events, r.further = make([]event.Event, len(r.at)), make([][]event.Pair, len(r.at))

@@ -29,8 +29,8 @@ type condition struct {
 
 	mu    sync.Mutex
 	where Condition
-	last  []byte
-	reads bool
+	last  []byte // the most recently checked topic
+	reads bool   // cached result of topics for last
 
 	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
 	filterErrors FilterErrors

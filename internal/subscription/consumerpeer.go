@@ -149,8 +149,8 @@ func (m *Subscriptions) isDeclared(id string) bool {
 	return m.declared[id]
 }
 
-// pruneDeleted drops the hubs and totals of deleted subscriptions. change is the resource version of all. Shards
-// observe versions at different times, so calls with an older version are ignored.
+// pruneDeleted drops the hubs and totals of deleted subscriptions. all lists the resources that exist at the resource
+// version change. Shards observe versions at different times, so calls with an older version are ignored.
 func (m *Subscriptions) pruneDeleted(all []resource.Resource, change uint64) {
 	ids := make(map[string]bool, len(all))
 	for i := range all {

@@ -47,7 +47,8 @@ func (s *subscription) same(o *subscription) bool {
 // lanes returns the number of lanes per shard: the configured number for each scope.
 func (s *subscription) lanes() int { return max(s.spec.Lanes, 1) * len(s.from) }
 
-// scope returns the index of a lane's scope.
+// scope returns the index of the resource.Scope that a lane serves. Lanes are numbered consecutively, with spec.Lanes
+// of them per scope.
 func (s *subscription) scope(l Lane) int { return l.Number / max(s.spec.Lanes, 1) }
 
 // start returns a lane's starting position.

@@ -99,7 +99,8 @@ const frameBytes = 1 << 20
 // frame is the number of bytes in a response.
 type frame int
 
-// fits adds an attempt to the frame and reports whether it fits. The first attempt always fits.
+// fits adds the size of an attempt to f and reports whether the response is still within frameBytes. The first attempt
+// always fits.
 func (f *frame) fits(t *attempt) bool {
 	first := *f == 0
 	*f += frame(len(t.event.Recorded) + len(t.event.StateData()))

@@ -35,7 +35,8 @@ func newMemory(total int64) *memory {
 	return &memory{total: total, reading: make(chan struct{}, maxReaders)}
 }
 
-// share returns a lane's guaranteed share. The other half of the budget is allocated on demand.
+// share returns the memory that is guaranteed to each lane. Half of the budget is divided equally among the lanes, with
+// a minimum of minShare each. The other half is allocated on demand.
 func (m *memory) share() int {
 	return int(max(m.total/2/max(m.lanes.Load(), 1), minShare))
 }

@@ -99,7 +99,7 @@ func (c *Core) parkStrict(d *Delivery, f *Failure) {
 	}
 }
 
-// skipItem skips an event in the window.
+// skipItem completes a buffered event without delivering it, and counts it as skipped.
 func (c *Core) skipItem(it *item) {
 	c.counts.Skipped++
 	c.passItem(it)

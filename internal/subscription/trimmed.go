@@ -47,7 +47,7 @@ func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position
 	return err
 }
 
-// trimmedPrefix is the prefix of the stop reason of a lane that has missed events.
+// trimmedPrefix starts the reason that a lane reports when it stops because retention deleted undelivered events.
 const trimmedPrefix = "trimmed: undelivered events were deleted"
 
 // trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. The message

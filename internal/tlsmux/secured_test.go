@@ -26,7 +26,7 @@ func serve(t *testing.T, plain bool) (addr string, tlsClient *http.Client) {
 	ended := make(chan error, 1)
 	go func() { ended <- tlsmux.ServeHTTP(s, l, plain) }()
 	t.Cleanup(func() {
-		if _, err := net.Dial("tcp", l.Addr().String()); err != nil { // who says nothing holds nobody up
+		if _, err := net.Dial("tcp", l.Addr().String()); err != nil { // an idle connection must not block Close
 			t.Error(err)
 		}
 		_ = s.Close()

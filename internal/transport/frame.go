@@ -30,7 +30,7 @@ func sizeOf(m *raftpb.Message) int {
 
 // The following functions each append one part of an ExchangeRequest.
 
-// appendClass appends the class of the stream's messages.
+// appendClass appends the class of the stream's messages as Protobuf field 1, a varint with the value class+1.
 func appendClass(dst []byte, class Class) []byte { return append(dst, 1<<3, byte(class)+1) }
 
 // appendEnvelope appends a message for a group.

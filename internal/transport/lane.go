@@ -181,7 +181,8 @@ func (n *lane) up(cancel context.CancelCauseFunc) {
 	n.link.onConnected(n.class)
 }
 
-// down handles the end of a stream or a failed attempt, and reports the messages that may have been lost.
+// down handles the end of a stream or a failed attempt, and reports the messages that may have been lost. accepted is
+// true if the peer had accepted the stream.
 func (n *lane) down(accepted bool, err error) {
 	n.mu.Lock()
 	n.cancel, n.ping, n.health = nil, 0, nil

@@ -36,7 +36,7 @@ type link struct {
 	since     time.Time
 	reason    string
 	clock     clockEstimate
-	seceded   bool // see Seceded
+	seceded   bool // the peer was recovered into a new cluster; see Transport.Seceded
 	process   string
 }
 
@@ -262,8 +262,8 @@ func (l *link) status() Status {
 
 // clockEstimate estimates a peer's clock offset from recent round trips.
 type clockEstimate struct {
-	took, ahead [8]time.Duration
-	n           int
+	took, ahead [8]time.Duration // ring buffers of round-trip times and of how far the peer's clock was ahead
+	n           int              // number of samples added
 }
 
 // add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of took. A

@@ -10,7 +10,7 @@ import (
 )
 
 // processHeader carries a random process ID with the handshake, in both directions. It detects a cloned machine that
-// runs on a copy of a node's data directory and claims to be that node. The first release does not send it.
+// runs on a copy of a node's data directory and claims to be that node. Older versions do not send it.
 const processHeader = "gesta-process"
 
 // reasonDuplicateNode is the reason with which such a clone is rejected.

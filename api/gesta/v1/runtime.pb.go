@@ -1958,7 +1958,7 @@ func (x *Fault) GetMessage() string {
 	return ""
 }
 
-// Evict tells a handler to discard a session and any partially received task for it. The task's remaining parts are not
+// Evict makes a handler discard a session and any partially received task for it. The task's remaining parts are not
 // sent.
 type Evict struct {
 	state protoimpl.MessageState `protogen:"open.v1"`

@@ -7,8 +7,7 @@
 //   - Subjects have the form user:NAME/… and group:NAME/…, where NAME is the issuer resource, so one issuer cannot
 //     impersonate another's users.
 //   - Keys are fetched every 15 minutes, and at most once a minute when a token names an unknown key. Concurrent
-//     callers
-//     share one fetch. If fetching fails, cached keys stay valid for one day, even across a restart.
+//     callers share one fetch. If fetching fails, cached keys stay valid for one day, even across a restart.
 //   - Keys of unsupported types are skipped, and the others are used.
 //   - A token that cannot be validated because keys are missing fails with unavailable, never unauthenticated.
 //   - Errors state the cause, but reveal the issuer's configuration only for tokens that the issuer signed.

@@ -109,7 +109,7 @@ func Append(ctx context.Context, cfg AppendConfig) (AppendResult, error) {
 }
 
 // startPosition creates the topic if necessary, and returns a position before all events that the run will write. Head
-// covers only one shard, so for a partitioned topic it uses the position at which a following read has caught up.
+// covers only one shard, so for a partitioned topic it uses the position at which a read with Follow has caught up.
 func startPosition(ctx context.Context, c *client.Client, topic string, partitions uint32) (string, error) {
 	var where []client.TopicOption
 	if partitions > 1 {

@@ -84,7 +84,7 @@ func (c *Schema) target(typ []byte, version uint32, reads func([]byte, uint32) b
 	}
 }
 
-// migrate gives an event the schema's current type name and converts its payload to version to.
+// migrate sets an event's type to the schema's current type name and converts its payload to version to.
 func (c *Schema) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error {
 	if c.panicked != nil {
 		return errs.New(errs.Internal, "%w", c.panicked.Panic)

@@ -11,14 +11,14 @@
 //   - The ID of a server-sent event is its position. A client that reconnects with the last ID receives every later
 //     event once, in order.
 //   - A streaming response that ends early reports the error, so that it never looks complete. Server-sent events end
-//     with a problem event; NDJSON ends with a problem line and an aborted response. Close ends follows and lets other
-//     requests finish.
+//     with a problem event; NDJSON ends with a problem line and an aborted response. Close ends reads that follow the
+//     log and lets other requests finish.
 //   - Memory is bounded: a body by the limits, a connection by its bytes in flight, a page by 4 MiB plus one event, and
 //     a waiting reader by the cost of its connection. [Settings] limits the time that slow clients can take.
 //
 // Start reading at [Server.ServeHTTP] and the route table in route.go.
 //
-// # From a body to a commit
+// # Parsing append requests
 //
 // Package event validates all append requests. Native JSON is transcoded field by field into the wire encoding of
 // gesta.v1.AppendRequest, without intermediate Go values, and passed to that package. CloudEvents (structured, batch or

@@ -370,7 +370,8 @@ func (m members) names() string {
 	return strings.Join(names, ", ")
 }
 
-// lookupMember returns the member with the given name. It rejects members that are duplicated or not allowed here.
+// lookupMember returns the bit for the JSON object member with the given name, and adds it to seen. It rejects members
+// that are duplicated or not allowed here.
 func (q *appendRequest) lookupMember(seen *members, allowed members, name []byte) (members, error) {
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {

@@ -137,7 +137,8 @@ func (srv *Server) Serve(l net.Listener) error {
 	return err
 }
 
-// Close ends follows and lets other requests finish. If ctx ends first, Close aborts them and returns ctx's error.
+// Close ends reads that follow the log and lets other requests finish. If ctx ends first, Close aborts them and returns
+// ctx's error.
 func (srv *Server) Close(ctx context.Context) error {
 	srv.drain()
 	err := srv.httpServer.Shutdown(ctx)

@@ -65,8 +65,8 @@ func (srv *Server) streamEvents(w http.ResponseWriter, c *call, r *readParams) e
 	return nil
 }
 
-// maxHeaderDelay is the longest that a follow waits before sending its headers. Without a leader the first batch can
-// take a long time, and proxies give up on a server that sends nothing.
+// maxHeaderDelay is the longest that a read in follow mode waits before sending its headers. Without a leader the first
+// batch can take a long time, and proxies give up on a server that sends nothing.
 const maxHeaderDelay = time.Second
 
 // startRead opens a reader and returns its first batch, which usually arrives immediately, even if it is empty. An
@@ -82,7 +82,7 @@ func startRead(ctx context.Context, c *call, r *readParams) (reader event.Reader
 	return reader, b, err
 }
 
-// topicPollInterval is how often a follow of a missing topic checks this node's in-memory catalog for it.
+// topicPollInterval is how often a read in follow mode checks this node's in-memory catalog for a missing topic.
 const topicPollInterval = 100 * time.Millisecond
 
 // awaitTopic waits until the topic exists. All of its events are then new, so a read from the end is changed to read
@@ -103,7 +103,7 @@ func awaitTopic(ctx context.Context, c *call, r *readParams) error {
 	return nil
 }
 
-// drainError replaces the cancellation error of a follow that was stopped by Close with ErrDraining.
+// drainError replaces the cancellation error of a read in follow mode that was stopped by Close with ErrDraining.
 func (srv *Server) drainError(r *readParams, err error) error {
 	if r.spec.Follow && errors.Is(err, context.Canceled) && srv.draining.Err() != nil {
 		return gateway.ErrDraining()

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// Log gives read access to all shards of the cluster, on whichever node they are led.
+// Log provides read access to all shards of the cluster, on whichever node they are led.
 type Log interface {
 	// Shards returns the shards that store a topic, or all shards if topic is empty. It returns none for an unknown
 	// topic.

@@ -4,15 +4,15 @@
 //
 //   - Only committed changes become events, one transaction at a time and in binlog order.
 //   - The connector creates nothing, writes nothing and takes no locks upstream. It needs only read access to the
-//     tables
-//     and the binlog.
+//     tables and the binlog.
 //   - The source position is a GTID set, so it is valid on every server that has those transactions. If a server lacks
 //     transactions that were captured, or has purged some that were not, the source reports a gap.
 //   - A value has the same text whether it comes from the binlog or from a query.
 //
 // # Upstream failures
 //
-// Each row of this table is tested against real servers of both products, where it applies to both.
+// Each row of this table is tested against real servers of both products, where it applies to both. A gap means that
+// changes may have been lost; see source.Gap.
 //
 //	situation                                        behavior
 //	a required binlog file was purged                a gap that lists the transactions

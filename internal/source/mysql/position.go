@@ -41,7 +41,8 @@ const (
 	resumeAccept = "accept"
 )
 
-// stamp identifies a transaction and its commit time. For MariaDB, Behind is the domain's position before it.
+// stamp identifies a transaction and its commit time. For MariaDB, Behind is the position of the transaction's
+// replication domain just before that transaction.
 type stamp struct {
 	GTID   string `json:"gtid"`
 	Time   int64  `json:"time"`
@@ -55,13 +56,14 @@ type part struct {
 	Number int    `json:"number"` // number of the part
 }
 
-// preparedTxn is a prepared XA transaction. For MariaDB, Behind is the domain's position before it.
+// preparedTxn is a prepared XA transaction. For MariaDB, Behind is the position of the transaction's replication domain
+// just before that transaction.
 type preparedTxn struct {
 	GTID   string `json:"gtid"`
 	Behind string `json:"behind,omitempty"`
 	// Since is when it was prepared, in Unix seconds.
 	Since int64 `json:"since"`
-	// Given reports that its rows are already in the log, and only its commit remains to be read.
+	// Given is true if the transaction's rows have already been emitted, so that only its XA COMMIT remains to be read.
 	Given bool `json:"given,omitempty"`
 }
 

@@ -298,7 +298,8 @@ func (t *transactions) add(c *cdc.Change) error {
 	return nil
 }
 
-// split emits the first count events of an oversized transaction, which cover the rows before the current one.
+// split emits the first count buffered events as one part of a transaction that is too large for a single commit. They
+// must cover exactly the rows before the current one, because the checkpoint records that row count.
 func (t *transactions) split(count int) error {
 	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next

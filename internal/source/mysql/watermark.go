@@ -97,7 +97,7 @@ func (b *merger) forget() {
 	b.notes, b.lost = nil, true
 }
 
-// pass records that the stream has emitted a transaction.
+// pass records that the binlog stream has emitted transaction g, and signals that progress on b.progressed.
 func (b *merger) pass(g gtid, at time.Time) {
 	b.mu.Lock()
 	b.passed.add(g)

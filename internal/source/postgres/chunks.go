@@ -298,7 +298,8 @@ func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
-// refused returns a chunk with only the key of the next row, which the server cannot send in full.
+// refused handles a row that the server failed to send with the error why. It queries only the key of the first row
+// that follows after, and returns a chunk with that key and the reason.
 func (c *snapshotter) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
 	keyOnly := *q
 	keyOnly.sql = q.keyOnly

@@ -297,7 +297,8 @@ func (f *feed) claimSlot(ctx context.Context, s *slot) error {
 	return s.free(ctx, f.sql)
 }
 
-// changed returns why a table needs a new snapshot, or why events of an outbox may be missing.
+// changed compares two states of a table. It returns why the table needs a new snapshot or, for an outbox, why events
+// may be missing. It returns "" if neither applies.
 func (o *Connector) changed(was, now *tableState) string {
 	if o.outbox {
 		return was.missed(now)

@@ -11,12 +11,12 @@
 //
 // # Upstream failures
 //
-// Each row of this table is tested against a real server.
+// Each row of this table is tested against a real server. A gap means that changes may have been lost; see source.Gap.
 //
 //	situation                                           behavior
 //	the log accepts no writes for a long time           the session stays alive; the slot is released after ten minutes
 //	only other tables are written                       the checkpoint advances and is confirmed every 16 MiB
-//	the server shuts down                               it gets its confirmation at once, or a disconnect after 5 s
+//	the server shuts down                               the source confirms at once, or disconnects after 5 s
 //	the server crashes and resends changes              changes that are already committed are skipped
 //	an older session holds the slot                     it is terminated, or reported if that is not permitted
 //	the slot is dropped, advanced, recreated or lost    a gap

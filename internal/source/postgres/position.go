@@ -53,7 +53,8 @@ type position struct {
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
+	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. It is set only
+	// for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`

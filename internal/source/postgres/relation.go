@@ -42,7 +42,8 @@ func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	}
 }
 
-// translatorOf returns a function that creates the translator for each feed of a source.
+// translatorOf returns a constructor for the translator that turns a source's row changes into events: an outbox
+// translator if the source has an outbox, and otherwise one for table rows. Each feed creates its own.
 func translatorOf(s *resource.Source) func() translator {
 	if s.Postgres.Outbox == "" {
 		return func() translator { return newRowEvents(s) }

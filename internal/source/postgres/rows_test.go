@@ -38,7 +38,7 @@ func cells(values ...string) (row []Cell) {
 	return row
 }
 
-// texts formats events as lines.
+// Formats the events, one per line.
 func texts(t *testing.T, events []source.Event) string {
 	t.Helper()
 	var lines []string

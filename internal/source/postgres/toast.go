@@ -88,8 +88,9 @@ func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	return f.layouts[t.oid], nil
 }
 
-// fetchCaptured fetches those of the missing columns that are captured according to a layout. The table can be ahead
-// of the stream, so a name may by now belong to a column that is excluded or not published.
+// fetchCaptured queries the table for the values of the missing columns, skipping those that the layout l does not
+// publish and those that are excluded. The check is needed because the table can be ahead of the stream, so a column
+// name may by now refer to such a column.
 func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
 	rel, err := f.excluded.flag(ctx, l.rel, l.numbers)
 	if err != nil {

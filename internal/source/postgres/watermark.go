@@ -33,7 +33,8 @@ type note struct {
 	lacks   []string // TOAST columns that the stream omitted
 }
 
-// maxNotes limits the memory for notes. Beyond it, they are discarded and the next query waits for a new fence.
+// maxNotes limits the number of streamed changes that a merger records. Beyond it, the merger discards them, and the
+// next chunk query waits until the transactions that are open at that point have ended (see merger.fence).
 const maxNotes = 200_000
 
 // chunk is the result of one snapshot query.

@@ -159,7 +159,7 @@ func (k *kafkaFor) records(topic string) (all []*kgo.Record) {
 	return all
 }
 
-// texts formats records as key=value pairs.
+// Formats the records as key=value pairs.
 func texts(all []*kgo.Record) string {
 	var lines []string
 	for _, r := range all {
