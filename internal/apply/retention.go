@@ -43,7 +43,7 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 	return nil
 }
 
-func (r *Removal) notes(k *resource.Keep, when *resource.Keeping, dry bool) (notes []string) {
+func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry bool) (notes []string) {
 	verb := "will be"
 	if dry {
 		verb = "would be"
@@ -95,7 +95,7 @@ func (s *Server) snapshotMismatch(topic string, k *resource.Keep) string {
 }
 
 // compactionText describes what compaction will delete. It returns "" if the policy has no compaction.
-func compactionText(k *resource.Keep, when *resource.Keeping, verb string) string {
+func compactionText(k *resource.Keep, when *resource.RetentionState, verb string) string {
 	by := ""
 	switch {
 	case k.Newest:

@@ -80,10 +80,10 @@ func (s *Server) restartSource(
 		return nil
 	case was.Topic != now.Topic:
 		answer.Notes = append(answer.Notes, "the output topic changed, so the source restarts")
-		item.Anew = true
+		item.Recreate = true
 		return s.from(ctx, d, now.Events.Reads, &item.From, answer)
 	}
-	if err := s.widen(ctx, e.Was, readerOf(was), item, d, answer); err != nil || item.Anew {
+	if err := s.widen(ctx, e.Was, readerOf(was), item, d, answer); err != nil || item.Recreate {
 		return err
 	}
 	answer.Notes = append(answer.Notes, "the change applies from the current position; existing derived events are unchanged")
@@ -101,12 +101,12 @@ func (s *Server) restart(
 	}
 	if was.To.Kind() != now.To.Kind() {
 		answer.Notes = append(answer.Notes, "the sink type changed, so the subscription restarts")
-		item.Anew = true
+		item.Recreate = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes && was.From != now.From {
 		answer.Notes = append(answer.Notes, "the number of lanes changed, so the subscription restarts")
-		item.Anew = true
+		item.Recreate = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes {
@@ -152,7 +152,7 @@ func (s *Server) widen(
 		return nil
 	case !slices.ContainsFunc(kept, func(s resource.Scope) bool { return len(s.Topics) > 0 }):
 		answer.Notes = append(answer.Notes, "all input topics changed, so it restarts")
-		item.Anew = true
+		item.Recreate = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	case len(kept) == resource.MaxScopes:
 		return resource.Problems{d.Problem("topics", "were extended %d times, which is a fixed limit; "+

@@ -53,7 +53,7 @@ func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (
 		}
 		point.Position, point.Others = at, nil
 	}
-	r, err := s.log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: shard, From: point, TellEnd: true})
+	r, err := s.log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: shard, From: point, ReportEnd: true})
 	if err != nil {
 		return position.Position{}, err
 	}

@@ -102,14 +102,14 @@ func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 	}
 	o := opening.Options{Marks: journal.Marks, Ended: journal.Ended, Logger: log}
 	if s.Journal.Given {
-		o.Journal = func(ctx context.Context) (bool, error) { return journal.Look(ctx, s.Journal) }
+		o.Journal = func(ctx context.Context) (bool, error) { return journal.Exists(ctx, s.Journal) }
 	}
 	events := opening.New(o)
 	options := []node.Option{
 		node.WithCheck(events.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
 		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Server { return probes.New(p.Starting) }}),
 	}
-	add := func(name, setting, addr string, newServer func(*node.Parts) opening.Door) {
+	add := func(name, setting, addr string, newServer func(*node.Parts) opening.Server) {
 		if addr == "" {
 			return
 		}
@@ -119,11 +119,11 @@ func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 			return events.Hold(newServer(&plain))
 		}}))
 	}
-	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) opening.Door {
+	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) opening.Server {
 		d := side.GRPC(p.RPC())
 		reads.Register(d)
-		return reads.Beside(d)
+		return reads.Wrap(d)
 	})
-	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) opening.Door { return reads.Beside(side.HTTP(p.RPC())) })
+	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) opening.Server { return reads.Wrap(side.HTTP(p.RPC())) })
 	return options, nil
 }

@@ -35,7 +35,7 @@ func (c *bkesCmd) Run(a *app) error {
 		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return topic.Door(plain)
+			return topic.NewServer(plain)
 		}}))
 }
 

@@ -47,8 +47,8 @@ func (c *goetheCmd) settings(a *app, s *goethe.Settings) (node.Config, error) {
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel
 	}
-	if _, err := os.Stat(goethe.Folder); err == nil {
-		defaults["data"] = goethe.Folder
+	if _, err := os.Stat(goethe.DefaultDataDir); err == nil {
+		defaults["data"] = goethe.DefaultDataDir
 	}
 	return c.loadWithDataDir(a, defaults, s.Data)
 }

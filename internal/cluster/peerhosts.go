@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Closed reports whether access control is in enforced mode, according to this node's copy of the metadata.
-func (h *Host) Closed() bool {
+// AccessEnforced reports whether access control is in enforced mode, according to this node's copy of the metadata.
+func (h *Host) AccessEnforced() bool {
 	m, err := h.openedMeta()
 	return err == nil && m.Access().Closed
 }

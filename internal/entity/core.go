@@ -113,7 +113,7 @@ type Loading struct {
 // Confirm is a linearizable check that an entity is still at the revision on which some non-writing responses were
 // decided.
 type Confirm struct {
-	event.Look
+	event.Lookup
 	Err error // set by the reader
 
 	e        *entity

@@ -20,7 +20,7 @@ type Log interface {
 	// Shard returns the shard of an entity's stream.
 	Shard(topic, key []byte) uint32
 	// Look returns the heads of streams on one shard and the outcomes of command IDs. It is linearizable.
-	Look(ctx context.Context, shard uint32, looks []*event.Look) error
+	Look(ctx context.Context, shard uint32, looks []*event.Lookup) error
 	// Command returns the latest outcome and request digest for a command ID. It uses only local data, so it can miss a
 	// committed command. It does not retain its arguments.
 	Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error)
@@ -328,9 +328,9 @@ func (d *Dispatcher) byShard(qs []*Confirm) (groups [][]*Confirm) {
 
 // confirm checks the confirmations of one shard with a single barrier.
 func (d *Dispatcher) confirm(qs []*Confirm) {
-	looks := make([]*event.Look, len(qs))
+	looks := make([]*event.Lookup, len(qs))
 	for i, q := range qs {
-		looks[i] = &q.Look
+		looks[i] = &q.Lookup
 	}
 	err := d.log.Look(d.ctx, d.log.Shard(qs[0].Topic, qs[0].Key), looks)
 	for _, q := range qs {

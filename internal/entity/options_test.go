@@ -89,7 +89,7 @@ func (s *stage) settle() {
 			s.core.Loaded(l)
 		}
 		for _, q := range step.Confirms {
-			q.Look = event.Look{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.events))}
+			q.Lookup = event.Lookup{Topic: q.Topic, Key: q.Key, IDs: q.IDs, Head: uint64(len(s.events))}
 			s.core.Confirmed(q)
 		}
 		for _, a := range step.Send {

@@ -62,7 +62,7 @@ func (c *Core) requestConfirm(e *entity) {
 	if e.confirm != nil {
 		return
 	}
-	q := &Confirm{Look: event.Look{Topic: e.kind.topic, Key: e.bytes}, e: e, revision: e.decided.first.revision}
+	q := &Confirm{Lookup: event.Lookup{Topic: e.kind.topic, Key: e.bytes}, e: e, revision: e.decided.first.revision}
 	for cmd := e.decided.first; cmd != nil && cmd.write == nil; cmd = cmd.next {
 		cmd.confirm = q
 		q.commands = append(q.commands, cmd)

@@ -65,8 +65,8 @@ type Loaded struct {
 	Deleted bool
 }
 
-// Look is a linearizable query for a stream's head and the results of earlier commands.
-type Look struct {
+// Lookup is a linearizable query for a stream's head and the results of earlier commands.
+type Lookup struct {
 	Topic, Key []byte
 	// IDs are the command IDs to look up. Empty ones are skipped.
 	IDs []string

@@ -22,5 +22,5 @@ type Log interface {
 	// Load loads an entity. It may read the disk.
 	Load(ctx context.Context, spec LoadSpec) (Loaded, error)
 	// Look fills in the results of each query.
-	Look(ctx context.Context, looks []*Look) error
+	Look(ctx context.Context, looks []*Lookup) error
 }

@@ -80,7 +80,7 @@ type Append struct {
 	// None. If it is 0, the events continue the stream.
 	FirstRevision uint64
 	Events        []Prepared
-	Beside        []DecisionData // decision data for each event, in event order, if the commit has Stands set
+	Decisions     []DecisionData // decision data for each event, in event order, if the commit has Stands set
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
@@ -254,9 +254,9 @@ type ReadSpec struct {
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.
 	Follow bool
-	// TellEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It cannot
+	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It cannot
 	// be combined with Backwards.
-	TellEnd bool
+	ReportEnd bool
 	// Quiet reports progress only with events, or after a large number of skipped events. Without it, a following read
 	// also reports progress once per second.
 	Quiet bool
@@ -335,7 +335,7 @@ type Batch struct {
 	// Others holds the read's positions in the other shards of a partitioned topic. All events of a batch come from the
 	// shard of Position, so Others is constant within a batch.
 	Others position.List
-	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only TellEnd,
+	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only ReportEnd,
 	// ends.
 	Live bool
 	// ResolvedOffset is set in the first batch if the starting point fell between retained events. It is the offset of

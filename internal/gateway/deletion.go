@@ -66,8 +66,8 @@ func (g *Gateway) findPriorDeletion(ctx context.Context, d *Deletion) (o event.O
 	if d.ID == "" {
 		return o, false, nil
 	}
-	lookup := event.Look{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
-	if err := g.log.Look(ctx, g.log.ShardOf(lookup.Topic, lookup.Key), []*event.Look{&lookup}); err != nil || len(lookup.Known) == 0 {
+	lookup := event.Lookup{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
+	if err := g.log.Look(ctx, g.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
 		return o, false, err
 	}
 	if lookup.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {

@@ -16,7 +16,7 @@ import (
 
 // Built describes a table that was written.
 type Built struct {
-	SegmentMark
+	SegmentSummary
 	Bytes int64
 }
 
@@ -42,7 +42,7 @@ func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error
 	if err != nil {
 		return Built{}, wrapNoSpace(fmt.Errorf("write index table %s: %w", file, err))
 	}
-	built := Built{SegmentMark: b.layout.SegmentMark, Bytes: size}
+	built := Built{SegmentSummary: b.layout.SegmentSummary, Bytes: size}
 	if l := ix.o.Listener; l != nil && l.Built != nil {
 		l.Built(built, time.Since(began))
 	}
@@ -123,7 +123,7 @@ func (b *builder) write(w *sstable.Writer) error {
 
 func (b *builder) describe(ids []keyed) {
 	b.layout = layout{
-		SegmentMark: b.t.summary(), ids: uint64(len(ids)), streams: uint64(b.t.streams.len()),
+		SegmentSummary: b.t.summary(), ids: uint64(len(ids)), streams: uint64(b.t.streams.len()),
 		filterBlocks: filterBlocks(int(b.t.streams.len() + b.t.states.streams.len())), states: uint64(b.t.states.rows.len()), idBits: bucketBits(len(ids)), idWidth: 1,
 	}
 	var highest uint64

@@ -90,7 +90,7 @@ func (s *small) run(ix *Index) error {
 func (s *small) recover(t testing.TB, ix *Index) (ingested int) {
 	in := ix.Ingested()
 	for i := range s.firsts {
-		if slices.ContainsFunc(in, func(m SegmentMark) bool { return m.Segment == s.firsts[i] }) {
+		if slices.ContainsFunc(in, func(m SegmentSummary) bool { return m.Segment == s.firsts[i] }) {
 			ingested++
 			continue
 		}

@@ -34,7 +34,7 @@ func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 	d.t.addState(topic, key, revision, loc)
 }
 
-// Write atomically writes the table to a synced file. past is stored in the table's SegmentMark.
+// Write atomically writes the table to a synced file. past is stored in the table's SegmentSummary.
 func (d *Draft) Write(file string, past Past) (Built, error) {
 	d.t.past = past
 	d.t.freeze()
@@ -42,19 +42,19 @@ func (d *Draft) Write(file string, past Past) (Built, error) {
 }
 
 // ReadMark verifies all block checksums of a table file and returns its segment mark.
-func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentMark, error) {
+func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentSummary, error) {
 	if fsys == nil {
 		fsys = vfs.Default
 	}
 	f, err := fsys.Open(file)
 	if err != nil {
-		return SegmentMark{}, err
+		return SegmentSummary{}, err
 	}
 	s, err := readMark(segment, f)
 	if err != nil {
-		return SegmentMark{}, err
+		return SegmentSummary{}, err
 	}
-	return s.SegmentMark, nil
+	return s.SegmentSummary, nil
 }
 
 // Replacement is a verified table that can replace a segment's current one.

@@ -92,15 +92,15 @@ func (f *Finder) nextSegment(v *view) segmentRef {
 	return u
 }
 
-func (u segmentRef) mark() SegmentMark {
+func (u segmentRef) mark() SegmentSummary {
 	if u.sealed != nil {
-		return u.sealed.SegmentMark
+		return u.sealed.SegmentSummary
 	}
 	return u.table.summary()
 }
 
 // skipSegment advances past a segment.
-func (f *Finder) skipSegment(m SegmentMark) {
+func (f *Finder) skipSegment(m SegmentSummary) {
 	if f.at = m.LastOffset + 1; f.backwards {
 		f.at = m.FirstOffset - 1
 	}
@@ -143,7 +143,7 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 
 // deferToScan reports whether the rest of the segment consists only of candidates, and if so leaves it to the caller;
 // see Whole.
-func (f *Finder) deferToScan(list offsetSource, m SegmentMark) bool {
+func (f *Finder) deferToScan(list offsetSource, m SegmentSummary) bool {
 	if r, ok := list.(run); !ok || f.backwards || r.last() != m.LastOffset || r.first > f.at {
 		return false
 	}
@@ -175,13 +175,13 @@ func (f *Finder) inSegment(s *segment, dst []Posting) (int, error) {
 		f.of = s
 	}
 	at, list, n := f.at, f.plan.source(), 0
-	if f.deferToScan(list, s.SegmentMark) {
+	if f.deferToScan(list, s.SegmentSummary) {
 		return 0, nil
 	}
 	for n < len(dst) {
 		r, err := list.seek(c, f.at, f.backwards)
 		if err == nil && r.n == 0 {
-			f.skipSegment(s.SegmentMark)
+			f.skipSegment(s.SegmentSummary)
 			return n, nil
 		}
 		for err == nil && r.n > 0 && n < len(dst) {

@@ -9,7 +9,7 @@ import (
 // items than the bytes can hold.
 func FuzzDecoders(f *testing.F) {
 	f.Add([]byte{})
-	f.Add((&layout{SegmentMark: SegmentMark{FirstOffset: 1, LastOffset: 300, Events: 300}, idBits: 4, idWidth: 2}).append(nil))
+	f.Add((&layout{SegmentSummary: SegmentSummary{FirstOffset: 1, LastOffset: 300, Events: 300}, idBits: 4, idWidth: 2}).append(nil))
 	f.Add(appendLocations(nil, 1, []location{{offset: 1, loc: Loc{1, 20, 256}, time: 5}, {offset: 2, loc: Loc{1, 300, 256}, time: 5}}))
 	f.Add(appendRuns(nil, 0, []run{{1, 2}, {9, 1}}))
 	f.Add(appendPostings(nil, []relPosting{{1, 1}, {5, 3}}, true))

@@ -74,7 +74,7 @@ type Listener struct {
 	// Built is called after a table is written.
 	Built func(Built, time.Duration)
 	// Ingested is called after a table is ingested.
-	Ingested func(SegmentMark, time.Duration)
+	Ingested func(SegmentSummary, time.Duration)
 }
 
 const defaultIDWindow = 10_000_000
@@ -187,7 +187,7 @@ func (ix *Index) Last() (offset uint64, time int64) {
 		}
 	}
 	for i := len(v.sealed) - 1; i >= 0; i-- {
-		if m := &v.sealed[i].SegmentMark; m.Events > 0 {
+		if m := &v.sealed[i].SegmentSummary; m.Events > 0 {
 			return m.LastOffset, m.LastTime
 		}
 	}

@@ -47,7 +47,7 @@ func (ix *Index) Ingest(segment uint64, file string) error {
 		return err
 	}
 	if l := ix.o.Listener; l != nil && l.Ingested != nil {
-		l.Ingested(s.SegmentMark, time.Since(began))
+		l.Ingested(s.SegmentSummary, time.Since(began))
 	}
 	return nil
 }
@@ -61,15 +61,15 @@ func wrapNoSpace(err error) error {
 }
 
 // Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
-func (ix *Index) Ingested() []SegmentMark { return ix.view.Load().marks() }
+func (ix *Index) Ingested() []SegmentSummary { return ix.view.Load().marks() }
 
 // Mark returns the mark of an ingested segment, or false if the segment is not ingested.
-func (ix *Index) Mark(segment uint64) (SegmentMark, bool) {
+func (ix *Index) Mark(segment uint64) (SegmentSummary, bool) {
 	s := ix.sealed(segment)
 	if s == nil {
-		return SegmentMark{}, false
+		return SegmentSummary{}, false
 	}
-	return s.SegmentMark, true
+	return s.SegmentSummary, true
 }
 
 // Newest returns the newest ingested segment, or 0 if there is none.

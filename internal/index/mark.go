@@ -10,8 +10,8 @@ const (
 	compactedMark = 5
 )
 
-// SegmentMark summarizes an ingested segment. The offsets and times are zero if it has no events.
-type SegmentMark struct {
+// SegmentSummary summarizes an ingested segment. The offsets and times are zero if it has no events.
+type SegmentSummary struct {
 	// Segment is the index of the segment's first entry.
 	Segment                 uint64
 	FirstOffset, LastOffset uint64
@@ -23,7 +23,7 @@ type SegmentMark struct {
 	Past
 }
 
-// Past is the part of a SegmentMark that describes the segment's compaction and its removal records.
+// Past is the part of a SegmentSummary that describes the segment's compaction and its removal records.
 type Past struct {
 	// Generation is the generation of the segment file if it was compacted. EndOffset and EndTime then describe the
 	// newest event that the segment ever contained.
@@ -36,7 +36,7 @@ type Past struct {
 
 // End returns the offset and recorded time of the newest event that the segment ever contained, or zeros if there was
 // none.
-func (m *SegmentMark) End() (offset uint64, time int64) {
+func (m *SegmentSummary) End() (offset uint64, time int64) {
 	if m.Generation > 0 {
 		return m.EndOffset, m.EndTime
 	}
@@ -45,7 +45,7 @@ func (m *SegmentMark) End() (offset uint64, time int64) {
 
 // layout holds the parameters that are needed to read a table.
 type layout struct {
-	SegmentMark
+	SegmentSummary
 	idBits, idWidth uint8
 	ids             uint64
 	streams         uint64
@@ -81,7 +81,7 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	if version != markVersion && version != compactedMark {
 		return errMalformed
 	}
-	*l = layout{SegmentMark: SegmentMark{Segment: segment}}
+	*l = layout{SegmentSummary: SegmentSummary{Segment: segment}}
 	l.FirstOffset, l.LastOffset, l.Events = in.uvarint(), in.uvarint(), in.uvarint()
 	l.FirstTime, l.LastTime = int64(in.uvarint()), int64(in.uvarint())
 	l.ids, l.streams = in.uvarint(), in.uvarint()

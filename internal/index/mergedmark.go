@@ -12,7 +12,7 @@ import (
 
 // mergedMark is the footer of a merged table. It lists the covered segments and locates the table's parts.
 type mergedMark struct {
-	covers  []SegmentMark
+	covers  []SegmentSummary
 	streams uint64
 	lines   uint32
 	linesAt int64             // offset of the lines, which follow the buckets
@@ -29,7 +29,7 @@ const (
 
 func (m *mergedMark) append(dst []byte) []byte {
 	start, magic := len(dst), mergedMagic
-	if slices.ContainsFunc(m.covers, func(s SegmentMark) bool { return s.Generation > 0 }) {
+	if slices.ContainsFunc(m.covers, func(s SegmentSummary) bool { return s.Generation > 0 }) {
 		magic = compactedMagic
 	}
 	for _, v := range []uint64{m.streams, uint64(m.lines), uint64(m.linesAt), uint64(len(m.covers))} {
@@ -57,7 +57,7 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 	in := input{b: b}
 	m.streams, m.lines, m.linesAt = in.uvarint(), uint32(in.uvarint()), int64(in.uvarint())
 	for n := in.uvarint(); n > 0 && !in.bad; n-- {
-		s := SegmentMark{Segment: in.uvarint()}
+		s := SegmentSummary{Segment: in.uvarint()}
 		s.FirstOffset, s.LastOffset, s.Events = in.uvarint(), in.uvarint(), in.uvarint()
 		s.FirstTime, s.LastTime = int64(in.uvarint()), int64(in.uvarint())
 		if magic == compactedMagic {
@@ -124,7 +124,7 @@ func (m *mergedTable) readMark() error {
 	return nil
 }
 
-func (m *mergedMark) last() *SegmentMark { return &m.covers[len(m.covers)-1] }
+func (m *mergedMark) last() *SegmentSummary { return &m.covers[len(m.covers)-1] }
 
 // lastTime returns the recorded time of the newest event. Segments without events have no times.
 func (m *mergedMark) lastTime() (t int64) {
@@ -136,7 +136,7 @@ func (m *mergedMark) lastTime() (t int64) {
 
 // before returns the number of covered segments that precede segment.
 func (m *mergedMark) before(segment uint64) int {
-	n := slices.IndexFunc(m.covers, func(s SegmentMark) bool { return s.Segment >= segment })
+	n := slices.IndexFunc(m.covers, func(s SegmentSummary) bool { return s.Segment >= segment })
 	if n < 0 {
 		return len(m.covers)
 	}
@@ -146,12 +146,12 @@ func (m *mergedMark) before(segment uint64) int {
 // matches reports whether sealed starts with the segments that the table was built from, ignoring the first dropped
 // ones. Segments may have been compacted since.
 func (m *mergedTable) matches(sealed []*segment, dropped int) bool {
-	same := func(c SegmentMark, s *segment) bool {
+	same := func(c SegmentSummary, s *segment) bool {
 		if c.Generation != s.Generation {
 			return c.Segment == s.Segment
 		}
 		c.Past = s.Past // the table stores only the generation
-		return c == s.SegmentMark
+		return c == s.SegmentSummary
 	}
 	covers := m.covers[dropped:]
 	return len(covers) > 0 && len(covers) <= len(sealed) && slices.EqualFunc(covers, sealed[:len(covers)], same)

@@ -68,7 +68,7 @@ type mergeWriter struct {
 
 func (w *mergeWriter) write(job mergeJob) error {
 	for _, s := range job.segments {
-		w.mark.covers = append(w.mark.covers, s.SegmentMark)
+		w.mark.covers = append(w.mark.covers, s.SegmentSummary)
 	}
 	from, err := w.sources(job)
 	if err != nil {

@@ -259,7 +259,7 @@ func (c *cursor) prefixed(s *segment, topic, prefix []byte, limit uint64) (list 
 	return list, true, nil
 }
 
-func (f *Finder) tablePlan(t *table, m SegmentMark) *plan {
+func (f *Finder) tablePlan(t *table, m SegmentSummary) *plan {
 	defer t.runlock(t.rlock())
 	p := &plan{all: run{m.FirstOffset, m.LastOffset + 1 - m.FirstOffset}}
 	var unindexed run

@@ -186,7 +186,7 @@ func TestCompactedUnderMerged(t *testing.T) {
 // rebuilds as little as possible.
 func TestMarkVersion(t *testing.T) {
 	for want, past := range map[byte]Past{markVersion: {}, compactedMark: {Removal: 7}} {
-		if got := (&layout{SegmentMark: SegmentMark{Past: past}}).append(nil)[0]; got != want {
+		if got := (&layout{SegmentSummary: SegmentSummary{Past: past}}).append(nil)[0]; got != want {
 			t.Errorf("%+v has version %d, want %d", past, got, want)
 		}
 	}

@@ -21,9 +21,9 @@ func (s *segment) has(hash uint64) bool {
 
 // view is an immutable snapshot of the readable tables. All its lists are ordered oldest first.
 type view struct {
-	sealed   []*segment           // every ingested segment
-	marks    func() []SegmentMark // the marks of sealed, computed on demand
-	readable []*segment           // sealed segments with events and no active table; a segment briefly has both
+	sealed   []*segment              // every ingested segment
+	marks    func() []SegmentSummary // the marks of sealed, computed on demand
+	readable []*segment              // sealed segments with events and no active table; a segment briefly has both
 	active   []*table
 	merged   []*mergedTable // cover a prefix of sealed, in consecutive ranges
 	outdated []int          // per merged table, segments compacted since; if any, its topic counts are wrong
@@ -38,7 +38,7 @@ func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	for len(merged) > 0 && (len(sealed) == 0 || merged[0].last().Segment < sealed[0].Segment) {
 		merged = merged[1:]
 	}
-	v := &view{sealed: sealed, active: active, merged: merged, marks: sync.OnceValue(func() []SegmentMark { return marksOf(sealed) })}
+	v := &view{sealed: sealed, active: active, merged: merged, marks: sync.OnceValue(func() []SegmentSummary { return marksOf(sealed) })}
 	if len(merged) > 0 {
 		v.dropped = merged[0].before(sealed[0].Segment)
 	}
@@ -56,10 +56,10 @@ func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	return v
 }
 
-func marksOf(all []*segment) []SegmentMark {
-	marks := make([]SegmentMark, len(all))
+func marksOf(all []*segment) []SegmentSummary {
+	marks := make([]SegmentSummary, len(all))
 	for i, s := range all {
-		marks[i] = s.SegmentMark
+		marks[i] = s.SegmentSummary
 	}
 	return marks
 }

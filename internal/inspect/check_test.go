@@ -64,7 +64,7 @@ func run(t *testing.T, fsys vfs.FS, dir string) (events int) {
 	defer done()
 	var sealed atomic.Int64
 	o := options(fsys, dir)
-	o.IndexListener = &index.Listener{Ingested: func(index.SegmentMark, time.Duration) { sealed.Add(1) }}
+	o.IndexListener = &index.Listener{Ingested: func(index.SegmentSummary, time.Duration) { sealed.Add(1) }}
 	s, err := shard.Open(o)
 	if err != nil {
 		t.Fatal(err)

@@ -114,7 +114,7 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	if !known {
 		return errResourceNotFound(ref{resource.KindSubscription, name})
 	}
-	if r.Patient == on {
+	if r.RetryForever == on {
 		return nil
 	}
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, Patient: &on}})

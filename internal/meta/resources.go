@@ -129,7 +129,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 		if d.Scopes != nil {
 			now.Scopes = d.Scopes
 		}
-		if d.Anew {
+		if d.Recreate {
 			now.ID, now.From, now.Scopes = s.newResourceID(d.Name, a.Salt), d.From, nil
 		}
 	}
@@ -318,7 +318,7 @@ type pause struct {
 func (p *pause) apply(r *resource.Resource) {
 	switch {
 	case p.Patient != nil:
-		r.Patient = *p.Patient
+		r.RetryForever = *p.Patient
 		return
 	case p.Lane == nil:
 		r.Paused, r.PausedLanes = p.On, nil

@@ -41,7 +41,7 @@ func (c clusterService) Ready() (bool, []string) {
 		return ok, why
 	}
 	cut := c.certificates.peerCertExpired()
-	if c.host.Closed() && c.certificates.peers() == nil && len(c.host.Meta().Members()) > 1 {
+	if c.host.AccessEnforced() && c.certificates.peers() == nil && len(c.host.Meta().Members()) > 1 {
 		cut = "this node has no peer certificate, so other nodes reject it while access control is enabled; set tls.cert, tls.key and tls.peer_ca"
 	}
 	if cut != "" {

@@ -177,6 +177,6 @@ func (m *metrics) indexListener() *index.Listener {
 	return &index.Listener{
 		Discarded: func(string, error) { m.indexDiscarded.Inc() },
 		Built:     func(_ index.Built, took time.Duration) { m.indexBuild.Observe(took.Seconds()) },
-		Ingested:  func(_ index.SegmentMark, took time.Duration) { m.indexIngest.Observe(took.Seconds()) },
+		Ingested:  func(_ index.SegmentSummary, took time.Duration) { m.indexIngest.Observe(took.Seconds()) },
 	}
 }

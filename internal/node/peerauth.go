@@ -33,7 +33,7 @@ type peerAuth struct {
 // check rejects a peer that is not a cluster member while access control is enforced. state is nil for a plaintext
 // connection.
 func (p *peerAuth) check(ctx context.Context, state *tls.ConnectionState) error {
-	if !p.host.Closed() {
+	if !p.host.AccessEnforced() {
 		return nil
 	}
 	if state == nil || len(state.VerifiedChains) == 0 {

@@ -118,7 +118,7 @@ func TestPlaintextClusterCannotEnforce(t *testing.T) {
 			t.Errorf("%q is missing: %v", wantText, err)
 		}
 	}
-	if c.host("n1").Closed() {
+	if c.host("n1").AccessEnforced() {
 		t.Error("access control was enabled")
 	}
 }
@@ -148,7 +148,7 @@ func TestEnforcedClusterAuthenticatesPeers(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.until("all nodes are in enforced mode", func() bool {
-		return c.host("n1").Closed() && c.host("n2").Closed() && c.host("n3").Closed()
+		return c.host("n1").AccessEnforced() && c.host("n2").AccessEnforced() && c.host("n3").AccessEnforced()
 	})
 	c.drop("n3")
 	c.start("n3")

@@ -123,8 +123,8 @@ func (k *Keep) stricter(than *Keep) bool {
 		k.Newest && !than.Newest || k.State != "" && (k.State != than.State || max(k.States, 1) < max(than.States, 1)) || (k.Newest || k.State != "") && k.Behind() < than.Behind()
 }
 
-// Keeping records when a topic's retention policy takes effect.
-type Keeping struct {
+// RetentionState records when a topic's retention policy takes effect.
+type RetentionState struct {
 	// From is when the current policy takes effect. Before is the policy until then, or nil if all events are retained.
 	From   time.Time `json:"from"`
 	Before *Keep     `json:"before,omitempty"`
@@ -133,11 +133,11 @@ type Keeping struct {
 }
 
 // next returns the state after the policy changes from was to is.
-func (g *Keeping) next(was, is *Keep, at time.Time, now bool) *Keeping {
+func (g *RetentionState) next(was, is *Keep, at time.Time, now bool) *RetentionState {
 	if is == nil {
 		return nil
 	}
-	next := &Keeping{From: at}
+	next := &RetentionState{From: at}
 	if g != nil {
 		if next.Said = g.Said; g.From.After(at) {
 			was = g.Before

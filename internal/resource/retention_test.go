@@ -70,7 +70,7 @@ func TestKeep(t *testing.T) {
 func TestGracePeriod(t *testing.T) {
 	begin := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	var r *Resource
-	declare := func(minute int, keep string, now bool) *Keeping {
+	declare := func(minute int, keep string, now bool) *RetentionState {
 		spec := `{}`
 		if keep != "" {
 			spec = `{"keep":` + keep + `}`

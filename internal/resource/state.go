@@ -28,10 +28,10 @@ type Resource struct {
 	Paused bool `json:"paused,omitempty"`
 	// PausedLanes lists a subscription's individually paused lanes.
 	PausedLanes []int `json:"paused_lanes,omitempty"`
-	// Patient suspends a subscription's OnError policy, so that failures are retried indefinitely.
-	Patient bool `json:"patient,omitempty"`
+	// RetryForever suspends a subscription's OnError policy, so that failures are retried indefinitely.
+	RetryForever bool `json:"patient,omitempty"`
 	// Keeping records when a topic's retention policy takes effect.
-	Keeping *Keeping `json:"keeping,omitempty"`
+	Keeping *RetentionState `json:"keeping,omitempty"`
 }
 
 // Version is one version of a resource's definition.
@@ -122,8 +122,8 @@ type Item struct {
 	Scopes []Scope `json:"scopes,omitempty"`
 	// Paused creates a new resource in the paused state.
 	Paused bool `json:"paused,omitempty"`
-	// Anew restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
-	Anew bool `json:"anew,omitempty"`
+	// Recreate restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
+	Recreate bool `json:"anew,omitempty"`
 	// Now skips the grace period of a topic's retention policy.
 	Now bool `json:"now,omitempty"`
 }

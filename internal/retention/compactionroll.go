@@ -14,7 +14,7 @@ const maxOpenAge = 30 * 24 * time.Hour
 // openUsage is a topic's usage of the open segment, and the time at which it last grew.
 type openUsage struct {
 	segment uint64
-	shard.Weight
+	shard.TopicSize
 	since time.Time
 }
 
@@ -45,13 +45,13 @@ func (c *compactor) roll(ctx context.Context, portions []shard.Portion, rules ma
 func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.Portion) (*openUsage, error) {
 	has := c.open[topic]
 	if has == nil || has.segment != open.Segment {
-		has = &openUsage{segment: open.Segment, Weight: shard.Weight{Next: open.FirstOffset}, since: c.Clock.Now()}
+		has = &openUsage{segment: open.Segment, TopicSize: shard.TopicSize{Next: open.FirstOffset}, since: c.Clock.Now()}
 		c.open[topic] = has
 	}
 	events := has.Events
 	for more := has.Next <= open.LastOffset; more; {
 		var err error
-		if more, err = c.Shard.Weigh([]byte(topic), open.LastOffset, &has.Weight); err != nil {
+		if more, err = c.Shard.MeasureTopic([]byte(topic), open.LastOffset, &has.TopicSize); err != nil {
 			return nil, err
 		}
 		if ctx.Err() != nil {

@@ -168,7 +168,7 @@ func (e *eraseJob) readRequests(ctx context.Context) error {
 		}
 		e.started = true
 	}
-	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.readPos, TellEnd: true})
+	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.readPos, ReportEnd: true})
 	if errs.CodeOf(err) == errs.Trimmed {
 		e.readPos = event.Point{Kind: event.Start} // trimmed erasures were carried forward
 		return e.readRequests(ctx)

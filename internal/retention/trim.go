@@ -22,7 +22,7 @@ type trimmer struct {
 
 // cachedWeight is the cached event count and size of a topic in one segment.
 type cachedWeight struct {
-	shard.Weight
+	shard.TopicSize
 	generation, hides uint64
 	whole             bool
 }
@@ -255,13 +255,13 @@ func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, l
 	}
 	w := by[s.Segment]
 	if w == nil || w.generation != s.Generation || w.hides != s.Hides || w.Next > s.LastOffset+1 {
-		w = &cachedWeight{generation: s.Generation, hides: s.Hides, Weight: shard.Weight{Next: s.FirstOffset, Kept: s.Hides > 0}}
+		w = &cachedWeight{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, Kept: s.Hides > 0}}
 		by[s.Segment] = w
 	}
 	more := !w.whole && w.Next <= s.LastOffset
 	for more && w.Events < limit {
 		var err error
-		if more, err = f.Shard.Weigh([]byte(topic), s.LastOffset, &w.Weight); err != nil {
+		if more, err = f.Shard.MeasureTopic([]byte(topic), s.LastOffset, &w.TopicSize); err != nil {
 			return nil, err
 		}
 		if ctx.Err() != nil {

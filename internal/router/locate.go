@@ -85,7 +85,7 @@ func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, e
 
 // Look looks up stream heads and command outcomes in one shard. The results include every write acknowledged before the
 // call.
-func (r *Router) Look(ctx context.Context, shard uint32, looks []*event.Look) error {
+func (r *Router) Look(ctx context.Context, shard uint32, looks []*event.Lookup) error {
 	s, err := r.Shard(shard)
 	if err != nil {
 		return err

@@ -84,7 +84,7 @@ func (r *multiReader) open(ctx context.Context) error {
 	var opening sync.WaitGroup
 	for i, p := range r.parts {
 		spec := r.spec
-		spec.TellEnd = !spec.Backwards // get each shard's position even if it has no events
+		spec.ReportEnd = !spec.Backwards // get each shard's position even if it has no events
 		if spec.From.Kind == event.AtPosition {
 			spec.From.Position, _ = r.spec.From.Place().In(p.shard)
 			spec.From.Others = nil
@@ -304,7 +304,7 @@ func (r *multiReader) emit(p *shardReader) (b event.Batch, ok bool, err error) {
 		p.live, p.done = true, !r.spec.Follow
 	}
 	// Report Live only once, when the last shard has caught up.
-	b.Live = b.Live && (r.spec.Follow || r.spec.TellEnd) &&
+	b.Live = b.Live && (r.spec.Follow || r.spec.ReportEnd) &&
 		!slices.ContainsFunc(r.parts, func(p *shardReader) bool { return !p.live })
 	b.Position, b.Others = p.at, r.otherPositions(p)
 	return b, len(b.Events) > 0 || b.Unmigrated.Events > 0 || b.Live || !p.batch.Live, nil

@@ -138,7 +138,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loa
 }
 
 // Look looks up stream heads and command outcomes.
-func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
+func (s *Shard) Look(ctx context.Context, looks []*event.Lookup) error {
 	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Look(ctx, looks) })
 }
 

@@ -46,7 +46,7 @@ func (t *task) encodedSize() int {
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		n += len(s.Events) * (len(s.Topic) + len(s.Key) + recordOverhead)
-		n += len(s.Beside) * 3 * (len(s.Topic) + len(s.Key) + recordOverhead)
+		n += len(s.Decisions) * 3 * (len(s.Topic) + len(s.Key) + recordOverhead)
 	}
 	return n
 }
@@ -98,7 +98,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 	p := &c.proposed
 	revision := t.baseRevision(i)
 	o := event.StreamOutcome{FirstRevision: revision + 1, FirstOffset: p.lastOffset + 1}
-	attached := s.Beside
+	attached := s.Decisions
 	for j := range s.Events {
 		revision++
 		if len(attached) > 0 && attached[0].At == j {

@@ -73,7 +73,7 @@ func (s *Shard) Revision(topic, key []byte) (uint64, error) {
 }
 
 // Look looks up stream heads and command outcomes, after a single barrier for all of them.
-func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
+func (s *Shard) Look(ctx context.Context, looks []*event.Lookup) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *Shard) Look(ctx context.Context, looks []*event.Look) error {
 	return nil
 }
 
-func (s *Shard) lookAt(l *event.Look) (err error) {
+func (s *Shard) lookAt(l *event.Lookup) (err error) {
 	if l.Head, err = s.Revision(l.Topic, l.Key); err != nil {
 		return err
 	}

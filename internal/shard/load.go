@@ -51,7 +51,7 @@ func load(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Ind
 	if err := l.resetForeignIndex(); err != nil {
 		return nil, err
 	}
-	in := map[uint64]index.SegmentMark{}
+	in := map[uint64]index.SegmentSummary{}
 	for _, m := range ix.Ingested() {
 		in[m.Segment] = m
 	}
@@ -83,7 +83,7 @@ func (l *loaded) resetForeignIndex() error {
 	return nil
 }
 
-func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentMark) error {
+func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentSummary) error {
 	if m, ok := in[s.First]; ok && l.adoptEnd(s, m) {
 		return nil
 	}
@@ -103,7 +103,7 @@ func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.S
 
 // adoptEnd takes a segment's last offset and time from its table. It returns false if the table is of another
 // generation than the file.
-func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentMark) bool {
+func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentSummary) bool {
 	if m.Generation != s.Generation {
 		return false
 	}

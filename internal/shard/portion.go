@@ -97,8 +97,8 @@ func (s *Shard) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error 
 	return s.ix.EachTopic(e.Segment, f)
 }
 
-// Weight is the number and total size of a topic's events in the log. Next is the first offset not yet counted.
-type Weight struct {
+// TopicSize is the number and total size of a topic's events in the log. Next is the first offset not yet counted.
+type TopicSize struct {
 	Events uint64
 	Bytes  int64
 	Next   uint64
@@ -110,9 +110,9 @@ type Weight struct {
 // weighBatchSize is the number of events that Weigh counts before it releases the lock.
 const weighBatchSize = 4096
 
-// Weigh adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
+// MeasureTopic adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
 // called again.
-func (s *Shard) Weigh(topic []byte, to uint64, w *Weight) (more bool, err error) {
+func (s *Shard) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, err error) {
 	if err := s.acquire(); err != nil {
 		return false, err
 	}

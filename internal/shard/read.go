@@ -145,7 +145,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			}
 			break
 		}
-		unreported := caughtUp && !r.live && (r.spec.Follow || r.spec.TellEnd)
+		unreported := caughtUp && !r.live && (r.spec.Follow || r.spec.ReportEnd)
 		r.over = r.limited() || caughtUp && !r.spec.Follow && !unreported
 		switch {
 		case len(r.batch.Events) > 0 || r.batch.Unmigrated.Events > 0 || !caughtUp || r.progressDue():

@@ -31,7 +31,7 @@ func newUnremoved(t *testing.T) *unremoved {
 	g := newGroup(t, 1)
 	u := &unremoved{g: g, m: g.members[0]}
 	g.fill(7)
-	u.remove(func(log *seglog.Log, marks []index.SegmentMark, r *event.Removal) error {
+	u.remove(func(log *seglog.Log, marks []index.SegmentSummary, r *event.Removal) error {
 		var err error
 		r.Entry = marks[2].Segment
 		if r.Offset, err = firstOffset(log, r.Entry); err != nil {
@@ -61,7 +61,7 @@ func newUnremoved(t *testing.T) *unremoved {
 	return u
 }
 
-func (u *unremoved) remove(build func(*seglog.Log, []index.SegmentMark, *event.Removal) error) {
+func (u *unremoved) remove(build func(*seglog.Log, []index.SegmentSummary, *event.Removal) error) {
 	u.g.t.Helper()
 	removed := false
 	s := u.g.mustLead().s

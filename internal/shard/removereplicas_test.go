@@ -52,7 +52,7 @@ func (g *group) remove(whole, compacted int) {
 	g.until("it is removed", func() bool { return removed })
 }
 
-func twoOfThree(m index.SegmentMark) event.List {
+func twoOfThree(m index.SegmentSummary) event.List {
 	list := event.List{Segment: m.Segment, Erase: true, Gone: event.NewOffsets(m.FirstOffset, m.LastOffset)}
 	for offset := m.FirstOffset; offset <= m.LastOffset; offset++ {
 		if offset%3 != 0 {

@@ -277,7 +277,7 @@ func TestNoLeaderErrors(t *testing.T) {
 	defer r.close()
 	_, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll})
 	wantCode(t, err, errs.NoLeader)
-	_, err = r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll, TellEnd: true})
+	_, err = r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll, ReportEnd: true})
 	wantCode(t, err, errs.NoLeader)
 	_, _, err = r.s.Head(t.Context(), []byte("a"), nil)
 	wantCode(t, err, errs.NoLeader)

@@ -113,8 +113,8 @@ func hashes(t *task) {
 		t.baseID = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.RestsOn)
 	}
 	for i := range c.Streams {
-		for j := range c.Streams[i].Beside {
-			if b := &c.Streams[i].Beside[j]; len(b.CommandID) > 0 {
+		for j := range c.Streams[i].Decisions {
+			if b := &c.Streams[i].Decisions[j]; len(b.CommandID) > 0 {
 				t.ids = append(t.ids, index.CommandHash(c.Streams[i].Topic, c.Streams[i].Key, b.CommandID))
 			}
 		}

@@ -66,7 +66,7 @@ func TestAttachmentsFollowTheirEvent(t *testing.T) {
 	}
 	c := one("a", "1", event.Expect{}, "x", "y", "z")
 	c.Stands = true
-	c.Streams[0].Beside = []event.DecisionData{
+	c.Streams[0].Decisions = []event.DecisionData{
 		{At: 1, CommandID: []byte("Y"), Digest: [32]byte{1}, Reply: &event.Payload{Data: []byte("yes")}, State: state("after y"), Revision: 2},
 		{At: 2, CommandID: []byte("Z"), State: state("another"), Revision: 2},
 	}

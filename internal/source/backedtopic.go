@@ -55,8 +55,8 @@ func (w *worker) join(ctx context.Context, c *event.Commit) error {
 		return err
 	}
 	for i := range c.Streams {
-		for j := range c.Streams[i].Beside {
-			c.Bytes += c.Streams[i].Beside[j].Size()
+		for j := range c.Streams[i].Decisions {
+			c.Bytes += c.Streams[i].Decisions[j].Size()
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func (w *worker) loadNotes(ctx context.Context, c *event.Commit) error {
 		if !*w.hasNotes {
 			return nil // always the case for topics without entities
 		}
-		if len(s.Beside) > 0 {
+		if len(s.Decisions) > 0 {
 			continue
 		}
 		if err := w.loadNote(ctx, s); err != nil {
@@ -102,7 +102,7 @@ func (w *worker) loadNote(ctx context.Context, s *event.Append) error {
 			return err
 		} else if belongs {
 			b.At = j
-			s.Beside = []event.DecisionData{*b}
+			s.Decisions = []event.DecisionData{*b}
 		}
 	}
 	return nil

@@ -106,7 +106,7 @@ func (s *subscription) refills() bool {
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subscription) {
 	for i := range declared {
 		r := &declared[i]
-		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, pausedLanes: r.PausedLanes, policySuspended: r.Patient}
+		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, pausedLanes: r.PausedLanes, policySuspended: r.RetryForever}
 		var err error
 		if s.spec, err = r.Subscription(); err == nil {
 			err = s.parseScopes(r)

@@ -110,7 +110,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
 			return err
 		}
 		at.reads, at.keep = &src.Spec, src.Keep
-		at.reads.Stale, at.reads.TellEnd = true, true
+		at.reads.Stale, at.reads.ReportEnd = true, true
 		if p := at.cursor.Position; p.Offset > 0 {
 			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
 		}

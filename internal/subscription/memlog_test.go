@@ -178,7 +178,7 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 		if len(b.Events) > 0 {
 			return b, nil
 		}
-		if !r.live && (r.spec.Follow || r.spec.TellEnd) {
+		if !r.live && (r.spec.Follow || r.spec.ReportEnd) {
 			r.live, b.Live = true, true
 			return b, nil
 		}

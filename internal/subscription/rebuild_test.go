@@ -64,7 +64,7 @@ func (s *memStore) HoldPolicy(_ context.Context, name string, on bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.all[name]
-	r.Patient = on
+	r.RetryForever = on
 	s.all[name] = r
 	s.touch()
 	return nil

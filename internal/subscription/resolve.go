@@ -19,7 +19,7 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (pos
 			point = event.Point{} // the shard was created later
 		}
 	}
-	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: point, TellEnd: true})
+	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: point, ReportEnd: true})
 	if err != nil {
 		return position.Position{}, err
 	}

@@ -53,7 +53,7 @@ func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv
 }
 
 // Look fetches the heads of streams and the outcomes of earlier commands from the remote shard.
-func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
+func (r *RemoteShard) Look(ctx context.Context, looks []*event.Lookup) error {
 	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(looks))}, new(peerv1.LookAnswer)
 	for i, l := range looks {
 		q.Looks[i] = &peerv1.Look{Topic: l.Topic, Key: l.Key, Ids: l.IDs}
@@ -72,7 +72,7 @@ func (r *RemoteShard) Look(ctx context.Context, looks []*event.Look) error {
 	return nil
 }
 
-func applyLookResult(l *event.Look, got *peerv1.Looked) error {
+func applyLookResult(l *event.Lookup, got *peerv1.Looked) error {
 	l.Head, l.Known = got.GetRevision(), nil
 	for _, k := range got.GetKnown() {
 		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
@@ -85,9 +85,9 @@ func applyLookResult(l *event.Look, got *peerv1.Looked) error {
 }
 
 func serveLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
-	looks := make([]*event.Look, len(q.GetLooks()))
+	looks := make([]*event.Lookup, len(q.GetLooks()))
 	for i, l := range q.GetLooks() {
-		looks[i] = &event.Look{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
+		looks[i] = &event.Lookup{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
 	}
 	if err := s.Look(ctx, looks); err != nil {
 		return nil, err

@@ -112,7 +112,7 @@ func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Load
 }
 
 // Look finds every second command.
-func (s countedShard) Look(ctx context.Context, looks []*event.Look) error {
+func (s countedShard) Look(ctx context.Context, looks []*event.Lookup) error {
 	for _, l := range looks {
 		h, at, err := s.Head(ctx, l.Topic, l.Key)
 		if err != nil {

@@ -73,7 +73,7 @@ func TestReadsOfAnotherNode(t *testing.T) {
 		specs <- spec
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("k"), From: event.Point{Kind: event.Number, Number: 3}, Limit: 5,
-		Types: [][]byte{[]byte("T")}, KeyPrefix: []byte("k"), TellEnd: true}
+		Types: [][]byte{[]byte("T")}, KeyPrefix: []byte("k"), ReportEnd: true}
 	r, err := a.Read(within(t), 2, 1, spec)
 	if err != nil {
 		t.Fatal(err)

@@ -83,8 +83,8 @@ func TestRemoteEntities(t *testing.T) {
 			t.Errorf("%+v %v, want %+v", got, err, want)
 		}
 	}
-	ask := func() []*event.Look {
-		return []*event.Look{{Topic: []byte("a"), Key: []byte("k"), IDs: []string{"", "c1", "c2", "c3"}}, {Topic: []byte("a"), Key: []byte("none")}}
+	ask := func() []*event.Lookup {
+		return []*event.Lookup{{Topic: []byte("a"), Key: []byte("k"), IDs: []string{"", "c1", "c2", "c3"}}, {Topic: []byte("a"), Key: []byte("none")}}
 	}
 	want, got := ask(), ask()
 	_ = found.Look(t.Context(), want)

@@ -27,7 +27,7 @@ type topicResource struct {
 }
 
 // load applies the topic resource and waits until ingestion has caught up with Kafka. It retries until ctx is done.
-func (d *Door) load(ctx context.Context) error {
+func (d *Server) load(ctx context.Context) error {
 	for lastLogged := ""; ; {
 		err := d.applyTopic(ctx)
 		if err == nil {
@@ -58,7 +58,7 @@ func pause(ctx context.Context) error {
 
 // applyTopic applies the topic resource described by the settings. An existing resource keeps its partitioner. A new
 // one uses BKES's partitioner if the Kafka topic is empty; otherwise the partitioner is inferred from the records.
-func (d *Door) applyTopic(ctx context.Context) error {
+func (d *Server) applyTopic(ctx context.Context) error {
 	if d.applied {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (d *Door) applyTopic(ctx context.Context) error {
 }
 
 // checkCaughtUp returns nil once ingestion has caught up, and otherwise an error that describes its status.
-func (d *Door) checkCaughtUp(ctx context.Context) error {
+func (d *Server) checkCaughtUp(ctx context.Context) error {
 	all, err := gestav1.NewSourcesClient(d.Gate().As(internalCaller())).ListSources(ctx, &gestav1.ListSourcesRequest{})
 	if err != nil {
 		return err

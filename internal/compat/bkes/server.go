@@ -30,7 +30,7 @@ func New(s *Settings, log *slog.Logger) *Topic {
 }
 
 // Server serves the BKES API.
-type Door struct {
+type Server struct {
 	*rpc.Server
 	*Topic
 	limits *limits.Limits
@@ -42,8 +42,8 @@ type Door struct {
 }
 
 // NewServer returns the topic's server, which has not been started. Call it only once.
-func (t *Topic) Door(o rpc.Options) *Door {
-	d := &Door{Server: rpc.New(o), Topic: t, limits: o.Limits}
+func (t *Topic) NewServer(o rpc.Options) *Server {
+	d := &Server{Server: rpc.New(o), Topic: t, limits: o.Limits}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	bkespb.RegisterBkesServer(d, &service{server: d})
 	return d
@@ -55,7 +55,7 @@ func internalCaller() gateway.Caller {
 }
 
 // Open starts loading the topic.
-func (d *Door) Open(g *gateway.Gateway) {
+func (d *Server) Open(g *gateway.Gateway) {
 	d.Server.Open(g)
 	d.log.Info("loading topic; the port opens when it has caught up", "topic", d.s.Topic)
 	d.tasks.Go(func() {
@@ -67,7 +67,7 @@ func (d *Door) Open(g *gateway.Gateway) {
 
 // Serve accepts connections once the topic has caught up. Until then the port is closed, which signals to clients and
 // probes that the server is not ready.
-func (d *Door) Serve(l net.Listener) error {
+func (d *Server) Serve(l net.Listener) error {
 	at := l.Addr().String()
 	if err := l.Close(); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (d *Door) Serve(l net.Listener) error {
 }
 
 // listen binds the address again. It retries, because another connection may be using the port temporarily.
-func (d *Door) listen(at string) (net.Listener, error) {
+func (d *Server) listen(at string) (net.Listener, error) {
 	for {
 		l, err := net.Listen("tcp", at)
 		if !errors.Is(err, syscall.EADDRINUSE) {
@@ -115,7 +115,7 @@ func (t *Topic) Check() gateway.Check {
 }
 
 // Close stops loading and waits for in-flight calls.
-func (d *Door) Close(ctx context.Context) error {
+func (d *Server) Close(ctx context.Context) error {
 	d.cancel()
 	err := d.Server.Close(ctx)
 	d.tasks.Wait()

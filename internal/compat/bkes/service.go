@@ -26,7 +26,7 @@ const (
 
 type service struct {
 	bkespb.UnimplementedBkesServer
-	server *Door
+	server *Server
 }
 
 // Start appends the first record of a key.
@@ -83,7 +83,7 @@ func keyOf(key []byte) string {
 }
 
 // validateAdd rejects an Add with order 0, because a key's first record must be written with Start.
-func (d *Door) validateAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
+func (d *Server) validateAdd(ctx context.Context, q *bkespb.AddRequest) *bkespb.Error {
 	if q.GetOrder() > 0 {
 		return nil
 	}
@@ -109,7 +109,7 @@ func conflictError(key []byte, expected, actual uint64, starts bool) error {
 }
 
 // add appends a record if the key has exactly order records.
-func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkespb.StoreSuccess, *bkespb.Error) {
+func (d *Server) add(ctx context.Context, key, value []byte, order uint64) (*bkespb.StoreSuccess, *bkespb.Error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	commit, err := d.commit(key, value, order)
@@ -134,7 +134,7 @@ func (d *Door) add(ctx context.Context, key, value []byte, order uint64) (*bkesp
 }
 
 // commit builds the commit for a record. Its metadata requests the record's Kafka offset and sets BKES's order header.
-func (d *Door) commit(key, value []byte, order uint64) (*event.Commit, error) {
+func (d *Server) commit(key, value []byte, order uint64) (*event.Commit, error) {
 	return event.New(&event.CommitSpec{Streams: []event.AppendSpec{{
 		Topic: d.s.name(), Key: keyOf(key), Expect: event.Expect{Kind: event.Exact, Revision: order},
 		Events: []event.Event{{
@@ -145,7 +145,7 @@ func (d *Door) commit(key, value []byte, order uint64) (*event.Commit, error) {
 }
 
 // append appends a commit and returns the new revision.
-func (d *Door) append(ctx context.Context, commit *event.Commit) (uint64, error) {
+func (d *Server) append(ctx context.Context, commit *event.Commit) (uint64, error) {
 	o, _, err := d.Gate().Append(ctx, d.Caller(ctx), commit)
 	if err != nil {
 		return 0, err
@@ -163,7 +163,7 @@ func actualRevision(err error) (actual uint64, conflicts bool) {
 }
 
 // awaitRecords waits up to ingestTimeout for a key to have the given number of records, and reports whether it does.
-func (d *Door) awaitRecords(ctx context.Context, key []byte, records uint64) bool {
+func (d *Server) awaitRecords(ctx context.Context, key []byte, records uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, ingestTimeout)
 	defer cancel()
 	_, err := d.read(ctx, key, event.ReadSpec{From: event.Point{Kind: event.Number, Number: records}, Follow: true, Limit: 1})
@@ -171,7 +171,7 @@ func (d *Door) awaitRecords(ctx context.Context, key []byte, records uint64) boo
 }
 
 // record returns the key's record at a revision.
-func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb.Record, error) {
+func (d *Server) record(ctx context.Context, key []byte, revision uint64) (*bkespb.Record, error) {
 	all, err := d.read(ctx, key, event.ReadSpec{From: event.Point{Kind: event.Number, Number: revision}, Limit: 1})
 	if err != nil {
 		return nil, err
@@ -183,7 +183,7 @@ func (d *Door) record(ctx context.Context, key []byte, revision uint64) (*bkespb
 }
 
 // records returns all records of a key.
-func (d *Door) records(ctx context.Context, key []byte) ([]*bkespb.Record, error) {
+func (d *Server) records(ctx context.Context, key []byte) ([]*bkespb.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	all, err := d.read(ctx, key, event.ReadSpec{})
@@ -193,7 +193,7 @@ func (d *Door) records(ctx context.Context, key []byte) ([]*bkespb.Record, error
 	return all, err
 }
 
-func (d *Door) read(ctx context.Context, key []byte, spec event.ReadSpec) (all []*bkespb.Record, err error) {
+func (d *Server) read(ctx context.Context, key []byte, spec event.ReadSpec) (all []*bkespb.Record, err error) {
 	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(d.s.name()), []byte(keyOf(key))
 	r, err := d.Gate().Read(ctx, d.Caller(ctx), 0, spec)
 	if err != nil {

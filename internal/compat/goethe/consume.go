@@ -27,7 +27,7 @@ const (
 
 // session is a Consume stream, on which the server's events alternate with the consumer's acknowledgments.
 type session struct {
-	*Door
+	*Server
 	stream          goethepb.Goethe_ConsumeServer
 	in              <-chan message
 	caller          gateway.Caller
@@ -78,7 +78,7 @@ func nextCursor(ctx context.Context, in <-chan message) (*goethepb.Cursor, error
 }
 
 // consume serves a Consume stream until it ends or the node drains.
-func (d *Door) consume(stream goethepb.Goethe_ConsumeServer) error {
+func (d *Server) consume(stream goethepb.Goethe_ConsumeServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	defer context.AfterFunc(d.Draining(), cancel)()
@@ -92,13 +92,13 @@ func (d *Door) consume(stream goethepb.Goethe_ConsumeServer) error {
 	return err
 }
 
-func (d *Door) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer) error {
+func (d *Server) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer) error {
 	in := receive(ctx, stream)
 	first, err := nextCursor(ctx, in)
 	if err != nil {
 		return err
 	}
-	t := &session{Door: d, stream: stream, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
+	t := &session{Server: d, stream: stream, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
 	t.checkpoint = d.checkpoints.acquire(cursorOf(t.consumer, t.topic))
 	defer d.checkpoints.release(t.checkpoint)
 	err = t.run(ctx, first.GetCurrentEvent().GetId())

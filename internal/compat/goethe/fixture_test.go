@@ -41,7 +41,7 @@ func (h addrReporter) Serve(l net.Listener) error {
 type client struct {
 	goethepb.GoetheClient
 	node    *node.Node
-	server  *Door
+	server  *Server
 	metrics string // URL of the metrics endpoint
 }
 
@@ -58,7 +58,7 @@ func small(t testing.TB) node.Config {
 // run starts a node with the Goethe and metrics servers.
 func run(ctx context.Context, c node.Config) (*client, error) {
 	rpcAt, webAt := make(chan string, 1), make(chan string, 1)
-	m, server := NewMetrics(false), (*Door)(nil)
+	m, server := NewMetrics(false), (*Server)(nil)
 	n, err := node.Start(ctx, c,
 		node.WithServer(node.ExtraServer{Name: "goethe", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 			server = New(p.RPC(), m)

@@ -24,7 +24,7 @@ const (
 )
 
 // Server serves the Goethe API.
-type Door struct {
+type Server struct {
 	*rpc.Server
 	limits      *limits.Limits
 	metrics     *Metrics
@@ -36,16 +36,16 @@ type Door struct {
 }
 
 // New returns a server that has not been started. It records its metrics in m.
-func New(o rpc.Options, m *Metrics) *Door {
+func New(o rpc.Options, m *Metrics) *Server {
 	o.Status = statusOf
 	o.MaxClientStreams, o.Window, o.MaxRecvSize = maxStreams, 64*limits.KiB, max(maxMessageBytes, o.Limits.EventBytes+8*limits.KiB)
-	d := &Door{limits: o.Limits, metrics: m, Server: rpc.New(o)}
+	d := &Server{limits: o.Limits, metrics: m, Server: rpc.New(o)}
 	goethepb.RegisterGoetheServer(d, &service{server: d})
 	return d
 }
 
 // Open starts accepting calls.
-func (d *Door) Open(g *gateway.Gateway) {
+func (d *Server) Open(g *gateway.Gateway) {
 	ctx, stop := context.WithCancel(context.Background())
 	d.checkpoints, d.stop = newCheckpoints(g), stop
 	d.tasks.Go(func() { d.checkpoints.run(ctx) })
@@ -54,7 +54,7 @@ func (d *Door) Open(g *gateway.Gateway) {
 }
 
 // Close waits for in-flight calls and saves all checkpoints.
-func (d *Door) Close(ctx context.Context) error {
+func (d *Server) Close(ctx context.Context) error {
 	err := d.Server.Close(ctx)
 	if d.stop == nil {
 		return err
@@ -66,7 +66,7 @@ func (d *Door) Close(ctx context.Context) error {
 
 type service struct {
 	goethepb.UnimplementedGoetheServer
-	server *Door
+	server *Server
 }
 
 // Consume streams a topic's events to a consumer.
@@ -100,7 +100,7 @@ const (
 func newID() string { return rand.Text() }
 
 // produce appends an event. It retries while the node is busy, because Goethe clients do not.
-func (d *Door) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event, error) {
+func (d *Server) produce(ctx context.Context, e *goethepb.Event) (*goethepb.Event, error) {
 	topic := e.GetTopic().GetId()
 	if topic == "" {
 		return nil, errs.New(errs.Invalid, "topic id must not be empty")

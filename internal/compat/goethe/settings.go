@@ -16,7 +16,7 @@ type Settings struct {
 }
 
 // DefaultDataDir is Goethe's default data directory.
-const Folder = "/var/lib/goethe/data"
+const DefaultDataDir = "/var/lib/goethe/data"
 
 // ParseSettings parses variables in the format of os.Environ. An error has code errs.Invalid and names the variable.
 func ParseSettings(vars []string) (s Settings, err error) {

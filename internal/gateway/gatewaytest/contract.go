@@ -164,7 +164,7 @@ func equal(a, b []uint64) bool {
 func shardEnd(ctx context.Context, t *testing.T, s *router.Shard) {
 	t.Helper()
 	for _, topic := range []string{"a", "none"} {
-		r, err := s.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), TellEnd: true})
+		r, err := s.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), ReportEnd: true})
 		if err != nil {
 			t.Fatal(err)
 		}

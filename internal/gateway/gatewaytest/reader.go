@@ -93,7 +93,7 @@ func (r *reader) collect() (b event.Batch, grown <-chan struct{}, ended bool) {
 		r.take(&b)
 	}
 	caughtUp := !r.done && len(b.Events) == 0
-	if caughtUp && (r.spec.Follow || r.spec.TellEnd) && !r.live {
+	if caughtUp && (r.spec.Follow || r.spec.ReportEnd) && !r.live {
 		r.live, b.Live = true, true
 	}
 	b.Position = r.shard.position(r.next - 1)

@@ -233,7 +233,7 @@ func (*Shard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 }
 
 // Look finds no commands.
-func (*Shard) Look(context.Context, []*event.Look) error { return nil }
+func (*Shard) Look(context.Context, []*event.Lookup) error { return nil }
 
 // Command finds no command.
 func (*Shard) Command(_, _, _ []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {

@@ -120,7 +120,7 @@ func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, invalid("from", "starting at an event ID requires a stream read; read TOPIC/KEY")
 	}
 	// Report the end position even if no events remain for the last frame, for example because of the filter.
-	spec.TellEnd = !spec.Backwards && spec.Order == event.ByShard
+	spec.ReportEnd = !spec.Backwards && spec.Order == event.ByShard
 	return spec, srv.readFilter(q.GetFilter(), &spec)
 }
 

@@ -43,7 +43,7 @@ func (srv *Server) page(w http.ResponseWriter, c *call, r *readParams) error {
 	}
 	defer p.reserved.free()
 	r.spec.Limit++ // one extra event reveals whether there is a next page
-	r.spec.TellEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
+	r.spec.ReportEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
 	ctx, cancel := srv.withResponseTimeout(c.Context())
 	defer cancel()
 	reader, err := c.gw.Read(ctx, c.caller, r.shard, r.spec)
@@ -81,7 +81,7 @@ func (p *pageBuilder) emptyReason(ctx context.Context, c *call) (string, error) 
 		return noEvents, nil
 	}
 	all := p.spec
-	all.Types, all.Tags, all.KeyPrefix, all.Where, all.Limit, all.TellEnd = nil, nil, nil, nil, 1, false
+	all.Types, all.Tags, all.KeyPrefix, all.Where, all.Limit, all.ReportEnd = nil, nil, nil, nil, 1, false
 	reader, err := c.gw.Read(ctx, c.caller, p.shard, all)
 	if isUnknownTopic(err) {
 		return noEvents, nil

@@ -46,7 +46,7 @@ func (l *attachments) join(c *event.Commit) {
 			if eventIdentity(s.Key, s.Events[j].Bytes, s.Events[j].ID) == found.name {
 				b := *found.data
 				b.At = j
-				s.Beside = []event.DecisionData{b}
+				s.Decisions = []event.DecisionData{b}
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func (l *attachments) forget(c *event.Commit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := 1; i < len(c.Streams); i++ {
-		if s := &c.Streams[i]; len(s.Beside) > 0 {
+		if s := &c.Streams[i]; len(s.Decisions) > 0 {
 			delete(l.all, string(s.Key))
 		}
 	}

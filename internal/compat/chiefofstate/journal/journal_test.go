@@ -198,7 +198,7 @@ func TestOpenErrors(t *testing.T) {
 				t.Errorf("%s: %v", why, err)
 			}
 		}
-		if there, err := Look(t.Context(), from); there != found || (err == nil) == (code == errs.Invalid ||
+		if there, err := Exists(t.Context(), from); there != found || (err == nil) == (code == errs.Invalid ||
 			code == errs.Unavailable) {
 			t.Errorf("%s: existence check returned %v, %v", why, there, err)
 		}
@@ -211,7 +211,7 @@ func TestOpenErrors(t *testing.T) {
 	if j := opened(t, from); j.Version != 5 {
 		t.Errorf("version %d", j.Version)
 	}
-	if found, err := Look(t.Context(), from); found || err != nil {
+	if found, err := Exists(t.Context(), from); found || err != nil {
 		t.Errorf("an empty journal: %v, %v", found, err)
 	}
 	_, err = journaltest.New(t.Context(), db, "early", 4)

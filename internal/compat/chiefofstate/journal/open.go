@@ -61,7 +61,7 @@ func (j *Journal) Close() {
 
 // Exists reports whether a journal with events exists. It returns the errors of Open, except errs.NotFound and
 // errs.Unsupported.
-func Look(ctx context.Context, from chiefofstate.Journal) (found bool, err error) {
+func Exists(ctx context.Context, from chiefofstate.Journal) (found bool, err error) {
 	j, err := Open(ctx, from)
 	switch errs.CodeOf(err) {
 	case errs.NotFound:

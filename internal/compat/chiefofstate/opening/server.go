@@ -8,7 +8,7 @@ import (
 )
 
 // Server serves one of a node's listen addresses.
-type Door interface {
+type Server interface {
 	Serve(l net.Listener) error
 	Open(g *gateway.Gateway)
 	Close(ctx context.Context) error
@@ -16,15 +16,15 @@ type Door interface {
 
 // delayedServer wraps a server that opens later than its node.
 type delayedServer struct {
-	Door
+	Server
 	p     *Opening
 	ended chan struct{} // closed when Open's goroutine exits; nil until Open is called
 }
 
 // Hold wraps a server so that it opens only when no events are missing. Call it before the node starts.
-func (p *Opening) Hold(d Door) Door {
+func (p *Opening) Hold(d Server) Server {
 	p.pending.Add(1)
-	return &delayedServer{Door: d, p: p}
+	return &delayedServer{Server: d, p: p}
 }
 
 // Open returns immediately, and opens the wrapped server once no events are missing.
@@ -35,7 +35,7 @@ func (h *delayedServer) Open(g *gateway.Gateway) {
 		defer close(h.ended)
 		select {
 		case <-h.p.open:
-			h.Door.Open(g)
+			h.Server.Open(g)
 			if h.p.pending.Add(-1) == 0 {
 				h.p.o.Logger.Info("serving Chief of State clients")
 			}
@@ -50,19 +50,19 @@ func (h *delayedServer) Close(ctx context.Context) error {
 	if h.ended != nil {
 		<-h.ended
 	}
-	return h.Door.Close(ctx)
+	return h.Server.Close(ctx)
 }
 
 // SetReady forwards the node's readiness to the wrapped server, if it supports that.
 func (h *delayedServer) SetReady(ready bool) {
-	if d, ok := h.Door.(interface{ SetReady(bool) }); ok {
+	if d, ok := h.Server.(interface{ SetReady(bool) }); ok {
 		d.SetReady(ready)
 	}
 }
 
 // Connections returns the number of connected clients.
 func (h *delayedServer) Connections() int {
-	if d, ok := h.Door.(interface{ Connections() int }); ok {
+	if d, ok := h.Server.(interface{ Connections() int }); ok {
 		return d.Connections()
 	}
 	return 0

@@ -34,15 +34,15 @@ type Starting interface {
 }
 
 // Server serves the probe endpoints.
-type Door struct {
+type Server struct {
 	starting Starting
 	gate     atomic.Pointer[gateway.Gateway]
 	server   *http.Server
 }
 
 // New returns a server that has not been started. It obtains the node's readiness from starting.
-func New(starting Starting) *Door {
-	d := &Door{starting: starting}
+func New(starting Starting) *Server {
+	d := &Server{starting: starting}
 	routes := http.NewServeMux()
 	alive := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "OK") }
 	routes.HandleFunc("GET /alive", alive)
@@ -58,7 +58,7 @@ func New(starting Starting) *Door {
 }
 
 // Serve accepts connections on l until Close is called, then closes l.
-func (d *Door) Serve(l net.Listener) error {
+func (d *Server) Serve(l net.Listener) error {
 	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
@@ -66,10 +66,10 @@ func (d *Door) Serve(l net.Listener) error {
 }
 
 // Open stores the gateway, which enables authentication and the membership endpoints.
-func (d *Door) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (d *Server) Open(g *gateway.Gateway) { d.gate.Store(g) }
 
 // Close waits for in-flight requests, and aborts them if ctx is done first.
-func (d *Door) Close(ctx context.Context) error {
+func (d *Server) Close(ctx context.Context) error {
 	err := d.server.Shutdown(ctx)
 	if err != nil {
 		_ = d.server.Close()
@@ -79,7 +79,7 @@ func (d *Door) Close(ctx context.Context) error {
 
 // caller authenticates the request and reports whether it has the observe permission. Before Open, every request has
 // it.
-func (d *Door) caller(r *http.Request) (caller gateway.Caller, canObserve bool) {
+func (d *Server) caller(r *http.Request) (caller gateway.Caller, canObserve bool) {
 	g := d.gate.Load()
 	if g == nil {
 		return caller, true
@@ -90,7 +90,7 @@ func (d *Door) caller(r *http.Request) (caller gateway.Caller, canObserve bool) 
 	return caller, err == nil && g.Sees(caller, authz.Observe, nil)
 }
 
-func (d *Door) ready(w http.ResponseWriter, r *http.Request) {
+func (d *Server) ready(w http.ResponseWriter, r *http.Request) {
 	ready, checks := d.starting.Ready()
 	if ready {
 		_, _ = io.WriteString(w, "OK")
@@ -124,7 +124,7 @@ type nodes struct {
 	unreachable  []member
 }
 
-func (d *Door) nodes(r *http.Request) (n nodes, err error) {
+func (d *Server) nodes(r *http.Request) (n nodes, err error) {
 	g := d.gate.Load()
 	if g == nil {
 		return n, errors.New("node is starting")
@@ -168,12 +168,12 @@ func address(n *gestav1.ClusterNode) string {
 	return "gesta://" + n.GetPeerAddress()
 }
 
-func (d *Door) members(w http.ResponseWriter, r *http.Request) {
+func (d *Server) members(w http.ResponseWriter, r *http.Request) {
 	n, err := d.nodes(r)
 	writeJSON(w, map[string]any{"selfNode": n.self, "leader": n.leader, "members": n.members, "unreachable": n.unreachable}, err)
 }
 
-func (d *Door) seeds(w http.ResponseWriter, r *http.Request) {
+func (d *Server) seeds(w http.ResponseWriter, r *http.Request) {
 	n, err := d.nodes(r)
 	writeJSON(w, map[string]any{"selfNode": n.self, "seedNodes": n.members}, err)
 }

@@ -21,13 +21,13 @@ import (
 
 // addrReporter wraps a server and reports its listen address.
 type addrReporter struct {
-	*Door
+	*Server
 	at chan string
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
-	return h.Door.Serve(l)
+	return h.Server.Serve(l)
 }
 
 func get(t *testing.T, addr, path string) (status int, body string) {

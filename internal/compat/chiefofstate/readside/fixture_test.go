@@ -209,19 +209,19 @@ func deploy(t testing.TB, tags int, all ...Definition) *deployment {
 
 // addrReporter wraps a server and reports its listen address and gateway.
 type addrReporter struct {
-	Door
+	Server
 	at   chan string
 	gate *atomic.Pointer[gateway.Gateway]
 }
 
 func (h addrReporter) Open(g *gateway.Gateway) {
-	h.Door.Open(g)
+	h.Server.Open(g)
 	h.gate.Store(g)
 }
 
 func (h addrReporter) Serve(l net.Listener) error {
 	h.at <- l.Addr().String()
-	return h.Door.Serve(l)
+	return h.Server.Serve(l)
 }
 
 func (d *deployment) start(all ...Definition) {
@@ -236,7 +236,7 @@ func (d *deployment) start(all ...Definition) {
 	server := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server {
 		g := write.GRPC(p.RPC())
 		reads.Register(g)
-		return addrReporter{reads.Beside(g), at, &d.gate}
+		return addrReporter{reads.Wrap(g), at, &d.gate}
 	}}
 	c := node.DefaultConfig()
 	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64

@@ -19,7 +19,7 @@ import (
 // management implements ReadSideManagerService. Its shard numbers are tags, which correspond to lanes.
 type management struct {
 	cospb.UnimplementedReadSideManagerServiceServer
-	server  Server
+	server  Registrar
 	timeout time.Duration // per call; a cluster without a quorum does not respond, and clients may set no deadline
 }
 

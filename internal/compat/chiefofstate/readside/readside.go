@@ -36,14 +36,14 @@ func New(s *chiefofstate.Settings, log *slog.Logger) (*ReadSides, error) {
 }
 
 // Registrar is a gRPC server on which the management service can be registered.
-type Server interface {
+type Registrar interface {
 	grpc.ServiceRegistrar
 	Gate() *gateway.Gateway
 	Caller(ctx context.Context) gateway.Caller
 }
 
 // Register registers ReadSideManagerService if read sides are enabled. Call it before the server starts.
-func (r *ReadSides) Register(d Server) {
+func (r *ReadSides) Register(d Registrar) {
 	if r.enabled {
 		cospb.RegisterReadSideManagerServiceServer(d, &management{server: d, timeout: managementTimeout})
 	}

@@ -12,28 +12,28 @@ import (
 )
 
 // Server serves the gRPC API. Other services may be registered on it before Serve is called.
-type Door struct {
+type Server struct {
 	*rpc.Server
 	side   *WriteSide
 	limits *limits.Limits
 }
 
 // GRPC returns a gRPC server that has not been started.
-func (w *WriteSide) GRPC(o rpc.Options) *Door {
+func (w *WriteSide) GRPC(o rpc.Options) *Server {
 	o.Status, o.Foreign = statusOf, true
-	d := &Door{Server: rpc.New(o), side: w, limits: o.Limits}
+	d := &Server{Server: rpc.New(o), side: w, limits: o.Limits}
 	cospb.RegisterChiefOfStateServiceServer(d, &service{server: d})
 	return d
 }
 
 // Open attaches the write handler and starts accepting calls.
-func (d *Door) Open(g *gateway.Gateway) {
+func (d *Server) Open(g *gateway.Gateway) {
 	d.side.open(g)
 	d.Server.Open(g)
 }
 
 // Close waits for in-flight calls and stops the server.
-func (d *Door) Close(ctx context.Context) error {
+func (d *Server) Close(ctx context.Context) error {
 	err := d.Server.Close(ctx)
 	if d.Gate() != nil {
 		d.side.close()

@@ -14,7 +14,7 @@ import (
 // service implements ChiefOfStateService.
 type service struct {
 	cospb.UnimplementedChiefOfStateServiceServer
-	server *Door
+	server *Server
 }
 
 // ProcessCommand executes a command and returns the resulting state.
