@@ -84,7 +84,7 @@ func TestDerivedEventsAreValidated(t *testing.T) {
 	}
 	made := c.Read(testContext(t), client.TopicScope("orders"), client.ReadOptions{Follow: true})
 	defer made.Close()
-	for _, want := range []string{"gesta.refused data.buyer is a number, and must be a string", "Placed Ann"} {
+	for _, want := range []string{"gesta.refused data.buyer is a number, but must be a string", "Placed Ann"} {
 		e, err := made.Next()
 		typ, what, _ := strings.Cut(want, " ")
 		if err != nil || e.Type != typ || !strings.Contains(string(e.Data), what) || strings.Contains(string(e.Data), "4111") {

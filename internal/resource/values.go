@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// Expression is one of CEL, over the names that filters use.
+// Expression is a CEL expression with the same variables as a filter.
 type Expression string
 
-// Text is written down, or the name of a secret that is read where it is used: {secret: NAME}.
+// Text is a literal string, or a reference to a secret that is read when it is needed: {secret: NAME}.
 type Text struct {
 	Value  string
 	Secret string
 }
 
-// Texts is one of them, or a list.
+// Texts is a single Text or a list of them.
 type Texts []Text
 
 // Duration is written like 30s, 1m or 7d.
