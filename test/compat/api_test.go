@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A program that uses every exported name, with the types that it had, compiles.
+// TestGoAPI compiles a program that uses every released exported name with its released type.
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {

@@ -20,7 +20,7 @@ import (
 	"testing"
 )
 
-// recordAPI writes a program that uses every exported name of the public packages of the source in a folder.
+// recordAPI writes a program that uses every exported name of the public packages in the source directory.
 func recordAPI(t *testing.T, source, into string) {
 	packages := publicPackages(t, source)
 	if err := errorsOf(os.RemoveAll(into), os.MkdirAll(into, 0o755)); err != nil {
@@ -78,10 +78,10 @@ func publicPackages(t *testing.T, source string) (public []*types.Package) {
 
 var positions = token.NewFileSet()
 
-// use is the part of the program that uses one package.
+// usageWriter generates the part of the program that uses one package.
 type use struct {
 	bytes.Buffer
-	imports map[string]string // names by path
+	imports map[string]string // package names by import path
 }
 
 func useOf(p *types.Package) []byte {
@@ -102,7 +102,7 @@ func useOf(p *types.Package) []byte {
 
 func (u *use) line(format string, values ...any) { fmt.Fprintf(u, format+"\n", values...) }
 
-// of names a package, and imports it.
+// qualifier returns the name to use for a package, and adds it to the imports.
 func (u *use) of(p *types.Package) string {
 	if u.imports[p.Path()] == "" {
 		name := p.Name()
@@ -121,10 +121,10 @@ func (u *use) text(t types.Type) string {
 // syntheticName matches the names that the compiler assigns to the results of a function that ranges over a function.
 var syntheticName = regexp.MustCompile(`#rv\d+`)
 
-// private is a type's name that only its own package can write.
+// private matches an unexported type name, which other packages cannot refer to.
 var private = regexp.MustCompile(`\w\.[a-z]`)
 
-// typed is the type of a declaration; one that has a private name in it is left to the compiler.
+// typed returns the type for a declaration, or "" if it contains an unexported name and must be inferred.
 func (u *use) typed(pointer string, t types.Type) string {
 	if text := u.text(t); !private.MatchString(text) {
 		return " " + pointer + text
@@ -149,7 +149,7 @@ func (u *use) object(o types.Object) {
 	}
 }
 
-// constant uses a constant with its type, and its value: a second false in a map does not compile.
+// constant checks a constant's type and value. A changed value produces a duplicate map key, which does not compile.
 func (u *use) constant(name string, o *types.Const) {
 	typ := ""
 	if b, ok := o.Type().(*types.Basic); !ok || b.Info()&types.IsUntyped == 0 {
@@ -163,7 +163,7 @@ func (u *use) constant(name string, o *types.Const) {
 	u.line("var _ = map[bool]string{false: `the value of %s changed`, %s == %s: ``}", name, name, value)
 }
 
-// parameters are type parameters as a function declares them, and as it gives them on.
+// parameters returns a list of type parameters in two forms: as a declaration and as type arguments.
 func (u *use) parameters(list *types.TypeParamList) (declared, given string) {
 	var d, g []string
 	for p := range list.TypeParams() {
@@ -214,7 +214,7 @@ func (u *use) typeName(name string, o *types.TypeName) {
 	}
 }
 
-// methods uses each method as a function of its receiver: a pointer only where it takes one.
+// methods uses each method as a method expression, with a pointer receiver only if the method requires one.
 func (u *use) methods(name string, named *types.Named) {
 	values, all := types.NewMethodSet(named), types.NewMethodSet(types.NewPointer(named))
 	if types.IsInterface(named) {
@@ -241,8 +241,8 @@ func (u *use) methods(name string, named *types.Named) {
 	}
 }
 
-// implementable reports whether programs implement an interface, so that it must not grow. Those of generated code grow with each
-// call of the protocol.
+// implementable reports whether other programs may implement an interface, in which case it must not gain methods.
+// Generated interfaces are exempt, because they grow with the protocol.
 func implementable(o types.Object, i *types.Interface) bool {
 	for m := range i.Methods() {
 		if !m.Exported() {

@@ -26,8 +26,8 @@ func post(request, body string, headers ...string) exchange {
 	return exchange{Request: request}.with(body, append([]string{"Content-Type", typeJSON}, headers...)...)
 }
 
-// asked is what the next release is recorded with: each command and each route, with each flag and parameter that does not need more
-// than one node. Releases that were recorded keep the session that they had.
+// sessionScript is the script for recording the next release. It covers every command and route, with every flag and
+// parameter that works on one node. A recorded release keeps the script that it was recorded with.
 var asked = []exchange{
 	run("version", "-o", "json"), run("--version"), run("help", "append"), run(), run("nonsense"), run("append", "--nonsense"), run("completion", "bash"), run("completion", "tcsh"),
 

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli"
 )
 
-// inProcess stands for the current command line, run inside the test process. Starting a process for each of several
+// inProcess selects the current command line, run inside the test process. Starting a process for each of several
 // hundred commands would take most of the tests' time.
 const inProcess = ""
 

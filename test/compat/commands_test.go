@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// commands are a program's commands as its help has them: their arguments, flags and variables.
+// commands returns the commands listed in a program's help, with their arguments, flags and variables.
 func commands(t *testing.T, program string) any {
 	all := map[string]any{}
 	learn(t, program, nil, all)
@@ -21,7 +21,7 @@ var (
 	variable   = regexp.MustCompile(`\$GESTA_\w+`)
 )
 
-// learn adds the command at path and its subcommands to all.
+// collectCommands adds the command at path and its subcommands to all.
 func learn(t *testing.T, program string, path []string, all map[string]any) {
 	help := execute(t, program, nil, "", slices.Concat(path, []string{"--help"})...)
 	if help.exit != 0 {
@@ -108,7 +108,7 @@ func parseHelp(text string) map[string]any {
 	return c
 }
 
-// needs notes what a command line must have: its arguments and flags without brackets.
+// parseUsage stores a usage line's required arguments and flags, and its optional arguments, in c.
 func needs(usage string, c map[string]any) {
 	var arguments, optional, flags []any
 	for _, word := range strings.Fields(usage)[2:] {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// tally is an entity that adds up, and carries its state in every third commit.
+// tally is an entity that keeps a sum and stores a snapshot in every third commit.
 var tally = &client.Entity[tallied, add, added]{
 	Kind: "tally",
 	Decide: func(s tallied, c add, _ *client.About) (client.Decision[added], error) {
@@ -29,7 +29,7 @@ type (
 	added   struct{ N int }
 )
 
-// decide serves the entities until the test ends.
+// serveTally runs the handler for tally until the test ends.
 func decide(t *testing.T, c *client.Client) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())

@@ -19,7 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// A data folder of a release opens, holds everything that it held, and knows what it is told a second time.
+// TestDataDirectories checks that a release's data directory opens, has the same contents, and still deduplicates
+// repeated requests.
 func TestDataFolders(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
@@ -57,7 +58,8 @@ func unpackFolder(t *testing.T, archive, dir string) {
 	}
 }
 
-// open starts the nodes of a folder at the time at which it was recorded, since ids are known for a day.
+// open starts the nodes of a recorded directory. Their clock is set to the time of recording, because the deduplication
+// window is one day.
 func open(t *testing.T, dir string, newest time.Time) *teller {
 	t.Helper()
 	members := []member{{ID: "n1"}}
@@ -70,7 +72,7 @@ func open(t *testing.T, dir string, newest time.Time) *teller {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	clock, net := &since{newest, time.Now()}, &wires{}
-	if clock.began.Before(newest) { // the machine's clock is behind: deadlines are in its time
+	if clock.began.Before(newest) { // the machine's clock is behind, and deadlines use it
 		clock.stood = clock.began
 	}
 	var starting sync.WaitGroup
@@ -109,17 +111,17 @@ func closeNode(t *testing.T, n *node.Node) {
 	}
 }
 
-// patience is how long a test waits for what takes a second or two.
+// testTimeout bounds the wait for operations that normally take a second or two.
 const patience = time.Minute
 
 type member struct{ ID, Peer string }
 
-// since is a clock that stood somewhere when it began.
+// offsetClock is a clock that read base at the real time began.
 type since struct{ stood, began time.Time }
 
 func (s *since) Now() time.Time { return s.stood.Add(time.Since(s.began)) }
 
-// wires is a network in which nodes have the addresses that they had, wherever they listen.
+// mappedNetwork lets nodes keep their recorded addresses while they listen on free ports.
 type wires struct{ real sync.Map }
 
 func (w *wires) Listen(addr string) (net.Listener, error) {
@@ -138,7 +140,7 @@ func (w *wires) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// newest is when the newest event was recorded.
+// newest returns the recorded time of the latest event.
 func (l listing) newest() (at time.Time) {
 	for _, line := range l {
 		if e, ok := line["event"].(map[string]any); ok {
@@ -150,7 +152,7 @@ func (l listing) newest() (at time.Time) {
 	return at
 }
 
-// compare asks today's code for what the folder held.
+// compare checks that the current code returns the recorded contents of the directory.
 func (l listing) compare(t *testing.T, s *teller) {
 	decide(t, s.Client)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -161,7 +163,7 @@ func (l listing) compare(t *testing.T, s *teller) {
 	}
 	for _, was := range l {
 		for len(is) > 0 && is[0].loaded() != nil && differs("", map[string]any(was), map[string]any(is[0])) != "" {
-			is = is[1:] // it was written, and not acknowledged, when the server was killed
+			is = is[1:] // written but not acknowledged when the server was killed
 		}
 		if len(is) == 0 {
 			t.Fatalf("this is missing, with what followed: %s", shown(was))
@@ -183,7 +185,7 @@ func (l listing) compare(t *testing.T, s *teller) {
 	}
 }
 
-// cursor is where the release's cursor stood.
+// cursor returns the position of the release's cursor.
 func (l listing) cursor() string {
 	for _, line := range l {
 		if c, ok := line["cursor"].(map[string]any); ok {

@@ -17,10 +17,10 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
-// small segments are quick to make, and full after a few large events.
+// smallSegments are flags for segments that are quick to create and that a few large events fill.
 var small = []string{"--limits-segment-bytes", "4MiB", "--limits-commit-bytes", "960000", "--limits-commit-events", "8", "--limits-event-bytes", "930000", "--limits-state-bytes", "64KiB", "--limits-entry-bytes", "64KiB"}
 
-// recordFolders has the release's binary make data folders, and keeps them with what they hold.
+// recordDataDirs creates data directories with the release's binary, and stores each with a listing of its contents.
 func recordFolders(t *testing.T, program, into string) {
 	if err := errorsOf(os.RemoveAll(into), os.MkdirAll(into, 0o755)); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func recordStopped(t *testing.T, program, into string) {
 	keepFolder(t, into, dir)
 }
 
-// recordKilled kills the server while it writes. What it had acknowledged is listed by the same binary, which opens a copy.
+// recordKilled kills the server during writes. The same binary then opens a copy to list the acknowledged events.
 func recordKilled(t *testing.T, program, into string) {
 	dir, copied := t.TempDir(), t.TempDir()
 	p := serve(t, program, filepath.Join(dir, "n1"), small...)
@@ -91,11 +91,11 @@ func dial(t *testing.T, addrs ...string) *client.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.Close() }) // has nothing to say
+	t.Cleanup(func() { _ = c.Close() }) // the error is irrelevant
 	return c
 }
 
-// fill tells a new server the story.
+// fill runs the seed steps on a new server.
 func fill(t *testing.T, s *teller) {
 	decide(t, s.Client)
 	if err := s.begin(t.Context()); err != nil {
@@ -106,7 +106,7 @@ func fill(t *testing.T, s *teller) {
 	}
 }
 
-// keepListing tells the story again, and writes down what the server has.
+// saveListing repeats the seed steps and writes a listing of the server's contents.
 func keepListing(t *testing.T, into string, s *teller) listing {
 	cursor, err := s.Cursor(t.Context(), "billing")
 	if err != nil {
@@ -122,10 +122,11 @@ func keepListing(t *testing.T, into string, s *teller) listing {
 	return l
 }
 
-// loaded is the topic that is written to while a server is killed.
+// loadTopic is the topic that is written to while a server is killed.
 const loaded = "load"
 
-// load appends from several callers at once, and does something when so many appends have been acknowledged. It returns which were.
+// load appends concurrently and calls then once enough appends have been acknowledged. It returns the acknowledged
+// events.
 func load(t *testing.T, c *client.Client, enough int, then func()) map[string]bool {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -155,7 +156,7 @@ func load(t *testing.T, c *client.Client, enough int, then func()) map[string]bo
 	return acknowledged
 }
 
-// keepFolder packs a folder. Segments are mostly zeros, so it gets small.
+// saveArchive writes a directory to a tar.gz file. Segments are mostly zeros and compress well.
 func keepFolder(t *testing.T, into, dir string) {
 	f, err := os.Create(into + ".tar.gz")
 	if err != nil {

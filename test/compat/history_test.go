@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
-// source unpacks the source of a release from the git history into a temporary folder.
+// source extracts a release's source from the Git history into a temporary directory.
 func (r release) source(t *testing.T) string {
 	t.Helper()
 	r.known(t)
@@ -33,7 +33,7 @@ func (r release) source(t *testing.T) string {
 	return dir
 }
 
-// known ends the test where the history does not have the release: in CI as a failure.
+// requireCommit skips the test, or fails it in CI, if the release is not in the Git history.
 func (r release) known(t *testing.T) {
 	t.Helper()
 	look := exec.CommandContext(t.Context(), "git", "rev-parse", "--verify", "--quiet", r.name+"^{commit}")
@@ -85,7 +85,7 @@ func (r release) build(t *testing.T, pkg string) string {
 	return path
 }
 
-// unpack writes the files of an archive into a folder. What is zero at a file's end takes no space.
+// unpack extracts an archive into a directory. Trailing zeros in a file take no disk space.
 func unpack(files *tar.Reader, dir string) error {
 	for {
 		h, err := files.Next()

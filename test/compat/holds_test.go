@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// differs says where something of today is not what it was when it was released; empty: nowhere.
+// firstDifference describes the first way in which the current value is incompatible with the recorded one, or returns
+// "".
 func differs(at string, was, is any) string {
 	if all := allDiffer(at, was, is); len(all) > 0 {
 		return all[0]
@@ -15,7 +16,8 @@ func differs(at string, was, is any) string {
 	return ""
 }
 
-// allDiffer says each such place. Members may come, none may go. What was unsettled may be anything of its kind.
+// differences describes every incompatibility. Members may be added but not removed. A recorded placeholder matches any
+// value of its type.
 func allDiffer(at string, was, is any) (why []string) {
 	switch was := was.(type) {
 	case map[string]any:
@@ -47,7 +49,7 @@ func allDiffer(at string, was, is any) (why []string) {
 	return nil
 }
 
-// unsettledOf is what stands for a value that is another each time, by its kind.
+// placeholderFor returns the placeholder for the JSON type of v.
 func unsettledOf(v any) any {
 	switch v.(type) {
 	case nil:
@@ -64,7 +66,7 @@ func unsettledOf(v any) any {
 	return unsettled + "number"
 }
 
-// unsettled stands for a text that is another each time.
+// stringPlaceholder replaces a string that differs between runs.
 const unsettled = "…"
 
 func shown(v any) string {

@@ -16,30 +16,32 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
 )
 
-// beats is a topic of which little is kept once all nodes can follow that. It has a shard of its own, and its events are named as their revisions.
+// beats is a topic that gets a strict retention policy once all nodes support retention. It has its own shard, and each
+// event's ID equals its revision.
 const (
 	beats     = "beats"
 	keepBeats = "kind: topic\nname: beats\nkeep: {events: 50}\n"
 )
 
-// pumps are its streams that are there from the beginning, of several segments together; live is the one that grows all the time.
+// pumps are the topic's initial streams, which together span several segments. The stream live grows throughout the
+// test.
 var pumps = []string{"pump-1", "pump-2", "pump-3"}
 
 const live = "live"
 
-// beating is what became of the topic.
+// retentionLoad tracks the state of the beats topic.
 type beating struct {
 	shard uint32
-	live  atomic.Uint64 // the newest revision of the stream that was acknowledged
-	seen  atomic.Uint64 // how many events a reader that follows has had
+	live  atomic.Uint64 // latest acknowledged revision of the live stream
+	seen  atomic.Uint64 // number of events that a following reader has received
 }
 
 const (
-	pumped   = 64 // events of each pump
-	together = 8  // in a commit
+	pumped   = 64 // events per pump
+	together = 8  // events per commit
 )
 
-// fill writes what is to go later.
+// fill writes the events that are deleted later.
 func (b *beating) fill(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
 	s, err := c.AddShard(ctx, 0)
@@ -59,7 +61,7 @@ func (b *beating) fill(t *testing.T, ctx context.Context, c *client.Client) {
 	}
 }
 
-// beat adds an event to the stream that grows.
+// beat appends an event to the live stream.
 func (b *beating) beat(ctx context.Context, c *client.Client) error {
 	next := b.live.Load() + 1
 	r, err := c.Append(ctx, client.Append{Topic: beats, Key: live, Events: []client.Event{{ID: fmt.Sprint(next), Type: "Beat"}}})
@@ -73,7 +75,7 @@ func (b *beating) beat(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// refused tries to have events removed while a node could not follow that.
+// checkDeletionRejected checks that every node rejects deletion while any node does not support it.
 func (b *beating) refused(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
 	t.Helper()
 	for _, n := range f.Nodes() {
@@ -89,7 +91,7 @@ func (b *beating) refused(t *testing.T, ctx context.Context, f *localcluster.Fle
 	}
 }
 
-// reach connects to one node of a cluster, and none of the others that it names.
+// dialOnly returns a client that connects to one node and never to the others that it discovers.
 func reach(t *testing.T, n *localcluster.Node) *client.Client {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{n.GRPC}, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
@@ -100,11 +102,11 @@ func reach(t *testing.T, n *localcluster.Node) *client.Client {
 		return d.DialContext(ctx, "tcp", addr)
 	}})
 	must(t, err)
-	t.Cleanup(func() { _ = c.Close() }) // has nothing to say
+	t.Cleanup(func() { _ = c.Close() }) // the error is irrelevant
 	return c
 }
 
-// remove deletes a stream and lets most events go, while everything goes on.
+// remove deletes a stream and applies the retention policy while the load continues.
 func (b *beating) remove(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
 	until(t, ctx, "a reader has all that is to go", func() bool { return b.seen.Load() > uint64(len(pumps))*pumped })
@@ -124,7 +126,7 @@ func (b *beating) remove(t *testing.T, ctx context.Context, c *client.Client) {
 	})
 }
 
-// until waits for a condition.
+// until waits for a condition, and fails the test if ctx is done first.
 func until(t *testing.T, ctx context.Context, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -138,7 +140,7 @@ func until(t *testing.T, ctx context.Context, what string, holds func() bool) {
 	}
 }
 
-// check finds the same on all nodes, and on each all that is to be there.
+// check verifies that all nodes have the same events, and that retention deleted neither too few nor too many.
 func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
 	t.Helper()
 	var left [][]string
@@ -146,7 +148,7 @@ func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet
 	for _, n := range f.Nodes() {
 		clients = append(clients, reach(t, n))
 	}
-	until(t, ctx, "all nodes have the same events", func() bool { // more may go between two answers
+	until(t, ctx, "all nodes have the same events", func() bool { // retention may delete more between two reads
 		left = nil
 		for _, c := range clients {
 			left = append(left, b.left(t, ctx, c))
@@ -158,7 +160,8 @@ func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet
 	}
 }
 
-// left lists what a node has of the topic: of each stream the end, without a gap. It is nil when events went while they were read.
+// remaining lists the topic's events on one node, and checks that each stream is a suffix without gaps. It returns nil
+// if events were trimmed during the read.
 func (b *beating) left(t *testing.T, ctx context.Context, c *client.Client) (all []string) {
 	t.Helper()
 	revisions, offset := map[string]uint64{}, uint64(0)

@@ -16,12 +16,12 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// listing is everything that a data folder holds, a line for each thing.
+// listing describes the contents of a data directory, one item per line.
 type listing []line
 
 type line map[string]any
 
-// loaded is the event of a line that was written while the server was killed; nil: it is another line.
+// loadEvent returns the line's event if it belongs to loadTopic, and nil otherwise.
 func (l line) loaded() map[string]any {
 	if e, ok := l["event"].(map[string]any); ok && e["topic"] == loaded {
 		return e
@@ -39,7 +39,7 @@ func (l listing) loaded() iter.Seq[map[string]any] {
 	}
 }
 
-// listed is an event as a listing has it.
+// listedEvent is the form of an event in a listing.
 type listed struct {
 	Shard         uint32            `json:"shard"`
 	Offset        uint64            `json:"offset"`
@@ -69,7 +69,7 @@ func listedOf(shard uint32, r *client.Recorded) listed {
 	return e
 }
 
-// textOf shows data: long ones by their checksum.
+// textOf returns data as text. Long data is represented by its checksum.
 func textOf(data []byte) string {
 	switch {
 	case len(data) > 1000:
@@ -80,7 +80,7 @@ func textOf(data []byte) string {
 	return string(data)
 }
 
-// add appends a line, as JSON has it.
+// add appends v as a line, after a round trip through JSON.
 func (l *listing) add(name string, v any) error {
 	text, err := json.Marshal(map[string]any{name: v})
 	if err != nil {
@@ -91,14 +91,14 @@ func (l *listing) add(name string, v any) error {
 	return err
 }
 
-// parse reads a JSON object; its numbers stay as they are written.
+// parse decodes a JSON object, preserving numbers exactly as written.
 func parse(text []byte) (object line, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
 	return object, d.Decode(&object)
 }
 
-// tell tells the story, and lists the answers.
+// runSteps runs the seed steps and returns a listing of the responses.
 func (s *teller) tell(ctx context.Context) (l listing, err error) {
 	for _, st := range story {
 		answer, err := st.tell(ctx, s)
@@ -113,7 +113,7 @@ func (s *teller) tell(ctx context.Context) (l listing, err error) {
 	return l, nil
 }
 
-// unsettle leaves members open whose text is nobody's business.
+// maskMember replaces every member with the given name by a placeholder, because its value is opaque.
 func unsettle(v any, member string) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -130,7 +130,8 @@ func unsettle(v any, member string) {
 	}
 }
 
-// list tells the story and lists what the server then has. token is a position that a program has kept: what follows it is listed too.
+// list runs the seed steps and lists the server's contents. It also lists the events after token, a position that a
+// program has stored.
 func (s *teller) list(ctx context.Context, token string) (l listing, err error) {
 	if l, err = s.tell(ctx); err != nil {
 		return nil, err
@@ -144,7 +145,7 @@ func (s *teller) list(ctx context.Context, token string) (l listing, err error) 
 	}
 	for _, topic := range topics {
 		if topic == loaded {
-			continue // its events are listed
+			continue // its events are listed below
 		}
 		if err := addAll(&l, "stream", s.Streams(ctx, topic, ""), func(o client.Stream) any { return map[string]any{"topic": topic, "is": o} }); err != nil {
 			return nil, err

@@ -15,7 +15,7 @@ var (
 	metricLabel = regexp.MustCompile(`(\w+)="`)
 )
 
-// describedMetrics are those of the reference page, which is made from the code.
+// describedMetrics returns the metrics on the reference page, which is generated from the code.
 func describedMetrics(t *testing.T, source string) any {
 	page, err := os.ReadFile(filepath.Join(source, "docs/reference/metrics.md"))
 	must(t, err)
@@ -30,7 +30,7 @@ func describedMetrics(t *testing.T, source string) any {
 	return all
 }
 
-// scraped are the metrics that a server gives, with their kinds and labels.
+// parseMetrics returns the metrics in a scrape, with their types and labels.
 func scraped(text string) any {
 	all := map[string]any{}
 	for _, m := range metricKind.FindAllStringSubmatch(text, -1) {

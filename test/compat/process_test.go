@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// process is a running gesta serve, whichever release's.
+// process is a running gesta server of any version.
 type process struct {
 	cmd        *exec.Cmd
 	grpc, http string
@@ -47,7 +47,7 @@ func start(t *testing.T, program string, env []string, args ...string) *process 
 		if json.Unmarshal(lines.Bytes(), &line) == nil && assigned(line.GRPC) && assigned(line.HTTP) {
 			p.grpc, p.http = line.GRPC, line.HTTP
 			go func() {
-				for lines.Scan() { // a full pipe would hold the server up
+				for lines.Scan() { // a full pipe would block the server
 				}
 			}()
 			p.awaitReady(t)
@@ -72,7 +72,7 @@ func assigned(addr string) bool {
 	return strings.HasPrefix(addr, "127.0.0.1:") && addr != "127.0.0.1:0"
 }
 
-// stop lets the server finish; kill ends it as a crash does.
+// stop shuts the server down gracefully, and kill simulates a crash.
 func (p *process) stop(t *testing.T) { p.end(t, syscall.SIGTERM) }
 func (p *process) kill(t *testing.T) { p.end(t, syscall.SIGKILL) }
 

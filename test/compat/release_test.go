@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// release is one whose folder is under testdata. Its name is what git knows it by: a tag or a commit.
+// release is a release with a directory in testdata. Its name is a Git tag or commit.
 type release struct{ name string }
 
 func (r release) path(name string) string { return filepath.Join("testdata", r.name, name) }

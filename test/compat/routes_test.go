@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// routes are the calls that an OpenAPI document describes: their parameters, bodies and answers, without words for people.
+// routes returns the operations in an OpenAPI document with their parameters, bodies and responses, omitting
+// descriptions.
 func routes(t *testing.T, document map[string]any) any {
 	d := openAPI(document)
 	all := map[string]any{}
@@ -63,11 +64,11 @@ func (d openAPI) contents(v any) any {
 	return all
 }
 
-// deepest ends descriptions of things that contain their like.
+// maxDepth bounds the expansion of recursive schemas.
 const deepest = 8
 
-// members are what a schema allows: the names of an object's members, the values of an enumeration. A member that may be left out says so,
-// since it may not become one that is needed.
+// members returns what a schema allows: the names of an object's members and the values of an enumeration. Optional
+// members are marked, because they must not become required.
 func (d openAPI) members(v any, depth int) any {
 	s, all := d.resolve(v), map[string]any{}
 	if depth == deepest {
@@ -102,7 +103,7 @@ func (d openAPI) members(v any, depth int) any {
 	return all
 }
 
-// merge adds what another alternative allows.
+// merge adds the members of another alternative to all.
 func merge(all, more map[string]any) {
 	for name, member := range more {
 		if known, ok := all[name].(map[string]any); ok {

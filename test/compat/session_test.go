@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// exchange is a command or a request of a session, and what came of it.
+// exchange is one command or HTTP request of a session, with its result.
 type exchange struct {
 	Run   []string `json:"run,omitempty"`   // arguments of gesta
 	Input string   `json:"input,omitempty"` // standard input, or the body
@@ -52,7 +52,7 @@ type session struct {
 	position, attempt, saved string
 }
 
-// These stand in scripts and records for the address and the port of a server that cannot be reached.
+// Scripts and recordings use these values for the address and the port of an unreachable server.
 const (
 	unreachableAddr = "127.0.0.1:1"
 	unreachablePort = "11111"
@@ -101,7 +101,7 @@ func unreachableServer(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// play asks the same again, and returns it with today's answers.
+// play runs a script and returns it with the new results.
 func (s *session) play(asked []exchange) []exchange {
 	answered := make([]exchange, len(asked))
 	for i, x := range asked {
@@ -162,7 +162,7 @@ func resourceSchema(t *testing.T, text []byte) any {
 	return openAPI(document).members(map[string]any(document), 0)
 }
 
-// answerHeaders are those that programs read.
+// responseHeaders are the headers that programs depend on.
 var answerHeaders = []string{"Content-Type", "Etag", "Location", "Allow", "Retry-After", "Access-Control-Allow-Origin"}
 
 func (s *session) request(x *exchange) {
@@ -204,7 +204,7 @@ func (s *session) request(x *exchange) {
 	}
 }
 
-// follow reads server-sent events up to the first that says that there are no more for now.
+// follow reads the first few server-sent events of a stream.
 func (s *session) follow(body io.Reader) any {
 	var lines []any
 	text := make([]byte, 1)
@@ -232,7 +232,7 @@ func (s *session) follow(body io.Reader) any {
 
 var attemptMember = regexp.MustCompile(`"attempt": ?"([^"]+)"`)
 
-// lines reads JSON values. Text is for people, and may be worded anew.
+// lines decodes a sequence of JSON values. It returns nil for other text, whose wording may change.
 func (s *session) lines(text []byte) any {
 	text = []byte(strings.NewReplacer(s.unreachable, unreachableAddr, s.dir, "{dir}",
 		`"port":`+portOf(s.unreachable), `"port":`+unreachablePort).Replace(string(text)))

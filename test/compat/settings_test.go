@@ -20,7 +20,7 @@ import (
 	"time"
 )
 
-// given are settings, none at its default.
+// givenSettings are the settings passed to the server when a release is recorded.
 var given = map[string]any{
 	"data": "./elsewhere", "grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "drain_timeout": "3s", "disk_floor": "65MiB", "memory_limit": "1GiB", "insecure": "true",
 	"tls.cert": "cert.pem", "tls.key": "key.pem", "tls.peer_ca": "cert.pem", "log.level": "debug", "log.format": "json",
@@ -43,7 +43,8 @@ var renamedSettings = map[string]string{
 	"http_answer_timeout": "http_write_timeout", "disk_floor": "min_free_disk", "door_caller": "compat_subject",
 }
 
-// settings gives a server settings by file, variable and flag, and returns what it says is in force.
+// settings passes settings to a server by file, environment variable and flag, and returns the effective values that it
+// logs.
 func settings(t *testing.T, program string, given map[string]any) any {
 	dir := t.TempDir()
 	certificate(t, dir)
@@ -65,7 +66,7 @@ func settings(t *testing.T, program string, given map[string]any) any {
 			nested[name] = value
 		}
 	}
-	file, err := json.Marshal(nested) // which is YAML
+	file, err := json.Marshal(nested) // JSON is valid YAML
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "gesta.yaml"), file, 0o600))
 	return map[string]any{
@@ -78,7 +79,7 @@ func settings(t *testing.T, program string, given map[string]any) any {
 	}
 }
 
-// inForce starts a server, and ends it as soon as it has said what its settings are.
+// effectiveSettings starts a server, returns the settings that it logs, and kills it.
 func inForce(t *testing.T, program, dir string, variables []string, flags ...string) any {
 	t.Helper()
 	flags = append([]string{"serve"}, flags...)
@@ -87,7 +88,7 @@ func inForce(t *testing.T, program, dir string, variables []string, flags ...str
 	log, err := serve.StderrPipe()
 	must(t, err)
 	must(t, serve.Start())
-	defer func() { _, _ = serve.Process.Kill(), serve.Wait() }() // it may have ended
+	defer func() { _, _ = serve.Process.Kill(), serve.Wait() }() // it may have exited already
 	for lines := bufio.NewScanner(log); lines.Scan(); {
 		if line, err := parse(lines.Bytes()); err == nil && line["drain_timeout"] != nil {
 			delete(line, "time")
@@ -106,7 +107,7 @@ func inForce(t *testing.T, program, dir string, variables []string, flags ...str
 	return nil
 }
 
-// certificate makes cert.pem and key.pem.
+// certificate writes cert.pem and key.pem to dir.
 func certificate(t *testing.T, dir string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)

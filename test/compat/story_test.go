@@ -14,23 +14,23 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// teller tells a server the story of a data folder.
+// seeder writes the test data of a data directory through a server.
 type teller struct {
 	*client.Client
 	http string // HOST:PORT
 }
 
-// step is a part of the story. Told again, it adds nothing and has the answer that it had: that is how a folder's ids are tested.
-// A release's folders know the steps that there were; new ones are added at the end.
+// step is one idempotent step of writing the test data. Repeating it adds nothing and returns the original response,
+// which tests deduplication across an upgrade. Recorded directories depend on the order, so add new steps at the end.
 type step struct {
 	name string
 	tell func(context.Context, *teller) (any, error)
 }
 
-// happened is when producers say that their events happened.
+// eventTime is the producer-supplied time of the test events.
 var happened = time.Date(2020, 2, 29, 23, 59, 59, 123456789, time.UTC)
 
-// keys are those that a program is most likely to get wrong.
+// keys are the stream keys that programs are most likely to mishandle.
 var keys = []string{
 	"", " ", "a/b//c/", "/", "..", "%2F", "a?b=c#d", "Größe-数据-🌍", "e\u0301", "\u00e9", "line\nbreak", "tab\t", `"quoted"`, "nul\x00", "\ufeffmark",
 	strings.Repeat("k", 1024),
@@ -111,7 +111,7 @@ var story = []step{
 		}
 		return s.DeleteEntity(ctx, client.Deletion{Kind: tally.Kind, Key: "gone", ID: "end"})
 	}},
-	{"large events", func(ctx context.Context, s *teller) (any, error) { // more than a segment of 4 MiB has room for
+	{"large events", func(ctx context.Context, s *teller) (any, error) { // together larger than a 4 MiB segment
 		var all []client.Result
 		for i := range 6 {
 			r, err := s.Append(ctx, client.Append{Topic: "large", Key: "l", Events: []client.Event{{
@@ -140,7 +140,7 @@ var story = []step{
 	}},
 }
 
-// post sends a body that may be sent again.
+// post sends an HTTP request with an idempotency key.
 func (s *teller) post(ctx context.Context, path, body, key string) (any, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.http+path, strings.NewReader(body))
 	if err != nil {
@@ -160,7 +160,7 @@ func (s *teller) post(ctx context.Context, path, body, key string) (any, error) 
 	return json.RawMessage(text), err
 }
 
-// begin makes what the story needs, and what has no id to be told again by.
+// begin performs the setup that is not idempotent: it creates the shards, the topics and a cursor.
 func (s *teller) begin(ctx context.Context) error {
 	for range 2 {
 		if _, err := s.AddShard(ctx, 0); err != nil {

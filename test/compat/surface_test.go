@@ -22,12 +22,12 @@ func TestCommands(t *testing.T) {
 	})
 }
 
-// The metrics are there, with their labels.
+// TestMetrics checks that every released metric still exists with its labels.
 func TestMetrics(t *testing.T) {
 	holds(t, "metrics.json", func(*testing.T, map[string]any) any { return describedMetrics(t, "../..") })
 }
 
-// Settings are taken from files, variables and flags.
+// TestSettings checks that every released setting is accepted from a file, a variable and a flag.
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	holds(t, "settings.json", func(t *testing.T, was map[string]any) any {
@@ -35,7 +35,7 @@ func TestSettings(t *testing.T) {
 	})
 }
 
-// Commands and requests have the outcomes that they had: exit code or status, and the members of JSON.
+// TestSession checks that commands and requests return the recorded exit codes, statuses and JSON members.
 func TestSession(t *testing.T) {
 	t.Parallel()
 	holds(t, "session.json", func(t *testing.T, was map[string]any) any {
@@ -43,7 +43,7 @@ func TestSession(t *testing.T) {
 	})
 }
 
-// The release's own commands get the same from today's server: its client, and its handlers, go on.
+// TestOldPrograms runs the release's command line, including its client and handlers, against the current server.
 func TestOldPrograms(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
@@ -67,7 +67,7 @@ func askedOf(t *testing.T, was map[string]any) (asked []exchange) {
 	return asked
 }
 
-// holds compares what each release recorded with what is so today.
+// checkRecorded compares a recorded file of each release with the current result.
 func holds(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
 	everyRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
@@ -76,7 +76,7 @@ func holds(t *testing.T, file string, today func(t *testing.T, was map[string]an
 	})
 }
 
-// compare reports what differs, but for what was wrong in the release.
+// compare reports every incompatibility that is not a listed correction.
 func (r release) compare(t *testing.T, was map[string]any, is any) {
 	t.Helper()
 	for _, why := range allDiffer("", was, asJSON(t, is)) {
@@ -112,7 +112,7 @@ func (r release) read(t *testing.T, file string) map[string]any {
 
 var place = regexp.MustCompile(`^\.session\[(\d+)\]`)
 
-// named puts the command or request where only its number stands.
+// withExchangeName replaces the index of an exchange in a message with its command or request.
 func named(was map[string]any, why string) string {
 	return place.ReplaceAllStringFunc(why, func(at string) string {
 		i, err := strconv.Atoi(place.FindStringSubmatch(at)[1])
@@ -137,7 +137,7 @@ func keep(t *testing.T, path string, v any) {
 	must(t, os.WriteFile(path, append(text, '\n'), 0o644))
 }
 
-// asJSON is a value as it is read from a file.
+// asJSON returns v after a round trip through JSON.
 func asJSON(t *testing.T, v any) any {
 	text, err := json.Marshal(map[string]any{"is": v})
 	must(t, err)

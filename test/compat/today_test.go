@@ -14,12 +14,13 @@ import (
 
 const (
 	todayVersion = "v0.0.0-today"
-	// todayName is by which this program is called as today's gesta, and hastyName as one for which events are old enough to go as soon as they are written.
+	// When the test binary is invoked as currentName, it runs the current gesta. As fastRetentionName, it also advances
+	// the retention clock so that events can be deleted immediately.
 	todayName = "gesta"
 	hastyName = "gesta-hasty"
 )
 
-// TestMain makes this program today's gesta when it is called by one of its names.
+// TestMain runs the current gesta instead of the tests if the binary is invoked under one of those names.
 func TestMain(m *testing.M) {
 	world := cli.Process(todayVersion)
 	switch strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") {
@@ -38,7 +39,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// program is a name under which a binary is called. It can be given to another one while processes of the first run.
+// program is a symbolic link to a binary. It can be switched to another binary while processes are running.
 type program string
 
 func newProgram(t *testing.T, name, binary string) program {
@@ -55,7 +56,7 @@ func (p program) become(t *testing.T, binary string) {
 	}
 }
 
-// today is the binary that has today's gesta in it.
+// testBinary returns the path of the test binary, which contains the current gesta.
 func today(t *testing.T) string {
 	t.Helper()
 	path, err := os.Executable()

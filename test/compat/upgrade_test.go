@@ -82,15 +82,16 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// work is what programs do meanwhile: callers that append, each to a stream of its own, and callers that send commands.
+// workload is the load during an upgrade: clients that each append to their own stream, and a client that sends
+// commands.
 type work struct {
 	c    *client.Client
 	done atomic.Int64
 	mu   sync.Mutex
-	at   map[string]uint64 // revisions of the events that were acknowledged, by stream and id
-	sent int               // commands that had an outcome
+	at   map[string]uint64 // revisions of the acknowledged events, by stream and ID
+	sent int               // number of completed commands
 
-	seen  atomic.Uint64 // events that a reader has had who follows
+	seen  atomic.Uint64 // number of events that a following reader has received
 	beats beating
 }
 
@@ -117,13 +118,13 @@ func (w *work) begin(t *testing.T, ctx context.Context) (end func()) {
 			w.do(t, ctx, func(ctx context.Context) error { return w.beats.beat(ctx, w.c) })
 		}
 	})
-	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // makes the topic
+	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // creates the topic
 	running.Go(func() { w.follow(t, ctx, loaded, callers+1, &w.seen) })
 	running.Go(func() { w.follow(t, ctx, beats, len(pumps)+1, &w.beats.seen) })
 	return func() { stop(); running.Wait() }
 }
 
-// do does something until it is done. It is begun before the end, and then finished.
+// do retries an operation on transient errors. Once started, it completes even if ctx is canceled.
 func (w *work) do(t *testing.T, ctx context.Context, what func(context.Context) error) {
 	for {
 		err := what(context.WithoutCancel(ctx))
@@ -164,7 +165,8 @@ func (w *work) send(ctx context.Context, id string) error {
 	return nil
 }
 
-// follow reads a topic all the time, from the beginning: each stream in its order, without gap or repeat. It counts the events.
+// follow reads a topic from the start, counts its events, and checks that each stream is in order without gaps or
+// duplicates.
 func (w *work) follow(t *testing.T, ctx context.Context, topic string, streams int, seen *atomic.Uint64) {
 	revisions := map[string]uint64{}
 	for e, err := range w.c.Read(ctx, client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {
@@ -186,7 +188,7 @@ func (w *work) follow(t *testing.T, ctx context.Context, topic string, streams i
 	}
 }
 
-// more waits until the programs have got on.
+// awaitProgress waits until the workload has completed more operations.
 func (w *work) more(t *testing.T, ctx context.Context, when string) {
 	t.Helper()
 	const enough = 300
@@ -201,7 +203,7 @@ func (w *work) more(t *testing.T, ctx context.Context, when string) {
 	}
 }
 
-// upgraded counts the nodes that are today's.
+// upgraded returns the number of nodes that run the current version.
 func (w *work) upgraded(t *testing.T, ctx context.Context) (n int) {
 	t.Helper()
 	s, err := w.c.Cluster(ctx)
@@ -214,7 +216,7 @@ func (w *work) upgraded(t *testing.T, ctx context.Context) (n int) {
 	return n
 }
 
-// bringHistory appends what is left of a stream whose beginning is gone. Nobody takes it while one node is the release's.
+// importHistory appends to a stream that starts above revision 1. This must be rejected until all nodes are upgraded.
 func (w *work) bringHistory(t *testing.T, ctx context.Context, upgraded bool) {
 	t.Helper()
 	left := client.Append{Topic: "history", Key: "a", FirstRevision: 57, Events: []client.Event{{ID: "57", Type: "Kept"}}}
@@ -227,7 +229,8 @@ func (w *work) bringHistory(t *testing.T, ctx context.Context, upgraded bool) {
 			return
 		case code == client.CodeUnsupported && !upgraded:
 			return
-		case code != client.CodeUnsupported || ctx.Err() != nil: // else the last node has not said yet what it is
+		// otherwise the last node has not reported its feature level yet
+		case code != client.CodeUnsupported || ctx.Err() != nil:
 			t.Fatalf("a history, with all nodes upgraded: %v: %+v, %v", upgraded, r, err)
 		}
 		<-tick.C
