@@ -11,8 +11,8 @@ func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
 		build := exec.CommandContext(t.Context(), "go", "build", "-gcflags=-e", "-o", filepath.Join(t.TempDir(), "api"), "./"+r.path("api"))
-		if said, err := build.CombinedOutput(); err != nil {
-			t.Errorf("programs written for %s do not compile: keep the name and its type, and add the new beside it\n%s", r.name, said)
+		if output, err := build.CombinedOutput(); err != nil {
+			t.Errorf("programs written for %s do not compile: keep the name and its type, and add a new name instead\n%s", r.name, output)
 		}
 	})
 }

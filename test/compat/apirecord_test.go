@@ -27,7 +27,7 @@ func recordAPI(t *testing.T, source, into string) {
 		t.Fatal(err)
 	}
 	for _, p := range packages {
-		text, err := format.Source(useOf(p))
+		text, err := format.Source(generateUsage(p))
 		if err != nil {
 			t.Fatalf("%s: %v", p.Path(), err)
 		}
@@ -79,13 +79,13 @@ func publicPackages(t *testing.T, source string) (public []*types.Package) {
 var positions = token.NewFileSet()
 
 // usageWriter generates the part of the program that uses one package.
-type use struct {
+type usageWriter struct {
 	bytes.Buffer
 	imports map[string]string // package names by import path
 }
 
-func useOf(p *types.Package) []byte {
-	u := use{imports: map[string]string{}}
+func generateUsage(p *types.Package) []byte {
+	u := usageWriter{imports: map[string]string{}}
 	for _, name := range p.Scope().Names() {
 		if o := p.Scope().Lookup(name); o.Exported() {
 			u.object(o)
@@ -100,10 +100,10 @@ func useOf(p *types.Package) []byte {
 	return whole.Bytes()
 }
 
-func (u *use) line(format string, values ...any) { fmt.Fprintf(u, format+"\n", values...) }
+func (u *usageWriter) line(format string, values ...any) { fmt.Fprintf(u, format+"\n", values...) }
 
 // qualifier returns the name to use for a package, and adds it to the imports.
-func (u *use) of(p *types.Package) string {
+func (u *usageWriter) qualifier(p *types.Package) string {
 	if u.imports[p.Path()] == "" {
 		name := p.Name()
 		for i := 2; slices.Contains(slices.Collect(maps.Values(u.imports)), name); i++ {
@@ -114,8 +114,8 @@ func (u *use) of(p *types.Package) string {
 	return u.imports[p.Path()]
 }
 
-func (u *use) text(t types.Type) string {
-	return syntheticName.ReplaceAllString(types.TypeString(t, u.of), "_")
+func (u *usageWriter) text(t types.Type) string {
+	return syntheticName.ReplaceAllString(types.TypeString(t, u.qualifier), "_")
 }
 
 // syntheticName matches the names that the compiler assigns to the results of a function that ranges over a function.
@@ -125,15 +125,15 @@ var syntheticName = regexp.MustCompile(`#rv\d+`)
 var private = regexp.MustCompile(`\w\.[a-z]`)
 
 // typed returns the type for a declaration, or "" if it contains an unexported name and must be inferred.
-func (u *use) typed(pointer string, t types.Type) string {
+func (u *usageWriter) typed(pointer string, t types.Type) string {
 	if text := u.text(t); !private.MatchString(text) {
 		return " " + pointer + text
 	}
 	return ""
 }
 
-func (u *use) object(o types.Object) {
-	name := u.of(o.Pkg()) + "." + o.Name()
+func (u *usageWriter) object(o types.Object) {
+	name := u.qualifier(o.Pkg()) + "." + o.Name()
 	switch o := o.(type) {
 	case *types.Const:
 		u.constant(name, o)
@@ -150,7 +150,7 @@ func (u *use) object(o types.Object) {
 }
 
 // constant checks a constant's type and value. A changed value produces a duplicate map key, which does not compile.
-func (u *use) constant(name string, o *types.Const) {
+func (u *usageWriter) constant(name string, o *types.Const) {
 	typ := ""
 	if b, ok := o.Type().(*types.Basic); !ok || b.Info()&types.IsUntyped == 0 {
 		typ = u.text(o.Type())
@@ -164,7 +164,7 @@ func (u *use) constant(name string, o *types.Const) {
 }
 
 // parameters returns a list of type parameters in two forms: as a declaration and as type arguments.
-func (u *use) parameters(list *types.TypeParamList) (declared, given string) {
+func (u *usageWriter) parameters(list *types.TypeParamList) (declared, given string) {
 	var d, g []string
 	for p := range list.TypeParams() {
 		d = append(d, p.Obj().Name()+" "+u.text(p.Constraint()))
@@ -176,7 +176,7 @@ func (u *use) parameters(list *types.TypeParamList) (declared, given string) {
 	return "[" + strings.Join(d, ", ") + "]", "[" + strings.Join(g, ", ") + "]"
 }
 
-func (u *use) typeName(name string, o *types.TypeName) {
+func (u *usageWriter) typeName(name string, o *types.TypeName) {
 	if a, ok := o.Type().(*types.Alias); ok && o.IsAlias() {
 		declared, given := u.parameters(a.TypeParams())
 		u.line("\nfunc _%s() { var _ *%s = (*%s%s)(nil) }", declared, u.text(a.Rhs()), name, given)
@@ -215,7 +215,7 @@ func (u *use) typeName(name string, o *types.TypeName) {
 }
 
 // methods uses each method as a method expression, with a pointer receiver only if the method requires one.
-func (u *use) methods(name string, named *types.Named) {
+func (u *usageWriter) methods(name string, named *types.Named) {
 	values, all := types.NewMethodSet(named), types.NewMethodSet(types.NewPointer(named))
 	if types.IsInterface(named) {
 		all = values
@@ -252,7 +252,7 @@ func implementable(o types.Object, i *types.Interface) bool {
 	return i.IsMethodSet() && !strings.HasSuffix(positions.Position(o.Pos()).Filename, ".pb.go")
 }
 
-func (u *use) implementation(name, short string, i *types.Interface) {
+func (u *usageWriter) implementation(name, short string, i *types.Interface) {
 	own := "own" + short
 	u.line("\ntype %s struct{}\n\nvar _ %s = %s{}\n", own, name, own)
 	for m := range i.Methods() {

@@ -28,11 +28,11 @@ func execute(t *testing.T, program string, env []string, stdin string, args ...s
 	if program == inProcess {
 		exit := cli.Run(t.Context(), withAddrFlag(args, env), cli.World{
 			In: strings.NewReader(stdin), Out: &stdout, Err: &stderr,
-			Width: 100, Environ: env, Version: todayVersion, Called: todayName,
+			Width: 100, Environ: env, Version: currentVersion, Called: currentName,
 		})
 		return result{stdout.String(), stderr.String(), exit}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append([]string{"COLUMNS=100"}, env...), strings.NewReader(stdin), &stdout, &stderr
@@ -60,7 +60,7 @@ func withAddrFlag(args, env []string) []string {
 // gesta runs a current command against the node at addr, and returns its output. The command must succeed.
 func gesta(t *testing.T, addr, stdin string, args ...string) string {
 	t.Helper()
-	r := execute(t, inProcess, []string{"GESTA_ADDR=" + addr}, stdin, append(args, "--timeout", patience.String())...)
+	r := execute(t, inProcess, []string{"GESTA_ADDR=" + addr}, stdin, append(args, "--timeout", testTimeout.String())...)
 	if r.exit != 0 {
 		t.Fatalf("gesta %s at %s: exit code %d\n%s", strings.Join(args, " "), addr, r.exit, r.stderr)
 	}

@@ -11,7 +11,7 @@ import (
 // commands returns the commands listed in a program's help, with their arguments, flags and variables.
 func commands(t *testing.T, program string) any {
 	all := map[string]any{}
-	learn(t, program, nil, all)
+	collectCommands(t, program, nil, all)
 	return all
 }
 
@@ -22,7 +22,7 @@ var (
 )
 
 // collectCommands adds the command at path and its subcommands to all.
-func learn(t *testing.T, program string, path []string, all map[string]any) {
+func collectCommands(t *testing.T, program string, path []string, all map[string]any) {
 	help := execute(t, program, nil, "", slices.Concat(path, []string{"--help"})...)
 	if help.exit != 0 {
 		t.Fatalf("gesta %s --help: %s", strings.Join(path, " "), help.stderr)
@@ -34,7 +34,7 @@ func learn(t *testing.T, program string, path []string, all map[string]any) {
 	}
 	for _, name := range subcommand.FindAllStringSubmatch(help.stdout, -1) {
 		if sub := strings.Fields(name[1]); len(sub) == len(path)+1 {
-			learn(t, program, sub, all)
+			collectCommands(t, program, sub, all)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func TestHiddenNamesAreProbed(t *testing.T) {
 func parseHelp(text string) map[string]any {
 	usage, _, _ := strings.Cut(text, "\n")
 	c := map[string]any{"flags": map[string]any{}, "variables": map[string]any{}}
-	needs(usage, c)
+	parseUsage(usage, c)
 	for _, f := range flagLine.FindAllStringSubmatch(text, -1) {
 		kind := "switch"
 		if f[3] != "" {
@@ -109,7 +109,7 @@ func parseHelp(text string) map[string]any {
 }
 
 // parseUsage stores a usage line's required arguments and flags, and its optional arguments, in c.
-func needs(usage string, c map[string]any) {
+func parseUsage(usage string, c map[string]any) {
 	var arguments, optional, flags []any
 	for _, word := range strings.Fields(usage)[2:] {
 		switch {

@@ -140,7 +140,7 @@ func TestKafkaUpgrade(t *testing.T) {
 func upgradeKafka(t *testing.T, r release, broker string) {
 	data := t.TempDir()
 	old := serve(t, r.binary(t), data)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	until(t, ctx, "the new broker offers transactions, so that the resources are accepted", func() bool {
 		env := []string{"GESTA_ADDR=" + old.grpc}
@@ -172,7 +172,7 @@ func placeOrders(t *testing.T, addr string, ids ...string) {
 // awaitEvents waits until the topic has at least n events, and returns the key and type of all that it has.
 func awaitEvents(t *testing.T, addr, topic string, n int) (events []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	c := dial(t, addr)
 	until(t, ctx, fmt.Sprintf("topic %s has %d events", topic, n), func() bool {

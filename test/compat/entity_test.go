@@ -30,7 +30,7 @@ type (
 )
 
 // serveTally runs the handler for tally until the test ends.
-func decide(t *testing.T, c *client.Client) {
+func serveTally(t *testing.T, c *client.Client) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	attached, served := make(chan struct{}), make(chan error, 1)
@@ -41,7 +41,7 @@ func decide(t *testing.T, c *client.Client) {
 	select {
 	case <-attached:
 	case err := <-served:
-		t.Fatalf("the handler was refused: %v", err)
+		t.Fatalf("the handler was rejected: %v", err)
 	}
 	t.Cleanup(func() {
 		stop()

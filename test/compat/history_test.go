@@ -16,7 +16,7 @@ import (
 // source extracts a release's source from the Git history into a temporary directory.
 func (r release) source(t *testing.T) string {
 	t.Helper()
-	r.known(t)
+	r.requireCommit(t)
 	dir := t.TempDir()
 	archive := exec.CommandContext(t.Context(), "git", "archive", "--format=tar", r.name+":./")
 	archive.Dir, archive.Stderr = "../..", os.Stderr
@@ -34,18 +34,18 @@ func (r release) source(t *testing.T) string {
 }
 
 // requireCommit skips the test, or fails it in CI, if the release is not in the Git history.
-func (r release) known(t *testing.T) {
+func (r release) requireCommit(t *testing.T) {
 	t.Helper()
-	look := exec.CommandContext(t.Context(), "git", "rev-parse", "--verify", "--quiet", r.name+"^{commit}")
-	look.Dir = "../.."
-	if look.Run() == nil {
+	lookup := exec.CommandContext(t.Context(), "git", "rev-parse", "--verify", "--quiet", r.name+"^{commit}")
+	lookup.Dir = "../.."
+	if lookup.Run() == nil {
 		return
 	}
-	why := "the release " + r.name + " cannot be built, since its commit is not in the git history here: it takes a clone with the whole history"
+	reason := "the release " + r.name + " cannot be built because its commit is not in the Git history; use a full clone"
 	if os.Getenv("CI") != "" || *record != "" {
-		t.Fatal(why)
+		t.Fatal(reason)
 	}
-	t.Skip(why)
+	t.Skip(reason)
 }
 
 // binary returns the path of the release's gesta.
@@ -76,8 +76,8 @@ func (r release) build(t *testing.T, pkg string) string {
 	building := fmt.Sprint(path, ".", os.Getpid())
 	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./"+pkg)
 	build.Dir, build.Env = r.source(t), append(os.Environ(), "CGO_ENABLED=0")
-	if said, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", r.name, err, said)
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", r.name, err, output)
 	}
 	if err := os.Rename(building, path); err != nil {
 		t.Fatal(err)

@@ -22,17 +22,17 @@ type listing []line
 type line map[string]any
 
 // loadEvent returns the line's event if it belongs to loadTopic, and nil otherwise.
-func (l line) loaded() map[string]any {
-	if e, ok := l["event"].(map[string]any); ok && e["topic"] == loaded {
+func (l line) loadEvent() map[string]any {
+	if e, ok := l["event"].(map[string]any); ok && e["topic"] == loadTopic {
 		return e
 	}
 	return nil
 }
 
-func (l listing) loaded() iter.Seq[map[string]any] {
+func (l listing) loadEvents() iter.Seq[map[string]any] {
 	return func(yield func(map[string]any) bool) {
 		for _, one := range l {
-			if e := one.loaded(); e != nil && !yield(e) {
+			if e := one.loadEvent(); e != nil && !yield(e) {
 				return
 			}
 		}
@@ -40,7 +40,7 @@ func (l listing) loaded() iter.Seq[map[string]any] {
 }
 
 // listedEvent is the form of an event in a listing.
-type listed struct {
+type listedEvent struct {
 	Shard         uint32            `json:"shard"`
 	Offset        uint64            `json:"offset"`
 	Topic         string            `json:"topic"`
@@ -58,8 +58,8 @@ type listed struct {
 	Tags          []string          `json:"tags,omitempty"`
 }
 
-func listedOf(shard uint32, r *client.Recorded) listed {
-	e := listed{
+func listedOf(shard uint32, r *client.Recorded) listedEvent {
+	e := listedEvent{
 		Shard: shard, Offset: r.Offset, Topic: r.Topic, Key: r.Key, Revision: r.Revision, ID: r.ID, Type: r.Type, SchemaVersion: r.SchemaVersion,
 		ContentType: r.ContentType, Data: textOf(r.Data), Recorded: r.RecordedTime, Source: r.Source, Metadata: r.Metadata, Tags: r.Tags,
 	}
@@ -99,41 +99,41 @@ func parse(text []byte) (object line, err error) {
 }
 
 // runSteps runs the seed steps and returns a listing of the responses.
-func (s *teller) tell(ctx context.Context) (l listing, err error) {
-	for _, st := range story {
-		answer, err := st.tell(ctx, s)
+func (s *seeder) runSteps(ctx context.Context) (l listing, err error) {
+	for _, st := range seedSteps {
+		response, err := st.run(ctx, s)
 		if err == nil {
-			err = l.add("answer", map[string]any{"step": st.name, "is": answer})
+			err = l.add("answer", map[string]any{"step": st.name, "is": response})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", st.name, err)
 		}
-		unsettle(map[string]any(l[len(l)-1]), "position")
+		maskMember(map[string]any(l[len(l)-1]), "position")
 	}
 	return l, nil
 }
 
 // maskMember replaces every member with the given name by a placeholder, because its value is opaque.
-func unsettle(v any, member string) {
+func maskMember(v any, member string) {
 	switch v := v.(type) {
 	case map[string]any:
 		for name := range v {
 			if name == member {
-				v[name] = unsettled
+				v[name] = stringPlaceholder
 			}
-			unsettle(v[name], member)
+			maskMember(v[name], member)
 		}
 	case []any:
 		for _, one := range v {
-			unsettle(one, member)
+			maskMember(one, member)
 		}
 	}
 }
 
 // list runs the seed steps and lists the server's contents. It also lists the events after token, a position that a
 // program has stored.
-func (s *teller) list(ctx context.Context, token string) (l listing, err error) {
-	if l, err = s.tell(ctx); err != nil {
+func (s *seeder) list(ctx context.Context, token string) (l listing, err error) {
+	if l, err = s.runSteps(ctx); err != nil {
 		return nil, err
 	}
 	var topics []string
@@ -144,7 +144,7 @@ func (s *teller) list(ctx context.Context, token string) (l listing, err error) 
 		return nil, err
 	}
 	for _, topic := range topics {
-		if topic == loaded {
+		if topic == loadTopic {
 			continue // its events are listed below
 		}
 		if err := addAll(&l, "stream", s.Streams(ctx, topic, ""), func(o client.Stream) any { return map[string]any{"topic": topic, "is": o} }); err != nil {

@@ -31,7 +31,7 @@ func describedMetrics(t *testing.T, source string) any {
 }
 
 // parseMetrics returns the metrics in a scrape, with their types and labels.
-func scraped(text string) any {
+func parseMetrics(text string) any {
 	all := map[string]any{}
 	for _, m := range metricKind.FindAllStringSubmatch(text, -1) {
 		if strings.HasPrefix(m[1], "gesta_") {

@@ -17,7 +17,7 @@ import (
 // pipelines are a source and two subscriptions that read the load during a rolling upgrade. The source writes to
 // another shard, and the SQLite file is on one node, so that their work crosses nodes.
 type pipelines struct {
-	w   *work
+	w   *workload
 	f   *localcluster.Fleet
 	dir string
 
@@ -38,7 +38,7 @@ const pipelineResources = `
 `
 
 // startPipelines applies the resources and consumes until the test ends. dir contains the nodes' data directories.
-func startPipelines(t *testing.T, ctx context.Context, w *work, f *localcluster.Fleet, dir string) *pipelines {
+func startPipelines(t *testing.T, ctx context.Context, w *workload, f *localcluster.Fleet, dir string) *pipelines {
 	p := &pipelines{w: w, f: f, dir: dir, consumed: map[string]bool{}}
 	shard, err := w.c.AddShard(ctx, 0)
 	must(t, err)
@@ -75,14 +75,14 @@ func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *l
 		}
 		return leads
 	})
-	p.w.more(t, ctx, leader.ID+" led all groups")
+	p.w.awaitProgress(t, ctx, leader.ID+" led all groups")
 
-	c, name := reach(t, other), leader.ID+"-"+other.ID
+	c, name := dialOnly(t, other), leader.ID+"-"+other.ID
 	subscriber := fmt.Sprintf("{kind: subscription, name: %s, topic: load, from: end}", name)
 	gesta(t, other.GRPC, subscriber, "apply", "-")
 	for _, args := range [][]string{
 		{"subscriptions", "wait", "table"}, {"subscriptions", "describe", "consumed"}, {"sources", "describe", "copies"},
-		{"schemas", "describe", "loaded"}, {"topics", "describe", loaded}, {"access", "status"}, {"tokens", "create", name},
+		{"schemas", "describe", "loaded"}, {"topics", "describe", loadTopic}, {"access", "status"}, {"tokens", "create", name},
 		{"append", "people/" + name, "Seen"}, {"erase", "people/" + name, "--yes"}, {"erasures", "people/" + name},
 		{"delete", "subscription", name},
 	} {

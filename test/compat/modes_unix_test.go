@@ -120,7 +120,7 @@ func TestGoetheUpgrade(t *testing.T) {
 
 // upgradeBKES uses the current generated client. TestSerializedNames checks that its protocol has not changed.
 func upgradeBKES(t *testing.T, r release, broker string) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*testTimeout)
 	defer cancel()
 	data, key := t.TempDir(), []byte("account")
 	startMode := func(program string) (*process, bkespb.BkesClient) {
@@ -173,7 +173,7 @@ func startHandler(t *testing.T, bank, role string, args ...string) string {
 
 // awaitGoethe waits until the port serves calls. It opens before the node has opened its log.
 func awaitGoethe(t *testing.T, goethecall, addr string) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	until(t, ctx, addr+" serves calls", func() bool {
 		return execute(t, goethecall, []string{"GOETHE_SERVER=" + addr}, "", "produce", "probe", "x").exit == 0

@@ -60,7 +60,7 @@ func start(t *testing.T, program string, env []string, args ...string) *process 
 }
 
 func (p *process) awaitReady(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
 	defer cancel()
 	until(t, ctx, "the server is ready", func() bool {
 		response, err := http.Get("http://" + p.http + "/ready")

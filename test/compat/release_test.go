@@ -16,11 +16,11 @@ func (r release) path(name string) string { return filepath.Join("testdata", r.n
 func (r release) predatesResources() bool { return r.name == "956b377" }
 
 func everyRelease(t *testing.T, check func(*testing.T, release)) {
-	folders, err := os.ReadDir("testdata")
-	if err != nil || len(folders) == 0 {
+	dirs, err := os.ReadDir("testdata")
+	if err != nil || len(dirs) == 0 {
 		t.Fatal("there is no release under testdata: ", err)
 	}
-	for _, f := range folders {
+	for _, f := range dirs {
 		t.Run(f.Name(), func(t *testing.T) { check(t, release{f.Name()}) })
 	}
 }

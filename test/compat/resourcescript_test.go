@@ -11,7 +11,7 @@ func TestResourceSession(t *testing.T) {
 	t.Parallel()
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
 		was := r.read(t, "resources.json")
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), inProcess).play(askedOf(t, was))})
+		r.compare(t, was, map[string]any{"session": newSession(t, current(t), inProcess).play(scriptOf(t, was))})
 	})
 }
 
@@ -20,7 +20,7 @@ func TestResourceSessionWithOldClient(t *testing.T) {
 	t.Parallel()
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
 		was, old := r.read(t, "resources.json"), r.binary(t)
-		r.compare(t, was, map[string]any{"session": newSession(t, current(t), old).play(askedOf(t, was))})
+		r.compare(t, was, map[string]any{"session": newSession(t, current(t), old).play(scriptOf(t, was))})
 	})
 }
 
@@ -118,7 +118,7 @@ topics: [orders, billing-*]
 var resourceScript = withCheckpoints([]exchange{
 	command("schema topic"), command("schema subscription"), command("schema source"), command("schema schema"),
 	command("schema access"), command("schema issuer"), command("schema nonsense"),
-	ask("GET /v1/resources/schema?kind=topic"),
+	httpRequest("GET /v1/resources/schema?kind=topic"),
 
 	// Resources and their history.
 	apply(shop, "--dry-run"), apply(shop, "--expect 0"), apply(shop, ""), apply("kind: topic\nname: late", "--expect 0"),
@@ -126,10 +126,10 @@ var resourceScript = withCheckpoints([]exchange{
 	apply("kind: topic\nname: audit", ""), apply("kind: topic\nname: audit\nschemas: required", ""),
 	jsonCommand("get"), jsonCommand("get schema"), jsonCommand("get topic audit"), command("get topic nowhere"),
 	jsonCommand("history topic audit"), jsonCommand("rollback topic audit --dry-run"), jsonCommand("rollback topic audit"),
-	ask("GET /v1/resources?kind=source"), ask("GET /v1/resources/topic/audit"), ask("GET /v1/resources/topic/audit/versions"),
+	httpRequest("GET /v1/resources?kind=source"), httpRequest("GET /v1/resources/topic/audit"), httpRequest("GET /v1/resources/topic/audit/versions"),
 	post("POST /v1/resources/topic/audit/rollback", `{}`), command("append audit/1 Undeclared {}"),
 	post("POST /v1/resources", "kind: subscription\nname: spare\ntopic: orders", "Content-Type", "application/yaml"),
-	ask("DELETE /v1/resources/subscription/spare"), ask("GET /v1/resources/subscription/spare"),
+	httpRequest("DELETE /v1/resources/subscription/spare"), httpRequest("GET /v1/resources/subscription/spare"),
 	post("POST /v1/resources", `{"kind":"subscription","name":"spare","topic":"orders"}`),
 	apply("kind: subscription\nname: renamed\nwas: spare\ntopic: orders", ""),
 	command("delete subscription renamed --expect 1"), command("delete subscription renamed"),
@@ -141,14 +141,14 @@ var resourceScript = withCheckpoints([]exchange{
 	command(`append orders/o-3 OrderPlaced {"customer":3}`),
 	post("POST /v1/streams/orders/o-3/events", `{"events":[{"type":"OrderPlaced","data":{"customer":3}}]}`),
 	jsonCommand("read orders"), jsonCommand("read orders --schema latest"), command("export --topic orders --schema latest"),
-	ask("GET /v1/streams/orders/o-1/events?schema=latest"),
+	httpRequest("GET /v1/streams/orders/o-1/events?schema=latest"),
 	jsonCommand("schemas list"), jsonCommand("schemas describe noted"), jsonCommand("schemas check placed"),
 	jsonCommand("schemas check noted"), command("schemas draft orders"),
-	ask("GET /v1/schemas"), ask("GET /v1/schemas/noted/check"), ask("GET /v1/messages/orders"),
+	httpRequest("GET /v1/schemas"), httpRequest("GET /v1/schemas/noted/check"), httpRequest("GET /v1/messages/orders"),
 
 	// Sources.
 	jsonCommand("read buyers --follow --limit 2"),
-	jsonCommand("sources list").shapeOnly(), jsonCommand("sources describe buyers").shapeOnly(), ask("GET /v1/sources").shapeOnly(),
+	jsonCommand("sources list").shapeOnly(), jsonCommand("sources describe buyers").shapeOnly(), httpRequest("GET /v1/sources").shapeOnly(),
 	command("sources pause buyers"), command("sources resume buyers"), command("sources describe nowhere"),
 	post("POST /v1/sources/buyers/pause", `{}`), post("POST /v1/sources/buyers/resume", `{}`),
 	post("POST /v1/sources/nowhere/resync", `{}`), command("sources resync nowhere"),
@@ -159,7 +159,7 @@ var resourceScript = withCheckpoints([]exchange{
 	post("POST /v1/subscriptions/mails/extend", `{"attempts":["{attempt}"]}`),
 	post("POST /v1/subscriptions/mails/settle", `{"verdicts":[{"attempt":"{attempt}"}]}`),
 	jsonCommand("subscriptions list").shapeOnly(), jsonCommand("subscriptions describe table").shapeOnly(),
-	ask("GET /v1/subscriptions").shapeOnly(), ask("GET /metrics"),
+	httpRequest("GET /v1/subscriptions").shapeOnly(), httpRequest("GET /metrics"),
 	command("subscriptions pause table"), command("subscriptions resume table"),
 	post("POST /v1/subscriptions/table/pause", `{}`), post("POST /v1/subscriptions/table/resume", `{}`),
 	command("subscriptions rebuild table --dry-run"), post("POST /v1/subscriptions/mails/rebuild", `{}`),
@@ -179,7 +179,7 @@ var resourceScript = withCheckpoints([]exchange{
 	jsonCommand("erase people/cid --event 1 --yes").shapeOnly(), jsonCommand("streams delete people/bob --yes").shapeOnly(),
 	post("POST /v1/topics/people/erasures", `{"keys":["dan"]}`).shapeOnly(),
 	post("POST /v1/topics/people/delete-stream", `{"key":"eve"}`).shapeOnly(),
-	jsonCommand("erasures people/ann").shapeOnly(), ask("GET /v1/topics/people/erasures").shapeOnly(),
+	jsonCommand("erasures people/ann").shapeOnly(), httpRequest("GET /v1/topics/people/erasures").shapeOnly(),
 	jsonCommand("read people"), jsonCommand("streams list people"),
 	apply("kind: topic\nname: people\nkeep: {events: 1000}", ""), jsonCommand("topics describe people").shapeOnly(),
 	command("topics delete people --with-events"), post("POST /v1/topics/people/delete", `{"dry_run":true}`),
@@ -188,18 +188,18 @@ var resourceScript = withCheckpoints([]exchange{
 	// Tokens and access control.
 	command("tokens create ops").saveAs("ops.token"), command("tokens create billing --expires 90d").saveAs("billing.token"),
 	command("tokens create billing"), command("tokens create spare"), post("POST /v1/tokens", `{"name":"web"}`),
-	jsonCommand("tokens list"), ask("GET /v1/tokens"), command("tokens revoke spare"), ask("DELETE /v1/tokens/web"),
+	jsonCommand("tokens list"), httpRequest("GET /v1/tokens"), command("tokens revoke spare"), httpRequest("DELETE /v1/tokens/web"),
 	apply(accessRules, ""), jsonCommand("access check token:billing append orders"),
 	jsonCommand("access check token:billing append audit"), jsonCommand("access check token:ops admin --group group:corp/finance"),
 	post("POST /v1/access/check", `{"subject":"token:billing","action":"read","topic":"billing-1"}`),
-	jsonCommand("access status --since 1h").shapeOnly(), ask("GET /v1/access").shapeOnly(),
+	jsonCommand("access status --since 1h").shapeOnly(), httpRequest("GET /v1/access").shapeOnly(),
 	command("access block token:web"), command("access unblock token:web"),
 	post("POST /v1/access/block", `{"subject":"token:web"}`), post("POST /v1/access/unblock", `{"subject":"token:web"}`),
 	command("access close"), command("access close --force --token-file {dir}/ops.token"),
 	command("read orders"), command("read orders --token-file {dir}/billing.token"),
 	command("read audit --token-file {dir}/billing.token"), jsonCommand("whoami --token-file {dir}/billing.token"),
-	ask("GET /v1/topics/orders/events"), ask("GET /v1/whoami", "Authorization", "Bearer {saved}"),
-	ask("GET /v1/topics/audit/events", "Authorization", "Bearer {saved}"), ask("GET /v1/whoami", "Authorization", "Bearer nonsense"),
+	httpRequest("GET /v1/topics/orders/events"), httpRequest("GET /v1/whoami", "Authorization", "Bearer {saved}"),
+	httpRequest("GET /v1/topics/audit/events", "Authorization", "Bearer {saved}"), httpRequest("GET /v1/whoami", "Authorization", "Bearer nonsense"),
 	post("POST /v1/access/open", `{}`, "Authorization", "Bearer {saved}"),
 	command("access open --token-file {dir}/ops.token"), post("POST /v1/access/close", `{}`), post("POST /v1/access/open", `{}`),
 

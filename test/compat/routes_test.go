@@ -25,8 +25,8 @@ func routes(t *testing.T, document map[string]any) any {
 			}
 			one := map[string]any{"parameters": parameters, "body": d.contents(call["requestBody"])}
 			answers := map[string]any{}
-			for status, answer := range object(call["responses"]) {
-				answers[status] = d.contents(answer)
+			for status, response := range object(call["responses"]) {
+				answers[status] = d.contents(response)
 			}
 			one["answers"] = answers
 			all[strings.ToUpper(method)+" "+address] = one
@@ -65,13 +65,13 @@ func (d openAPI) contents(v any) any {
 }
 
 // maxDepth bounds the expansion of recursive schemas.
-const deepest = 8
+const maxDepth = 8
 
 // members returns what a schema allows: the names of an object's members and the values of an enumeration. Optional
 // members are marked, because they must not become required.
 func (d openAPI) members(v any, depth int) any {
 	s, all := d.resolve(v), map[string]any{}
-	if depth == deepest {
+	if depth == maxDepth {
 		return all
 	}
 	needed := map[string]bool{}
@@ -86,13 +86,13 @@ func (d openAPI) members(v any, depth int) any {
 		all[name] = m
 	}
 	for _, value := range list(s["enum"]) {
-		all["= "+shown(value)] = true
+		all["= "+jsonText(value)] = true
 	}
 	for _, one := range slices.Concat(list(s["oneOf"]), list(s["anyOf"])) {
 		merge(all, object(d.members(one, depth+1)))
 	}
 	if value, ok := s["default"]; ok {
-		all["default "+shown(value)] = true
+		all["default "+jsonText(value)] = true
 	}
 	if values := object(s["additionalProperties"]); values != nil {
 		all["each member"] = d.members(values, depth+1)

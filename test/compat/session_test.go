@@ -81,7 +81,7 @@ func (s *session) serveTallies() {
 	c, err := client.New(client.Options{Addrs: []string{s.p.grpc}, Token: strings.TrimSpace(string(admin))})
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
-	decide(t, c)
+	serveTally(t, c)
 }
 
 // unreachableServer returns the address of a listener that closes every connection.
@@ -102,9 +102,9 @@ func unreachableServer(t *testing.T) string {
 }
 
 // play runs a script and returns it with the new results.
-func (s *session) play(asked []exchange) []exchange {
-	answered := make([]exchange, len(asked))
-	for i, x := range asked {
+func (s *session) play(script []exchange) []exchange {
+	answered := make([]exchange, len(script))
+	for i, x := range script {
 		x.Exit, x.Status, x.Answered, x.Out = 0, 0, nil, nil
 		if x.Request != "" {
 			s.request(&x)
@@ -129,7 +129,7 @@ func (s *session) run(x *exchange) {
 		args[i] = s.fill(arg)
 	}
 	env := []string{"GESTA_ADDR=" + s.p.grpc, "HOME=" + s.dir}
-	ctx, cancel := context.WithTimeout(s.t.Context(), 10*patience) // retention takes minutes while a release is recorded
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*testTimeout) // retention takes minutes while a release is recorded
 	defer cancel()
 	var r result
 	until(s.t, ctx, fmt.Sprintf("the output of %q matches %s", x.Run, x.Until), func() bool {
@@ -163,32 +163,32 @@ func resourceSchema(t *testing.T, text []byte) any {
 }
 
 // responseHeaders are the headers that programs depend on.
-var answerHeaders = []string{"Content-Type", "Etag", "Location", "Allow", "Retry-After", "Access-Control-Allow-Origin"}
+var responseHeaders = []string{"Content-Type", "Etag", "Location", "Allow", "Retry-After", "Access-Control-Allow-Origin"}
 
 func (s *session) request(x *exchange) {
 	method, path, _ := strings.Cut(s.fill(x.Request), " ")
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), testTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+s.p.http+path, strings.NewReader(s.fill(x.Input)))
 	must(s.t, err)
 	for name, value := range x.Header {
 		r.Header.Set(name, s.fill(value))
 	}
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	must(s.t, err)
-	defer answer.Body.Close()
-	x.Status, x.Answered = answer.StatusCode, map[string]string{}
-	for _, name := range answerHeaders {
-		if value := answer.Header.Get(name); value != "" {
+	defer response.Body.Close()
+	x.Status, x.Answered = response.StatusCode, map[string]string{}
+	for _, name := range responseHeaders {
+		if value := response.Header.Get(name); value != "" {
 			x.Answered[name] = value
 		}
 	}
-	kind, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
+	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	if kind == "text/event-stream" {
-		x.Out = s.follow(answer.Body)
+		x.Out = s.follow(response.Body)
 		return
 	}
-	body, err := io.ReadAll(answer.Body)
+	body, err := io.ReadAll(response.Body)
 	must(s.t, err)
 	switch {
 	case path == "/openapi.json":
@@ -198,7 +198,7 @@ func (s *session) request(x *exchange) {
 	case strings.HasPrefix(path, "/v1/resources/schema"):
 		x.Out = resourceSchema(s.t, body)
 	case path == "/metrics":
-		x.Out = scraped(string(body))
+		x.Out = parseMetrics(string(body))
 	case strings.HasSuffix(kind, "json"):
 		x.Out = s.lines(body)
 	}

@@ -17,7 +17,7 @@ func recordSession(t *testing.T, script []exchange, open func() *session) any {
 		for i, x := range script {
 			was, is := object(common[i]), object(played[i])
 			if was["exit"] != is["exit"] || was["status"] != is["status"] {
-				t.Errorf("the outcome differs between runs:\n%s\n%s", shown(was), shown(is))
+				t.Errorf("the outcome differs between runs:\n%s\n%s", jsonText(was), jsonText(is))
 			}
 			for _, name := range []string{"out", "answered"} {
 				if was[name] != nil {
@@ -66,10 +66,10 @@ func intersect(one, other any) any {
 
 // placeholder returns the placeholder for the type of v, or v if it is one already.
 func placeholder(v any) any {
-	if text, ok := v.(string); ok && strings.HasPrefix(text, unsettled) {
+	if text, ok := v.(string); ok && strings.HasPrefix(text, stringPlaceholder) {
 		return v
 	}
-	return unsettledOf(v)
+	return placeholderFor(v)
 }
 
 // mask replaces the values that are not frozen with placeholders: measurements, on which runs may agree by chance, and

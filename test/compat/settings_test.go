@@ -21,7 +21,7 @@ import (
 )
 
 // givenSettings are the settings passed to the server when a release is recorded.
-var given = map[string]any{
+var givenSettings = map[string]any{
 	"data": "./elsewhere", "grpc": "127.0.0.1:0", "http": "127.0.0.1:0", "drain_timeout": "3s", "disk_floor": "65MiB", "memory_limit": "1GiB", "insecure": "true",
 	"tls.cert": "cert.pem", "tls.key": "key.pem", "tls.peer_ca": "cert.pem", "log.level": "debug", "log.format": "json",
 	"node_id": "node-7", "peer_listen": "127.0.0.1:0", "peer_advertise": "127.0.0.1:7091", "advertise": "127.0.0.1:7071", "http_advertise": "127.0.0.1:7081",
@@ -71,16 +71,16 @@ func settings(t *testing.T, program string, given map[string]any) any {
 	must(t, os.WriteFile(filepath.Join(dir, "gesta.yaml"), file, 0o600))
 	return map[string]any{
 		"given":        given,
-		"by file":      inForce(t, program, dir, nil, "--config", "gesta.yaml"),
-		"by variables": inForce(t, program, dir, variables),
-		"by flags":     inForce(t, program, dir, nil, flags...),
-		"by default":   inForce(t, program, dir, nil),
-		"by all":       inForce(t, program, dir, []string{"GESTA_CONFIG=gesta.yaml", "GESTA_ZONE=variable", "GESTA_REPLICATION=3"}, "--zone", "flag"),
+		"by file":      effectiveSettings(t, program, dir, nil, "--config", "gesta.yaml"),
+		"by variables": effectiveSettings(t, program, dir, variables),
+		"by flags":     effectiveSettings(t, program, dir, nil, flags...),
+		"by default":   effectiveSettings(t, program, dir, nil),
+		"by all":       effectiveSettings(t, program, dir, []string{"GESTA_CONFIG=gesta.yaml", "GESTA_ZONE=variable", "GESTA_REPLICATION=3"}, "--zone", "flag"),
 	}
 }
 
 // effectiveSettings starts a server, returns the settings that it logs, and kills it.
-func inForce(t *testing.T, program, dir string, variables []string, flags ...string) any {
+func effectiveSettings(t *testing.T, program, dir string, variables []string, flags ...string) any {
 	t.Helper()
 	flags = append([]string{"serve"}, flags...)
 	serve := exec.CommandContext(t.Context(), program, flags...)
@@ -103,7 +103,7 @@ func inForce(t *testing.T, program, dir string, variables []string, flags ...str
 		}
 		t.Log(lines.Text())
 	}
-	t.Fatalf("gesta %s did not say what its settings are", strings.Join(flags, " "))
+	t.Fatalf("gesta %s did not log its settings", strings.Join(flags, " "))
 	return nil
 }
 

@@ -20,7 +20,7 @@ func TestStoredResources(t *testing.T) {
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
 		was := r.read(t, "stored.json")
 		s := openStored(t, r, current(t), inProcess)
-		r.compare(t, was, map[string]any{"session": s.play(askedOf(t, was))})
+		r.compare(t, was, map[string]any{"session": s.play(scriptOf(t, was))})
 
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select count(*) from deliveries", "5")
@@ -34,8 +34,8 @@ func TestStoredResources(t *testing.T) {
 
 func openStored(t *testing.T, r release, server, program string) *session {
 	dir := t.TempDir()
-	unpackFolder(t, r.path("stored.tar.gz"), dir)
-	s := openSession(t, server, program, dir, small...)
+	unpackArchive(t, r.path("stored.tar.gz"), dir)
+	s := openSession(t, server, program, dir, smallSegments...)
 	s.serveTallies()
 	return s
 }
@@ -70,11 +70,11 @@ func recordStored(t *testing.T, r release) {
 	old, dir := r.binary(t), t.TempDir()
 	must(t, os.MkdirAll(filepath.Join(dir, "data"), 0o755))
 	t.Run("fill", func(t *testing.T) {
-		s := openSession(t, old, old, dir, small...)
+		s := openSession(t, old, old, dir, smallSegments...)
 		succeed := func(script []exchange) {
 			for _, x := range s.play(script) {
 				if x.Exit != 0 || x.Status >= 300 {
-					t.Fatalf("failed: %.1000s", shown(x))
+					t.Fatalf("failed: %.1000s", jsonText(x))
 				}
 			}
 		}
@@ -92,8 +92,8 @@ func recordStored(t *testing.T, r release) {
 	if t.Failed() {
 		return
 	}
-	keepFolder(t, r.path("stored"), dir)
-	keep(t, r.path("stored.json"), recordSession(t, reopenScript, func() *session { return openStored(t, r, old, old) }))
+	saveArchive(t, r.path("stored"), dir)
+	saveJSON(t, r.path("stored.json"), recordSession(t, reopenScript, func() *session { return openStored(t, r, old, old) }))
 }
 
 // storeTopics uses separate shards for retention, compaction and erasure.
@@ -188,7 +188,7 @@ var reopenScript = append([]exchange{
 	jsonCommand("read orders"), jsonCommand("read orders --schema latest"), command(`append orders/o-3 OrderPlaced {"customer":3}`),
 	jsonCommand("schemas check noted"),
 
-	jsonCommand("streams list limited"), command("read limited --cursor behind"), ask("HEAD /v1/streams/limited/a/events"),
+	jsonCommand("streams list limited"), command("read limited --cursor behind"), httpRequest("HEAD /v1/streams/limited/a/events"),
 	jsonCommand("streams list prices"), jsonCommand("read prices --where id=='1'"),
 	jsonCommand("read tally"), jsonCommand("state tally/ann"), command("state tally/ann --at 1"),
 	jsonCommand("read people"), jsonCommand("erasures people/ann"), command("append gone/a Seen"),

@@ -13,7 +13,7 @@ import (
 // TestCommands checks that every released command is accepted, with its arguments and flags.
 func TestCommands(t *testing.T) {
 	t.Parallel()
-	holds(t, "commands.json", func(t *testing.T, was map[string]any) any {
+	checkRecorded(t, "commands.json", func(t *testing.T, was map[string]any) any {
 		all := map[string]any{}
 		for name, recorded := range was {
 			all[name] = currentCommand(t, name, object(recorded))
@@ -24,13 +24,13 @@ func TestCommands(t *testing.T) {
 
 // TestMetrics checks that every released metric still exists with its labels.
 func TestMetrics(t *testing.T) {
-	holds(t, "metrics.json", func(*testing.T, map[string]any) any { return describedMetrics(t, "../..") })
+	checkRecorded(t, "metrics.json", func(*testing.T, map[string]any) any { return describedMetrics(t, "../..") })
 }
 
 // TestSettings checks that every released setting is accepted from a file, a variable and a flag.
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	holds(t, "settings.json", func(t *testing.T, was map[string]any) any {
+	checkRecorded(t, "settings.json", func(t *testing.T, was map[string]any) any {
 		return settings(t, current(t), was["given"].(map[string]any))
 	})
 }
@@ -38,8 +38,8 @@ func TestSettings(t *testing.T) {
 // TestSession checks that commands and requests return the recorded exit codes, statuses and JSON members.
 func TestSession(t *testing.T) {
 	t.Parallel()
-	holds(t, "session.json", func(t *testing.T, was map[string]any) any {
-		return map[string]any{"session": newSession(t, current(t), inProcess).play(askedOf(t, was))}
+	checkRecorded(t, "session.json", func(t *testing.T, was map[string]any) any {
+		return map[string]any{"session": newSession(t, current(t), inProcess).play(scriptOf(t, was))}
 	})
 }
 
@@ -48,27 +48,27 @@ func TestOldPrograms(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
 		was := r.read(t, "session.json")
-		asked := list(was["session"])
-		was["session"] = asked[:slices.IndexFunc(asked, func(x any) bool { return object(x)["request"] != nil })] // commands come first
+		script := list(was["session"])
+		was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
 		s := newSession(t, current(t), r.binary(t))
-		r.compare(t, was, map[string]any{"session": s.play(askedOf(t, was))})
+		r.compare(t, was, map[string]any{"session": s.play(scriptOf(t, was))})
 		for _, x := range s.play([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
 			if x.Exit != 0 {
-				t.Errorf("gesta %s of %s ends with %d", strings.Join(x.Run, " "), r.name, x.Exit)
+				t.Errorf("gesta %s of %s exited with %d", strings.Join(x.Run, " "), r.name, x.Exit)
 			}
 		}
 	})
 }
 
-func askedOf(t *testing.T, was map[string]any) (asked []exchange) {
+func scriptOf(t *testing.T, was map[string]any) (script []exchange) {
 	text, err := json.Marshal(was["session"])
 	must(t, err)
-	must(t, json.Unmarshal(text, &asked))
-	return asked
+	must(t, json.Unmarshal(text, &script))
+	return script
 }
 
 // checkRecorded compares a recorded file of each release with the current result.
-func holds(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
+func checkRecorded(t *testing.T, file string, today func(t *testing.T, was map[string]any) any) {
 	everyRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
 		was := r.read(t, file)
@@ -79,8 +79,8 @@ func holds(t *testing.T, file string, today func(t *testing.T, was map[string]an
 // compare reports every incompatibility that is not a listed correction.
 func (r release) compare(t *testing.T, was map[string]any, is any) {
 	t.Helper()
-	for _, why := range allDiffer("", was, asJSON(t, is)) {
-		r.report(t, named(was, why))
+	for _, reason := range differences("", was, asJSON(t, is)) {
+		r.report(t, withExchangeName(was, reason))
 	}
 }
 
@@ -110,12 +110,12 @@ func (r release) read(t *testing.T, file string) map[string]any {
 	return object
 }
 
-var place = regexp.MustCompile(`^\.session\[(\d+)\]`)
+var exchangeIndex = regexp.MustCompile(`^\.session\[(\d+)\]`)
 
 // withExchangeName replaces the index of an exchange in a message with its command or request.
-func named(was map[string]any, why string) string {
-	return place.ReplaceAllStringFunc(why, func(at string) string {
-		i, err := strconv.Atoi(place.FindStringSubmatch(at)[1])
+func withExchangeName(was map[string]any, reason string) string {
+	return exchangeIndex.ReplaceAllStringFunc(reason, func(at string) string {
+		i, err := strconv.Atoi(exchangeIndex.FindStringSubmatch(at)[1])
 		if err != nil {
 			return at
 		}
@@ -131,7 +131,7 @@ func named(was map[string]any, why string) string {
 	})
 }
 
-func keep(t *testing.T, path string, v any) {
+func saveJSON(t *testing.T, path string, v any) {
 	text, err := json.MarshalIndent(v, "", " ")
 	must(t, err)
 	must(t, os.WriteFile(path, append(text, '\n'), 0o644))

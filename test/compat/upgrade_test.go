@@ -20,17 +20,17 @@ func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
-		program, dir := newProgram(t, hastyName, r.binary(t)), t.TempDir()
-		ctx, cancel := context.WithTimeout(t.Context(), 6*patience)
+		program, dir := newProgram(t, fastRetentionName, r.binary(t)), t.TempDir()
+		ctx, cancel := context.WithTimeout(t.Context(), 6*testTimeout)
 		defer cancel()
-		f, err := localcluster.New(localcluster.Options{Program: string(program), Args: small, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+		f, err := localcluster.New(localcluster.Options{Program: string(program), Args: smallSegments, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { f.Close(context.Background()) })
 		must(t, f.StartAll(ctx))
-		w := &work{c: dial(t, f.Addrs()...)}
-		decide(t, w.c)
+		w := &workload{c: dial(t, f.Addrs()...)}
+		serveTally(t, w.c)
 		w.beats.fill(t, ctx, w.c)
 		end := w.begin(t, ctx)
 		t.Cleanup(end)
@@ -38,21 +38,21 @@ func TestRollingUpgrade(t *testing.T) {
 		if !r.predatesResources() {
 			p = startPipelines(t, ctx, w, f, dir)
 		}
-		w.more(t, ctx, "with all nodes of the release")
-		program.become(t, today(t))
+		w.awaitProgress(t, ctx, "all nodes ran the release")
+		program.switchTo(t, testBinary(t))
 		for i, n := range f.Nodes() {
 			must(t, f.Stop(n))
-			w.more(t, ctx, n.ID+" was away")
+			w.awaitProgress(t, ctx, n.ID+" was down")
 			must(t, f.Start(n))
 			must(t, f.Ready(ctx, n))
 			must(t, f.Settled(ctx))
-			w.more(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
+			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
 			if n := w.upgraded(t, ctx); n != i+1 {
 				t.Fatalf("%d nodes are today's, not %d", n, i+1)
 			}
-			w.bringHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
+			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
 			if i+1 < len(f.Nodes()) && r.predatesResources() {
-				w.beats.refused(t, ctx, f)
+				w.beats.checkDeletionRejected(t, ctx, f)
 			}
 			if old := f.Nodes()[len(f.Nodes())-1]; n != old && p != nil {
 				p.leadFrom(t, ctx, n, old)
@@ -62,7 +62,7 @@ func TestRollingUpgrade(t *testing.T) {
 		w.beats.remove(t, ctx, w.c)
 		again := f.Nodes()[1]
 		must(t, f.Kill(again))
-		w.more(t, ctx, again.ID+" was killed")
+		w.awaitProgress(t, ctx, again.ID+" was killed")
 		must(t, f.Start(again))
 		must(t, f.Ready(ctx, again))
 		must(t, f.Settled(ctx))
@@ -84,7 +84,7 @@ func must(t *testing.T, err error) {
 
 // workload is the load during an upgrade: clients that each append to their own stream, and a client that sends
 // commands.
-type work struct {
+type workload struct {
 	c    *client.Client
 	done atomic.Int64
 	mu   sync.Mutex
@@ -92,12 +92,12 @@ type work struct {
 	sent int               // number of completed commands
 
 	seen  atomic.Uint64 // number of events that a following reader has received
-	beats beating
+	beats retentionLoad
 }
 
 const callers = 8
 
-func (w *work) begin(t *testing.T, ctx context.Context) (end func()) {
+func (w *workload) begin(t *testing.T, ctx context.Context) (end func()) {
 	w.at = map[string]uint64{}
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -119,13 +119,13 @@ func (w *work) begin(t *testing.T, ctx context.Context) (end func()) {
 		}
 	})
 	w.do(t, ctx, func(ctx context.Context) error { return w.append(ctx, "first", "0") }) // creates the topic
-	running.Go(func() { w.follow(t, ctx, loaded, callers+1, &w.seen) })
+	running.Go(func() { w.follow(t, ctx, loadTopic, callers+1, &w.seen) })
 	running.Go(func() { w.follow(t, ctx, beats, len(pumps)+1, &w.beats.seen) })
 	return func() { stop(); running.Wait() }
 }
 
 // do retries an operation on transient errors. Once started, it completes even if ctx is canceled.
-func (w *work) do(t *testing.T, ctx context.Context, what func(context.Context) error) {
+func (w *workload) do(t *testing.T, ctx context.Context, what func(context.Context) error) {
 	for {
 		err := what(context.WithoutCancel(ctx))
 		if err != nil && t.Failed() {
@@ -136,16 +136,16 @@ func (w *work) do(t *testing.T, ctx context.Context, what func(context.Context) 
 			w.done.Add(1)
 			return
 		case client.CodeUnknownOutcome, client.CodeUnavailable, client.CodeNoLeader, client.CodeBusy:
-			t.Logf("again: %v", err)
+			t.Logf("retrying: %v", err)
 		default:
-			t.Errorf("while nodes were exchanged: %v", err)
+			t.Errorf("during the upgrade: %v", err)
 			return
 		}
 	}
 }
 
-func (w *work) append(ctx context.Context, key, id string) error {
-	r, err := w.c.Append(ctx, client.Append{Topic: loaded, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+func (w *workload) append(ctx context.Context, key, id string) error {
+	r, err := w.c.Append(ctx, client.Append{Topic: loadTopic, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (w *work) append(ctx context.Context, key, id string) error {
 	return nil
 }
 
-func (w *work) send(ctx context.Context, id string) error {
+func (w *workload) send(ctx context.Context, id string) error {
 	if _, err := tally.Send(ctx, w.c, "all", add{1}, id); err != nil {
 		return err
 	}
@@ -167,29 +167,29 @@ func (w *work) send(ctx context.Context, id string) error {
 
 // follow reads a topic from the start, counts its events, and checks that each stream is in order without gaps or
 // duplicates.
-func (w *work) follow(t *testing.T, ctx context.Context, topic string, streams int, seen *atomic.Uint64) {
+func (w *workload) follow(t *testing.T, ctx context.Context, topic string, streams int, seen *atomic.Uint64) {
 	revisions := map[string]uint64{}
 	for e, err := range w.c.Read(ctx, client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {
 		if ctx.Err() != nil {
 			break
 		}
 		if err != nil {
-			t.Errorf("a reader that follows ended: %v", err)
+			t.Errorf("a following reader ended: %v", err)
 			return
 		}
 		if revisions[e.Key]++; revisions[e.Key] != e.Revision {
-			t.Errorf("a reader that follows got revision %d of %s after %d", e.Revision, e.Key, revisions[e.Key]-1)
+			t.Errorf("a following reader got revision %d of %s after %d", e.Revision, e.Key, revisions[e.Key]-1)
 			return
 		}
 		seen.Add(1)
 	}
 	if len(revisions) != streams {
-		t.Errorf("a reader that follows saw %d streams of %d", len(revisions), streams)
+		t.Errorf("a following reader saw %d streams of %d", len(revisions), streams)
 	}
 }
 
 // awaitProgress waits until the workload has completed more operations.
-func (w *work) more(t *testing.T, ctx context.Context, when string) {
+func (w *workload) awaitProgress(t *testing.T, ctx context.Context, when string) {
 	t.Helper()
 	const enough = 300
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -198,18 +198,18 @@ func (w *work) more(t *testing.T, ctx context.Context, when string) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatalf("while %s, programs did %d things, and %d were waited for", when, w.done.Load()-began, enough)
+			t.Fatalf("while %s, the workload completed %d operations, want %d", when, w.done.Load()-began, enough)
 		}
 	}
 }
 
 // upgraded returns the number of nodes that run the current version.
-func (w *work) upgraded(t *testing.T, ctx context.Context) (n int) {
+func (w *workload) upgraded(t *testing.T, ctx context.Context) (n int) {
 	t.Helper()
 	s, err := w.c.Cluster(ctx)
 	must(t, err)
 	for _, one := range s.Nodes {
-		if one.Version == todayVersion {
+		if one.Version == currentVersion {
 			n++
 		}
 	}
@@ -217,7 +217,7 @@ func (w *work) upgraded(t *testing.T, ctx context.Context) (n int) {
 }
 
 // importHistory appends to a stream that starts above revision 1. This must be rejected until all nodes are upgraded.
-func (w *work) bringHistory(t *testing.T, ctx context.Context, upgraded bool) {
+func (w *workload) importHistory(t *testing.T, ctx context.Context, upgraded bool) {
 	t.Helper()
 	left := client.Append{Topic: "history", Key: "a", FirstRevision: 57, Events: []client.Event{{ID: "57", Type: "Kept"}}}
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -231,16 +231,16 @@ func (w *work) bringHistory(t *testing.T, ctx context.Context, upgraded bool) {
 			return
 		// otherwise the last node has not reported its feature level yet
 		case code != client.CodeUnsupported || ctx.Err() != nil:
-			t.Fatalf("a history, with all nodes upgraded: %v: %+v, %v", upgraded, r, err)
+			t.Fatalf("importing a history (all nodes upgraded: %v): %+v, %v", upgraded, r, err)
 		}
 		<-tick.C
 	}
 }
 
 // check finds all that was acknowledged where it was, and nothing twice.
-func (w *work) check(t *testing.T, ctx context.Context) {
+func (w *workload) check(t *testing.T, ctx context.Context) {
 	found := map[string]uint64{}
-	for e, err := range w.c.Read(ctx, client.TopicScope(loaded), client.ReadOptions{}).All() {
+	for e, err := range w.c.Read(ctx, client.TopicScope(loadTopic), client.ReadOptions{}).All() {
 		must(t, err)
 		found[e.Key+"/"+e.ID] = e.Revision
 		if string(e.Data) != e.ID || e.Revision > uint64(len(found)) {
@@ -253,10 +253,10 @@ func (w *work) check(t *testing.T, ctx context.Context) {
 				t.Fatalf("%s was acknowledged at revision %d and is at %d", id, w.at[id], found[id])
 			}
 		}
-		t.Fatalf("%d events were acknowledged and %d are there", len(w.at), len(found))
+		t.Fatalf("%d events were acknowledged, but %d are stored", len(w.at), len(found))
 	}
 	sum, _, err := tally.State(ctx, w.c, "all")
 	if err != nil || sum.Sum != w.sent {
-		t.Errorf("%d commands had an outcome, and the state is %+v (%v)", w.sent, sum, err)
+		t.Errorf("%d commands completed, but the state is %+v (%v)", w.sent, sum, err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 
 // TestDataDirectories checks that a release's data directory opens, has the same contents, and still deduplicates
 // repeated requests.
-func TestDataFolders(t *testing.T) {
+func TestDataDirectories(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
@@ -36,14 +36,14 @@ func TestDataFolders(t *testing.T) {
 					t.Fatal(err)
 				}
 				dir := t.TempDir()
-				unpackFolder(t, r.path("folders/"+name+".tar.gz"), dir)
+				unpackArchive(t, r.path("folders/"+name+".tar.gz"), dir)
 				was.compare(t, open(t, dir, was.newest()))
 			})
 		}
 	})
 }
 
-func unpackFolder(t *testing.T, archive, dir string) {
+func unpackArchive(t *testing.T, archive, dir string) {
 	f, err := os.Open(archive)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func unpackFolder(t *testing.T, archive, dir string) {
 
 // open starts the nodes of a recorded directory. Their clock is set to the time of recording, because the deduplication
 // window is one day.
-func open(t *testing.T, dir string, newest time.Time) *teller {
+func open(t *testing.T, dir string, newest time.Time) *seeder {
 	t.Helper()
 	members := []member{{ID: "n1"}}
 	if text, err := os.ReadFile(filepath.Join(dir, "nodes.json")); err == nil {
@@ -69,11 +69,11 @@ func open(t *testing.T, dir string, newest time.Time) *teller {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	clock, net := &since{newest, time.Now()}, &wires{}
+	clock, net := &offsetClock{newest, time.Now()}, &mappedNetwork{}
 	if clock.began.Before(newest) { // the machine's clock is behind, and deadlines use it
-		clock.stood = clock.began
+		clock.base = clock.began
 	}
 	var starting sync.WaitGroup
 	nodes := make([]*node.Node, len(members))
@@ -100,11 +100,11 @@ func open(t *testing.T, dir string, newest time.Time) *teller {
 	if t.Failed() {
 		t.FailNow()
 	}
-	return &teller{dial(t, addrs...), nodes[0].HTTPAddr()}
+	return &seeder{dial(t, addrs...), nodes[0].HTTPAddr()}
 }
 
 func closeNode(t *testing.T, n *node.Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Error(err)
@@ -112,19 +112,19 @@ func closeNode(t *testing.T, n *node.Node) {
 }
 
 // testTimeout bounds the wait for operations that normally take a second or two.
-const patience = time.Minute
+const testTimeout = time.Minute
 
 type member struct{ ID, Peer string }
 
 // offsetClock is a clock that read base at the real time began.
-type since struct{ stood, began time.Time }
+type offsetClock struct{ base, began time.Time }
 
-func (s *since) Now() time.Time { return s.stood.Add(time.Since(s.began)) }
+func (s *offsetClock) Now() time.Time { return s.base.Add(time.Since(s.began)) }
 
 // mappedNetwork lets nodes keep their recorded addresses while they listen on free ports.
-type wires struct{ real sync.Map }
+type mappedNetwork struct{ real sync.Map }
 
-func (w *wires) Listen(addr string) (net.Listener, error) {
+func (w *mappedNetwork) Listen(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil && !strings.HasSuffix(addr, ":0") {
 		w.real.Store(addr, l.Addr().String())
@@ -132,7 +132,7 @@ func (w *wires) Listen(addr string) (net.Listener, error) {
 	return l, err
 }
 
-func (w *wires) Dial(ctx context.Context, addr string) (net.Conn, error) {
+func (w *mappedNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if real, ok := w.real.Load(addr); ok {
 		addr = real.(string)
 	}
@@ -153,34 +153,34 @@ func (l listing) newest() (at time.Time) {
 }
 
 // compare checks that the current code returns the recorded contents of the directory.
-func (l listing) compare(t *testing.T, s *teller) {
-	decide(t, s.Client)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func (l listing) compare(t *testing.T, s *seeder) {
+	serveTally(t, s.Client)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	is, err := s.list(ctx, l.cursor())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, was := range l {
-		for len(is) > 0 && is[0].loaded() != nil && differs("", map[string]any(was), map[string]any(is[0])) != "" {
+		for len(is) > 0 && is[0].loadEvent() != nil && firstDifference("", map[string]any(was), map[string]any(is[0])) != "" {
 			is = is[1:] // written but not acknowledged when the server was killed
 		}
 		if len(is) == 0 {
-			t.Fatalf("this is missing, with what followed: %s", shown(was))
+			t.Fatalf("this line and all later ones are missing: %s", jsonText(was))
 		}
-		if why := differs("", map[string]any(was), map[string]any(is[0])); why != "" {
-			t.Fatalf("%s\nit was %s\nit is  %s", why, shown(was), shown(is[0]))
+		if reason := firstDifference("", map[string]any(was), map[string]any(is[0])); reason != "" {
+			t.Fatalf("%s\nrecorded: %s\ncurrent:  %s", reason, jsonText(was), jsonText(is[0]))
 		}
 		is = is[1:]
 	}
-	if len(is) > 0 && is[0].loaded() == nil {
-		t.Errorf("there are %d things more, the first of them %s", len(is), shown(is[0]))
+	if len(is) > 0 && is[0].loadEvent() == nil {
+		t.Errorf("%d unexpected lines, starting with %s", len(is), jsonText(is[0]))
 	}
-	for e := range l.loaded() {
+	for e := range l.loadEvents() {
 		id := e["id"].(string)
-		again, err := s.Append(ctx, client.Append{Topic: loaded, Key: e["key"].(string), Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+		again, err := s.Append(ctx, client.Append{Topic: loadTopic, Key: e["key"].(string), Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
 		if err != nil || !again.Repeated || fmt.Sprint(again.Streams[0].FirstRevision) != fmt.Sprint(e["revision"]) {
-			t.Fatalf("%s was appended again: %+v, %v", shown(e), again, err)
+			t.Fatalf("%s was appended again: %+v, %v", jsonText(e), again, err)
 		}
 	}
 }

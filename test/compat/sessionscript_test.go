@@ -10,7 +10,7 @@ func (x exchange) with(input string, headers ...string) exchange {
 	return x
 }
 
-func ask(request string, headers ...string) exchange {
+func httpRequest(request string, headers ...string) exchange {
 	return exchange{Request: request}.with("", headers...)
 }
 
@@ -28,7 +28,7 @@ func post(request, body string, headers ...string) exchange {
 
 // sessionScript is the script for recording the next release. It covers every command and route, with every flag and
 // parameter that works on one node. A recorded release keeps the script that it was recorded with.
-var asked = []exchange{
+var sessionScript = []exchange{
 	run("version", "-o", "json"), run("--version"), run("help", "append"), run(), run("nonsense"), run("append", "--nonsense"), run("completion", "bash"), run("completion", "tcsh"),
 
 	run("append", "orders/42", "OrderPlaced", `{"total": 12}`, "--expect", "none", "--id", "placed", "--meta", "actor=ann", "--meta", "x=y=z", "--tag", "vip", "--tag", "new", "-o", "json"),
@@ -81,25 +81,25 @@ var asked = []exchange{
 	post("POST /v1/commits", `{"command_id":"t1","streams":[{"topic":"web","key":"x","expectation":"none","events":[{"type":"Out","data":5}]},{"topic":"web","key":"y","events":[{"type":"In","data":5}]}]}`),
 	post("POST /v1/commits", "nonsense"), post("POST /v1/commits", `{"nonsense":1}`), post("POST /v1/commits", "{}", "Content-Type", "text/plain"),
 
-	ask("GET /v1/streams/web/a%2Fb/events"), ask("GET /v1/streams/web/a%2Fb/events?from=2&limit=1"), ask("GET /v1/streams/web/a%2Fb/events?direction=backwards&limit=1"), ask("GET /v1/streams/web/a%2Fb/events?from=id:p2&stale=true"),
-	ask("HEAD /v1/streams/web/a%2Fb/events"), ask("GET /v1/topics/web/events?type=Seen&type=In&key_prefix=c"), ask("GET /v1/topics/web/events?tag=vip&where=data.n%3E1"), ask("GET /v1/topics/web/events?envelope=cloudevents&limit=2"),
-	ask("GET /v1/topics/web/events?order=recorded"), ask("GET /v1/topics/web/events?from=pos:{position}"), ask("GET /v1/topics/web/events", "Accept", typeLines), ask("GET /v1/topics/web/events?limit=2", "Accept", typeEvents),
-	ask("GET /v1/topics/web/events?limit=3", "Accept", typeStream), ask("GET /v1/shards/1/events?limit=2"), ask("GET /v1/topics/nowhere/events"), ask("GET /v1/topics/web/events?nonsense=1"), ask("GET /v1/topics/web/events?from=nonsense"),
-	ask("GET /v1/topics/web/events", "Accept", "image/png"),
+	httpRequest("GET /v1/streams/web/a%2Fb/events"), httpRequest("GET /v1/streams/web/a%2Fb/events?from=2&limit=1"), httpRequest("GET /v1/streams/web/a%2Fb/events?direction=backwards&limit=1"), httpRequest("GET /v1/streams/web/a%2Fb/events?from=id:p2&stale=true"),
+	httpRequest("HEAD /v1/streams/web/a%2Fb/events"), httpRequest("GET /v1/topics/web/events?type=Seen&type=In&key_prefix=c"), httpRequest("GET /v1/topics/web/events?tag=vip&where=data.n%3E1"), httpRequest("GET /v1/topics/web/events?envelope=cloudevents&limit=2"),
+	httpRequest("GET /v1/topics/web/events?order=recorded"), httpRequest("GET /v1/topics/web/events?from=pos:{position}"), httpRequest("GET /v1/topics/web/events", "Accept", typeLines), httpRequest("GET /v1/topics/web/events?limit=2", "Accept", typeEvents),
+	httpRequest("GET /v1/topics/web/events?limit=3", "Accept", typeStream), httpRequest("GET /v1/shards/1/events?limit=2"), httpRequest("GET /v1/topics/nowhere/events"), httpRequest("GET /v1/topics/web/events?nonsense=1"), httpRequest("GET /v1/topics/web/events?from=nonsense"),
+	httpRequest("GET /v1/topics/web/events", "Accept", "image/png"),
 
 	post("POST /v1/entities/tally/bob/commands/Add?return_state=true", `{"N":2}`, "Idempotency-Key", "two", "Ce-Actor", "ann"), post("POST /v1/entities/tally/bob/commands/Add", `{"N":2}`, "Idempotency-Key", "two"),
 	post("POST /v1/entities/tally/bob/commands/Add?expect=7", `{"N":2}`), post("POST /v1/entities/tally/bob/commands/Add", `{"N":2}`, "If-Match", `"7"`), post("POST /v1/entities/tally/bob/commands/Add", `{"N":-2}`),
-	ask("GET /v1/entities/tally/bob/state"), ask("GET /v1/entities/tally/bob/state?revision=1"), ask("GET /v1/entities/tally/bob/state?at=1"), ask("GET /v1/entities/tally/none/state"), ask("GET /v1/entities/tally/bob/events"),
-	ask("DELETE /v1/entities/tally/bob", "Idempotency-Key", "end"), ask("GET /v1/entities/tally/bob/state"), post("POST /v1/entities/tally/bob/commands/Add", `{"N":2}`),
+	httpRequest("GET /v1/entities/tally/bob/state"), httpRequest("GET /v1/entities/tally/bob/state?revision=1"), httpRequest("GET /v1/entities/tally/bob/state?at=1"), httpRequest("GET /v1/entities/tally/none/state"), httpRequest("GET /v1/entities/tally/bob/events"),
+	httpRequest("DELETE /v1/entities/tally/bob", "Idempotency-Key", "end"), httpRequest("GET /v1/entities/tally/bob/state"), post("POST /v1/entities/tally/bob/commands/Add", `{"N":2}`),
 
-	post("PUT /v1/cursors/web", `{"position":"{position}"}`), post("PUT /v1/cursors/web", `{"position":"{position}"}`, "If-None-Match", "*"), ask("GET /v1/cursors/web"), ask("GET /v1/cursors?prefix=w&limit=3"), ask("GET /v1/cursors?after=billing"),
-	ask("DELETE /v1/cursors/web"), ask("GET /v1/cursors/web"),
-	post("PUT /v1/topics/made", `{"partitions":2}`), post("PUT /v1/topics/made", `{}`), ask("GET /v1/topics/made"), ask("GET /v1/topics?prefix=w&limit=1"), ask("GET /v1/topics?after=web"), ask("GET /v1/topics/web/streams?prefix=c&limit=1"), ask("GET /v1/topics/web/streams?after=ce"),
-	ask("GET /v1/topics/web/counts?from=-2h&to=end&buckets=2"),
+	post("PUT /v1/cursors/web", `{"position":"{position}"}`), post("PUT /v1/cursors/web", `{"position":"{position}"}`, "If-None-Match", "*"), httpRequest("GET /v1/cursors/web"), httpRequest("GET /v1/cursors?prefix=w&limit=3"), httpRequest("GET /v1/cursors?after=billing"),
+	httpRequest("DELETE /v1/cursors/web"), httpRequest("GET /v1/cursors/web"),
+	post("PUT /v1/topics/made", `{"partitions":2}`), post("PUT /v1/topics/made", `{}`), httpRequest("GET /v1/topics/made"), httpRequest("GET /v1/topics?prefix=w&limit=1"), httpRequest("GET /v1/topics?after=web"), httpRequest("GET /v1/topics/web/streams?prefix=c&limit=1"), httpRequest("GET /v1/topics/web/streams?after=ce"),
+	httpRequest("GET /v1/topics/web/counts?from=-2h&to=end&buckets=2"),
 
-	ask("GET /v1/status"), ask("GET /v1/cluster"), ask("GET /v1/cluster/nodes/n1"), ask("GET /v1/cluster/nodes/n9"), post("POST /v1/cluster/nodes", `{"node_id":"n3","peer_address":"127.0.0.1:1"}`), ask("DELETE /v1/cluster/nodes/n3"), ask("DELETE /v1/cluster/nodes/n9?accept_data_loss=true"),
-	ask("POST /v1/cluster/nodes/n1/undrain"), ask("POST /v1/cluster/nodes/n9/drain"), ask("GET /v1/shards"), post("POST /v1/shards", `{"factor":1}`), post("POST /v1/shards", `{"replicas":1}`), post("POST /v1/shards/1/move", `{"from_node_id":"n1","to_node_id":"n9"}`),
+	httpRequest("GET /v1/status"), httpRequest("GET /v1/cluster"), httpRequest("GET /v1/cluster/nodes/n1"), httpRequest("GET /v1/cluster/nodes/n9"), post("POST /v1/cluster/nodes", `{"node_id":"n3","peer_address":"127.0.0.1:1"}`), httpRequest("DELETE /v1/cluster/nodes/n3"), httpRequest("DELETE /v1/cluster/nodes/n9?accept_data_loss=true"),
+	httpRequest("POST /v1/cluster/nodes/n1/undrain"), httpRequest("POST /v1/cluster/nodes/n9/drain"), httpRequest("GET /v1/shards"), post("POST /v1/shards", `{"factor":1}`), post("POST /v1/shards", `{"replicas":1}`), post("POST /v1/shards/1/move", `{"from_node_id":"n1","to_node_id":"n9"}`),
 	post("POST /v1/shards/1/replicate", `{"factor":1}`), post("POST /v1/shards/1/transfer", `{"node_id":"n1"}`),
-	ask("GET /health"), ask("GET /ready"), ask("GET /version"), ask("GET /"), ask("GET /docs"), ask("GET /openapi.yaml"), ask("GET /openapi.json"), ask("GET /nowhere"), ask("PATCH /v1/topics"), ask("GET /metrics"),
-	ask("OPTIONS /v1/topics", "Origin", "https://example.org", "Access-Control-Request-Method", "GET"), ask("GET /v1/topics?limit=1", "Origin", "https://example.org"), post("POST /v1/topics/web/events", `{"events":[{"type":"Seen"}]}`, "Origin", "https://elsewhere.example"),
+	httpRequest("GET /health"), httpRequest("GET /ready"), httpRequest("GET /version"), httpRequest("GET /"), httpRequest("GET /docs"), httpRequest("GET /openapi.yaml"), httpRequest("GET /openapi.json"), httpRequest("GET /nowhere"), httpRequest("PATCH /v1/topics"), httpRequest("GET /metrics"),
+	httpRequest("OPTIONS /v1/topics", "Origin", "https://example.org", "Access-Control-Request-Method", "GET"), httpRequest("GET /v1/topics?limit=1", "Origin", "https://example.org"), post("POST /v1/topics/web/events", `{"events":[{"type":"Seen"}]}`, "Origin", "https://elsewhere.example"),
 }

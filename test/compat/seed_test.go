@@ -15,7 +15,7 @@ import (
 )
 
 // seeder writes the test data of a data directory through a server.
-type teller struct {
+type seeder struct {
 	*client.Client
 	http string // HOST:PORT
 }
@@ -24,11 +24,11 @@ type teller struct {
 // which tests deduplication across an upgrade. Recorded directories depend on the order, so add new steps at the end.
 type step struct {
 	name string
-	tell func(context.Context, *teller) (any, error)
+	run  func(context.Context, *seeder) (any, error)
 }
 
 // eventTime is the producer-supplied time of the test events.
-var happened = time.Date(2020, 2, 29, 23, 59, 59, 123456789, time.UTC)
+var eventTime = time.Date(2020, 2, 29, 23, 59, 59, 123456789, time.UTC)
 
 // keys are the stream keys that programs are most likely to mishandle.
 var keys = []string{
@@ -36,26 +36,26 @@ var keys = []string{
 	strings.Repeat("k", 1024),
 }
 
-var story = []step{
-	{"an event with everything", func(ctx context.Context, s *teller) (any, error) {
+var seedSteps = []step{
+	{"an event with everything", func(ctx context.Context, s *seeder) (any, error) {
 		return s.Append(ctx, client.Append{Topic: "orders", Key: "42", Expect: client.None(), Events: []client.Event{{
 			ID: "placed-42", Type: "OrderPlaced", SchemaVersion: 3, ContentType: "application/json", Data: []byte(`{"total": 12.50, "big": 9007199254740993}`),
-			Time: happened, Source: "/shop", Tags: []string{"vip", "straße"}, Metadata: map[string]string{"actor": "ann", "correlation_id": "c-1", "note": "zwölf"},
+			Time: eventTime, Source: "/shop", Tags: []string{"vip", "straße"}, Metadata: map[string]string{"actor": "ann", "correlation_id": "c-1", "note": "zwölf"},
 		}}})
 	}},
-	{"two events that expect a revision", func(ctx context.Context, s *teller) (any, error) {
+	{"two events that expect a revision", func(ctx context.Context, s *seeder) (any, error) {
 		return s.Append(ctx, client.Append{Topic: "orders", Key: "42", Expect: client.Revision(1), Events: []client.Event{
 			{ID: "noted-42", Type: "NoteAdded", ContentType: "text/plain", Data: []byte("call back\non Monday")}, {ID: "seen-42", Type: "Seen"},
 		}})
 	}},
-	{"bytes", func(ctx context.Context, s *teller) (any, error) {
+	{"bytes", func(ctx context.Context, s *seeder) (any, error) {
 		all := make([]byte, 256)
 		for i := range all {
 			all[i] = byte(i)
 		}
 		return s.Append(ctx, client.Append{Topic: "bytes", Events: []client.Event{{ID: "all", Type: "Stored", ContentType: "application/octet-stream", Data: all}}})
 	}},
-	{"odd keys", func(ctx context.Context, s *teller) (any, error) {
+	{"odd keys", func(ctx context.Context, s *seeder) (any, error) {
 		var all []client.Result
 		for i, key := range keys {
 			r, err := s.Append(ctx, client.Append{Topic: "keys", Key: key, Events: []client.Event{{ID: fmt.Sprint("key-", i), Type: "Named", Data: []byte("{}")}}})
@@ -66,17 +66,17 @@ var story = []step{
 		}
 		return all, nil
 	}},
-	{"a commit with a command id", func(ctx context.Context, s *teller) (any, error) {
+	{"a commit with a command id", func(ctx context.Context, s *seeder) (any, error) {
 		return s.Commit(ctx, []client.Append{
 			{Topic: "accounts", Key: "b", Events: []client.Event{{Type: "Withdrawn", Data: []byte("5")}}},
 			{Topic: "accounts", Key: "a", Events: []client.Event{{Type: "Deposited", Data: []byte("5")}, {Type: "Noted"}}},
 		}, client.CommandID("transfer-1"))
 	}},
-	{"a commit with an Idempotency-Key", func(ctx context.Context, s *teller) (any, error) {
+	{"a commit with an Idempotency-Key", func(ctx context.Context, s *seeder) (any, error) {
 		return s.post(ctx, "/v1/commits", `{"streams":[{"topic":"accounts","key":"d","events":[{"type":"Withdrawn","data":{"n": 1.0}}]},
 			{"topic":"accounts","key":"c","expectation":"none","events":[{"type":"Deposited","data":"text"}]}]}`, "transfer-2")
 	}},
-	{"partitions", func(ctx context.Context, s *teller) (any, error) {
+	{"partitions", func(ctx context.Context, s *seeder) (any, error) {
 		var all []client.Result
 		for i := range 12 {
 			r, err := s.Append(ctx, client.Append{Topic: "spread", Key: fmt.Sprint("part-", i), Events: []client.Event{{ID: "only", Type: "Put", Data: fmt.Append(nil, i)}}})
@@ -87,7 +87,7 @@ var story = []step{
 		}
 		return all, nil
 	}},
-	{"commands", func(ctx context.Context, s *teller) (any, error) {
+	{"commands", func(ctx context.Context, s *seeder) (any, error) {
 		var all []client.Outcome
 		for i := range 10 {
 			o, err := tally.Send(ctx, s.Client, "ten", add{i}, fmt.Sprint("add-", i))
@@ -98,20 +98,20 @@ var story = []step{
 		}
 		return all, nil
 	}},
-	{"a rejection", func(ctx context.Context, s *teller) (any, error) {
+	{"a rejection", func(ctx context.Context, s *seeder) (any, error) {
 		_, err := tally.Send(ctx, s.Client, "ten", add{-1}, "negative")
 		if r := client.RejectionOf(err); r != nil {
 			return r, nil
 		}
 		return nil, fmt.Errorf("it is not rejected: %w", err)
 	}},
-	{"a deletion", func(ctx context.Context, s *teller) (any, error) {
+	{"a deletion", func(ctx context.Context, s *seeder) (any, error) {
 		if _, err := tally.Send(ctx, s.Client, "gone", add{1}, "only"); err != nil && client.CodeOf(err) != client.CodeGone {
 			return nil, err
 		}
 		return s.DeleteEntity(ctx, client.Deletion{Kind: tally.Kind, Key: "gone", ID: "end"})
 	}},
-	{"large events", func(ctx context.Context, s *teller) (any, error) { // together larger than a 4 MiB segment
+	{"large events", func(ctx context.Context, s *seeder) (any, error) { // together larger than a 4 MiB segment
 		var all []client.Result
 		for i := range 6 {
 			r, err := s.Append(ctx, client.Append{Topic: "large", Key: "l", Events: []client.Event{{
@@ -124,10 +124,10 @@ var story = []step{
 		}
 		return all, nil
 	}},
-	{"after the large events", func(ctx context.Context, s *teller) (any, error) {
+	{"after the large events", func(ctx context.Context, s *seeder) (any, error) {
 		return s.Append(ctx, client.Append{Topic: "orders", Key: "42", Events: []client.Event{{ID: "paid-42", Type: "OrderPaid", Data: []byte(`{"amount":12.5}`)}}})
 	}},
-	{"states", func(ctx context.Context, s *teller) (any, error) {
+	{"states", func(ctx context.Context, s *seeder) (any, error) {
 		var all []client.EntityState
 		for _, revision := range []uint64{1, 5, 10} {
 			state, err := s.State(ctx, tally.Kind, "ten", client.AtRevision(revision))
@@ -141,27 +141,27 @@ var story = []step{
 }
 
 // post sends an HTTP request with an idempotency key.
-func (s *teller) post(ctx context.Context, path, body, key string) (any, error) {
+func (s *seeder) post(ctx context.Context, path, body, key string) (any, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.http+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Idempotency-Key", key)
-	answer, err := http.DefaultClient.Do(r)
+	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode/100 != 2 {
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode/100 != 2 {
 		err = errors.New(string(text))
 	}
 	return json.RawMessage(text), err
 }
 
 // begin performs the setup that is not idempotent: it creates the shards, the topics and a cursor.
-func (s *teller) begin(ctx context.Context) error {
+func (s *seeder) begin(ctx context.Context) error {
 	for range 2 {
 		if _, err := s.AddShard(ctx, 0); err != nil {
 			return err

@@ -9,8 +9,8 @@ import (
 
 // firstDifference describes the first way in which the current value is incompatible with the recorded one, or returns
 // "".
-func differs(at string, was, is any) string {
-	if all := allDiffer(at, was, is); len(all) > 0 {
+func firstDifference(at string, was, is any) string {
+	if all := differences(at, was, is); len(all) > 0 {
 		return all[0]
 	}
 	return ""
@@ -18,58 +18,58 @@ func differs(at string, was, is any) string {
 
 // differences describes every incompatibility. Members may be added but not removed. A recorded placeholder matches any
 // value of its type.
-func allDiffer(at string, was, is any) (why []string) {
+func differences(at string, was, is any) (reason []string) {
 	switch was := was.(type) {
 	case map[string]any:
 		object, ok := is.(map[string]any)
 		if !ok {
-			return []string{fmt.Sprintf("%s is %s, and was an object", at, shown(is))}
+			return []string{fmt.Sprintf("%s is %s, and was an object", at, jsonText(is))}
 		}
 		for _, name := range slices.Sorted(maps.Keys(was)) {
 			if member, there := object[name]; there {
-				why = append(why, allDiffer(at+"."+name, was[name], member)...)
+				reason = append(reason, differences(at+"."+name, was[name], member)...)
 			} else {
-				why = append(why, fmt.Sprintf("%s.%s is missing, and was %s", at, name, shown(was[name])))
+				reason = append(reason, fmt.Sprintf("%s.%s is missing, and was %s", at, name, jsonText(was[name])))
 			}
 		}
-		return why
+		return reason
 	case []any:
 		list, ok := is.([]any)
 		if !ok || len(list) != len(was) {
-			return []string{fmt.Sprintf("%s is %s, and was %s", at, shown(is), shown(was))}
+			return []string{fmt.Sprintf("%s is %s, and was %s", at, jsonText(is), jsonText(was))}
 		}
 		for i := range was {
-			why = append(why, allDiffer(fmt.Sprintf("%s[%d]", at, i), was[i], list[i])...)
+			reason = append(reason, differences(fmt.Sprintf("%s[%d]", at, i), was[i], list[i])...)
 		}
-		return why
+		return reason
 	}
-	if was != is && was != unsettledOf(is) {
-		return []string{fmt.Sprintf("%s is %s, and was %s", at, shown(is), shown(was))}
+	if was != is && was != placeholderFor(is) {
+		return []string{fmt.Sprintf("%s is %s, and was %s", at, jsonText(is), jsonText(was))}
 	}
 	return nil
 }
 
 // placeholderFor returns the placeholder for the JSON type of v.
-func unsettledOf(v any) any {
+func placeholderFor(v any) any {
 	switch v.(type) {
 	case nil:
 		return nil
 	case string:
-		return unsettled
+		return stringPlaceholder
 	case []any:
-		return unsettled + "list"
+		return stringPlaceholder + "list"
 	case map[string]any:
-		return unsettled + "object"
+		return stringPlaceholder + "object"
 	case bool:
-		return unsettled + "bool"
+		return stringPlaceholder + "bool"
 	}
-	return unsettled + "number"
+	return stringPlaceholder + "number"
 }
 
 // stringPlaceholder replaces a string that differs between runs.
-const unsettled = "…"
+const stringPlaceholder = "…"
 
-func shown(v any) string {
+func jsonText(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Sprint(v)

@@ -18,10 +18,10 @@ import (
 )
 
 // smallSegments are flags for segments that are quick to create and that a few large events fill.
-var small = []string{"--limits-segment-bytes", "4MiB", "--limits-commit-bytes", "960000", "--limits-commit-events", "8", "--limits-event-bytes", "930000", "--limits-state-bytes", "64KiB", "--limits-entry-bytes", "64KiB"}
+var smallSegments = []string{"--limits-segment-bytes", "4MiB", "--limits-commit-bytes", "960000", "--limits-commit-events", "8", "--limits-event-bytes", "930000", "--limits-state-bytes", "64KiB", "--limits-entry-bytes", "64KiB"}
 
 // recordDataDirs creates data directories with the release's binary, and stores each with a listing of its contents.
-func recordFolders(t *testing.T, program, into string) {
+func recordDataDirs(t *testing.T, program, into string) {
 	if err := errorsOf(os.RemoveAll(into), os.MkdirAll(into, 0o755)); err != nil {
 		t.Fatal(err)
 	}
@@ -32,45 +32,45 @@ func recordFolders(t *testing.T, program, into string) {
 
 func recordStopped(t *testing.T, program, into string) {
 	dir := t.TempDir()
-	p := serve(t, program, filepath.Join(dir, "n1"), small...)
-	s := &teller{dial(t, p.grpc), p.http}
+	p := serve(t, program, filepath.Join(dir, "n1"), smallSegments...)
+	s := &seeder{dial(t, p.grpc), p.http}
 	fill(t, s)
-	keepListing(t, into, s)
+	saveListing(t, into, s)
 	p.stop(t)
-	keepFolder(t, into, dir)
+	saveArchive(t, into, dir)
 }
 
 // recordKilled kills the server during writes. The same binary then opens a copy to list the acknowledged events.
 func recordKilled(t *testing.T, program, into string) {
 	dir, copied := t.TempDir(), t.TempDir()
-	p := serve(t, program, filepath.Join(dir, "n1"), small...)
-	s := &teller{dial(t, p.grpc), p.http}
+	p := serve(t, program, filepath.Join(dir, "n1"), smallSegments...)
+	s := &seeder{dial(t, p.grpc), p.http}
 	fill(t, s)
 	acknowledged := load(t, s.Client, 400, func() { p.kill(t) })
 	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
-	keepFolder(t, into, dir)
-	p = serve(t, program, filepath.Join(copied, "n1"), small...)
-	s = &teller{dial(t, p.grpc), p.http}
-	decide(t, s.Client)
-	l := keepListing(t, into, s)
+	saveArchive(t, into, dir)
+	p = serve(t, program, filepath.Join(copied, "n1"), smallSegments...)
+	s = &seeder{dial(t, p.grpc), p.http}
+	serveTally(t, s.Client)
+	l := saveListing(t, into, s)
 	p.stop(t)
 	l = slices.DeleteFunc(l, func(one line) bool {
-		e := one.loaded()
+		e := one.loadEvent()
 		return e != nil && !acknowledged[e["key"].(string)+"/"+e["id"].(string)]
 	})
 	if err := l.write(into + ".ndjson"); err != nil {
 		t.Fatal(err)
 	}
-	if n := len(slices.Collect(l.loaded())); n != len(acknowledged) {
-		t.Fatalf("%d events were acknowledged, and %d are there", len(acknowledged), n)
+	if n := len(slices.Collect(l.loadEvents())); n != len(acknowledged) {
+		t.Fatalf("%d events were acknowledged, but %d are stored", len(acknowledged), n)
 	}
 }
 
 func recordCluster(t *testing.T, program, into string) {
 	dir := t.TempDir()
-	f, err := localcluster.New(localcluster.Options{Program: program, Args: small, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
+	f, err := localcluster.New(localcluster.Options{Program: program, Args: smallSegments, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,11 +78,11 @@ func recordCluster(t *testing.T, program, into string) {
 	if err := f.StartAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := &teller{dial(t, f.Addrs()...), f.Nodes()[0].HTTP}
+	s := &seeder{dial(t, f.Addrs()...), f.Nodes()[0].HTTP}
 	fill(t, s)
-	keepListing(t, into, s)
+	saveListing(t, into, s)
 	f.Close(t.Context())
-	keepFolder(t, into, dir)
+	saveArchive(t, into, dir)
 }
 
 func dial(t *testing.T, addrs ...string) *client.Client {
@@ -96,18 +96,18 @@ func dial(t *testing.T, addrs ...string) *client.Client {
 }
 
 // fill runs the seed steps on a new server.
-func fill(t *testing.T, s *teller) {
-	decide(t, s.Client)
+func fill(t *testing.T, s *seeder) {
+	serveTally(t, s.Client)
 	if err := s.begin(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.tell(t.Context()); err != nil {
+	if _, err := s.runSteps(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // saveListing repeats the seed steps and writes a listing of the server's contents.
-func keepListing(t *testing.T, into string, s *teller) listing {
+func saveListing(t *testing.T, into string, s *seeder) listing {
 	cursor, err := s.Cursor(t.Context(), "billing")
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func keepListing(t *testing.T, into string, s *teller) listing {
 }
 
 // loadTopic is the topic that is written to while a server is killed.
-const loaded = "load"
+const loadTopic = "load"
 
 // load appends concurrently and calls then once enough appends have been acknowledged. It returns the acknowledged
 // events.
@@ -137,7 +137,7 @@ func load(t *testing.T, c *client.Client, enough int, then func()) map[string]bo
 		callers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
 				key, id := fmt.Sprint(caller), fmt.Sprint(i)
-				_, err := c.Append(ctx, client.Append{Topic: loaded, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
+				_, err := c.Append(ctx, client.Append{Topic: loadTopic, Key: key, Events: []client.Event{{ID: id, Type: "Loaded", Data: []byte(id)}}})
 				mu.Lock()
 				if err == nil {
 					acknowledged[key+"/"+id] = true
@@ -157,7 +157,7 @@ func load(t *testing.T, c *client.Client, enough int, then func()) map[string]bo
 }
 
 // saveArchive writes a directory to a tar.gz file. Segments are mostly zeros and compress well.
-func keepFolder(t *testing.T, into, dir string) {
+func saveArchive(t *testing.T, into, dir string) {
 	f, err := os.Create(into + ".tar.gz")
 	if err != nil {
 		t.Fatal(err)

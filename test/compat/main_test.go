@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	todayVersion = "v0.0.0-today"
+	currentVersion = "v0.0.0-today"
 	// When the test binary is invoked as currentName, it runs the current gesta. As fastRetentionName, it also advances
 	// the retention clock so that events can be deleted immediately.
-	todayName = "gesta"
-	hastyName = "gesta-hasty"
+	currentName       = "gesta"
+	fastRetentionName = "gesta-hasty"
 )
 
 // TestMain runs the current gesta instead of the tests if the binary is invoked under one of those names.
 func TestMain(m *testing.M) {
-	world := cli.Process(todayVersion)
+	process := cli.Process(currentVersion)
 	switch strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") {
-	case hastyName:
+	case fastRetentionName:
 		now := time.Now()
-		ahead := &since{now.Add(5 * time.Minute), now}
-		world.Node = append(world.Node, node.WithRetention(func(o *retention.Options) { o.Clock = ahead }))
+		ahead := &offsetClock{now.Add(5 * time.Minute), now}
+		process.Node = append(process.Node, node.WithRetention(func(o *retention.Options) { o.Clock = ahead }))
 		fallthrough
-	case todayName:
-		os.Exit(cli.Main(os.Args[1:], world))
+	case currentName:
+		os.Exit(cli.Main(os.Args[1:], process))
 	}
 	// A command that runs in this process without --addr must fail instead of reaching a server of the developer.
 	if err := os.Setenv("GESTA_ADDR", "no address"); err != nil {
@@ -44,11 +44,11 @@ type program string
 
 func newProgram(t *testing.T, name, binary string) program {
 	p := program(filepath.Join(t.TempDir(), name))
-	p.become(t, binary)
+	p.switchTo(t, binary)
 	return p
 }
 
-func (p program) become(t *testing.T, binary string) {
+func (p program) switchTo(t *testing.T, binary string) {
 	t.Helper()
 	next := string(p) + ".next"
 	if err := errorsOf(os.Symlink(binary, next), os.Rename(next, string(p))); err != nil {
@@ -57,7 +57,7 @@ func (p program) become(t *testing.T, binary string) {
 }
 
 // testBinary returns the path of the test binary, which contains the current gesta.
-func today(t *testing.T) string {
+func testBinary(t *testing.T) string {
 	t.Helper()
 	path, err := os.Executable()
 	if err != nil {
@@ -67,4 +67,4 @@ func today(t *testing.T) string {
 }
 
 // current returns the path of a program that behaves as the current gesta.
-func current(t *testing.T) string { return string(newProgram(t, todayName, today(t))) }
+func current(t *testing.T) string { return string(newProgram(t, currentName, testBinary(t))) }

@@ -30,7 +30,7 @@ var pumps = []string{"pump-1", "pump-2", "pump-3"}
 const live = "live"
 
 // retentionLoad tracks the state of the beats topic.
-type beating struct {
+type retentionLoad struct {
 	shard uint32
 	live  atomic.Uint64 // latest acknowledged revision of the live stream
 	seen  atomic.Uint64 // number of events that a following reader has received
@@ -42,7 +42,7 @@ const (
 )
 
 // fill writes the events that are deleted later.
-func (b *beating) fill(t *testing.T, ctx context.Context, c *client.Client) {
+func (b *retentionLoad) fill(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
 	s, err := c.AddShard(ctx, 0)
 	must(t, err)
@@ -62,7 +62,7 @@ func (b *beating) fill(t *testing.T, ctx context.Context, c *client.Client) {
 }
 
 // beat appends an event to the live stream.
-func (b *beating) beat(ctx context.Context, c *client.Client) error {
+func (b *retentionLoad) beat(ctx context.Context, c *client.Client) error {
 	next := b.live.Load() + 1
 	r, err := c.Append(ctx, client.Append{Topic: beats, Key: live, Events: []client.Event{{ID: fmt.Sprint(next), Type: "Beat"}}})
 	if err != nil {
@@ -76,27 +76,27 @@ func (b *beating) beat(ctx context.Context, c *client.Client) error {
 }
 
 // checkDeletionRejected checks that every node rejects deletion while any node does not support it.
-func (b *beating) refused(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
+func (b *retentionLoad) checkDeletionRejected(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
 	t.Helper()
 	for _, n := range f.Nodes() {
-		c := reach(t, n)
+		c := dialOnly(t, n)
 		_, _, ruled := c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
 		_, deleted := c.DeleteStream(ctx, beats, pumps[0], false)
 		_, erased := c.Erase(ctx, beats, pumps[:1], client.EraseOptions{Now: true})
 		for _, err := range []error{ruled, deleted, erased} {
 			if client.CodeOf(err) != client.CodeUnsupported {
-				t.Errorf("%s was to remove events while another node could not follow it: %v", n.ID, err)
+				t.Errorf("%s did not reject deletion although another node does not support it: %v", n.ID, err)
 			}
 		}
 	}
 }
 
 // dialOnly returns a client that connects to one node and never to the others that it discovers.
-func reach(t *testing.T, n *localcluster.Node) *client.Client {
+func dialOnly(t *testing.T, n *localcluster.Node) *client.Client {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{n.GRPC}, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 		if addr != n.GRPC {
-			return nil, errors.New("another node is not asked")
+			return nil, errors.New("this client connects to one node only")
 		}
 		var d net.Dialer
 		return d.DialContext(ctx, "tcp", addr)
@@ -107,51 +107,51 @@ func reach(t *testing.T, n *localcluster.Node) *client.Client {
 }
 
 // remove deletes a stream and applies the retention policy while the load continues.
-func (b *beating) remove(t *testing.T, ctx context.Context, c *client.Client) {
+func (b *retentionLoad) remove(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
-	until(t, ctx, "a reader has all that is to go", func() bool { return b.seen.Load() > uint64(len(pumps))*pumped })
+	until(t, ctx, "a reader has received all events to be deleted", func() bool { return b.seen.Load() > uint64(len(pumps))*pumped })
 	e, err := c.DeleteStream(ctx, beats, pumps[0], false)
 	if err != nil || e.Revision != pumped+1 {
 		t.Fatalf("%s was deleted: %+v, %v", pumps[0], e, err)
 	}
 	r, err := c.Append(ctx, client.Append{Topic: beats, Key: pumps[0], Events: []client.Event{{ID: fmt.Sprint(pumped + 2), Type: "Beat"}}})
 	if err != nil || r.Streams[0].FirstRevision != pumped+2 {
-		t.Fatalf("%s went on behind its deletion: %+v, %v", pumps[0], r, err)
+		t.Fatalf("%s was appended to after its deletion: %+v, %v", pumps[0], r, err)
 	}
 	_, _, err = c.Apply(ctx, []client.Declarations{{Text: []byte(keepBeats)}}, client.Immediately())
 	must(t, err)
-	until(t, ctx, "events have gone", func() bool {
+	until(t, ctx, "events have been trimmed", func() bool {
 		topic, err := c.Topic(ctx, beats)
 		return err == nil && topic.Keep != nil && len(topic.Keep.Shards) == 1 && !topic.Keep.Shards[0].Trimmed.IsZero()
 	})
 }
 
 // until waits for a condition, and fails the test if ctx is done first.
-func until(t *testing.T, ctx context.Context, what string, holds func() bool) {
+func until(t *testing.T, ctx context.Context, what string, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for !holds() {
+	for !condition() {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatalf("it was waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
 // check verifies that all nodes have the same events, and that retention deleted neither too few nor too many.
-func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
+func (b *retentionLoad) check(t *testing.T, ctx context.Context, f *localcluster.Fleet) {
 	t.Helper()
 	var left [][]string
 	var clients []*client.Client
 	for _, n := range f.Nodes() {
-		clients = append(clients, reach(t, n))
+		clients = append(clients, dialOnly(t, n))
 	}
 	until(t, ctx, "all nodes have the same events", func() bool { // retention may delete more between two reads
 		left = nil
 		for _, c := range clients {
-			left = append(left, b.left(t, ctx, c))
+			left = append(left, b.remaining(t, ctx, c))
 		}
 		return left[0] != nil && slices.Equal(left[0], left[1]) && slices.Equal(left[0], left[2])
 	})
@@ -162,7 +162,7 @@ func (b *beating) check(t *testing.T, ctx context.Context, f *localcluster.Fleet
 
 // remaining lists the topic's events on one node, and checks that each stream is a suffix without gaps. It returns nil
 // if events were trimmed during the read.
-func (b *beating) left(t *testing.T, ctx context.Context, c *client.Client) (all []string) {
+func (b *retentionLoad) remaining(t *testing.T, ctx context.Context, c *client.Client) (all []string) {
 	t.Helper()
 	revisions, offset := map[string]uint64{}, uint64(0)
 	for e, err := range c.Read(ctx, client.TopicScope(beats), client.ReadOptions{}).All() {
