@@ -26,7 +26,8 @@ import (
 const chartDir = "helm/gesta"
 
 func TestMain(m *testing.M) {
-	slog.SetDefault(slog.New(slog.NewTextHandler(io.Discard, nil))) // Helm tells of a fail that it passes over while it lints
+	// While linting, Helm logs the template failures that it ignores.
+	slog.SetDefault(slog.New(slog.NewTextHandler(io.Discard, nil)))
 	os.Exit(m.Run())
 }
 
@@ -39,7 +40,7 @@ func loadChart(t *testing.T) *chart.Chart {
 	return c
 }
 
-// valuesOf reads a file of ci/, by its name without -values.yaml.
+// valuesOf reads ci/NAME-values.yaml.
 func valuesOf(t *testing.T, name string) map[string]any {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(chartDir, "ci", name+"-values.yaml"))
@@ -58,7 +59,7 @@ func parseValues(t *testing.T, text string) map[string]any {
 	return values
 }
 
-// every runs check with each file of ci/.
+// every runs check with each values file in ci/.
 func every(t *testing.T, check func(t *testing.T, values map[string]any)) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(chartDir, "ci", "*-values.yaml"))
@@ -71,7 +72,7 @@ func every(t *testing.T, check func(t *testing.T, values map[string]any)) {
 	}
 }
 
-// render gives the files that the chart makes of the values, for the release "orders" in the namespace "prod".
+// render renders the chart with the given values, for the release "orders" in the namespace "prod".
 func render(t *testing.T, values map[string]any) (map[string]string, error) {
 	t.Helper()
 	c := loadChart(t)
@@ -82,7 +83,7 @@ func render(t *testing.T, values map[string]any) (map[string]string, error) {
 	return engine.Engine{Strict: true}.RenderWithContext(t.Context(), c, all)
 }
 
-// objects are what the chart makes, by "Kind name".
+// objects holds the rendered objects, keyed by "Kind name".
 type objects map[string]runtime.Object
 
 func renderObjects(t *testing.T, values map[string]any) (objects, map[string]string) {
@@ -109,7 +110,7 @@ func renderObjects(t *testing.T, values map[string]any) (objects, map[string]str
 				t.Errorf("%s: %s %s is not in the release's namespace, or is there twice", name, is.Kind, is.Metadata.Name)
 			}
 			if is.Kind == "ServiceMonitor" {
-				continue // the operator's, which brings its own types
+				continue // a custom resource, whose types belong to its operator
 			}
 			object, _, err := strict.Decode([]byte(one), nil, nil)
 			if err != nil {
@@ -129,7 +130,7 @@ func documents(text string) []string {
 	})
 }
 
-// get finds an object of a kind that it must be.
+// get returns the named object, which must have type T.
 func get[T runtime.Object](t *testing.T, all objects, name string) T {
 	t.Helper()
 	object, ok := all[name].(T)
@@ -142,14 +143,14 @@ func get[T runtime.Object](t *testing.T, all objects, name string) T {
 func TestLint(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		for _, m := range lint.RunAll(chartDir, values, "prod").Messages {
-			if m.Severity > support.InfoSev { // what remains is that the chart has no icon
+			if m.Severity > support.InfoSev { // the only informational message is about the missing icon
 				t.Error(m)
 			}
 		}
 	})
 }
 
-// Everything that is rendered is what Kubernetes knows, to the last field.
+// TestRender checks that every rendered object decodes strictly into its Kubernetes type.
 func TestRender(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
@@ -159,7 +160,7 @@ func TestRender(t *testing.T) {
 	})
 }
 
-// What cannot work is refused, with the way out.
+// TestRefused checks that invalid values are rejected with a message that gives the remedy.
 func TestRefused(t *testing.T) {
 	for values, says := range map[string]string{
 		"{}":                                       "insecure=true",
@@ -175,7 +176,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Each value is described by the schema, and each of the schema's has its place in values.yaml.
+// TestSchemaIsComplete checks that the schema and values.yaml list the same values.
 func TestSchemaIsComplete(t *testing.T) {
 	c := loadChart(t)
 	var schema struct {

@@ -19,7 +19,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// manifest reads one of those that take the place of Chief of State's.
+// manifest reads one of the manifests that replace a Chief of State deployment.
 func manifest(t *testing.T, name string) (objects, string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("chief-of-state", name+".yaml"))
@@ -42,7 +42,7 @@ func manifest(t *testing.T, name string) (objects, string) {
 	return found, string(text)
 }
 
-// The pods keep their data, find each other, and serve where the original did.
+// TestChiefOfState checks that the pods persist their data, discover each other, and serve on Chief of State's ports.
 func TestChiefOfState(t *testing.T) {
 	for name, nodes := range map[string]int32{"one": 1, "three": 3} {
 		all, _ := manifest(t, name)
@@ -76,7 +76,7 @@ func TestChiefOfState(t *testing.T) {
 	}
 }
 
-// Besides what makes three of one, the manifests are the same.
+// TestChiefOfStateAlike checks that the one-node and three-node manifests differ only in their clustering settings.
 func TestChiefOfStateAlike(t *testing.T) {
 	_, one := manifest(t, "one")
 	_, three := manifest(t, "three")

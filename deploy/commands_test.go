@@ -12,7 +12,8 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// The commands of Helm on the page work as they are printed, one after the other, for a release gesta in the namespace prod.
+// TestDocumentedCommands checks that the documented Helm commands work in sequence, for a release named gesta in the
+// namespace prod.
 func TestDocumentedCommands(t *testing.T) {
 	page, err := os.ReadFile("../docs/operations/kubernetes.md")
 	if err != nil {
@@ -44,7 +45,7 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// A tag may be a number, as --set and a file make of digits.
+// TestTags checks that an image tag may be a number, since --set and YAML parse digits as one.
 func TestTags(t *testing.T) {
 	for tag, want := range map[string]string{"20261224": "20261224", "'1.10'": "1.10", "v2": "v2"} {
 		all, _ := renderObjects(t, parseValues(t, "insecure: true\nimage: {tag: "+tag+"}"))

@@ -25,7 +25,7 @@ func project(t *testing.T) *types.Project {
 	return p
 }
 
-// setting finds a setting of a service where it stands: as a flag, or in the environment.
+// setting returns a service's setting from its flags or its environment.
 func setting(s types.ServiceConfig, name string) string {
 	for _, word := range s.Command {
 		if value, found := strings.CutPrefix(word, "--"+name+"="); found {
@@ -38,7 +38,7 @@ func setting(s types.ServiceConfig, name string) string {
 	return ""
 }
 
-// Each node is told the same members, and is one of them under its own name.
+// TestComposeMembers checks that all nodes have the same member list and that each appears in it under its own name.
 func TestComposeMembers(t *testing.T) {
 	p := project(t)
 	if len(p.Services) != 3 {
@@ -60,7 +60,8 @@ func TestComposeMembers(t *testing.T) {
 	}
 }
 
-// No two nodes share a port of the machine, or a volume; nothing is published beyond the machine, since nothing is encrypted.
+// TestComposeApart checks that no two nodes share a host port or a volume. Ports must be published on loopback only,
+// because traffic is not encrypted.
 func TestComposeApart(t *testing.T) {
 	p := project(t)
 	ports, volumes := map[string]string{}, map[string]string{}
@@ -86,7 +87,7 @@ func TestComposeApart(t *testing.T) {
 	}
 }
 
-// Besides its name, its ports and its volume each node is as the others: no right it does not need, and time to drain.
+// TestComposeAlike checks that every node runs with minimal privileges and has enough time to drain.
 func TestComposeAlike(t *testing.T) {
 	for name, s := range project(t).Services {
 		if !s.ReadOnly || !slices.Equal(s.CapDrop, []string{"ALL"}) || !slices.Contains(s.SecurityOpt, "no-new-privileges:true") {

@@ -1,7 +1,8 @@
-// Package deploy holds the chart, the image's Dockerfile and the compose file against Helm, Kubernetes, compose and the product. It
-// has tests alone, in a module of their own: what they need to read those files is larger than the product.
+// Package deploy checks the Helm chart, the Dockerfile and the Compose file against Helm, Kubernetes, Compose and
+// Gesta. It contains only tests. They are in a separate module because their dependencies are larger than Gesta itself.
 //
-// They need neither Docker nor a Kubernetes cluster: the chart is linted and rendered by Helm's own code and decoded strictly into
-// Kubernetes' own types, the compose file is loaded by compose's, the Dockerfile is parsed by BuildKit's, and its build command is
-// run. Whether an image can be built and whether a cluster accepts the objects they cannot tell.
+// The tests need neither Docker nor a Kubernetes cluster. Helm's library lints and renders the chart, and the output is
+// decoded strictly into the Kubernetes API types. Compose's library loads the Compose file. BuildKit's parser reads the
+// Dockerfile, and its build command is run. The tests cannot show that an image builds or that a cluster accepts the
+// objects.
 package deploy

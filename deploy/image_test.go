@@ -19,14 +19,14 @@ import (
 
 const dockerfile = "docker/Dockerfile"
 
-// stages are those of the image: the one that builds, and the one that is, with what stands in the stage below it.
+// stages returns the build stage and the final stage, the latter merged with its base stage.
 func stages(t *testing.T) (build, image instructions.Stage) {
 	t.Helper()
 	all := allStages(t)
 	return all[0], above(all[1], all[len(all)-1])
 }
 
-// above is a stage that is made of another one.
+// above returns stage merged with its base stage, below.
 func above(below, stage instructions.Stage) instructions.Stage {
 	stage.BaseName, stage.Commands = below.BaseName, append(slices.Clone(below.Commands), stage.Commands...)
 	return stage
@@ -58,7 +58,7 @@ func allStages(t *testing.T) []instructions.Stage {
 	return all
 }
 
-// only finds the one instruction of a kind.
+// only returns the stage's single instruction of type T.
 func only[T instructions.Command](t *testing.T, s instructions.Stage) T {
 	t.Helper()
 	var found []T
@@ -73,7 +73,7 @@ func only[T instructions.Command](t *testing.T, s instructions.Stage) T {
 	return found[0]
 }
 
-// The image is the binary alone, run by nobody, with a folder to write to.
+// TestImage checks that the image contains only the binary, runs as a non-root user, and has a writable data directory.
 func TestImage(t *testing.T) {
 	build, image := stages(t)
 	if image.BaseName != "scratch" || !regexp.MustCompile(`^golang:[0-9.]+$`).MatchString(build.BaseName) {
@@ -97,7 +97,7 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// variables are those that a stage sets.
+// variables returns the environment variables that a stage sets.
 func variables(s instructions.Stage) map[string]string {
 	env := map[string]string{}
 	for _, c := range s.Commands {
@@ -110,8 +110,8 @@ func variables(s instructions.Stage) map[string]string {
 	return env
 }
 
-// Images that take the place of other products are the same, with another command, and only the original's ports are for others. The log of Chief
-// of State is as LOG_STYLE says.
+// TestImagesInThePlaceOfOthers checks that the compatibility images differ from the main image only in their command,
+// and expose only the original product's ports. The Chief of State image takes its log format from LOG_STYLE.
 func TestImagesInThePlaceOfOthers(t *testing.T) {
 	all := allStages(t)
 	folders := map[string]string{"chief-of-state": "/data", "goethe": "/var/lib/goethe/data", "bkes": "/data"}
@@ -131,7 +131,7 @@ func TestImagesInThePlaceOfOthers(t *testing.T) {
 	}
 }
 
-// The chart, compose and the image mean the same by a node.
+// TestSameUserAndPorts checks that the chart, the Compose file and the image agree on the user and the ports.
 func TestSameUserAndPorts(t *testing.T) {
 	_, image := stages(t)
 	all, _ := renderObjects(t, valuesOf(t, "insecure"))
@@ -148,7 +148,7 @@ func TestSameUserAndPorts(t *testing.T) {
 	}
 }
 
-// The build's command works, and makes a binary that needs nothing of a system.
+// TestBuildCommand checks that the Dockerfile's build command produces a static binary.
 func TestBuildCommand(t *testing.T) {
 	build, _ := stages(t)
 	var command string
@@ -181,7 +181,7 @@ func TestBuildCommand(t *testing.T) {
 	}
 }
 
-// What the binary is built from is sent to the build, and nothing else.
+// TestContext checks that the build context contains the binary's sources and nothing else.
 func TestContext(t *testing.T) {
 	file, err := os.Open(dockerfile + ".dockerignore")
 	if err != nil {

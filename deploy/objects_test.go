@@ -41,7 +41,8 @@ func environment(c core.Container) map[string]string {
 	return env
 }
 
-// The founders are called as their pods are, and found where the headless service publishes them.
+// TestMembersAreThePods checks that the initial members have their pods' names and the addresses that the headless
+// service publishes.
 func TestMembersAreThePods(t *testing.T) {
 	all, _ := renderObjects(t, valuesOf(t, "tls"))
 	set, container := node(t, all)
@@ -59,7 +60,7 @@ func TestMembersAreThePods(t *testing.T) {
 		"GESTA_NODE_ID":         "{metadata.name}",
 		"GESTA_PEER_ADVERTISE":  "$(GESTA_NODE_ID)." + domain + ":7090",
 		"GESTA_INITIAL_MEMBERS": strings.Join(members, ","),
-		"GESTA_DISCOVER":        "", // who founds does not join
+		"GESTA_DISCOVER":        "", // initial members do not join
 		"GESTA_TLS_CERT":        "/etc/gesta-tls/tls.crt",
 		"GESTA_TLS_PEER_CA":     "/etc/gesta-tls/ca.crt",
 	} {
@@ -75,7 +76,8 @@ func TestMembersAreThePods(t *testing.T) {
 	}
 }
 
-// Whoever names no Secret for it gets the pods of before, so that an upgrade restarts none; also with values that know nothing of it.
+// TestAdminToken checks that the pod spec is unchanged unless an admin token Secret is named, so that an upgrade
+// restarts no pod. This also applies to values that predate the setting.
 func TestAdminToken(t *testing.T) {
 	values := valuesOf(t, "tls")
 	all, _ := renderObjects(t, values)
@@ -100,7 +102,8 @@ func TestAdminToken(t *testing.T) {
 	}
 }
 
-// Who comes later is named, too, as a node must be; fewer pods are no reason to forget those that are still members.
+// TestEveryPodIsNamed checks that pods added later also get a node ID, and that scaling down does not drop pods that
+// are still members.
 func TestEveryPodIsNamed(t *testing.T) {
 	for replicas, want := range map[int]int{1: 3, 3: 3, 5: 5} {
 		values := valuesOf(t, "insecure")
@@ -113,7 +116,7 @@ func TestEveryPodIsNamed(t *testing.T) {
 	}
 }
 
-// Who joins does not found, and another number of pods restarts nobody.
+// TestLaterPodsJoin checks that additional pods join instead of bootstrapping, and that scaling restarts no pod.
 func TestLaterPodsJoin(t *testing.T) {
 	more := valuesOf(t, "insecure")
 	more["discovery"] = "srv"
@@ -147,7 +150,7 @@ func TestDiscovery(t *testing.T) {
 	}
 }
 
-// The role gives what discovery needs, to who needs it, and nothing more.
+// TestRole checks that the role grants only the permissions that discovery needs, and only to the nodes.
 func TestRole(t *testing.T) {
 	all, _ := renderObjects(t, valuesOf(t, "everything"))
 	role, binding := get[*rbac.Role](t, all, "Role "+name), get[*rbac.RoleBinding](t, all, "RoleBinding "+name)
@@ -160,7 +163,7 @@ func TestRole(t *testing.T) {
 	}
 }
 
-// Everything that chooses pods chooses the set's, and no other.
+// TestSelectors checks that every selector matches the StatefulSet's pods and no others.
 func TestSelectors(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
@@ -190,7 +193,7 @@ func TestSelectors(t *testing.T) {
 	})
 }
 
-// Ports that are named exist.
+// TestPorts checks that every port referenced by name exists.
 func TestPorts(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
@@ -225,7 +228,7 @@ func TestPorts(t *testing.T) {
 	})
 }
 
-// A pod is killed only after it has left the services, drained, and had time to close.
+// TestTimeToStop checks that the grace period allows a pod to leave its services, drain and shut down.
 func TestTimeToStop(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
@@ -253,7 +256,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// What the restricted Pod Security Standard asks for, and a root file system that is read-only.
+// TestRestricted checks that pods meet the restricted Pod Security Standard and have a read-only root file system.
 func TestRestricted(t *testing.T) {
 	every(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
@@ -286,7 +289,7 @@ func TestDisruption(t *testing.T) {
 	}
 }
 
-// Strangers reach no port, and clients not the nodes' own.
+// TestNetworkPolicy checks that only the allowed clients can connect, and that they cannot reach the peer port.
 func TestNetworkPolicy(t *testing.T) {
 	all, _ := renderObjects(t, valuesOf(t, "everything"))
 	p := get[*networking.NetworkPolicy](t, all, "NetworkPolicy "+name)
@@ -302,7 +305,7 @@ func TestNetworkPolicy(t *testing.T) {
 	}
 }
 
-// The settings' file is what was given, as YAML that the server reads.
+// TestSettingsFile checks that the configuration file contains the given settings as valid YAML.
 func TestSettingsFile(t *testing.T) {
 	all, _ := renderObjects(t, valuesOf(t, "everything"))
 	var file map[string]map[string]any
@@ -361,7 +364,7 @@ func TestServiceMonitor(t *testing.T) {
 	}
 }
 
-// What is told after an installation names what exists.
+// TestNotes checks that the post-install notes refer to objects that exist.
 func TestNotes(t *testing.T) {
 	_, files := renderObjects(t, valuesOf(t, "insecure"))
 	notes := files["gesta/templates/NOTES.txt"]
@@ -377,7 +380,8 @@ func TestNotes(t *testing.T) {
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// A cluster that is to begin closed has the setting in its file, and whoever installs it is told how to come in.
+// TestBeginClosed checks that initial_access: closed reaches the configuration file, and that the notes explain how to
+// get a token.
 func TestBeginClosed(t *testing.T) {
 	all, files := renderObjects(t, parseValues(t, "tls: {secretName: a}\nsettings: {initial_access: closed}"))
 	if text := get[*core.ConfigMap](t, all, "ConfigMap "+name).Data["gesta.yaml"]; !strings.Contains(text, "initial_access: closed") {
@@ -392,7 +396,8 @@ func TestBeginClosed(t *testing.T) {
 	}
 }
 
-// On the way from plain text to TLS, pods have certificates and take both: nothing in the environment speaks against the file.
+// TestReachTLS checks the migration from plaintext to TLS: pods have certificates and accept both, and no environment
+// variable overrides the configuration file.
 func TestReachTLS(t *testing.T) {
 	all, _ := renderObjects(t, parseValues(t, "insecure: true\ntls: {secretName: a}\nsettings: {insecure: true, tls: {mode: prefer}}"))
 	_, c := node(t, all)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Every setting that is used here is one that the product has.
+// TestSettingsExist checks that Gesta has every setting that the deployment files use.
 func TestSettingsExist(t *testing.T) {
 	known := map[string]bool{}
 	for page, pattern := range map[string]string{
@@ -49,10 +49,10 @@ func TestSettingsExist(t *testing.T) {
 	}
 }
 
-// others look like settings of the server, and are not.
+// others lists names that look like server settings but are not.
 var others = map[string]bool{
-	"GESTA_VERSION": true,               // of the compose file
-	"platform":      true, "from": true, // of the Dockerfile
+	"GESTA_VERSION": true,               // Compose variable
+	"platform":      true, "from": true, // Dockerfile flags
 	"chown": true, "chmod": true, "interval": true, "timeout": true, "start-period": true, "retries": true,
-	"addr": true, "tls-ca": true, // of the client's commands
+	"addr": true, "tls-ca": true, // client flags
 }

@@ -1,3 +1,3 @@
-// Package openapi holds the description of the HTTP API, and what a node answers, against a validator that others use. It has tests alone, in
-// a module of their own, as the validator is no part of the product.
+// Package openapi checks the OpenAPI document and a node's responses with a third-party validator. It contains only
+// tests. They are in a separate module so that Gesta does not depend on the validator.
 package openapi

@@ -15,7 +15,7 @@ import (
 	validator "github.com/pb33f/libopenapi-validator"
 )
 
-// serve builds the product, starts a node with an empty folder, and gives the address of its HTTP API.
+// serve builds Gesta, starts a node on an empty data directory, and returns the address of its HTTP API.
 func serve(t *testing.T) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "gesta")
@@ -48,7 +48,7 @@ func serve(t *testing.T) string {
 	return ""
 }
 
-// The description of the HTTP API that a node serves is valid for the tools of others, and so are the node's answers by it.
+// TestOpenAPI checks that a node's OpenAPI document is valid and that its responses conform to it.
 func TestOpenAPI(t *testing.T) {
 	at := serve(t)
 	client := &http.Client{Timeout: time.Minute}
@@ -107,7 +107,7 @@ func TestOpenAPI(t *testing.T) {
 	}
 }
 
-// uniqueOperations looks for names that two calls have, of which generators would make one.
+// uniqueOperations checks that operation IDs are unique, as code generators require.
 func uniqueOperations(t *testing.T, text []byte) {
 	t.Helper()
 	var document struct {
@@ -120,7 +120,7 @@ func uniqueOperations(t *testing.T, text []byte) {
 	for path, item := range document.Paths {
 		for method, raw := range item {
 			var operation struct{ OperationID string }
-			if json.Unmarshal(raw, &operation) != nil || operation.OperationID == "" { // the parameters that all have
+			if json.Unmarshal(raw, &operation) != nil || operation.OperationID == "" { // path-level parameters
 				continue
 			}
 			if other := called[operation.OperationID]; other != "" {

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// archive packs a platform's binary with what the pages' folder has: as a zip for Windows, and a tar.gz for the others.
+// archive packs a platform's binary with the contents of r.pages, as a zip file for Windows and a tar.gz file
+// otherwise.
 func (r *release) archive(p platform) error {
 	folder := fmt.Sprintf("gesta-%s-%s-%s/", r.version, p.os, p.arch)
 	pack, suffix := tarred, ".tar.gz"
@@ -41,7 +42,7 @@ func (r *release) archive(p platform) error {
 	return errors.Join(err, f.Close())
 }
 
-// adder puts a file into an archive under a name.
+// adder adds a file to an archive under the given name.
 type adder func(name, file string, mode fs.FileMode) error
 
 func tarred(to io.Writer, at time.Time, files func(adder) error) error {
@@ -86,7 +87,7 @@ func zipped(to io.Writer, at time.Time, files func(adder) error) error {
 	return errors.Join(err, archive.Close())
 }
 
-// checksums ends the release.
+// checksums writes the checksums of all release files. It is the last step of a release.
 func (r *release) checksums() error {
 	var lines strings.Builder
 	for _, name := range r.names {

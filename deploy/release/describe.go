@@ -10,10 +10,10 @@ import (
 	"slices"
 )
 
-// manual is where the pages are, so that man finds them if it is given the folder above.
+// manual is the directory of the man pages, laid out so that its parent can be added to MANPATH.
 const manual = "man/man1"
 
-// describe builds the binaries, and what is told about them: the manual, completions, licences and parts.
+// describe builds the binaries and generates the man pages, shell completions, license texts and bill of materials.
 func (r *release) describe(all []platform) error {
 	for _, p := range all {
 		if err := r.build(p, r.file("-"+p.os+"-"+p.arch+p.exe())); err != nil {
@@ -44,7 +44,7 @@ func (r *release) build(p platform, to string) error {
 	return cmd.Run()
 }
 
-// write has the binary of this machine write its manual and completions.
+// write runs the binary for the host platform to generate the man pages and shell completions.
 func (r *release) write(all []platform) error {
 	here := platform{runtime.GOOS, runtime.GOARCH}
 	program := r.binary(here)
@@ -61,7 +61,7 @@ func (r *release) write(all []platform) error {
 		return err
 	}
 	return errors.Join(r.complete(program, "bash", "gesta", "", ""), r.complete(program, "fish", "gesta.fish", "", ""),
-		// zsh reads the file at the first completion, and takes it for the function that completes.
+		// zsh loads the file on the first completion and runs it as the completion function.
 		r.complete(program, "zsh", "_gesta", "#compdef gesta\n", "_bash_complete -o default -F _gesta\n"))
 }
 

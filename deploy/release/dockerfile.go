@@ -12,13 +12,13 @@ import (
 	"github.com/moby/buildkit/frontend/dockerfile/shell"
 )
 
-// stage is what the Dockerfile's last stage comes to: what is in the image, and how it runs.
+// stage describes the Dockerfile's final stage: the files in the image and its runtime configuration.
 type stage struct {
 	copies []copied
 	config v1.Config
 }
 
-// copied is a COPY from the stage that builds.
+// copied is a COPY instruction from the build stage.
 type copied struct {
 	from, to    string
 	mode        int64
@@ -48,7 +48,7 @@ func readStage(file, version string) (*stage, error) {
 	return s, s.add(all, len(all)-1, words)
 }
 
-// add follows a stage after the one that it is made of.
+// add applies the instructions of stage i, after those of its base stage.
 func (s *stage) add(all []instructions.Stage, i int, words instructions.SingleWordExpander) error {
 	if below, ok := instructions.HasStage(all, all[i].BaseName); ok {
 		if err := s.add(all, below, words); err != nil {

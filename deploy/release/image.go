@@ -27,7 +27,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// image is the one that the Dockerfile describes, for one kind of processor.
+// image builds the image that the Dockerfile describes, for one architecture.
 func (r *release) image(p platform) (v1.Image, error) {
 	stage, err := readStage(filepath.Join(r.root, "deploy/docker/Dockerfile"), r.version)
 	if err != nil {
@@ -53,7 +53,7 @@ func (r *release) image(p platform) (v1.Image, error) {
 	return mutate.ConfigFile(img, file)
 }
 
-// layer has what one COPY of the Dockerfile brings.
+// layer returns the image layer for one COPY instruction.
 func (r *release) layer(p platform, c copied) (v1.Layer, error) {
 	var b bytes.Buffer
 	archive := tar.NewWriter(&b)
@@ -86,7 +86,7 @@ func (r *release) layer(p platform, c copied) (v1.Layer, error) {
 	return tarball.LayerFromOpener(open, tarball.WithCompressedCaching, tarball.WithMediaType(types.OCILayer))
 }
 
-// authorities are those that Mozilla trusts without conditions.
+// authorities returns the root certificates that Mozilla trusts without constraints, in PEM format.
 func authorities() []byte {
 	var b bytes.Buffer
 	for root := range bundle.Roots() {
@@ -101,7 +101,7 @@ var noTag = regexp.MustCompile(`[^A-Za-z0-9_.-]`)
 
 func (r *release) tag() string { return noTag.ReplaceAllString(r.version, "_") }
 
-// saveImage writes the image as OCI lays it out, with the list that older versions of Docker look for.
+// saveImage writes the image in the OCI layout, with the manifest that older versions of Docker require.
 func (r *release) saveImage(p platform) error {
 	img, err := r.image(p)
 	if err != nil {
@@ -166,7 +166,8 @@ func (r *release) dockerList(img v1.Image) ([]byte, error) {
 	return json.Marshal([]tarball.Descriptor{{Config: blob(m.Config.Digest), RepoTags: []string{"gesta:" + r.tag()}, Layers: layers}})
 }
 
-// push puts the images of all platforms into a registry's repository, under one tag. Who may is as for `docker push`.
+// push uploads the images of all platforms to a repository under one tag. It uses the same credentials as `docker
+// push`.
 func (r *release) push(repository string, all []platform) error {
 	to, err := name.ParseReference(repository + ":" + r.tag())
 	if err != nil {
@@ -187,7 +188,7 @@ func (r *release) push(repository string, all []platform) error {
 	return remote.WriteIndex(to, index, remote.WithAuthFromKeychain(authn.DefaultKeychain))
 }
 
-// owner reads what --chown says; without it all is root's.
+// owner parses the value of --chown. The default is root.
 func owner(text string) (user, group int, err error) {
 	if text == "" {
 		return 0, 0, nil

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// needs skips a test where a program is missing. In continuous integration it fails: tools/servers has installed it.
+// needs skips the test if a program is missing. In CI it fails instead, because tools/servers installs the programs.
 func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	why := ""
@@ -38,8 +38,8 @@ func needs(t *testing.T, programs ...string) {
 	}
 }
 
-// onACopy runs a script as root on a copy of this machine that is gone afterwards, with a network and processes of its own. The file is there
-// as /mnt/NAME.
+// onACopy runs a script as root on a throwaway copy of this machine, with its own network and process namespaces. The
+// named file is available as /mnt/NAME.
 func onACopy(t *testing.T, name, script string) string {
 	t.Helper()
 	needs(t, "unshare", "ip", "mount", "chroot")
@@ -64,7 +64,7 @@ exec chroot "$1/root" /bin/bash -euc "$3"`
 	return string(out)
 }
 
-// serves starts the node as its unit does, uses it, and ends it: what systemd does, without systemd.
+// serves is a script that starts the node with the systemd unit's command, uses it and stops it, without systemd.
 const serves = `
 start=$(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/gesta.service)
 install -d -o nobody /var/lib/gesta
@@ -76,7 +76,7 @@ kill $!
 wait $!
 `
 
-// What every way to install brings.
+// pagesAndCompletions is a script that checks the files that every installation method provides.
 const pagesAndCompletions = `
 test "$(command -v gesta)" = /usr/bin/gesta
 man gesta-append | grep -q 'gesta append'
@@ -108,7 +108,7 @@ test -e /var/lib/gesta/node.yaml
 
 func TestRPMPackage(t *testing.T) {
 	needs(t, "rpm", "man")
-	install := `rpm --dbpath /tmp/rpm --nodeps` // the copy is of no machine that rpm has installed, so it has nothing that rpm knows
+	install := `rpm --dbpath /tmp/rpm --nodeps` // The host was not installed with rpm, so its RPM database is empty.
 	if _, err := os.Stat("/etc/debian_version"); err == nil {
 		install += " --force-debian"
 	}
@@ -141,7 +141,7 @@ wait $!
 	served(t, out)
 }
 
-// The image is unpacked and run as a container is, as far as that goes without an engine.
+// TestImage unpacks the image and runs it as much like a container as is possible without a container engine.
 func TestImage(t *testing.T) {
 	img := loaded(t, file(t, "-image-"+here.arch+".tar"))
 	if err := validate.Image(img); err != nil {

@@ -1,10 +1,11 @@
-// Command release makes what people install Gesta from: for each platform the binary and an archive with the manual and completions, for
-// Linux packages and images besides, and for all of them checksums, the licences of what is inside, and a list of its parts.
+// Command release builds the release artifacts. Each platform gets a binary and an archive with man pages and shell
+// completions, and Linux also gets packages and container images. The release includes checksums, third-party licenses
+// and a software bill of materials.
 //
-//	go run . -to FOLDER -version VERSION PLATFORM...
+//	go run . -to DIR -version VERSION PLATFORM...
 //
-// It needs Go and nothing else: no Docker, dpkg or rpm. The same commit gives the same files. What they contain is built by the go command as
-// `make build` does; how a container runs is read from the Dockerfile.
+// It requires only Go, not Docker, dpkg or rpm. The output is reproducible for a given commit. Binaries are built as by
+// `make build`, and the image configuration is read from the Dockerfile.
 package main
 
 import (
@@ -19,18 +20,18 @@ import (
 	"time"
 )
 
-// release is one version of Gesta on its way into files.
+// release holds the state of one release build.
 type release struct {
-	root    string    // Gesta's source
-	to      string    // where files go
-	version string    // as git describes the commit
-	ldflags string    // for the linker
-	at      time.Time // that of every file inside
-	pages   string    // a folder with the manual, completions and licences
-	names   []string  // the files that were made
+	root    string    // Gesta's source directory
+	to      string    // output directory
+	version string    // output of git describe
+	ldflags string    // linker flags
+	at      time.Time // modification time of every packaged file
+	pages   string    // directory with man pages, completions and licenses
+	names   []string  // files created so far
 }
 
-// platform is an operating system and a kind of processor, as Go names them.
+// platform is a GOOS and GOARCH pair.
 type platform struct{ os, arch string }
 
 func main() {
@@ -83,7 +84,7 @@ func (r *release) make(names []string, repository string) (err error) {
 	return r.checksums()
 }
 
-// offer makes what one platform installs.
+// offer builds the installable artifacts for one platform.
 func (r *release) offer(p platform) error {
 	if err := r.archive(p); err != nil || p.os != "linux" {
 		return err
@@ -96,18 +97,19 @@ func (r *release) offer(p platform) error {
 	return r.saveImage(p)
 }
 
-// commitTime is when the commit was made, unless SOURCE_DATE_EPOCH says another time.
+// commitTime returns SOURCE_DATE_EPOCH if it is set, and the commit time otherwise.
 func (r *release) commitTime() (time.Time, error) {
 	text := os.Getenv("SOURCE_DATE_EPOCH")
 	if text == "" {
-		out, _ := exec.Command("git", "-C", r.root, "show", "-s", "--format=%ct", "HEAD").Output() // there may be no clone
+		// The source may not be a Git checkout.
+		out, _ := exec.Command("git", "-C", r.root, "show", "-s", "--format=%ct", "HEAD").Output()
 		text = cmp.Or(strings.TrimSpace(string(out)), "0")
 	}
 	seconds, err := strconv.ParseInt(text, 10, 64)
 	return time.Unix(seconds, 0).UTC(), err
 }
 
-// file is the path of a file of this release, which is noted.
+// file registers a release file and returns its path.
 func (r *release) file(suffix string) string {
 	name := "gesta-" + r.version + suffix
 	r.names = append(r.names, name)

@@ -19,7 +19,7 @@ import (
 //go:embed files
 var own embed.FS
 
-// pack makes the package of a distribution: deb or rpm.
+// pack builds a distribution package. The kind is "deb" or "rpm".
 func (r *release) pack(p platform, kind string) error {
 	work, err := os.MkdirTemp("", "gesta-package-")
 	if err != nil {
@@ -58,7 +58,8 @@ func (r *release) pack(p platform, kind string) error {
 
 var released = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+)(?:-(.+))?$`)
 
-// packageVersion is a version by which packages are put in order: v1.2.0-rc1 comes before v1.2.0, and what is no release before all.
+// packageVersion converts a version so that package managers order it correctly: v1.2.0-rc1 sorts before v1.2.0, and an
+// untagged build before every release.
 func packageVersion(version string) string {
 	mended := func(s string) string { return strings.ReplaceAll(s, "-", ".") }
 	switch parts := released.FindStringSubmatch(version); {
@@ -73,7 +74,7 @@ func packageVersion(version string) string {
 	}
 }
 
-// contents are the files of a package, made in the folder work where they are not there yet.
+// contents returns the files of a package. Generated files are written to the directory work.
 func (r *release) contents(p platform, kind, work string) (files.Contents, error) {
 	names, err := own.ReadDir("files")
 	if err != nil {
@@ -117,7 +118,7 @@ func place(from, to string, mode os.FileMode) *files.Content {
 	return &files.Content{Source: from, Destination: to, FileInfo: &files.ContentFileInfo{Mode: mode, Owner: "root", Group: "root"}}
 }
 
-// manualPages compresses the pages, as distributions have them.
+// manualPages compresses the man pages, as distributions expect.
 func (r *release) manualPages(work string) (files.Contents, error) {
 	names, err := os.ReadDir(filepath.Join(r.pages, manual))
 	var all files.Contents

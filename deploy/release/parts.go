@@ -23,8 +23,8 @@ import (
 // part is a module that is linked into the binaries.
 type part struct {
 	Path, Version, Sum string
-	Dir                string // its source
-	licence            []byte // the texts that go with it
+	Dir                string // source directory
+	licence            []byte // license texts
 	ids                []string
 }
 
@@ -33,7 +33,7 @@ var (
 	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents)`)
 )
 
-// parts are the modules of all binaries, as the go command noted them there, and Go itself.
+// parts returns the modules listed in the build information of all binaries, and Go itself.
 func (r *release) parts(all []platform) ([]part, error) {
 	needed := map[string]bool{}
 	var golang string
@@ -76,7 +76,7 @@ func (r *release) parts(all []platform) ([]part, error) {
 	return parts, err
 }
 
-// used is the module that stands in for another, if one does.
+// used returns the replacement of m if there is one, and m otherwise.
 func used(m *debug.Module) *debug.Module {
 	if m.Replace != nil {
 		return m.Replace
@@ -113,7 +113,7 @@ func (p *part) readLicence() error {
 	return nil
 }
 
-// licences writes what the authors of the parts want to go with them.
+// licences writes the license texts of all third-party modules.
 func (r *release) licences(parts []part) error {
 	var b bytes.Buffer
 	b.WriteString("Gesta is licensed under the Apache License 2.0. It includes the following third-party software, each under its own license:\n\n")
@@ -132,7 +132,7 @@ func (p *part) name() string {
 	return p.Path
 }
 
-// list writes the parts as CycloneDX has them.
+// list writes the bill of materials in CycloneDX format.
 func (r *release) list(parts []part) error {
 	bom := cyclonedx.NewBOM()
 	bom.Metadata = &cyclonedx.Metadata{

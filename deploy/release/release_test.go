@@ -21,7 +21,7 @@ const testVersion = "v0.9.0-rc1"
 
 var here = platform{runtime.GOOS, runtime.GOARCH}
 
-var folder string // of the release that all tests install
+var folder string // directory of the release that all tests install
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// made is the release for this machine, which is made once.
+// made builds the release for the host platform, once.
 var made = sync.OnceValues(func() (*release, error) {
 	var err error
 	if folder, err = os.MkdirTemp("", "gesta-release-test-"); err != nil {
@@ -41,7 +41,7 @@ var made = sync.OnceValues(func() (*release, error) {
 	return r, r.make([]string{here.os + "/" + here.arch}, "")
 })
 
-// file finds a file of the release.
+// file returns the path of a release file.
 func file(t *testing.T, suffix string) string {
 	t.Helper()
 	r, err := made()
@@ -55,7 +55,7 @@ func file(t *testing.T, suffix string) string {
 	return name
 }
 
-// Packages are put in order by their versions.
+// TestPackageVersion checks the conversion of Git versions to package versions.
 func TestPackageVersion(t *testing.T) {
 	for version, want := range map[string]string{
 		"v1.2.0": "1.2.0", "v1.2.0-rc1": "1.2.0~rc1", "v1.2.0-rc-1": "1.2.0~rc.1", "v1.2.0-7-gabc1234": "1.2.0+7.gabc1234",
@@ -67,7 +67,7 @@ func TestPackageVersion(t *testing.T) {
 	}
 }
 
-// A registry has one image for all processors; each is given its own.
+// TestPush checks that one tag serves the right image for each architecture.
 func TestPush(t *testing.T) {
 	server := httptest.NewServer(registry.New())
 	defer server.Close()
@@ -101,7 +101,7 @@ func TestPush(t *testing.T) {
 	}
 }
 
-// The list of parts names what the binary is made of, each with a licence.
+// TestParts checks that the bill of materials lists the binary's modules, each with a license.
 func TestParts(t *testing.T) {
 	f, err := os.Open(file(t, ".cdx.json"))
 	if err != nil {
@@ -126,7 +126,7 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// What is downloaded can be compared with the checksums; all of the release is there.
+// TestChecksums checks that every release file has a correct checksum.
 func TestChecksums(t *testing.T) {
 	r, err := made()
 	if err != nil {
@@ -147,7 +147,7 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
-// What nobody may pass on is in no release.
+// TestUnknownLicence checks that a module with a missing or unknown license fails the release.
 func TestUnknownLicence(t *testing.T) {
 	p := part{Path: "example.com/x", Dir: t.TempDir()}
 	if err := p.readLicence(); err == nil || !strings.Contains(err.Error(), "example.com/x") {

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// windows runs programs under Wine, in a Windows of the test's own.
+// windows runs programs under Wine, in a prefix created for the test.
 type windows struct {
 	t       *testing.T
 	dir     string
@@ -25,7 +25,8 @@ func startWindows(t *testing.T) *windows {
 	t.Helper()
 	needs(t, "wine", "wineserver", "x86_64-w64-mingw32-gcc")
 	w := &windows{t: t, dir: t.TempDir()}
-	t.Cleanup(func() { _ = w.command("wineserver", "--kill", "--wait").Run() }) // those of this Windows alone
+	// Stop the processes of this prefix only.
+	t.Cleanup(func() { _ = w.command("wineserver", "--kill", "--wait").Run() })
 	w.run(w.command("wine", "wineboot", "--init"))
 	library := filepath.Join(w.dir, "windows/drive_c/windows/system32/bcryptprimitives.dll")
 	if _, err := os.Stat(library); err != nil {
@@ -79,7 +80,7 @@ func (w *windows) install(archive string) {
 	}
 }
 
-// serve starts a node, and gives its address when it serves.
+// serve starts a node and returns its address once it is ready.
 func (w *windows) serve() (node *exec.Cmd, addr string) {
 	w.t.Helper()
 	node = w.command("wine", w.program, "serve", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--log-format", "json")
@@ -104,7 +105,7 @@ func (w *windows) serve() (node *exec.Cmd, addr string) {
 	return nil, ""
 }
 
-// On Windows a node serves, and has what it was given when it is killed and starts again.
+// TestWindows checks that a node runs on Windows and keeps its data when it is killed and restarted.
 func TestWindows(t *testing.T) {
 	w := startWindows(t)
 	r := &release{root: "../..", to: t.TempDir(), version: testVersion, ldflags: "-s -w", pages: t.TempDir()}

@@ -1,4 +1,4 @@
-// Command etcdserver is etcd, as its module builds it, so that it is measured in a pinned version.
+// Command etcdserver runs etcd, built from its Go module so that the benchmarked version is pinned.
 package main
 
 import (

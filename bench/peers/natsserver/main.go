@@ -1,5 +1,5 @@
-// Command natsserver is nats-server, as its module builds it, so that it is measured in a pinned version. It takes a
-// configuration file.
+// Command natsserver runs nats-server, built from its Go module so that the benchmarked version is pinned. Its argument
+// is a configuration file.
 package main
 
 import (

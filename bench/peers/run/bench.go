@@ -16,18 +16,18 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// bench is an execution under way.
+// bench is the state of a benchmark run.
 type bench struct {
 	config
 	figures report.Figures
-	data    string // the folder for data, removed at the end
+	data    string // data directory, removed at the end
 	round   int
 	kinds   []peer.Kind
 	version string
-	failed  error // of Gesta; what was measured besides is written all the same
+	failed  error // Gesta's failures; the other results are still written
 }
 
-// parts are what can be measured by itself, in the order in which it is.
+// parts returns the parts that can be run independently, in execution order.
 func parts() []part {
 	return []part{
 		{single, (*bench).single}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entity},
@@ -38,7 +38,7 @@ func parts() []part {
 	}
 }
 
-// single is the part that fills the first tables: one node, and the others beside it.
+// single is the part that compares one Gesta node with its peers.
 const single = "single"
 
 type part struct {
@@ -94,7 +94,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	return err
 }
 
-// single measures a node alone, in rounds.
+// single measures a single node over several rounds.
 func (b *bench) single(ctx context.Context) error {
 	old := b.figures
 	b.figures = report.Figures{Sections: old.Sections}
@@ -126,7 +126,7 @@ func (b *bench) allRounds(ctx context.Context) error {
 	return b.step(ctx, "stream loads", b.loads)
 }
 
-// once is a round: the works of the same kind side by side, with probes of the disk between them.
+// once runs one round. Comparable workloads run back to back, with disk probes between them.
 func (b *bench) once(ctx context.Context) error {
 	for _, s := range []struct {
 		name string
@@ -143,7 +143,8 @@ func (b *bench) once(ctx context.Context) error {
 	return nil
 }
 
-// step does one thing. What fails is noted on the page and fails the execution at its end; only being stopped ends it at once.
+// step runs one measurement. A failure is noted on the page and fails the run at the end. Only cancellation stops the
+// run immediately.
 func (b *bench) step(ctx context.Context, name string, work func(context.Context) error) error {
 	err := work(ctx)
 	if ctx.Err() != nil {
@@ -185,7 +186,7 @@ func (b *bench) say(system, work, text string) {
 	fmt.Fprintf(os.Stderr, "round %d/%d  %-17s %-18s %s\n", min(b.round, b.rounds), b.rounds, system, work, text)
 }
 
-// skip notes once that something cannot be measured here.
+// skip records, once, that a measurement is not possible on this machine.
 func (b *bench) skip(what string, err error) {
 	note := what + ": " + err.Error()
 	for _, known := range b.figures.Skipped {
@@ -197,7 +198,7 @@ func (b *bench) skip(what string, err error) {
 	b.say(what, "skipped", err.Error())
 }
 
-// fresh is an empty folder for one server; done removes it.
+// fresh creates an empty directory for one server. Calling done removes it.
 func (b *bench) fresh() (dir string, done func(), err error) {
 	if dir, err = os.MkdirTemp(b.data, "server-"); err != nil {
 		return "", nil, err

@@ -17,7 +17,7 @@ import (
 
 const captureRounds = 5
 
-// capture measures how the rows of a PostgreSQL database come in.
+// capture measures CDC from PostgreSQL.
 func (b *bench) capture(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d rounds", b.captured, captureRounds)
 	return b.section(ctx, report.Capture, settings, func(ctx context.Context, s *section) error {
@@ -54,16 +54,16 @@ func (b *bench) capture(ctx context.Context) error {
 	})
 }
 
-// capturing is the work with one database.
+// capturing is the state of a CDC benchmark against one database.
 type capturing struct {
 	*section
 	server   *gesta.Server
 	db       *peer.Items
 	dir      string
-	debezium *peer.Debezium // nil: it is not measured
+	debezium *peer.Debezium // nil if Debezium is not measured
 }
 
-// round reads a table and then its changes, by Gesta and by Debezium in turn.
+// round measures the initial snapshot and the change stream of a table, for Gesta and Debezium in turn.
 func (c *capturing) round(ctx context.Context, round int) error {
 	table := fmt.Sprintf("items_%d", round)
 	if err := c.db.Table(ctx, table); err != nil {
@@ -113,7 +113,7 @@ func (c *capturing) round(ctx context.Context, round int) error {
 	return err
 }
 
-// inTurn does two things, each first in every other round.
+// inTurn runs two functions, alternating their order between rounds.
 func inTurn(round int, both []func() error) error {
 	if round%2 == 1 {
 		slices.Reverse(both)
@@ -137,7 +137,7 @@ func (c *capturing) drain(ctx context.Context, round int, what, table, state str
 	return err
 }
 
-// source declares one and waits until the table has been read.
+// source creates a source and waits until its initial snapshot is complete.
 func (c *capturing) source(ctx context.Context, table string, round int) error {
 	if err := c.apply(ctx, fmt.Sprintf("kind: source\nname: %s\ntopic: %s\npostgres: {url: %q, tables: [public.%s]}\n", table, table, c.db.URL, table)); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (c *capturing) apply(ctx context.Context, text string) error {
 	return err
 }
 
-// arrive books the rate at which events come into a topic that has some, from the first of them to the last.
+// arrive waits for more events in a topic that already has some, and records the rate between the first and the last.
 func (c *capturing) arrive(ctx context.Context, round int, what, topic string, has, more int) error {
 	var first time.Time
 	for {
@@ -175,7 +175,7 @@ func (c *capturing) arrive(ctx context.Context, round int, what, topic string, h
 	}
 }
 
-// events counts those of a topic; one that does not exist yet has none.
+// events returns the number of events in a topic, or 0 if it does not exist yet.
 func (c *capturing) events(ctx context.Context, topic string) (int, error) {
 	text, err := c.server.Get(ctx, "/v1/topics/"+topic)
 	if err != nil {
@@ -187,7 +187,7 @@ func (c *capturing) events(ctx context.Context, topic string) (int, error) {
 
 const latencies = 300
 
-// latency has rows go through the log into another table, one at a time.
+// latency measures the time for single rows to travel through the log into another table.
 func (c *capturing) latency(ctx context.Context) error {
 	if err := c.db.Table(ctx, "singles"); err != nil {
 		return err
@@ -218,7 +218,7 @@ to: {postgres: {url: %q, table: arrived, upsert: {id: data.key.id}, columns: {na
 		if _, err := c.db.Conn.WaitForNotification(ctx); err != nil {
 			return err
 		}
-		if i >= 20 { // the first ones wait for source and subscription to begin
+		if i >= 20 { // the first rows include the startup of the source and the subscription
 			took = append(took, time.Since(began).Seconds()*1000)
 		}
 	}
@@ -228,7 +228,7 @@ to: {postgres: {url: %q, table: arrived, upsert: {id: data.key.id}, columns: {na
 	return nil
 }
 
-// large has one transaction of many rows pass, and looks at the server's memory meanwhile.
+// large measures the server's memory while it ingests one very large transaction.
 func (c *capturing) large(ctx context.Context) error {
 	rows := 5 * c.captured
 	idle := process.Anon(c.server.Pid())

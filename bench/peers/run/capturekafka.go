@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// captureKafka measures how the records of a topic of Kafka come in.
+// captureKafka measures ingestion from a Kafka topic.
 func (b *bench) captureKafka(ctx context.Context) error {
-	records := 5 * b.captured // they come faster than rows
+	records := 5 * b.captured // records are ingested faster than rows
 	settings := fmt.Sprintf("%d records, %d rounds", records, captureRounds)
 	return b.section(ctx, report.CaptureKafka, settings, func(ctx context.Context, s *section) error {
 		return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
@@ -40,7 +40,7 @@ func (b *bench) captureKafka(ctx context.Context) error {
 	})
 }
 
-// roundKafka reads a topic into the log, and by the bare client, in turn.
+// roundKafka reads a topic with a source and with a plain client, in turn.
 func (c *capturing) roundKafka(ctx context.Context, k *peer.Kafka, topic string, records, round int) error {
 	source := fmt.Sprintf("%s_%d", topic, round)
 	return inTurn(round, []func() error{

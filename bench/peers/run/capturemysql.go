@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// captureMySQL measures how the rows of MySQL and MariaDB come in.
+// captureMySQL measures CDC from MySQL and MariaDB.
 func (b *bench) captureMySQL(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d rounds", b.captured, captureRounds)
 	return b.section(ctx, report.CaptureMySQL, settings, func(ctx context.Context, s *section) error {
@@ -46,7 +46,7 @@ func (b *bench) captureMySQL(ctx context.Context) error {
 	})
 }
 
-// roundMySQL reads a table and then its changes, by Gesta and by Debezium in turn.
+// roundMySQL measures the initial snapshot and the change stream of a table, for Gesta and Debezium in turn.
 func (c *capturing) roundMySQL(ctx context.Context, db *peer.MySQLItems, kind string, round int) error {
 	table := fmt.Sprintf("%s_%d", kind, round)
 	if err := db.Table(ctx, table); err != nil {

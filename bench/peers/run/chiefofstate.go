@@ -18,11 +18,11 @@ import (
 
 const (
 	stateRounds = 5
-	stateTopic  = "chief-of-state" // has the events of all entities
+	stateTopic  = "chief-of-state" // holds the events of all entities
 	readSide    = "reads"
 )
 
-// chiefOfState measures a node in the place of Chief of State, with an application's handlers and clients.
+// chiefOfState measures a node in Chief of State mode, with an application's handlers and clients.
 func (b *bench) chiefOfState(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rounds of %v after %v, %d events for the read side", stateRounds, b.measure, b.warmup, b.delivered)
 	return b.section(ctx, report.ChiefOfState, settings, func(ctx context.Context, s *section) error {
@@ -41,15 +41,15 @@ func (b *bench) chiefOfState(ctx context.Context) error {
 	})
 }
 
-// deployment is an application with a node, and the proxy that it is compared with.
+// deployment is an application with a node, and the proxy that serves as the baseline.
 type deployment struct {
 	node        *gesta.Server
-	tool        string // what handlers, proxy and callers are
-	door, proxy string // where commands go
-	answered    uint64 // of the node
+	tool        string // the program that runs the handlers, the proxy and the callers
+	door, proxy string // command addresses of the node and of the proxy
+	answered    uint64 // commands that the node completed
 }
 
-// deployed runs work against one with an empty log.
+// deployed runs work against a deployment with an empty log.
 func (b *bench) deployed(ctx context.Context, work func(context.Context, *deployment) error) error {
 	dir, done, err := b.fresh()
 	if err != nil {
@@ -79,7 +79,7 @@ func (b *bench) deployed(ctx context.Context, work func(context.Context, *deploy
 	return work(ctx, d)
 }
 
-// variables are the environment of the node. Its read side waits until it is resumed.
+// variables returns the node's environment. The read side starts paused.
 func variables(door, handler string) []string {
 	_, port, _ := net.SplitHostPort(door)
 	host, handlerPort, _ := net.SplitHostPort(handler)
@@ -90,7 +90,7 @@ func variables(door, handler string) []string {
 	}
 }
 
-// part starts a process of the application, and gives its address once it listens there.
+// part starts one process of the application and returns its address once it is listening.
 func (d *deployment) part(args ...string) (addr string, stop func(), err error) {
 	listens := make(chan string, 1)
 	p, err := process.Start(process.Spec{Path: d.tool, Args: append([]string{args[0], "127.0.0.1:0"}, args[1:]...), Line: func(line string) {
@@ -109,7 +109,7 @@ func (d *deployment) part(args ...string) (addr string, stop func(), err error) 
 	}
 }
 
-// commanded is what cosbench commands prints.
+// commanded is the output of cosbench commands.
 type commanded struct {
 	Rate     float64 `json:"commands_per_second"`
 	P99      float64 `json:"p99_ms"`
@@ -134,7 +134,7 @@ func (s *section) command(ctx context.Context, d *deployment, addr string, args 
 	return c, nil
 }
 
-// stateCommands compares the node with the proxy, in turn.
+// stateCommands measures commands through the node and through the proxy, in turn.
 func (s *section) stateCommands(ctx context.Context, d *deployment) error {
 	for round := range stateRounds {
 		for _, callers := range []int{64, 256} {
@@ -157,7 +157,7 @@ func (s *section) stateCommands(ctx context.Context, d *deployment) error {
 	return d.kept(ctx)
 }
 
-// kept looks whether the log has an event for each command that was answered.
+// kept checks that the log has one event for each successful command.
 func (d *deployment) kept(ctx context.Context) error {
 	events, err := d.node.Events(ctx, stateTopic)
 	if err == nil && events != d.answered {
@@ -166,7 +166,7 @@ func (d *deployment) kept(ctx context.Context) error {
 	return err
 }
 
-// readSides has a read side get all events of the log, again in each round.
+// readSides measures the delivery of the whole log to a read side, once per round.
 func (s *section) readSides(ctx context.Context, d *deployment) error {
 	if _, err := s.command(ctx, d, d.door, "--callers", "256", "--count", strconv.Itoa(s.delivered)); err != nil {
 		return err

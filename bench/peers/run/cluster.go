@@ -40,7 +40,7 @@ func (b *bench) cluster(ctx context.Context) error {
 	})
 }
 
-// clustered runs work against three fresh nodes.
+// clustered runs work against a new cluster with the given number of nodes.
 func (s *section) clustered(ctx context.Context, nodes int, work func(context.Context, *gesta.Cluster) error) error {
 	dir, done, err := s.fresh()
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *section) clustered(ctx context.Context, nodes int, work func(context.Co
 	return work(ctx, c)
 }
 
-// appended is what gesta bench append prints.
+// appended is the output of gesta bench append.
 type appended struct {
 	Rate    float64 `json:"events_per_second"`
 	P99     float64 `json:"p99_ms"`
@@ -97,7 +97,7 @@ func (s *section) oneNode(ctx context.Context, round int) error {
 	})
 }
 
-// threeEtcds lets 64 of the callers work, and then all.
+// threeEtcds measures a three-member etcd cluster with 64 callers and then with all callers.
 func (s *section) threeEtcds(ctx context.Context, round int) error {
 	if !s.peers {
 		return nil
@@ -128,7 +128,7 @@ func (s *section) threeEtcds(ctx context.Context, round int) error {
 	return err
 }
 
-// failover kills the leader under load, again and again.
+// failover repeatedly kills the leader under load.
 func (s *section) failover(ctx context.Context) error {
 	return s.clustered(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
 		for round := range s.failovers {
@@ -141,7 +141,7 @@ func (s *section) failover(ctx context.Context) error {
 }
 
 const (
-	beforeKill = 1200 * time.Millisecond // from the start of the load
+	beforeKill = 1200 * time.Millisecond // measured from the start of the load
 	afterKill  = 3 * time.Second
 )
 
@@ -174,14 +174,14 @@ func (s *section) killLeader(ctx context.Context, c *gesta.Cluster, round int) e
 	return s.level(ctx, c)
 }
 
-// level waits until every node has what the leader has.
+// level waits until every node has caught up with the leader.
 func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, fmt.Errorf("the nodes did not catch up within a minute"))
 	defer cancel()
 	for pause(ctx, 100*time.Millisecond) == nil {
 		least, most := 1e18, 0.0
 		for _, n := range c.Nodes {
-			m, _ := n.Metrics(ctx) // one that does not answer is not level
+			m, _ := n.Metrics(ctx) // a node that does not respond counts as behind
 			least, most = min(least, m["gesta_shard_last_offset"]), max(most, m["gesta_shard_last_offset"])
 		}
 		if least == most && most > 0 {
@@ -191,7 +191,7 @@ func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
 	return context.Cause(ctx)
 }
 
-// partitions compares a topic of eight with one of one, in turn.
+// partitions compares a topic with eight partitions and a topic with one, in turn.
 func (s *section) partitions(ctx context.Context) error {
 	if !gesta.Has(ctx, s.binary, "--partitions", "topics", "create") {
 		s.skip("this version does not support partitioned topics")
@@ -201,7 +201,7 @@ func (s *section) partitions(ctx context.Context) error {
 		if err := s.idleShards(ctx, c, "idle cpu 1", "idle writes 1"); err != nil {
 			return err
 		}
-		for range 7 { // beside the one that every cluster begins with
+		for range 7 { // in addition to the cluster's initial shard
 			if _, err := c.Nodes[0].Do(ctx, "shards", "add"); err != nil {
 				return err
 			}
@@ -222,11 +222,11 @@ func (s *section) partitions(ctx context.Context) error {
 	})
 }
 
-// settle is how long shards that were just added get to be opened everywhere, with the files of their first segments filled, and to be led
-// where they shall be.
+// settle is the time allowed for new shards to open on all nodes, preallocate their first segments, and balance their
+// leaders.
 const settle = 12 * time.Second
 
-// idleShards measures what shards cost that nobody uses: every round, what all nodes take.
+// idleShards measures the cost of idle shards, summed over all nodes, in each round.
 func (s *section) idleShards(ctx context.Context, c *gesta.Cluster, cpu, writes string) error {
 	if err := pause(ctx, settle); err != nil {
 		return err
@@ -253,7 +253,7 @@ func (s *section) idleShards(ctx context.Context, c *gesta.Cluster, cpu, writes 
 	return nil
 }
 
-// catchesUp lets a third node join two that hold a log, while events come.
+// catchesUp measures a third node joining a two-node cluster with an existing log, under append load.
 func (s *section) catchesUp(ctx context.Context) error {
 	write, err := s.plainWrite()
 	if err != nil {
@@ -273,10 +273,10 @@ func (s *section) catchesUp(ctx context.Context) error {
 	})
 }
 
-// restBefore is after how long without appends a cluster knows that catching up disturbs nobody.
+// restBefore is the time without appends after which a cluster considers itself idle for catch-up purposes.
 const restBefore = 20 * time.Second
 
-// catchesUpAlone lets a third node join two that hold a log, while nobody appends.
+// catchesUpAlone measures a third node joining an idle two-node cluster with an existing log.
 func (s *section) catchesUpAlone(ctx context.Context) error {
 	return s.clustered(ctx, 2, func(ctx context.Context, c *gesta.Cluster) error {
 		if err := s.fillLog(ctx, c); err != nil {
@@ -298,8 +298,8 @@ func (s *section) catchesUpAlone(ctx context.Context) error {
 	})
 }
 
-// plainWrite probes the disk with a file as large as the log that is caught up, in MiB/s: a small one is a burst, which many disks take
-// several times as fast.
+// plainWrite returns the disk's write rate in MiB/s, for a file as large as the log to be copied. A smaller file would
+// measure the burst rate, which on many disks is several times higher.
 func (s *section) plainWrite() (float64, error) {
 	path := filepath.Join(s.data, "plain")
 	defer os.Remove(path)
@@ -336,7 +336,7 @@ func (s *section) fillLog(ctx context.Context, c *gesta.Cluster) error {
 	}
 }
 
-// joins measures the appends before a node joins, and from its first byte until it has everything.
+// joins measures the append rate before a node joins and while it catches up.
 func (s *section) joins(ctx context.Context, c *gesta.Cluster) error {
 	if err := pause(ctx, 2*s.warmup); err != nil {
 		return err
@@ -360,8 +360,8 @@ func (s *section) joins(ctx context.Context, c *gesta.Cluster) error {
 	return nil
 }
 
-// join lets one more node join, and tells how much it brought from its first byte until it had everything, how long that took, and how many
-// events a second came meanwhile.
+// join adds a node and waits until it has caught up. It returns the append rate during that time, the bytes copied and
+// the duration, measured from the first byte.
 func (s *section) join(ctx context.Context, c *gesta.Cluster, leader *gesta.Server) (appends, bytes float64, took time.Duration, err error) {
 	node, err := c.Join(ctx, s.binary)
 	if err != nil {
@@ -381,7 +381,7 @@ func (s *section) join(ctx context.Context, c *gesta.Cluster, leader *gesta.Serv
 	return appends, bytes, time.Since(began), err
 }
 
-// paced is how many events a second a node got while work was done.
+// paced returns the number of events per second that a node received while work ran.
 func (s *section) paced(ctx context.Context, n *gesta.Server, work func() error) (float64, error) {
 	from, err := n.Metrics(ctx)
 	if err != nil {
@@ -395,10 +395,10 @@ func (s *section) paced(ctx context.Context, n *gesta.Server, work func() error)
 	return (to["gesta_shard_last_offset"] - from["gesta_shard_last_offset"]) / time.Since(began).Seconds(), err
 }
 
-// lookAgain is how often nodes are asked for their metrics: each answer takes them a few milliseconds of processor.
+// lookAgain is the polling interval for metrics. Each scrape costs a node a few milliseconds of CPU time.
 const lookAgain = 250 * time.Millisecond
 
-// until waits for a node's metric to reach what is wanted at the moment, and gives the bytes of its log then.
+// until waits for a node's metric to reach the current value of wanted, and returns the size of its log in bytes.
 func (s *section) until(ctx context.Context, n *gesta.Server, metric string, wanted func(context.Context) (float64, error)) (float64, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*time.Minute, fmt.Errorf("the new node did not catch up within two minutes"))
 	defer cancel()

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// delivery measures how events go out.
+// delivery measures subscriptions.
 func (b *bench) delivery(ctx context.Context) error {
 	settings := fmt.Sprintf("%d events, %d rounds", b.delivered, deliveryRounds)
 	return b.section(ctx, report.Delivery, settings, func(ctx context.Context, s *section) error {
@@ -44,7 +44,7 @@ const (
 	orderKeys      = 50_000
 )
 
-// orders are the events that go out, as rows.
+// orders returns the events to be delivered, as rows.
 func (b *bench) orders() []peer.Row {
 	rows := make([]peer.Row, b.delivered)
 	for i := range rows {
@@ -90,7 +90,7 @@ func writeOrders(name string, rows []peer.Row) error {
 	return w.Flush()
 }
 
-// tables compares a subscription that fills a table with a bare loop that writes the same rows.
+// tables compares a SQL sink with a plain loop that writes the same rows.
 func (s *section) tables(kind string, open func(context.Context, string) (peer.Table, error)) func(context.Context) error {
 	return func(ctx context.Context) error {
 		rows := s.orders()
@@ -139,7 +139,7 @@ func (s *section) tableRound(ctx context.Context, server *gesta.Server, t peer.T
 	return second()
 }
 
-// tableTarget is what a subscription fills: a table of its own in each round.
+// tableTarget returns a subscription's sink configuration, with a new table for each round.
 func tableTarget(t peer.Table, kind string, round int) string {
 	where := "file: orders.db"
 	if url := t.URL(); url != "" {
@@ -148,7 +148,7 @@ func tableTarget(t peer.Table, kind string, round int) string {
 	return fmt.Sprintf(`{%s: {%s, table: orders_%d, upsert: {id: key}, columns: {total: {value: data.total, type: numeric}, paid_at: recorded}}}`, kind, where, round)
 }
 
-// timed books how many of the orders a second something handles.
+// timed runs work and records its rate in orders per second.
 func (s *section) timed(round int, what string, work func() error) error {
 	began := time.Now()
 	if err := work(); err != nil {
@@ -158,7 +158,7 @@ func (s *section) timed(round int, what string, work func() error) error {
 	return nil
 }
 
-// deliver declares a subscription, waits until it has handled the log, and deletes it.
+// deliver creates a subscription, waits until it has delivered the whole log, and deletes it.
 func (s *section) deliver(ctx context.Context, server *gesta.Server, name, to string, more ...string) error {
 	if err := s.declare(ctx, server, name, "start", to, more...); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (s *section) declare(ctx context.Context, server *gesta.Server, name, from,
 	return err
 }
 
-// consumers compares programs that share a subscription with those of JetStream.
+// consumers compares a consumer group with JetStream consumers.
 func (s *section) consumers(ctx context.Context) error {
 	const consumers = 8
 	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
@@ -216,7 +216,7 @@ func (s *section) consumers(ctx context.Context) error {
 	})
 }
 
-// manySubscriptions is how many are declared to see what they cost while nothing happens.
+// manySubscriptions is the number of subscriptions used to measure their idle cost.
 const manySubscriptions = 1000
 
 func (s *section) idleSubscriptions(ctx context.Context) error {
@@ -233,7 +233,7 @@ func (s *section) idleSubscriptions(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := pause(ctx, 2*s.idle); err != nil { // positions are written once
+		if err := pause(ctx, 2*s.idle); err != nil { // let the initial checkpoints be written
 			return err
 		}
 		writes, err := server.Writes(ctx)
@@ -265,7 +265,7 @@ func (s *section) declareMany(ctx context.Context, server *gesta.Server, from, t
 	return err
 }
 
-// besideTable appends alone, and then while a subscription fills a table.
+// besideTable measures appends alone, and then while a subscription writes to a table.
 func (s *section) besideTable(ctx context.Context) error {
 	return s.ordering(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, dir string) error {
 		t, err := peer.PostgresTable(ctx, dir)

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// describe notes what is measured, and where.
+// describe records the settings, the versions and the machine.
 func (b *bench) describe(ctx context.Context) error {
 	f := &b.figures
 	f.Began = time.Now().UTC().Truncate(time.Second)
@@ -69,7 +69,7 @@ func (b *bench) versions(ctx context.Context, own string) []report.Version {
 	return all
 }
 
-// built is the version of a module in a program.
+// built returns the version of a module linked into a program.
 func built(program, module string) string {
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
@@ -83,7 +83,7 @@ func built(program, module string) string {
 	return ""
 }
 
-// machine reads what Linux says of itself; elsewhere little is known.
+// machine returns a description of the machine. Most details are available only on Linux.
 func machine(dir string) report.Machine {
 	m := report.Machine{CPU: after("/proc/cpuinfo", "model name"), Cores: runtime.NumCPU(), Kernel: runtime.GOOS}
 	if m.CPU == "" {
@@ -99,7 +99,7 @@ func machine(dir string) report.Machine {
 	return m
 }
 
-// loadAverage is of the last minute; 0 where there is none.
+// loadAverage returns the one-minute load average, or 0 if it is unavailable.
 func loadAverage() float64 {
 	b, _ := os.ReadFile("/proc/loadavg")
 	first, _, _ := strings.Cut(string(b), " ")
@@ -107,7 +107,7 @@ func loadAverage() float64 {
 	return load
 }
 
-// after gives what follows a name and a colon in the first line that begins with the name.
+// after returns the value in the first "name: value" line of a file.
 func after(file, name string) string {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -121,7 +121,7 @@ func after(file, name string) string {
 	return ""
 }
 
-// fileSystem finds the one that holds a folder: the mount with the longest path above it.
+// fileSystem returns the file system that holds dir, which is the mount with the longest matching path.
 func fileSystem(dir string) string {
 	b, _ := os.ReadFile("/proc/self/mounts")
 	best, name := "", ""

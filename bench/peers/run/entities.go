@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// executed is what gesta bench execute prints.
+// executed is the output of gesta bench execute.
 type executed struct {
 	Commands float64 `json:"commands_per_second"`
 	Appends  float64 `json:"appends_per_second"`
@@ -49,7 +49,7 @@ func (s *section) execute(ctx context.Context, server *gesta.Server, args ...str
 }
 
 func (s *section) commands(ctx context.Context, server *gesta.Server) error {
-	// Three times as long: each entity must have been loaded for the first time before it is hot.
+	// Warm up three times as long, so that every entity has been loaded once.
 	took := []string{"--warmup", (3 * s.warmup).String(), "--duration", s.bench.measure.String()}
 	for round := range s.rounds {
 		e, err := s.execute(ctx, server, append(took, "--concurrency", "256", "--entities", "10000")...)
@@ -67,10 +67,11 @@ func (s *section) commands(ctx context.Context, server *gesta.Server) error {
 	return nil
 }
 
-// noServer stands where an address is wanted, and nobody is asked.
+// noServer is a placeholder for an address that is required but not used.
 const noServer = "127.0.0.1:0"
 
-// inProcess has one process be node, handler and callers, and appends plainly to it over a connection, as others do.
+// inProcess runs the node, the handler and the callers in one process. As a baseline, it also measures plain appends to
+// that node over a connection.
 func (s *section) inProcess(ctx context.Context) error {
 	if !gesta.Has(ctx, s.bench.binary, "--in-process", "bench", "execute") {
 		return fmt.Errorf("this version does not support gesta bench execute --in-process")
@@ -104,7 +105,7 @@ func (s *section) coldLoads(ctx context.Context, server *gesta.Server) error {
 	return nil
 }
 
-// cacheBudget is the server's default for entities in memory, in MiB.
+// cacheBudget is the default size of the server's entity cache, in MiB.
 const cacheBudget = 256
 
 func (s *section) touched(ctx context.Context, server *gesta.Server) error {

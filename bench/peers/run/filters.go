@@ -49,7 +49,7 @@ func (s *section) filterReads(ctx context.Context) error {
 	})
 }
 
-// followers measures what many of them cost while nothing happens.
+// followers measures the cost of many idle following readers.
 func (s *section) followers(ctx context.Context) error {
 	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
 		var f struct {

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// serving runs work against a server with a fresh data folder.
+// serving runs work against a server with a new data directory.
 func (b *bench) serving(ctx context.Context, work func(context.Context, *gesta.Server) error) error {
 	dir, done, err := b.fresh()
 	if err != nil {
@@ -29,7 +29,7 @@ func (b *bench) serving(ctx context.Context, work func(context.Context, *gesta.S
 	return work(ctx, s)
 }
 
-// fewCallers measures what one and 64 callers get, and what the server holds before and after.
+// fewCallers measures appends with 1 and 64 callers, and the server's memory before and after.
 func (b *bench) fewCallers(ctx context.Context) error {
 	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
 		m := report.Memory{Round: b.round}
@@ -51,7 +51,7 @@ func (b *bench) fewCallers(ctx context.Context) error {
 
 func (b *bench) manyCallers(ctx context.Context) error {
 	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
-		// What comes first meets a log without sealed segments, so the two that are compared take turns at it.
+		// The first workload runs on a log without sealed segments, so the two alternate their order.
 		plain := func() error { return b.append(ctx, s, report.Append256, 256) }
 		expecting := func() error { return b.append(ctx, s, report.AppendExpect, 256, "--expect") }
 		first, second := plain, expecting
@@ -69,7 +69,7 @@ func (b *bench) manyCallers(ctx context.Context) error {
 	})
 }
 
-// bulk measures batches, and one reader of all that they left.
+// bulk measures batched appends, and then one reader that reads them all.
 func (b *bench) bulk(ctx context.Context) error {
 	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
 		if err := b.append(ctx, s, report.AppendBatch, 1, "--batch", "1000", "--in-flight", "8"); err != nil {
@@ -84,7 +84,7 @@ func (b *bench) append(ctx context.Context, s *gesta.Server, work string, caller
 	return b.work(ctx, s, work, callers, args, b.warmup)
 }
 
-// work runs a command of the product's own bench and watches what it uses while it measures.
+// work runs a gesta bench command and samples resource usage during its measured interval.
 func (b *bench) work(ctx context.Context, s *gesta.Server, work string, callers int, args []string, warmup time.Duration) error {
 	c, err := s.Bench(ctx, args...)
 	if err != nil {
@@ -102,7 +102,7 @@ func (b *bench) work(ctx context.Context, s *gesta.Server, work string, callers 
 	return err
 }
 
-// gone tells of a server that ended without being asked.
+// gone returns an error if the server has exited unexpectedly.
 func gone(s *gesta.Server) error {
 	select {
 	case <-s.Ended():
@@ -112,7 +112,7 @@ func gone(s *gesta.Server) error {
 	}
 }
 
-// parsed takes what gesta bench printed.
+// parsed converts the output of gesta bench to a sample.
 func parsed(work string, callers int, raw json.RawMessage) (report.Sample, error) {
 	var r struct {
 		EventsPerSecond  float64 `json:"events_per_second"`
@@ -137,7 +137,7 @@ func parsed(work string, callers int, raw json.RawMessage) (report.Sample, error
 	return s, err
 }
 
-// read lets one reader decode everything. It has no warm-up, so what is used is taken over the whole of it.
+// read measures one reader that decodes the whole log. It has no warm-up, so resource usage covers the entire run.
 func (b *bench) read(ctx context.Context, s *gesta.Server) error {
 	before := process.CPU(s.Pid())
 	c, err := s.Bench(ctx, "read")
@@ -162,7 +162,7 @@ func (b *bench) read(ctx context.Context, s *gesta.Server) error {
 	return nil
 }
 
-// http appends by HTTP, where the server can do so.
+// http measures appends over HTTP, if the server supports them.
 func (b *bench) http(ctx context.Context, s *gesta.Server) error {
 	callers, done, err := s.HTTPCallers(ctx, 64)
 	if errors.Is(err, gesta.ErrNoRoute) {
@@ -188,7 +188,7 @@ func (b *bench) http(ctx context.Context, s *gesta.Server) error {
 	return err
 }
 
-// drive lets callers of our own work, and watches.
+// drive runs in-process callers and samples resource usage.
 func (b *bench) drive(ctx context.Context, callers []load.Caller, m meter) (report.Sample, error) {
 	w := b.watch(ctx, b.warmup, m)
 	r, err := load.Drive(ctx, callers, load.Time{Warmup: b.warmup, Duration: b.measure})
@@ -198,7 +198,7 @@ func (b *bench) drive(ctx context.Context, callers []load.Caller, m meter) (repo
 	return report.Sample{Callers: len(callers), Rate: r.Rate, P50: r.P50, P99: r.P99, Acknowledged: r.Acknowledged, Use: <-w}, nil
 }
 
-// loads measures how long it takes to load one stream among many. The first run writes them, and brings them into the page cache.
+// loads measures the time to load one stream among many. The first run writes the streams and warms the page cache.
 func (b *bench) loads(ctx context.Context) error {
 	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
 		streams := strconv.Itoa(b.streams)

@@ -34,14 +34,14 @@ func (b *bench) growth(ctx context.Context) error {
 	})
 }
 
-// grown is the server whose log grows.
+// grown is the state of the log growth benchmark.
 type grown struct {
 	*section
 	dir    string
 	server *gesta.Server
 }
 
-// measure goes on after a failure only where the server is there to go on with.
+// measure runs the growth benchmarks. After a failure it continues only if the server is still running.
 func (g *grown) measure(ctx context.Context) error {
 	if err := g.grow(ctx); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (g *grown) measure(ctx context.Context) error {
 	return nil
 }
 
-// growthFigures are what gesta bench grow prints.
+// growthFigures is the output of gesta bench grow.
 type growthFigures struct {
 	Events uint64  `json:"events"`
 	Rate   float64 `json:"events_per_second"`
@@ -87,8 +87,8 @@ func (g *grown) grow(ctx context.Context) error {
 	return nil
 }
 
-// watch samples the server's memory each second, and tells every ten how far it is. The returned function ends it and gives the
-// largest sample.
+// watch samples the server's memory every second and prints progress every ten. The returned function stops sampling
+// and returns the peak.
 func (g *grown) watch(ctx context.Context) (stop func() int64) {
 	ctx, cancel := context.WithCancel(ctx)
 	var most atomic.Int64
@@ -101,14 +101,14 @@ func (g *grown) watch(ctx context.Context) (stop func() int64) {
 			if n%10 != 0 {
 				continue
 			}
-			m, _ := g.server.Metrics(ctx) // only to be told
+			m, _ := g.server.Metrics(ctx) // used only for progress output
 			g.tell("growing", fmt.Sprintf("%.0f events, RssAnon %.0f MiB", m["gesta_shard_last_offset"], float64(anon)/mib))
 		}
 	}()
 	return func() int64 { cancel(); <-ended; return max(most.Load(), process.Anon(g.server.Pid())) }
 }
 
-// beside lets the grown server and a small one append in turn.
+// beside measures appends to the large server and to a small one, in turn.
 func (g *grown) beside(ctx context.Context) error {
 	return g.serving(ctx, func(ctx context.Context, small *gesta.Server) error {
 		if _, err := g.append(ctx, small, min(100_000, g.growEvents), time.Minute); err != nil {
@@ -130,7 +130,7 @@ func (g *grown) beside(ctx context.Context) error {
 	})
 }
 
-// clean measures the start after a stop.
+// clean measures startup after a clean shutdown.
 func (g *grown) clean(ctx context.Context) error {
 	for round := range g.rounds {
 		g.server.Stop()
@@ -141,7 +141,7 @@ func (g *grown) clean(ctx context.Context) error {
 	return nil
 }
 
-// killed measures the start after a crash while events come.
+// killed measures startup after a crash under append load.
 func (g *grown) killed(ctx context.Context) error {
 	for round := range g.rounds {
 		c, err := g.server.Bench(ctx, "grow", "--events", "1000000000", "--streams", strconv.Itoa(g.growStreams))
@@ -171,7 +171,7 @@ func (g *grown) start(ctx context.Context, round int, what string) error {
 	return nil
 }
 
-// sizes compares the index with the log.
+// sizes compares the size of the index with the size of the log.
 func (g *grown) sizes(ctx context.Context) error {
 	m, err := g.server.Metrics(ctx)
 	if err != nil {
@@ -185,7 +185,7 @@ func (g *grown) sizes(ctx context.Context) error {
 	return err
 }
 
-// onDisk sums the files that are wanted, those with several names once.
+// onDisk returns the total size of the selected files, counting hard links once.
 func onDisk(dir string, wanted func(string) bool) (total int64, err error) {
 	seen := map[uint64]bool{}
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -207,8 +207,8 @@ func onDisk(dir string, wanted func(string) bool) (total int64, err error) {
 	return total, err
 }
 
-// withoutIndex measures the start when the index has been deleted: first the folder, then also the tables that are kept beside the
-// segments, so that every segment is read again.
+// withoutIndex measures startup after the index is deleted: first only the index directory, and then also the
+// per-segment tables, which forces every segment to be read.
 func (g *grown) withoutIndex(ctx context.Context) error {
 	tables := func() error {
 		all, err := filepath.Glob(filepath.Join(g.dir, "gesta", "shards", "*", "*.idx"))

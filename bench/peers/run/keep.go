@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// keep measures what it costs to remove events from files, and what is left.
+// keep measures the cost of deleting events from segments, and the space that remains in use.
 func (b *bench) keep(ctx context.Context) error {
 	settings := fmt.Sprintf("%d MiB rewritten, %d updates", b.rewritten, b.updates)
 	return b.section(ctx, report.Keep, settings, func(ctx context.Context, s *section) error {

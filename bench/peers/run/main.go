@@ -1,7 +1,10 @@
-// Command run measures Gesta against its bars and beside other databases, in parts, and writes benchmarks.md (the block of
-// figures), benchmarks.json and benchmarks.svg after each of them. Parts that are not measured keep the figures that the JSON has.
-// A part that fails, or is interrupted, is noted with what it came to, and the next one is measured all the same. Every server listens on loopback, keeps its data in a folder that is removed, and
-// is ended by its process id. It knows the product only by its binary.
+// Command run benchmarks Gesta against its targets and against other databases. After each part it updates the
+// generated block of benchmarks.md, benchmarks.json and benchmarks.svg. Parts that are not run keep their results from
+// the JSON file. A part that fails or is interrupted is recorded with its partial results, and a failure does not
+// prevent the next part from running.
+//
+// Every server listens on loopback, uses a temporary data directory, and is stopped by process ID. The command uses
+// Gesta only through its binary.
 package main
 
 import (
@@ -18,34 +21,34 @@ import (
 	"time"
 )
 
-// config is what the flags say.
+// config holds the command-line flags.
 type config struct {
-	binary  string // of Gesta
-	tools   string // folder of the peers' servers
-	dir     string // folder for data, on the disk that is measured
-	out     string // folder for the results
+	binary  string // path of the gesta binary
+	tools   string // directory of the peers' servers
+	dir     string // data directory, on the disk to be measured
+	out     string // output directory
 	rounds  int
 	warmup  time.Duration
 	measure time.Duration
-	probe   time.Duration // of each half of a probe of the disk
-	idle    time.Duration // before memory is read
-	streams int           // of the work that loads streams
+	probe   time.Duration // duration of each half of a disk probe
+	idle    time.Duration // wait before memory is measured
+	streams int           // number of streams in the load workload
 	peers   bool
 	quick   bool
-	large   bool // 100 million events in the part restart
+	large   bool // use 100 million events in the restart part
 
-	only         string        // the parts, with commas between; "": all
-	growEvents   uint64        // of the log that grows
-	growStreams  int           // that they go to
-	growTime     time.Duration // at most, for the growth alone
+	only         string        // comma-separated parts to run; "" means all
+	growEvents   uint64        // events in the growth benchmark
+	growStreams  int           // streams in the growth benchmark
+	growTime     time.Duration // time limit for growing the log
 	filterEvents int
 	failovers    int
-	catchUp      int64 // MiB that a new node catches up
-	entities     int   // that are touched once
-	delivered    int   // events that go out
-	captured     int   // rows that come in
-	rewritten    int   // MiB of log from whose files events are removed
-	updates      int   // of keys of which the newest event is kept
+	catchUp      int64 // MiB that a new node must copy
+	entities     int   // entities that each receive one command
+	delivered    int   // events delivered by subscriptions
+	captured     int   // rows ingested by CDC
+	rewritten    int   // MiB of log rewritten to delete events
+	updates      int   // updates written to the compacted topic
 }
 
 func main() {
@@ -112,7 +115,7 @@ func parse(args []string) (config, error) {
 	return c, c.absolute()
 }
 
-// absolute makes the paths independent of the folder that a server is started in.
+// absolute makes the paths absolute, because servers run in other working directories.
 func (c *config) absolute() (err error) {
 	for _, path := range []*string{&c.binary, &c.tools, &c.dir, &c.out} {
 		if *path, err = filepath.Abs(*path); err != nil {

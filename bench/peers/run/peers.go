@@ -11,7 +11,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// beside measures every peer with that many callers. One that does not work here is skipped, and the page says so.
+// beside measures every peer with the given number of callers. A peer that cannot run is skipped, with a note on the
+// page.
 func (b *bench) beside(callers int, work string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, k := range b.kinds {
@@ -49,10 +50,11 @@ func (b *bench) peer(ctx context.Context, k peer.Kind, callers int) (s report.Sa
 	return s, err
 }
 
-// noCluster keeps Debian's packages from starting a server of their own.
+// noCluster is the configuration file that prevents Debian's packages from starting their own server.
 const noCluster = "/etc/postgresql-common/createcluster.conf"
 
-// installPostgres installs PostgreSQL where it is missing and we may; otherwise it is skipped later, with the reason.
+// installPostgres installs PostgreSQL if it is missing and the user is root. Otherwise its benchmarks are skipped
+// later.
 func (b *bench) installPostgres(ctx context.Context) {
 	if peer.PostgresBin() != "" || os.Getuid() != 0 {
 		return

@@ -13,13 +13,13 @@ import (
 
 const (
 	restartEvents = 7_000_000   // in 600 segments of 4 MiB
-	largeEvents   = 100_000_000 // in 500 of the usual size
-	eventsEach    = 10          // of a stream
-	newStreams    = 1_000_000   // that appends go to: nearly every one to a stream of its own
+	largeEvents   = 100_000_000 // in 500 segments of the default size
+	eventsEach    = 10          // events per stream
+	newStreams    = 1_000_000   // streams appended to, so that almost every append starts a stream
 )
 
-// smallSegments are settings under which a log of 2.4 GiB has as many segments, for its caches, as one a hundred times
-// larger.
+// smallSegments are settings under which a 2.4 GiB log has as many segments, relative to its caches, as a log a hundred
+// times larger.
 var smallSegments = []string{
 	"--limits-segment-bytes", "4MiB", "--limits-heads-cache-bytes", "1MiB",
 	// A segment must have room for four of the largest entries.
@@ -27,7 +27,8 @@ var smallSegments = []string{
 	"--limits-event-bytes", "64KiB", "--limits-state-bytes", "64KiB", "--limits-reply-bytes", "64KiB",
 }
 
-// restarts measures a log of many segments after kill -9: what a process has seen since its start must not matter.
+// restarts measures a log with many segments after kill -9. Performance must not depend on state built up since the
+// process started.
 func (b *bench) restarts(ctx context.Context) error {
 	r := &restarted{events: restartEvents, flags: smallSegments}
 	kind := "of 4 MiB, heads cache of 1 MiB"
@@ -49,7 +50,7 @@ func (b *bench) restarts(ctx context.Context) error {
 	})
 }
 
-// restarted is a log of many segments.
+// restarted is the state of the restart benchmark.
 type restarted struct {
 	*section
 	dir    string
@@ -79,7 +80,7 @@ func (r *restarted) measure(ctx context.Context) error {
 	return r.load(ctx, s, "load p50")
 }
 
-// beside lets the restarted server and a small one with the same settings append in turn, the restarted one first.
+// beside measures appends to the restarted server and to a small one with the same settings, in turn and in that order.
 func (r *restarted) beside(ctx context.Context, s *gesta.Server) error {
 	dir, done, err := r.fresh()
 	if err != nil {
@@ -110,7 +111,7 @@ func (r *restarted) beside(ctx context.Context, s *gesta.Server) error {
 	return nil
 }
 
-// load writes the streams when they are not there, and reads some.
+// load writes the streams if they do not exist, and measures loading some of them.
 func (r *restarted) load(ctx context.Context, s *gesta.Server, what string) error {
 	var f struct {
 		P50 float64 `json:"p50_ms"`

@@ -14,7 +14,7 @@ import (
 
 const schemaRounds = 5
 
-// schemas measures what it costs to hold events against schemas.
+// schemas measures the cost of schema validation.
 func (b *bench) schemas(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rounds of %v after %v", schemaRounds, b.measure, b.warmup)
 	return b.section(ctx, report.Schemas, settings, func(ctx context.Context, s *section) error {
@@ -25,7 +25,7 @@ func (b *bench) schemas(ctx context.Context) error {
 	})
 }
 
-// The schemas, by which the topics that end with "-enforced" are held.
+// held defines the schemas that are enforced on the topics ending in "-enforced".
 const held = `kind: topic
 name: bench-json-enforced
 ---
@@ -64,7 +64,7 @@ message Item { string sku = 1; int64 n = 2; }
 message Order { string buyer = 1; int64 total = 2; string state = 3; string at = 4; repeated Item items = 5; }
 `
 
-// orderEvent is an order in both forms, of the same size: the message has more items.
+// orderEvent returns an order as JSON and as Protobuf. The Protobuf message has more items, so that the sizes match.
 func orderEvent() (asJSON, asProtobuf string) {
 	field := func(number int, text string) string {
 		return string([]byte{byte(number<<3 | 2), byte(len(text))}) + text

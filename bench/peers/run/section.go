@@ -15,14 +15,14 @@ import (
 
 const mib = 1 << 20
 
-// section is a part of the figures under way.
+// section is a results section that is being measured.
 type section struct {
 	*bench
 	*report.Section
 	failed error
 }
 
-// section lets work fill a section, and keeps what it came to, whole or not.
+// section runs work to fill a section, and stores its results even if they are incomplete.
 func (b *bench) section(ctx context.Context, name, settings string, work func(context.Context, *section) error) error {
 	s := &section{bench: b, Section: &report.Section{
 		Name: name, Began: time.Now().UTC().Truncate(time.Second), LoadBefore: loadAverage(), Version: strings.TrimPrefix(b.version, "gesta "),
@@ -35,7 +35,7 @@ func (b *bench) section(ctx context.Context, name, settings string, work func(co
 	return s.failed
 }
 
-// try does one thing of the section. When it fails, that is noted, and the section goes on; only being stopped ends it.
+// try runs one measurement. A failure is recorded and the section continues. Only cancellation stops it.
 func (s *section) try(ctx context.Context, what string, work func(context.Context) error) error {
 	s.note(ctx, what+": ", work(ctx))
 	if ctx.Err() != nil {
@@ -57,13 +57,13 @@ func (s *section) note(ctx context.Context, what string, err error) {
 	s.failed = errors.Join(s.failed, fmt.Errorf("%s: %s%w", s.Name, what, err))
 }
 
-// skip notes what is not measured.
+// skip records a skipped measurement.
 func (s *section) skip(why string) {
 	s.Skipped = append(s.Skipped, why)
 	s.tell("skipped", why)
 }
 
-// value books a figure and tells it.
+// value records and prints a result.
 func (s *section) value(round int, what string, v float64) {
 	s.Add(round, what, v)
 	s.tell(what, fmt.Sprintf("%.4g", v))
@@ -73,7 +73,7 @@ func (s *section) tell(what, text string) {
 	fmt.Fprintf(os.Stderr, "%-9s %-20s %s\n", s.Name, what, text)
 }
 
-// take waits for a command of gesta bench, keeps what it printed, and reads it into result.
+// take waits for a gesta bench command, stores its output, and decodes it into result.
 func (s *section) take(c *gesta.Client, result any) error {
 	raw, err := c.Wait()
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *section) take(c *gesta.Client, result any) error {
 	return json.Unmarshal(raw, result)
 }
 
-// ask runs a command of gesta bench against some addresses.
+// ask runs a gesta bench command against the given addresses.
 func (s *section) ask(ctx context.Context, addrs string, result any, args ...string) error {
 	c, err := gesta.Bench(ctx, s.binary, addrs, args...)
 	if err != nil {

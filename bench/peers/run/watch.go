@@ -10,14 +10,14 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// meter says whose use is watched.
+// meter identifies the processes whose resource usage is measured.
 type meter struct {
-	servers []int                                       // process ids
-	client  int                                         // process id; 0: this process drives the load
-	writes  func(context.Context) (gesta.Writes, error) // of the server's log; nil: unknown
+	servers []int                                       // process IDs
+	client  int                                         // process ID; 0 means this process
+	writes  func(context.Context) (gesta.Writes, error) // log write statistics; nil if unavailable
 }
 
-// reading is what had been used at a moment.
+// reading is the cumulative resource usage at one time.
 type reading struct {
 	at             time.Time
 	server, client time.Duration
@@ -36,12 +36,12 @@ func (m meter) read(ctx context.Context) reading {
 	}
 	r.at = began.Add(time.Since(began) / 2)
 	if m.writes != nil {
-		r.writes, _ = m.writes(ctx) // not worth losing a measurement for; the column stays empty
+		r.writes, _ = m.writes(ctx) // on error, leave the column empty rather than lose the measurement
 	}
 	return r
 }
 
-// watch reads twice within the measured time, and tells what was used between.
+// watch takes two readings within the measured interval and reports the usage between them.
 func (b *bench) watch(ctx context.Context, warmup time.Duration, m meter) <-chan report.Use {
 	use := make(chan report.Use, 1)
 	go func() {

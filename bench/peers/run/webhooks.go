@@ -15,10 +15,10 @@ import (
 
 const (
 	webhookBatch  = 100
-	webhookFlight = 8 // requests under way at once
+	webhookFlight = 8 // concurrent requests
 )
 
-// receiver takes requests, and keeps their bodies while it is asked to.
+// receiver is a webhook endpoint that can record the request bodies.
 type receiver struct {
 	*http.Server
 	url    string
@@ -34,7 +34,7 @@ func receive() (*receiver, error) {
 	}
 	r := &receiver{url: fmt.Sprintf("http://%s/", l.Addr())}
 	r.Server = &http.Server{Handler: http.HandlerFunc(r.serve)}
-	go r.Serve(l) // ends with Close
+	go r.Serve(l) // returns when Close is called
 	return r, nil
 }
 
@@ -52,7 +52,7 @@ func (r *receiver) serve(w http.ResponseWriter, q *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// webhooks compares a subscription that posts to a receiver with a client that posts the same bodies to it.
+// webhooks compares a webhook subscription with a plain client that posts the same bodies.
 func (s *section) webhooks(ctx context.Context) error {
 	return s.ordering(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, _ string) error {
 		r, err := receive()
@@ -81,7 +81,7 @@ func (s *section) webhooks(ctx context.Context) error {
 	})
 }
 
-// post sends bodies as a client would that has nothing else to do.
+// post sends the bodies with a plain HTTP client, as a baseline.
 func post(ctx context.Context, url string, bodies [][]byte) error {
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: webhookFlight}}
 	defer client.CloseIdleConnections()

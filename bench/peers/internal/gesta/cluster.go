@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// Cluster is some nodes of `gesta serve` on one machine.
+// Cluster is a set of `gesta serve` nodes on one machine.
 type Cluster struct {
 	Nodes []*Server
 	dir   string
-	peers []string // where each listens to the others
+	peers []string // peer address of each node
 }
 
-// StartCluster starts nodes that found a cluster together, and waits until they have a leader.
+// StartCluster bootstraps a cluster and waits until it has a leader.
 func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster, error) {
 	c := &Cluster{dir: dir}
 	var members []string
@@ -27,7 +27,7 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster,
 		}
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.peers[i]))
 	}
-	// They become ready together, so they are started together.
+	// No node is ready until there is a quorum, so start them concurrently.
 	started := make(chan error, nodes)
 	for i := range nodes {
 		go func() { started <- c.start(ctx, i, "--initial-members", strings.Join(members, ",")) }()
@@ -66,10 +66,10 @@ func (c *Cluster) start(ctx context.Context, i int, more ...string) error {
 	return c.Nodes[i].start(ctx, dir, append([]string{"--node-id", fmt.Sprintf("n%d", i+1), "--peer-listen", c.peers[i]}, more...))
 }
 
-// Restart starts a node that has ended again.
+// Restart restarts a node that has exited.
 func (c *Cluster) Restart(ctx context.Context, i int) error { return c.start(ctx, i) }
 
-// Join starts one more node, which joins the others.
+// Join starts an additional node that joins the cluster.
 func (c *Cluster) Join(ctx context.Context, binary string) (*Server, error) {
 	others := strings.Join(c.peers, ",")
 	if err := c.plan(binary); err != nil {
@@ -79,7 +79,7 @@ func (c *Cluster) Join(ctx context.Context, binary string) (*Server, error) {
 	return c.Nodes[i], c.start(ctx, i, "--join", others)
 }
 
-// Addrs are the addresses of all, with commas between.
+// Addrs returns the comma-separated gRPC addresses of all nodes.
 func (c *Cluster) Addrs() string {
 	var all []string
 	for _, n := range c.Nodes {
@@ -88,7 +88,7 @@ func (c *Cluster) Addrs() string {
 	return strings.Join(all, ",")
 }
 
-// Pids are the process ids of all.
+// Pids returns the process IDs of all nodes.
 func (c *Cluster) Pids() []int {
 	var all []int
 	for _, n := range c.Nodes {
@@ -97,7 +97,7 @@ func (c *Cluster) Pids() []int {
 	return all
 }
 
-// Leader waits until one of the nodes leads shard 1, and gives its place.
+// Leader waits until a node leads shard 1 and returns its index.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("the shard had no leader within %v", startTime))
 	defer cancel()
@@ -115,7 +115,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	}
 }
 
-// Stop ends them all, each asked at once.
+// Stop stops all nodes concurrently.
 func (c *Cluster) Stop() {
 	done := make(chan struct{})
 	for _, n := range c.Nodes {

@@ -1,4 +1,4 @@
-// Package gesta runs the product as its users do: the binary's serve, its bench, its HTTP.
+// Package gesta runs Gesta through its public interfaces: gesta serve, gesta bench and the HTTP API.
 package gesta
 
 import (
@@ -19,26 +19,26 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// Server is `gesta serve` on ports of loopback.
+// Server is a `gesta serve` process that listens on loopback ports.
 type Server struct {
 	*process.Server
 	Binary     string
-	GRPC, HTTP string        // addresses
-	Took       time.Duration // from the start of the process until it said that it is ready to serve
-	Loading    int           // lines of progress that it logged before that
+	GRPC, HTTP string        // listen addresses
+	Took       time.Duration // time from process start until ready
+	Loading    int           // progress lines logged before it was ready
 
-	command, env []string // what serves, and its variables
+	command, env []string // the server command and its environment
 }
 
-// startTime is how long it may take until it is ready.
+// startTime is how long a server may take to become ready.
 const startTime = 2 * time.Minute
 
-// Start serves the folder gesta in dir.
+// Start starts a server whose data directory is dir/gesta.
 func Start(ctx context.Context, binary, dir string, more ...string) (*Server, error) {
 	return StartAs(ctx, binary, dir, []string{"serve"}, nil, more...)
 }
 
-// StartAs does it with another command, and with environment variables.
+// StartAs is like Start, with a different command and additional environment variables.
 func StartAs(ctx context.Context, binary, dir string, command, env []string, more ...string) (*Server, error) {
 	s := &Server{Binary: binary, command: command, env: env}
 	for _, addr := range []*string{&s.GRPC, &s.HTTP} {
@@ -50,7 +50,7 @@ func StartAs(ctx context.Context, binary, dir string, command, env []string, mor
 	return s, s.start(ctx, dir, more)
 }
 
-// address is one of loopback that nobody listens on.
+// address returns a free loopback address.
 func address() (string, error) {
 	port, err := process.FreePort()
 	return fmt.Sprintf("127.0.0.1:%d", port), err
@@ -73,7 +73,7 @@ func (s *Server) start(ctx context.Context, dir string, more []string) (err erro
 	return err
 }
 
-// ready asks until the server answers that it serves.
+// ready polls until the server reports that it is ready.
 func (s *Server) ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("gesta serve was not ready within %v", startTime))
 	defer cancel()
@@ -91,7 +91,7 @@ func (s *Server) ready(ctx context.Context) error {
 	}
 }
 
-// progress counts the log lines that tell how far it is with opening its log.
+// progress returns a function that counts the progress lines logged while the index loads.
 func progress(loading chan<- struct{}) func(string) {
 	return func(line string) {
 		var l struct{ Msg string }
@@ -100,22 +100,22 @@ func progress(loading chan<- struct{}) func(string) {
 		}
 		select {
 		case loading <- struct{}{}:
-		default: // enough of them
+		default: // enough have been counted
 		}
 	}
 }
 
-// Bench starts `gesta bench` with the arguments; Wait gives what it printed.
+// Bench starts `gesta bench` against the server. Call Wait for its output.
 func (s *Server) Bench(ctx context.Context, args ...string) (*Client, error) {
 	return Bench(ctx, s.Binary, s.GRPC, args...)
 }
 
-// Bench is the same for several servers, whose addresses have commas between.
+// Bench starts `gesta bench` against a comma-separated list of addresses.
 func Bench(ctx context.Context, binary, addrs string, args ...string) (*Client, error) {
 	return run(ctx, binary, append(append([]string{"bench"}, args...), "--addr", addrs, "-o", "json"))
 }
 
-// Do runs any command of the binary against the server and gives what it printed.
+// Do runs a gesta command against the server and returns its JSON output.
 func (s *Server) Do(ctx context.Context, args ...string) (json.RawMessage, error) {
 	c, err := run(ctx, s.Binary, append(args, "--addr", s.GRPC, "-o", "json"))
 	if err != nil {
@@ -124,7 +124,7 @@ func (s *Server) Do(ctx context.Context, args ...string) (json.RawMessage, error
 	return c.Wait()
 }
 
-// Run runs a command of the binary against the server, for what it does.
+// Run runs a gesta command against the server without requesting JSON output.
 func (s *Server) Run(ctx context.Context, args ...string) (json.RawMessage, error) {
 	c, err := run(ctx, s.Binary, append(args, "--addr", s.GRPC))
 	if err != nil {
@@ -133,13 +133,13 @@ func (s *Server) Run(ctx context.Context, args ...string) (json.RawMessage, erro
 	return c.Wait()
 }
 
-// Has tells whether the binary knows a command, and a flag of it.
+// Has reports whether the binary supports a command with the given flag.
 func Has(ctx context.Context, binary, flag string, command ...string) bool {
 	out, err := exec.CommandContext(ctx, binary, append(command, "--help")...).Output()
 	return err == nil && strings.Contains(string(out), flag)
 }
 
-// Disk probes the disk of a folder.
+// Disk benchmarks the disk that holds dir.
 func Disk(ctx context.Context, binary, dir string, d time.Duration) (json.RawMessage, error) {
 	c, err := run(ctx, binary, []string{"bench", "disk", "--dir", dir, "--duration", d.String(), "-o", "json"})
 	if err != nil {
@@ -148,12 +148,12 @@ func Disk(ctx context.Context, binary, dir string, d time.Duration) (json.RawMes
 	return c.Wait()
 }
 
-// Keep starts `gesta bench keep` with a node of its own in a folder.
+// Keep starts `gesta bench keep`, which runs its own node in dir.
 func Keep(ctx context.Context, binary, dir string, args ...string) (*Client, error) {
 	return run(ctx, binary, append([]string{"bench", "keep", "--dir", dir, "-o", "json"}, args...))
 }
 
-// Events counts the events of a topic, as `gesta topics describe` says.
+// Events returns the number of events in a topic, according to `gesta topics describe`.
 func (s *Server) Events(ctx context.Context, topic string) (uint64, error) {
 	raw, err := s.Do(ctx, "topics", "describe", topic)
 	if err != nil {
@@ -163,14 +163,14 @@ func (s *Server) Events(ctx context.Context, topic string) (uint64, error) {
 	return t.Events, json.Unmarshal(raw, &t)
 }
 
-// Version is what the binary says it is.
+// Version returns the version that the binary reports.
 func Version(ctx context.Context, binary string) (string, error) {
 	out, err := exec.CommandContext(ctx, binary, "version").Output()
 	line, _, _ := strings.Cut(string(out), "\n")
 	return strings.TrimSpace(line), err
 }
 
-// Client is a command of the binary under way.
+// Client is a running gesta command.
 type Client struct {
 	cmd      *exec.Cmd
 	out, err bytes.Buffer
@@ -184,33 +184,34 @@ func run(ctx context.Context, binary string, args []string) (*Client, error) {
 	return c, c.cmd.Start()
 }
 
-// Pid is its process id.
+// Pid returns the process ID.
 func (c *Client) Pid() int { return c.cmd.Process.Pid }
 
-// CPU is the processor time that it used; known once it has ended.
+// CPU returns the CPU time that the command used. It is valid only after the command has exited.
 func (c *Client) CPU() time.Duration {
 	return c.cmd.ProcessState.UserTime() + c.cmd.ProcessState.SystemTime()
 }
 
-// Stop ends it before its time; what it printed is lost.
+// Stop terminates the command early and discards its output.
 func (c *Client) Stop() {
-	c.cmd.Process.Signal(syscall.SIGTERM) // has ended already when it fails
+	c.cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has exited
 	c.cmd.Wait()
 }
 
-// Wait gives the one JSON object that it printed.
+// Wait waits for the command to exit and returns the JSON object that it printed.
 func (c *Client) Wait() (json.RawMessage, error) {
 	if err := c.cmd.Wait(); err != nil {
-		told := append([]string{filepath.Base(c.cmd.Path)}, c.cmd.Args[1:]...) // it may stand on a page, where nobody knows the folder
+		// Omit the directory, because the error may be published on the results page.
+		told := append([]string{filepath.Base(c.cmd.Path)}, c.cmd.Args[1:]...)
 		return nil, fmt.Errorf("%s: %w: %s", strings.Join(told, " "), err, strings.TrimSpace(c.err.String()))
 	}
 	return json.RawMessage(bytes.TrimSpace(c.out.Bytes())), nil
 }
 
-// Writes are the writes to the log so far, each with its sync.
+// Writes holds the number and total duration of log writes, including their syncs.
 type Writes struct{ Count, Seconds float64 }
 
-// Metrics are the server's, each with its labels, and summed over them without.
+// Metrics returns the server's metrics. Each series appears with its labels, and their sum appears under the bare name.
 func (s *Server) Metrics(ctx context.Context) (map[string]float64, error) {
 	text, err := s.get(ctx, "/metrics")
 	all := map[string]float64{}
@@ -227,13 +228,13 @@ func (s *Server) Metrics(ctx context.Context) (map[string]float64, error) {
 	return all, err
 }
 
-// Writes reads them from the server's metrics.
+// Writes returns the log write statistics from the server's metrics.
 func (s *Server) Writes(ctx context.Context) (Writes, error) {
 	m, err := s.Metrics(ctx)
 	return Writes{m["gesta_log_write_seconds_count"], m["gesta_log_write_seconds_sum"]}, err
 }
 
-// answers tells whether a page is answered with 200.
+// answers reports whether a GET request for path returns status 200.
 func (s *Server) answers(ctx context.Context, path string) bool {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.HTTP+path, nil)
 	if err != nil {
@@ -247,7 +248,7 @@ func (s *Server) answers(ctx context.Context, path string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// Get gives the body of a page, whatever its status.
+// Get returns the response body for path, regardless of the status.
 func (s *Server) Get(ctx context.Context, path string) (string, error) { return s.get(ctx, path) }
 
 func (s *Server) get(ctx context.Context, path string) (string, error) {

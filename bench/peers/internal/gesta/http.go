@@ -14,14 +14,14 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/load"
 )
 
-// HTTPTopic is where the HTTP callers append.
+// HTTPTopic is the topic that the HTTP callers append to.
 const HTTPTopic = "bench-http"
 
-// ErrNoRoute tells that this version of the server does not append by HTTP.
+// ErrNoRoute is returned if this version of the server does not support appends over HTTP.
 var ErrNoRoute = errors.New("this version of the server has no HTTP route for appending")
 
-// HTTPCallers opens a keep-alive connection per caller. Each posts one event as JSON, 256 bytes of data, to one of 100,000
-// streams. Requests are written ready-made, as load generators do; answers are read by net/http.
+// HTTPCallers opens one keep-alive connection per caller. Each call posts one JSON event with 256 bytes of data to one
+// of 100,000 streams. Requests are written as raw bytes, as load generators do, and responses are parsed by net/http.
 func (s *Server) HTTPCallers(ctx context.Context, n int) (callers []load.Caller, closeAll func(), err error) {
 	var conns []net.Conn
 	closeAll = func() {
@@ -52,12 +52,12 @@ const (
 	eventBytes  = 256
 )
 
-// poster is one connection.
+// poster sends requests on one connection.
 type poster struct {
 	conn        net.Conn
 	in          *bufio.Reader
 	host        string
-	first, each int // its streams
+	first, each int // the range of streams that it writes to
 	n           int
 	out         []byte
 }
@@ -84,7 +84,7 @@ func (p *poster) post(context.Context) error {
 	return err
 }
 
-// request is the next one: headers, then the event.
+// request appends the next request, headers and body, to b.
 func (p *poster) request(b []byte) []byte {
 	b = append(b, "POST /v1/streams/"+HTTPTopic+"/stream-"...)
 	b = strconv.AppendInt(b, int64(p.first+p.n%p.each), 10)

@@ -1,5 +1,5 @@
-// Package load drives callers in a closed loop: each starts its next operation when the last one is acknowledged, as the callers
-// of `gesta bench append` do. It knows nothing of the systems it loads.
+// Package load generates closed-loop load: each caller starts its next operation when the previous one is acknowledged,
+// as in `gesta bench append`. It is independent of the system under test.
 package load
 
 import (
@@ -10,23 +10,25 @@ import (
 	"time"
 )
 
-// Caller does one operation and returns when it is acknowledged. It is used by one goroutine.
+// Caller performs one operation and returns when it is acknowledged. Each Caller is used by one goroutine.
 type Caller func(ctx context.Context) error
 
-// Time is how long to run.
+// Time specifies how long a run lasts.
 type Time struct {
 	Warmup   time.Duration // not measured
 	Duration time.Duration // measured
 }
 
-// Result is what a run came to. Rate and latencies are of the operations that began and ended in the measured time.
+// Result is the outcome of a run. The rate and the latencies cover the operations that started and finished within the
+// measured interval.
 type Result struct {
-	Rate         float64 // operations a second
+	Rate         float64 // operations per second
 	P50, P99     float64 // milliseconds
-	Acknowledged uint64  // operations in all, warm-up included
+	Acknowledged uint64  // total operations, including the warm-up
 }
 
-// Drive runs the callers until the time is over and each has its last acknowledgement. The first failure ends the run.
+// Drive runs the callers until the time is up and their last operations are acknowledged. The first failure ends the
+// run.
 func Drive(ctx context.Context, callers []Caller, t Time) (Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -48,10 +50,10 @@ func Drive(ctx context.Context, callers []Caller, t Time) (Result, error) {
 	return sum(logs, t.Duration), nil
 }
 
-// span is the measured time.
+// span is the measured interval.
 type span struct{ began, ends time.Time }
 
-// log is what one caller saw.
+// log holds the results of one caller.
 type log struct {
 	acknowledged uint64
 	took         []time.Duration
@@ -87,7 +89,7 @@ func sum(logs []log, measured time.Duration) Result {
 	return r
 }
 
-// quantile is of sorted times, in milliseconds; 0 without any.
+// quantile returns a quantile of sorted durations in milliseconds, or 0 if there are none.
 func quantile(sorted []time.Duration, q float64) float64 {
 	if len(sorted) == 0 {
 		return 0

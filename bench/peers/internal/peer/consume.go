@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Consumed is how many messages a second consumers of JetStream acknowledge, each explicitly. They share a durable consumer, and have a
-// connection each. Messages lie in files; the server syncs them as it does by default.
+// Consumed returns the number of messages per second that JetStream consumers acknowledge explicitly. They share one
+// durable consumer, and each has its own connection. The server uses file storage with its default sync policy.
 func Consumed(ctx context.Context, s Setup, messages int) (rate float64, err error) {
 	p, err := openJetStream(ctx, s)
 	if err != nil {
@@ -72,7 +72,7 @@ func (j *jetStream) consume(ctx context.Context, consumers, messages int) (rate 
 	return float64(messages) / time.Since(began).Seconds(), err
 }
 
-// consumer is one program with a connection of its own.
+// consumer starts one consumer on its own connection.
 func (j *jetStream) consumer(ctx context.Context, handle jetstream.MessageHandler) (stop func(), err error) {
 	conn, err := nats.Connect(j.conn.ConnectedUrl())
 	if err != nil {

@@ -12,20 +12,20 @@ import (
 	"strings"
 )
 
-// debeziumVersion is that of all its artifacts.
+// debeziumVersion is the version of all Debezium artifacts.
 const debeziumVersion = "3.7.1.Final"
 
 const debeziumPom = `<project><modelVersion>4.0.0</modelVersion><groupId>bench</groupId><artifactId>debezium</artifactId><version>1</version>
 <packaging>pom</packaging><dependencies>%s</dependencies></project>
 `
 
-// Debezium is its embedded engine, which captures a table of a database.
+// Debezium runs Debezium's embedded engine to capture one table.
 type Debezium struct {
-	dir     string // with the jars, and a folder for each database
+	dir     string // holds the jars and a directory for each database
 	program string // Drain.java
 }
 
-// OpenDebezium has Maven fetch the engine into a folder, once. It needs Java 17.
+// OpenDebezium downloads the engine into dir with Maven, unless it is already there. It requires Java 17.
 func OpenDebezium(ctx context.Context, dir, program string) (*Debezium, error) {
 	d := &Debezium{dir: dir, program: program}
 	if found, _ := filepath.Glob(filepath.Join(dir, "lib", "debezium-connector-mariadb-*.jar")); len(found) > 0 {
@@ -54,8 +54,8 @@ func OpenDebezium(ctx context.Context, dir, program string) (*Debezium, error) {
 	return d, nil
 }
 
-// Drain takes changes of a table, as many as are there, from the place that it has noted in the folder state, and gives the seconds from the
-// first to the last.
+// Drain consumes the given number of changes of a PostgreSQL table, starting at the position stored in the directory
+// state. It returns the seconds between the first and the last change.
 func (d *Debezium) Drain(ctx context.Context, database, table, state string, changes int) (seconds float64, err error) {
 	at, err := url.Parse(database)
 	if err != nil {
@@ -68,7 +68,7 @@ func (d *Debezium) Drain(ctx context.Context, database, table, state string, cha
 	})
 }
 
-// DrainMySQL does the same with a table of MySQL or MariaDB.
+// DrainMySQL is like Drain for a MySQL or MariaDB table.
 func (d *Debezium) DrainMySQL(ctx context.Context, database, kind, table, state string, changes int) (seconds float64, err error) {
 	at, err := url.Parse(database)
 	if err != nil {

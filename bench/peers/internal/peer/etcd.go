@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// etcd puts each event under a key of its own. More clients than one made it no faster.
+// etcd stores each event under its own key. It uses one client, because more did not increase throughput.
 type etcd struct {
 	servers []*process.Server
 	client  *clientv3.Client

@@ -16,7 +16,7 @@ type Items struct {
 	server *process.Server
 }
 
-// OpenItems starts one with logical replication.
+// OpenItems starts a server with logical replication enabled.
 func OpenItems(ctx context.Context, dir string) (*Items, error) {
 	server, url, err := startPostgres(ctx, Setup{Dir: dir, Callers: 20}, "wal_level = logical\nmax_replication_slots = 20\nmax_wal_senders = 20\n")
 	if err != nil {
@@ -34,7 +34,7 @@ func OpenItems(ctx context.Context, dir string) (*Items, error) {
 	return i, nil
 }
 
-// Table makes a new table.
+// Table creates a table.
 func (i *Items) Table(ctx context.Context, name string) error {
 	return i.Do(ctx, "create table "+name+` (id bigint generated always as identity primary key, name text not null, total numeric not null, `+
 		`notes text not null, made timestamptz not null default now())`)
@@ -47,7 +47,8 @@ func (i *Items) Fill(ctx context.Context, table string, rows int) error {
 	return i.Do(ctx, "insert into "+table+" (name, total, notes) "+fmt.Sprintf(itemRow, rows))
 }
 
-// Transact writes so many transactions of so many rows each. They need not be on the disk one by one: what is measured is who reads them.
+// Transact commits the given number of transactions with the given number of rows each. Commits are asynchronous,
+// because only the reader is measured.
 func (i *Items) Transact(ctx context.Context, table string, transactions, rows int) error {
 	return i.Do(ctx, "set synchronous_commit = off",
 		fmt.Sprintf("do $$ begin for t in 1..%d loop insert into %s (name, total, notes) %s; commit; end loop; end $$", transactions, table, fmt.Sprintf(itemRow, rows)),
@@ -64,7 +65,7 @@ func (i *Items) Do(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// Close ends the connection and the server.
+// Close closes the connection and stops the server.
 func (i *Items) Close() {
 	if i.Conn != nil {
 		i.Conn.Close(context.Background())

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// jetStream publishes events into one stream of messages in files. Each caller has a subject of its own: with 100,000 subjects, as
-// many as the others have streams, it is slower by up to a third.
+// jetStream publishes events to one file-backed stream. Each caller has its own subject. With 100,000 subjects,
+// matching the number of streams in the other systems, it is up to a third slower.
 type jetStream struct {
 	server *process.Server
 	conn   *nats.Conn
@@ -64,8 +64,8 @@ func (j *jetStream) connect(ctx context.Context, url string) (err error) {
 	return err
 }
 
-// Callers publish and wait for the acknowledgement of their own message before the next one. Of the client's two calls and of one,
-// 4 and 16 connections, the asynchronous call with a wait on one connection was the fastest, so it is the one that is measured.
+// Callers returns callers that each publish a message and wait for its acknowledgement. They use the asynchronous API
+// on one connection, which was the fastest combination of the client's two APIs and 1, 4 or 16 connections.
 func (j *jetStream) Callers() []load.Caller {
 	callers := make([]load.Caller, j.n)
 	data := payloads()

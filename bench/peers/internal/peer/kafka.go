@@ -16,13 +16,13 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// Kafka is a broker whose topics are read.
+// Kafka is a broker that serves the topics to be ingested.
 type Kafka struct {
 	Addr   string
 	server *process.Server
 }
 
-// kafkaJars is where tools/servers puts them.
+// kafkaJars is the directory in which tools/servers installs Kafka.
 const kafkaJars = "/usr/local/lib/kafka/lib"
 
 const kafkaSettings = `process.roles=broker,controller
@@ -53,7 +53,8 @@ func OpenKafka(ctx context.Context, dir string) (*Kafka, error) {
 	if err := os.WriteFile(settings, fmt.Appendf(nil, kafkaSettings, addr, controller, filepath.Join(dir, "kafka")), 0o600); err != nil {
 		return nil, err
 	}
-	program := []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(kafkaJars, "*")} // it starts sooner
+	// These flags reduce JVM startup time.
+	program := []string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(kafkaJars, "*")}
 	format := exec.CommandContext(ctx, "java", append(program, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", settings)...)
 	if out, err := format.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("cannot format the broker's data directory: %w: %s", err, out)
@@ -88,7 +89,7 @@ const (
 	kafkaValue      = 256
 )
 
-// Fill makes a topic of so many records.
+// Fill creates a topic with the given number of records.
 func (k *Kafka) Fill(ctx context.Context, topic string, records int) error {
 	c, err := k.client(kgo.DefaultProduceTopic(topic))
 	if err != nil {
@@ -112,7 +113,7 @@ func (k *Kafka) Fill(ctx context.Context, topic string, records int) error {
 	return errors.Join(c.Flush(ctx), err)
 }
 
-// Drain reads a topic of so many records by the bare client, and gives the rate from the first to the last.
+// Drain reads the records of a topic with a plain client, and returns the rate between the first and the last.
 func (k *Kafka) Drain(ctx context.Context, topic string, records int) (perSecond float64, err error) {
 	c, err := k.client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
@@ -133,5 +134,5 @@ func (k *Kafka) Drain(ctx context.Context, topic string, records int) (perSecond
 	return float64(records-first) / time.Since(began).Seconds(), nil
 }
 
-// Close ends the broker.
+// Close stops the broker.
 func (k *Kafka) Close() { k.server.Stop() }

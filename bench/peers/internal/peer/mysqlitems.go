@@ -15,14 +15,14 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// MySQLItems is a database of MySQL or MariaDB whose tables are captured.
+// MySQLItems is a MySQL or MariaDB database whose tables are captured.
 type MySQLItems struct {
 	URL    string
 	client []string
 	server *process.Server
 }
 
-// mysqlPrograms are the server, its client, and how a data folder is made.
+// mysqlPrograms holds the server, the client and the command that initializes a data directory.
 type mysqlPrograms struct {
 	server, client string
 	initialize     []string
@@ -36,7 +36,7 @@ var mysqls = map[string]mysqlPrograms{
 		[]string{"--binlog-format=ROW", "--gtid-strict-mode=ON"}},
 }
 
-// OpenMySQLItems starts a server of a kind, mysql or mariadb, with a binlog that sources can follow.
+// OpenMySQLItems starts a server with a binlog suitable for CDC. The kind is "mysql" or "mariadb".
 func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) {
 	p := mysqls[kind]
 	bin := folderOf(ctx, p.server, kind)
@@ -74,7 +74,7 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 	socket := filepath.Join(os.TempDir(), "gesta-bench-"+port)
 	client := filepath.Join(bin, p.client)
 	if _, err := os.Stat(client); err != nil {
-		client = p.client // Debian has it in another folder
+		client = p.client // Debian installs the client in another directory
 	}
 	i := &MySQLItems{URL: "mysql://root@" + addr + "/bench?ssl-mode=DISABLED", client: []string{client, "--no-defaults", "-uroot", "-S", socket}}
 	i.server, err = process.Start(process.Spec{Path: filepath.Join(bin, p.server), Dir: dir, User: as, Env: []string{"TMPDIR=" + dir}, Args: append([]string{"--no-defaults",
@@ -92,7 +92,8 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 	return i, nil
 }
 
-// folderOf finds the folder of a server. MariaDB has one under MySQL's name too.
+// folderOf returns the directory in PATH that contains the server. It checks the version, because MariaDB also installs
+// a binary under MySQL's name.
 func folderOf(ctx context.Context, server, kind string) string {
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		version, err := exec.CommandContext(ctx, filepath.Join(dir, server), "--no-defaults", "--version").Output()
@@ -103,7 +104,7 @@ func folderOf(ctx context.Context, server, kind string) string {
 	return ""
 }
 
-// accountOf is whom a server runs as that refuses root.
+// accountOf returns the credentials of the named account if the caller is root, and nil otherwise.
 func accountOf(name string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
@@ -112,7 +113,7 @@ func accountOf(name string) (*syscall.Credential, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot run as root: %w", name, err)
 	}
-	uid, _ := strconv.ParseUint(u.Uid, 10, 32) // accounts have numbers
+	uid, _ := strconv.ParseUint(u.Uid, 10, 32) // IDs are always numeric
 	gid, _ := strconv.ParseUint(u.Gid, 10, 32)
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 }
@@ -126,13 +127,14 @@ func (i *MySQLItems) run(ctx context.Context, database, statements string) error
 	return nil
 }
 
-// Table makes a new table.
+// Table creates a table.
 func (i *MySQLItems) Table(ctx context.Context, name string) error {
 	return i.run(ctx, "bench", "create table "+name+` (id bigint auto_increment primary key, name varchar(100) not null, total decimal(20, 1) not null,
 		notes text not null, made timestamp not null default now())`)
 }
 
-// Transact writes so many transactions of so many rows each. They need not be on the disk one by one: what is measured is who reads them.
+// Transact commits the given number of transactions with the given number of rows each. They need not be synced
+// individually, because only the reader is measured.
 func (i *MySQLItems) Transact(ctx context.Context, table string, transactions, rows int) error {
 	one := make([]string, rows)
 	for n := range one {
@@ -142,5 +144,5 @@ func (i *MySQLItems) Transact(ctx context.Context, table string, transactions, r
 	return i.run(ctx, "bench", "set global innodb_flush_log_at_trx_commit = 0, global sync_binlog = 0;\n"+strings.Repeat(insert, transactions))
 }
 
-// Close ends the server.
+// Close stops the server.
 func (i *MySQLItems) Close() { i.server.Stop() }

@@ -1,6 +1,6 @@
-// Package peer starts the databases that Gesta is measured beside, gives callers that append to them through their own Go
-// clients, and counts afterwards what they kept. Where a choice had to be made it was made in the peer's favour: no condition, no
-// id for recognising repeats, buffers larger than the defaults.
+// Package peer starts the databases that Gesta is compared with, appends to them through their own Go clients, and then
+// counts the stored events. Every configuration choice favors the peer: no conditional writes, no deduplication IDs,
+// and buffers larger than the defaults.
 package peer
 
 import (
@@ -18,33 +18,33 @@ import (
 
 // Kind is a peer in one configuration.
 type Kind struct {
-	Name       string // short, for the figures
-	Title      string // for people
-	Durability string // what an acknowledgement promises
-	Syncs      bool   // before the acknowledgement
+	Name       string // short name used in the results
+	Title      string // display name
+	Durability string // the guarantee that an acknowledgement gives
+	Syncs      bool   // whether it syncs before acknowledging
 	Open       func(ctx context.Context, s Setup) (Peer, error)
 }
 
-// Setup is what a peer is started with.
+// Setup holds the parameters for starting a peer.
 type Setup struct {
-	Tools   string // folder of the servers that were built
-	Dir     string // empty folder for its data
+	Tools   string // directory of the built servers
+	Dir     string // empty directory for its data
 	Callers int
 }
 
-// Peer is a server under way with clients.
+// Peer is a running server with its clients.
 type Peer interface {
-	// Callers gives one caller per goroutine; each appends an event of 256 bytes under keys of its own.
+	// Callers returns one caller per goroutine. Each appends 256-byte events under its own keys.
 	Callers() []load.Caller
-	// Kept counts the events in the server.
+	// Kept returns the number of events stored in the server.
 	Kept(ctx context.Context) (uint64, error)
-	// Pids are the process ids of its servers.
+	// Pids returns the process IDs of the servers.
 	Pids() []int
-	// Close ends the clients and the server.
+	// Close closes the clients and stops the server.
 	Close()
 }
 
-// Kinds are all peers, in the order in which they are shown.
+// Kinds returns all peers in display order.
 func Kinds() []Kind {
 	return []Kind{
 		{Name: "etcd", Title: "etcd", Durability: "fdatasync before the ack, group commit", Syncs: true, Open: openEtcd},
@@ -57,7 +57,7 @@ func Kinds() []Kind {
 // EventBytes is the size of an event's payload.
 const EventBytes = 256
 
-// payloads gives events that cannot be compressed and are not all the same.
+// payloads returns a set of distinct, incompressible event payloads.
 func payloads() [][]byte {
 	all := make([][]byte, 64)
 	for i := range all {
@@ -69,13 +69,13 @@ func payloads() [][]byte {
 	return all
 }
 
-// streams is how many streams the events go to, where the peer has such a thing.
+// streams is the number of streams written to, for peers that have streams.
 const streams = 100_000
 
-// startTime is how long a server may take until it answers.
+// startTime is how long a server may take to start responding.
 const startTime = 30 * time.Second
 
-// answer asks until the server answers, has ended, or took too long.
+// answer calls ask until it succeeds, the server exits, or startTime elapses.
 func answer(ctx context.Context, s *process.Server, ask func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
@@ -94,7 +94,7 @@ func answer(ctx context.Context, s *process.Server, ask func(context.Context) er
 	}
 }
 
-// local is an address of loopback that nobody listens on.
+// local returns a free loopback address.
 func local() (string, error) {
 	port, err := process.FreePort()
 	return fmt.Sprintf("127.0.0.1:%d", port), err

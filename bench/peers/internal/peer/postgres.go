@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// postgres inserts each event in a transaction of its own, with a connection per caller and a prepared statement.
+// postgres inserts each event in its own transaction, using a prepared statement and one connection per caller.
 type postgres struct {
 	server *process.Server
 	url    string
@@ -33,8 +33,8 @@ const (
 	pgInsert = `insert into events (stream, version, type, data) values ($1, $2, $3, $4)`
 )
 
-// pgSettings are the defaults but for what a machine of this size gives it: fsync, synchronous_commit and full_page_writes stay
-// on. The WAL may grow so that no checkpoint falls into a run.
+// pgSettings tunes the defaults for a machine of this size. The settings fsync, synchronous_commit and full_page_writes
+// stay on. The WAL may grow large enough that no checkpoint occurs during a run.
 const pgSettings = `
 listen_addresses = '127.0.0.1'
 port = %s
@@ -46,7 +46,7 @@ fsync = on
 synchronous_commit = on
 `
 
-// PostgresBin finds the folder with PostgreSQL's programs; "" without one.
+// PostgresBin returns the directory of the PostgreSQL executables, or "" if there is none.
 func PostgresBin() string {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	slices.SortFunc(found, func(a, b string) int { return major(b) - major(a) })
@@ -80,7 +80,7 @@ func openPostgres(ctx context.Context, s Setup) (Peer, error) {
 	return p, nil
 }
 
-// startPostgres starts a server on a new folder, with more settings if there are any.
+// startPostgres starts a server on a new data directory. The settings in more are added to its configuration.
 func startPostgres(ctx context.Context, s Setup, more string) (server *process.Server, url string, err error) {
 	bin := PostgresBin()
 	if bin == "" {
@@ -110,7 +110,8 @@ func startPostgres(ctx context.Context, s Setup, more string) (server *process.S
 	return server, fmt.Sprintf("postgres://postgres@%s/postgres?sslmode=disable", addr), err
 }
 
-// ordinaryUser is whom the server runs as: ourselves, or, as it refuses root, its own account.
+// ordinaryUser returns the credentials of the postgres account if the caller is root, and nil otherwise. PostgreSQL
+// refuses to run as root.
 func ordinaryUser() (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil

@@ -12,16 +12,16 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// Row is one that a table gets or replaces.
+// Row is a row to insert or update.
 type Row struct {
 	ID    string
 	Total string
 	Paid  time.Time
 }
 
-// Table takes rows in transactions, as a program would that has nothing else to do.
+// Table writes rows directly in transactions. It is the baseline for the SQL sinks.
 type Table interface {
-	// URL is what others reach the database by.
+	// URL returns the database's URL.
 	URL() string
 	// Upsert writes rows in one transaction.
 	Upsert(ctx context.Context, rows []Row) error
@@ -69,7 +69,7 @@ func (t *pgTableOf) Clear(ctx context.Context) error {
 	return err
 }
 
-// Upsert sends a statement for each row in one go.
+// Upsert sends one statement per row in a single batch.
 func (t *pgTableOf) Upsert(ctx context.Context, rows []Row) error {
 	return pgx.BeginFunc(ctx, t.conn, func(tx pgx.Tx) error {
 		var all pgx.Batch
@@ -89,7 +89,7 @@ func (t *pgTableOf) Close() {
 
 type sqliteTable struct{ db *sql.DB }
 
-// SQLiteTable makes a file with a table.
+// SQLiteTable creates a database file with a table.
 func SQLiteTable(ctx context.Context, dir string) (Table, error) {
 	name := "file:" + filepath.Join(dir, "bare.db") + "?_txlock=immediate&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	db, err := sql.Open("sqlite", name)
@@ -115,7 +115,7 @@ func (t *sqliteTable) Upsert(ctx context.Context, rows []Row) error {
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() // nothing after a commit
+	defer tx.Rollback() // a no-op after a commit
 	put, err := tx.PrepareContext(ctx, "insert into bare values (?, ?, ?)"+tableUpsert)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package process starts servers, watches what they use, and ends them, each by its own process id.
+// Package process starts servers, measures their resource usage, and stops them by process ID.
 package process
 
 import (
@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// Spec says what to start.
+// Spec describes a process to start.
 type Spec struct {
 	Path string
 	Args []string
 	Dir  string
-	Env  []string            // besides our own
-	User *syscall.Credential // nil: ours
-	Stop os.Signal           // what asks it to end; nil: SIGTERM
-	Line func(line string)   // gets each line of output as it comes; may be nil
+	Env  []string            // added to the current environment
+	User *syscall.Credential // nil means the current user
+	Stop os.Signal           // shutdown signal; nil means SIGTERM
+	Line func(line string)   // called with each line of output; may be nil
 }
 
-// Server is a process under way.
+// Server is a running process.
 type Server struct {
 	spec  Spec
 	cmd   *exec.Cmd
@@ -35,7 +35,7 @@ type Server struct {
 	err   error
 }
 
-// Start starts it. Whoever starts a server calls Stop.
+// Start starts a process. The caller must call Stop.
 func Start(s Spec) (*Server, error) {
 	cmd := exec.Command(s.Path, s.Args...)
 	cmd.Dir = s.Dir
@@ -56,22 +56,22 @@ func Start(s Spec) (*Server, error) {
 	return p, nil
 }
 
-// Pid is its process id.
+// Pid returns the process ID.
 func (p *Server) Pid() int { return p.cmd.Process.Pid }
 
-// Ended is closed when it has ended, asked or not.
+// Ended returns a channel that is closed when the process exits for any reason.
 func (p *Server) Ended() <-chan struct{} { return p.ended }
 
-// patience is how long a server may take to end before it is killed.
+// patience is how long a server may take to shut down before it is killed.
 const patience = 30 * time.Second
 
-// Stop asks it to end, and kills it when it does not.
+// Stop sends the shutdown signal, and kills the process if it does not exit in time.
 func (p *Server) Stop() {
 	stop := p.spec.Stop
 	if stop == nil {
 		stop = syscall.SIGTERM
 	}
-	p.cmd.Process.Signal(stop) // has ended already when it fails
+	p.cmd.Process.Signal(stop) // fails only if the process has exited
 	select {
 	case <-p.ended:
 	case <-time.After(patience):
@@ -80,13 +80,13 @@ func (p *Server) Stop() {
 	}
 }
 
-// Kill ends it at once, as a crash would.
+// Kill terminates the process immediately, simulating a crash.
 func (p *Server) Kill() {
-	p.cmd.Process.Kill() // has ended already when it fails
+	p.cmd.Process.Kill() // fails only if the process has exited
 	<-p.ended
 }
 
-// Failure tells how it ended and what it said last.
+// Failure returns an error with the exit status and the last lines of output.
 func (p *Server) Failure() error {
 	return fmt.Errorf("%s exited (%v); output: %s", p.spec.Path, p.err, p.lines.last())
 }
@@ -133,7 +133,7 @@ func (l *lines) last() string {
 	return strings.Join(l.kept, "\n")
 }
 
-// FreePort gives a port of loopback that nobody listens on.
+// FreePort returns a free loopback port.
 func FreePort() (int, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 // tick is the unit of CPU time under /proc.
 const tick = 10 * time.Millisecond
 
-// Own is the processor time that a process has used without its children. It is 0 on systems without /proc.
+// Own returns the CPU time that a process has used, excluding its children. It returns 0 on systems without /proc.
 func Own(pid int) time.Duration { return spent(pid) }
 
-// CPU is the processor time that a process and its children have used. It is 0 on systems without /proc.
+// CPU returns the CPU time that a process and its children have used. It returns 0 on systems without /proc.
 func CPU(pid int) time.Duration {
 	total := spent(pid) + waited(pid)
 	for _, child := range children(pid) {
@@ -24,15 +24,15 @@ func CPU(pid int) time.Duration {
 	return total
 }
 
-// children lists the processes that a process has started. It looks at nobody else's: with hundreds of busy processes a walk over
-// /proc takes longer than what is measured.
+// children returns the children of a process. It avoids scanning all of /proc, which with hundreds of busy processes
+// would take longer than the measurement.
 func children(pid int) []int {
 	var all []int
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, name := range threads {
 		b, err := os.ReadFile(name)
 		if err != nil {
-			continue // has ended
+			continue // the thread has exited
 		}
 		for _, field := range strings.Fields(string(b)) {
 			if child, err := strconv.Atoi(field); err == nil {
@@ -43,15 +43,15 @@ func children(pid int) []int {
 	return all
 }
 
-// spent sums what the threads of a process have used. The nanoseconds of schedstat are preferred: in ticks, hundreds of processes
-// that use a little each would seem to use nothing.
+// spent returns the CPU time of a process's threads. It prefers the nanoseconds in schedstat, because in ticks hundreds
+// of lightly loaded processes would all round to zero.
 func spent(pid int) time.Duration {
 	total := time.Duration(0)
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	for _, name := range threads {
 		b, err := os.ReadFile(name)
 		if err != nil {
-			continue // has ended
+			continue // the thread has exited
 		}
 		first, _, _ := strings.Cut(string(b), " ")
 		n, _ := strconv.ParseInt(first, 10, 64)
@@ -63,10 +63,10 @@ func spent(pid int) time.Duration {
 	return total
 }
 
-// waited is what ended children have used.
+// waited returns the CPU time of the children that have exited.
 func waited(pid int) time.Duration { return ticks(pid, 13) }
 
-// stat gives the fields of /proc/PID/stat from the state on (field 3 of proc(5)).
+// stat returns the fields of /proc/PID/stat, starting with the state (field 3 in proc(5)).
 func stat(pid int) []string {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -87,13 +87,13 @@ func ticks(pid, at int) time.Duration {
 	return time.Duration(user+system) * tick
 }
 
-// RSS is a process' resident memory in bytes; 0 on systems without /proc.
+// RSS returns a process's resident memory in bytes, or 0 on systems without /proc.
 func RSS(pid int) int64 { return status(pid, "VmRSS:") }
 
-// Anon is the part of it that is not files, which the system cannot take back.
+// Anon returns the resident memory that is not backed by files, and that the kernel therefore cannot reclaim.
 func Anon(pid int) int64 { return status(pid, "RssAnon:") }
 
-// status gives a size from /proc/PID/status in bytes.
+// status returns a size from /proc/PID/status in bytes.
 func status(pid int, name string) int64 {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

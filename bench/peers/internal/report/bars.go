@@ -2,20 +2,20 @@ package report
 
 import "fmt"
 
-// Bar is a figure beside what it must reach.
+// Bar is a result together with its performance target.
 type Bar struct {
 	Work   string
 	Figure Stat
 	Unit   string
-	Wants  string // the bar, in words
-	Than   string // what a ratio is of; "" when the figure itself is compared
+	Wants  string // description of the target
+	Than   string // the baseline of a ratio; "" if the result is compared directly
 	Ratio  Stat
 	Met    bool
 	Known  bool // both sides were measured
 }
 
-// Bars compares the figures with what the product promises itself. Ratios are formed within each round, from figures that were
-// taken minutes apart at most, and the median of them is compared: a disk that changes its pace changes both sides.
+// Bars compares the results with the project's performance targets. Ratios are computed within each round, from
+// measurements at most minutes apart, and their median is compared. A change in disk speed thus affects both sides.
 func (f *Figures) Bars() []Bar {
 	syncs := f.syncs()
 	return []Bar{
@@ -59,10 +59,11 @@ func (f *Figures) latency(work, name string, most float64) Bar {
 	return b
 }
 
-// eventBytes is the payload that every append has.
+// eventBytes is the payload size of every append.
 const eventBytes = 256
 
-// batches must reach 200 thousand a second, or half of what the disk can take where that is less.
+// batches checks that batched appends reach 200,000 events per second, or half of the disk's bandwidth if that is
+// lower.
 func (f *Figures) batches() Bar {
 	const most = 200_000
 	wants := map[int]float64{}

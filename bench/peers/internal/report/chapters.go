@@ -1,6 +1,6 @@
 package report
 
-// The sections beside the figures of a single node.
+// The names of the sections other than the single-node results.
 const (
 	Growth       = "growth"
 	Restart      = "restart"
@@ -17,7 +17,7 @@ const (
 	ChiefOfState = "chief-of-state"
 )
 
-// chapters are the sections in the order in which they are shown, each with its bars.
+// chapters lists the sections in display order, each with its targets.
 var chapters = []chapter{
 	{Growth, "Log growth",
 		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has 20,000,000 " +

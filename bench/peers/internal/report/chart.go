@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The chart's measures, in pixels.
+// The chart's dimensions, in pixels.
 const (
 	chartWidth = 780
 	labelWidth = 230
@@ -17,7 +17,7 @@ const (
 	topSpace   = 48
 )
 
-// Chart draws the appends side by side: a bar for the median, a line from minimum to maximum.
+// Chart draws the append rates of all systems, with a bar for the median and a line from minimum to maximum.
 func (f *Figures) Chart() string {
 	c := chart{most: f.most()}
 	c.y = topSpace
@@ -33,7 +33,7 @@ func (f *Figures) Chart() string {
 	return c.document()
 }
 
-// clusters are the systems of which three nodes were measured.
+// clusters lists the systems that were measured with three nodes.
 var clusters = []System{{Name: Gesta, Title: "Gesta, 3 nodes", Syncs: true}, {Name: "etcd", Title: "etcd, 3 nodes", Syncs: true}}
 
 func (f *Figures) threeNodes(c *chart) {
@@ -74,7 +74,7 @@ func (c *chart) text(x, y int, class, text string) {
 	fmt.Fprintf(&c.body, `  <text x="%d" y="%d" class="%s">%s</text>`+"\n", x, y, class, html.EscapeString(text))
 }
 
-// bar is full where everything acknowledged is on the disk, and hollow where it is not.
+// bar draws one bar, filled if the system syncs before acknowledging and hollow otherwise.
 func (c *chart) bar(s System, r Stat) {
 	middle := c.y + barHeight/2
 	fmt.Fprintf(&c.body, `  <text x="%d" y="%d" class="label">%s</text>`+"\n", labelWidth-10, middle+4, html.EscapeString(s.Title))

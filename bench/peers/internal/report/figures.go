@@ -1,4 +1,5 @@
-// Package report turns raw figures into bars that are met or missed, a page and a chart. It measures nothing.
+// Package report compares raw benchmark results with their targets, and renders a page and a chart. It performs no
+// measurements.
 package report
 
 import (
@@ -9,7 +10,7 @@ import (
 	"time"
 )
 
-// The works of Gesta that the bars name.
+// The names of the workloads that have targets.
 const (
 	Append1      = "append-1"
 	Append64     = "append-64"
@@ -22,29 +23,30 @@ const (
 	LoadStreams  = "load-streams"
 )
 
-// Gesta is the name of the product among the systems.
+// Gesta is the system name of this product.
 const Gesta = "gesta"
 
-// Figures are everything that one execution measured.
+// Figures holds all results of one benchmark run.
 type Figures struct {
 	Began    time.Time `json:"began"`
-	Seconds  float64   `json:"seconds"` // that everything took
+	Seconds  float64   `json:"seconds"` // total duration
 	Settings Settings  `json:"settings"`
 	Machine  Machine   `json:"machine"`
 	Versions []Version `json:"versions"`
 	Systems  []System  `json:"systems"`
 
 	BinaryBytes int64    `json:"binary_bytes"`
-	Skipped     []string `json:"skipped,omitempty"` // what was not measured, and why
+	Skipped     []string `json:"skipped,omitempty"` // skipped measurements, with the reasons
 
 	Memory  []Memory `json:"memory"`
 	Disk    []Disk   `json:"disk"`
 	Samples []Sample `json:"samples"`
 
-	Sections []*Section `json:"sections"` // beside the single node
+	Sections []*Section `json:"sections"` // results other than the single-node ones
 }
 
-// Read takes figures that were written before, whose sections stay until they are measured again. Without any, everything is empty.
+// Read parses the results of an earlier run, whose sections are kept until they are measured again. Empty input yields
+// empty results.
 func Read(b []byte) (*Figures, error) {
 	f := &Figures{}
 	if len(b) == 0 {
@@ -53,7 +55,7 @@ func Read(b []byte) (*Figures, error) {
 	return f, json.Unmarshal(b, f)
 }
 
-// Settings are what the execution was told.
+// Settings holds the parameters of a run.
 type Settings struct {
 	Command string  `json:"command"`
 	Rounds  int     `json:"rounds"`
@@ -63,23 +65,23 @@ type Settings struct {
 	Quick   bool    `json:"quick,omitempty"`
 }
 
-// Machine is where it ran.
+// Machine describes the machine that ran the benchmarks.
 type Machine struct {
 	CPU        string  `json:"cpu"`
 	Cores      int     `json:"cores"`
 	Memory     int64   `json:"memory_bytes"`
 	Kernel     string  `json:"kernel"`
 	FileSystem string  `json:"file_system"`
-	LoadBefore float64 `json:"load_average_before"` // of the last minute
+	LoadBefore float64 `json:"load_average_before"` // one-minute load average
 }
 
-// Version is one program's.
+// Version is the version of one program.
 type Version struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 }
 
-// System is something that appends were measured of.
+// System is a database whose appends were measured.
 type System struct {
 	Name       string `json:"name"`
 	Title      string `json:"title"`
@@ -87,10 +89,10 @@ type System struct {
 	Syncs      bool   `json:"syncs_before_ack"`
 }
 
-// Memory is what the server holds, in bytes resident.
+// Memory is the server's resident memory in bytes.
 type Memory struct {
 	Round int   `json:"round"`
-	Idle  int64 `json:"idle_bytes"`  // fresh, without a client
+	Idle  int64 `json:"idle_bytes"`  // after startup, without clients
 	After int64 `json:"after_bytes"` // after that round's appends with 64 callers
 }
 
@@ -108,27 +110,27 @@ type Sample struct {
 	System  string  `json:"system"`
 	Work    string  `json:"work"`
 	Callers int     `json:"callers,omitempty"`
-	Rate    float64 `json:"per_second"` // events, or streams loaded
+	Rate    float64 `json:"per_second"` // events appended or streams loaded
 	P50     float64 `json:"p50_ms"`
 	P99     float64 `json:"p99_ms"`
 
 	Acknowledged uint64 `json:"acknowledged,omitempty"`
 	Kept         uint64 `json:"kept,omitempty"`
-	Verified     bool   `json:"verified"` // everything acknowledged was found again
+	Verified     bool   `json:"verified"` // every acknowledged event was found afterwards
 
 	Use Use             `json:"use"`
-	Raw json.RawMessage `json:"raw,omitempty"` // what gesta bench printed
+	Raw json.RawMessage `json:"raw,omitempty"` // output of gesta bench
 }
 
-// Use is what was used in the measured time.
+// Use is the resource usage during the measured interval.
 type Use struct {
 	ServerCores float64 `json:"server_cores"`
 	ClientCores float64 `json:"client_cores"`
 	Writes      float64 `json:"log_writes_per_second,omitempty"`
-	WriteMs     float64 `json:"log_write_ms,omitempty"` // mean of a write with its sync
+	WriteMs     float64 `json:"log_write_ms,omitempty"` // mean duration of a write, including its sync
 }
 
-// Encode writes the figures as JSON with one sample a line, so that versions of the file can be compared.
+// Encode returns the results as JSON with one sample per line, so that the file diffs well.
 func (f *Figures) Encode() ([]byte, error) {
 	head := *f
 	head.Memory, head.Disk, head.Samples, head.Sections = nil, nil, nil, nil
@@ -168,7 +170,7 @@ func rows[T any](list []T) []any {
 	return all
 }
 
-// Stat is the least, the middle and the most of a figure over the rounds.
+// Stat is the minimum, median and maximum of a result over all rounds.
 type Stat struct {
 	Min, Median, Max float64
 	N                int
@@ -187,7 +189,7 @@ func stat(v []float64) Stat {
 	return Stat{Min: v[0], Median: median, Max: v[len(v)-1], N: len(v)}
 }
 
-// per gives a figure of each round: work of a system.
+// per returns one result per round for a system and a workload.
 func (f *Figures) per(system, work string, figure func(Sample) float64) map[int]float64 {
 	all := map[int]float64{}
 	for _, s := range f.Samples {
@@ -203,10 +205,10 @@ func p99(s Sample) float64  { return s.P99 }
 
 func (f *Figures) rates(system, work string) map[int]float64 { return f.per(system, work, rate) }
 
-// syncs gives the disk's syncs a second in each round, the mean of its probes.
+// syncs returns the disk's syncs per second in each round, averaged over the round's probes.
 func (f *Figures) syncs() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Syncs }) }
 
-// fills gives the disk's rate of filling and writing in each round, in MiB/s.
+// fills returns the disk's rate of preallocating and writing in each round, in MiB/s.
 func (f *Figures) fills() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Fill }) }
 
 func (f *Figures) probes(figure func(Disk) float64) map[int]float64 {
@@ -221,7 +223,7 @@ func (f *Figures) probes(figure func(Disk) float64) map[int]float64 {
 	return total
 }
 
-// over gives the ratio of two figures of the same round.
+// over returns a / b for each round.
 func over(a, b map[int]float64) map[int]float64 {
 	all := map[int]float64{}
 	for round, v := range a {
@@ -232,7 +234,7 @@ func over(a, b map[int]float64) map[int]float64 {
 	return all
 }
 
-// beyond is a - b, of each round that has both.
+// beyond returns a - b for each round that has both.
 func beyond(a, b map[int]float64) map[int]float64 {
 	all := map[int]float64{}
 	for round, v := range a {

@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// The page is partly written by hand: only what stands between these lines is replaced.
+// Only the part of the page between these markers is generated.
 const (
 	pageBegin = "<!-- figures: written by make bench; edit outside of this block -->"
 	pageEnd   = "<!-- end of figures -->"
 )
 
-// Page puts the figures into the page, of which everything outside of the block stays.
+// Page returns the page with its generated block replaced by the current results.
 func (f *Figures) Page(old string) string {
 	block := pageBegin + "\n" + f.block() + pageEnd
 	before, rest, ok := strings.Cut(old, pageBegin)
@@ -31,7 +31,7 @@ func (f *Figures) block() string {
 	return b.String()
 }
 
-// single is what one node, and the others beside it, came to.
+// single writes the single-node results of Gesta and its peers.
 func (f *Figures) single(b *strings.Builder) {
 	if len(f.Systems) == 0 {
 		return
@@ -139,7 +139,7 @@ func (f *Figures) afterWork(b *strings.Builder) {
 	}
 }
 
-// verified says what was counted again, and where it was not what had been acknowledged.
+// verified writes how many acknowledged events were verified, and any mismatches.
 func (f *Figures) verified(b *strings.Builder) {
 	acknowledged, bad := uint64(0), 0
 	for _, s := range f.Samples {
@@ -207,7 +207,7 @@ func (f *Figures) title(system string) string {
 	return system
 }
 
-// works are what was measured, each once, in the order in which it came.
+// works returns one sample for each measured workload, in order of first appearance.
 func (f *Figures) works() []Sample {
 	var all []Sample
 	seen := map[string]bool{}
@@ -256,7 +256,7 @@ func span(s Stat) string {
 	return number(s.Min) + " … " + number(s.Max)
 }
 
-// number prints three digits or more, large ones grouped.
+// number formats v with at least three significant digits, grouping the digits of large values.
 func number(v float64) string {
 	switch {
 	case v >= 100:

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// figures has three rounds on a disk of 1,000 syncs a second, in the last of which everything takes twice as long.
+// figures returns three rounds on a disk with 1,000 syncs per second. The last round runs at half speed.
 func figures() *Figures {
 	f := &Figures{Settings: Settings{Rounds: 3, Streams: 200_000}, BinaryBytes: 20 << 20}
 	f.Systems = []System{{Name: Gesta, Title: "Gesta", Syncs: true}, {Name: "etcd", Title: "etcd", Syncs: true}, {Name: "jetstream", Title: "JetStream, default"}}
@@ -62,7 +62,7 @@ func TestMissedAndUnknownBars(t *testing.T) {
 	}
 }
 
-// 200 thousand events of 256 bytes are 48.8 MiB: half of 80 MiB/s is less.
+// 200,000 events of 256 bytes are 48.8 MiB, so on an 80 MiB/s disk the target is half of the bandwidth instead.
 func TestBatchBarFollowsTheDisk(t *testing.T) {
 	f := figures()
 	if b := f.batches(); b.Met {

@@ -9,34 +9,34 @@ import (
 	"time"
 )
 
-// Section is a part of the figures that is measured by itself, and kept until it is measured again.
+// Section is a group of results that is measured independently, and kept until it is measured again.
 type Section struct {
 	Name       string            `json:"name"`
 	Began      time.Time         `json:"began"`
 	Seconds    float64           `json:"seconds"`
 	LoadBefore float64           `json:"load_average_before"`
-	Version    string            `json:"version"` // of Gesta
+	Version    string            `json:"version"` // Gesta's version
 	Command    string            `json:"command"`
-	Settings   string            `json:"settings"` // in words
+	Settings   string            `json:"settings"` // human-readable description
 	Quick      bool              `json:"quick,omitempty"`
-	Skipped    []string          `json:"skipped,omitempty"` // what was not measured, or failed
+	Skipped    []string          `json:"skipped,omitempty"` // skipped or failed measurements
 	Values     []Value           `json:"values"`
-	Raw        []json.RawMessage `json:"raw"` // what gesta bench printed
+	Raw        []json.RawMessage `json:"raw"` // output of gesta bench
 }
 
-// Value is one figure.
+// Value is one result.
 type Value struct {
 	Round int     `json:"round"`
 	What  string  `json:"what"`
 	Value float64 `json:"value"`
 }
 
-// Add books a figure.
+// Add records a result.
 func (s *Section) Add(round int, what string, v float64) {
 	s.Values = append(s.Values, Value{round, what, v})
 }
 
-// of gives a figure of each round, the newest where there are several.
+// of returns the named result for each round. If a round has several, the latest is used.
 func (s *Section) of(what string) map[int]float64 {
 	all := map[int]float64{}
 	for _, v := range s.Values {
@@ -47,7 +47,7 @@ func (s *Section) of(what string) map[int]float64 {
 	return all
 }
 
-// stat is over every value, also several of a round.
+// stat summarizes all values of the named result, including several from one round.
 func (s *Section) stat(what string) Stat {
 	var all []float64
 	for _, v := range s.Values {
@@ -60,24 +60,24 @@ func (s *Section) stat(what string) Stat {
 
 // row is a line of a section's table.
 type row struct {
-	what string // the value
-	work string // in words
+	what string // name of the value
+	work string // human-readable description
 	unit string
-	over string // a ratio to this value, of the same round, is what the bar is of; "": the value itself
-	than string // what that is, in words
-	less string // the figure is what the value has beyond this one, of the same round; "": the value itself
+	over string // if set, the target applies to the ratio to this value of the same round
+	than string // description of over
+	less string // if set, this value of the same round is subtracted
 	bar  limit
 }
 
-// limit is a bar; the zero value: the figure is only told.
+// limit is a target. The zero value means that the result has no target.
 type limit struct {
 	least, most float64
-	median      float64 // at most, where most is of the worst
+	median      float64 // upper bound on the median; most then bounds the maximum
 }
 
 func (l limit) none() bool { return l == limit{} }
 
-// met compares the median with least and median, and the largest with most.
+// met reports whether s meets the target. The fields least and median apply to the median, and most to the maximum.
 func (l limit) met(s Stat) bool {
 	switch {
 	case l.least != 0:
@@ -106,7 +106,7 @@ func (l limit) words(than, unit string) string {
 	return "≤ " + bare(l.most) + than + unit
 }
 
-// bare prints a bar as it was set.
+// bare formats a target value without rounding.
 func bare(v float64) string {
 	if v >= 1000 {
 		return grouped(v)
@@ -114,13 +114,13 @@ func bare(v float64) string {
 	return fmt.Sprint(v)
 }
 
-// chapter is how a section is shown.
+// chapter describes how a section is presented.
 type chapter struct {
 	name, title, intro string
 	rows               []row
 }
 
-// Section gives the one of that name.
+// Section returns the section with the given name, or nil.
 func (f *Figures) Section(name string) *Section {
 	for _, s := range f.Sections {
 		if s.Name == name {
@@ -130,7 +130,7 @@ func (f *Figures) Section(name string) *Section {
 	return nil
 }
 
-// Put replaces the section of that name. What a run could not measure at all does not take the place of what an earlier one did.
+// Put replaces the section with the same name. A section without any results does not replace earlier results.
 func (f *Figures) Put(s *Section) {
 	old := f.Section(s.Name)
 	switch {
@@ -194,7 +194,7 @@ func (r row) result(s *Section) Bar {
 	return bar
 }
 
-// encode writes a section with one value a line.
+// encode returns a section as JSON with one value per line.
 func (s *Section) encode() ([]byte, error) {
 	head := *s
 	head.Values, head.Raw = nil, nil
@@ -208,7 +208,7 @@ func (s *Section) encode() ([]byte, error) {
 	return fillIn(b, "raw", rows(s.Raw), "        ")
 }
 
-// fillIn puts rows in the place of a list that was left out, each on a line.
+// fillIn replaces an omitted list in the JSON text b with the given rows, one per line.
 func fillIn(b []byte, name string, list []any, indent string) ([]byte, error) {
 	lines := make([][]byte, len(list))
 	for i, row := range list {

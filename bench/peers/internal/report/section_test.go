@@ -31,7 +31,7 @@ func TestSectionsAreJudged(t *testing.T) {
 	}
 }
 
-// What 8 idle shards take beyond 1 is formed within each round.
+// The extra cost of 8 idle shards over 1 is computed within each round.
 func TestWhatIdleShardsAddIsJudged(t *testing.T) {
 	for eight, verdict := range map[float64]string{2.5: "| 1.00 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | met |", 2.6: "| 1.10 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | **missed** |"} {
 		s := &Section{Name: Cluster}
