@@ -1,4 +1,4 @@
-# Run by `make generate`, with the plugins of tools/go.mod on the PATH. The output is committed, where each file's go_package says.
+# Used by `make generate`, with the plugins from tools/go.mod in PATH. The output is committed at each file's go_package path.
 version: v2
 plugins:
   - local: protoc-gen-go

@@ -5,9 +5,9 @@ modules:
       use:
         - STANDARD
       except:
-        # The services are the nouns users say: Log, Topics, Node. A "Service" after each says nothing.
+        # Services are named with the nouns that users know (Log, Topics, Node), without a "Service" suffix.
         - SERVICE_SUFFIX
-  # Other products' protocols: their names and numbers are as they are.
+  # Other products' protocols must keep their original names and field numbers.
   - path: internal/compat/chiefofstate/proto
     lint:
       use:
@@ -24,7 +24,7 @@ breaking:
   use:
     - FILE
   except:
-    # The first release had no options for Java. What is sent is the same.
+    # The first release had no Java options. Adding them does not change the wire format.
     - FILE_SAME_JAVA_MULTIPLE_FILES
     - FILE_SAME_JAVA_OUTER_CLASSNAME
     - FILE_SAME_JAVA_PACKAGE

@@ -102,7 +102,7 @@ func TestAdminToken(t *testing.T) {
 	}
 }
 
-// TestEveryPodIsNamed checks that pods added later also get a node ID, and that scaling down does not drop pods that
+// TestEveryPodIsNamed checks that the member list includes pods added later, and that scaling down keeps pods that
 // are still members.
 func TestEveryPodIsNamed(t *testing.T) {
 	for replicas, want := range map[int]int{1: 3, 3: 3, 5: 5} {

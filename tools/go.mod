@@ -1,4 +1,4 @@
-// The tools that build and check Gesta, pinned. Run one with: go tool -modfile=tools/go.mod NAME
+// Pinned build and lint tools. Run one with: go tool -modfile=tools/go.mod NAME
 module github.com/gesta-db/gesta/tools
 
 go 1.26.0
