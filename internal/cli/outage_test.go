@@ -98,7 +98,7 @@ func TestImportSurvivesServerRestart(t *testing.T) {
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	server := newRestartable(t)
 	addr := server.config.GRPC
-	r := run(t, nil, "has lost its server", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
+	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
 	for seen := false; !seen; { // repeat, because the follower may have started after the first event
 		if command(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
 			t.Fatal("failed to create the topic")
@@ -109,7 +109,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 		case <-time.After(time.Second):
 		}
 	}
-	limited := run(t, nil, "has lost its server", "read", "t", "--follow", "--timeout", "2s", "-o", "json", "--addr", addr)
+	limited := run(t, nil, "lost its connection", "read", "t", "--follow", "--timeout", "2s", "-o", "json", "--addr", addr)
 	<-limited.out.seen
 	server.stop(t)
 	<-r.err.seen

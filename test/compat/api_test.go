@@ -10,7 +10,7 @@ import (
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
 	everyRelease(t, func(t *testing.T, r release) {
-		build := exec.CommandContext(t.Context(), "go", "build", "-gcflags=-e", "-o", filepath.Join(t.TempDir(), "api"), "./"+r.path("api"))
+		build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-gcflags=-e", "-o", filepath.Join(t.TempDir(), "api"), "./"+r.path("api"))
 		if output, err := build.CombinedOutput(); err != nil {
 			t.Errorf("programs written for %s do not compile: keep the name and its type, and add a new name instead\n%s", r.name, output)
 		}

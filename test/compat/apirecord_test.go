@@ -45,7 +45,7 @@ const module = "github.com/gesta-db/gesta"
 
 // publicPackages returns the packages that other programs can import: the root, client, api and gestatest.
 func publicPackages(t *testing.T, source string) (public []*types.Package) {
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...", "./gestatest/...")
+	list := exec.CommandContext(t.Context(), "go", "list", "-trimpath", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...", "./gestatest/...")
 	list.Dir, list.Stderr = source, os.Stderr
 	out, err := list.Output()
 	if err != nil {

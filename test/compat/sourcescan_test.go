@@ -33,7 +33,7 @@ type sourcePackage struct {
 // loadSource parses the module in dir. The types of imported packages come from the build cache.
 func loadSource(t *testing.T, dir string) *sourceTree {
 	t.Helper()
-	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps",
+	list := exec.CommandContext(t.Context(), "go", "list", "-trimpath", "-export", "-deps",
 		"-json=ImportPath,Dir,Export,GoFiles,Imports", "./cmd/gesta")
 	list.Dir, list.Stderr = dir, os.Stderr
 	out, err := list.Output()

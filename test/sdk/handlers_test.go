@@ -86,6 +86,7 @@ func TestHandlers(t *testing.T) {
 // install installs the example's dependencies and returns their directory, or skips the test.
 func (l language) install(t *testing.T) string {
 	t.Helper()
+	testkit.Slow(t, "installs the example's dependencies")
 	for _, tool := range l.needs {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip("missing program: " + tool)

@@ -255,7 +255,7 @@ func scriptType(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	expected := map[string]string{"kill": "was killed", "stop": "has stopped", "start": "is ready again"}
 	if neg {
-		expected["start"] = "ended"
+		expected["start"] = "exited"
 	}
 	t.until(ts, "n"+args[1]+" "+expected[args[0]], func(string) {})
 }
