@@ -94,7 +94,7 @@ func (l *entityLog) State(ctx context.Context, entity string, revision uint64) (
 		return nil, err
 	}
 	if e.Revision != revision || e.State == nil {
-		return nil, errs.New(errs.Corrupt, "snapshot not found on the server")
+		return nil, errs.New(errs.Corrupt, "snapshot not found on the server for an imported event")
 	}
 	return record.ReadState(e.State.Data)
 }

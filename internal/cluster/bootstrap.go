@@ -295,7 +295,7 @@ func (h *Host) joinRound(ctx context.Context, seeds func(context.Context) ([]str
 	if err != nil {
 		return false, err
 	}
-	reason = errs.New(errs.Unavailable, "no addresses to join were found")
+	reason = errs.New(errs.Unavailable, "no addresses to join were found; check --join or --discover")
 	for _, addr := range addrs {
 		if addr == h.o.Self.Peer {
 			continue

@@ -35,5 +35,5 @@ func (h *Host) useTopics(names []string) error {
 }
 
 func errNotMarked(reason error) error {
-	return errs.New(errs.NoLeader, "cannot confirm with the meta group that the topic exists, which its first event requires; nothing was written, retry (%w)", reason)
+	return errs.New(errs.NoLeader, "cannot confirm with the meta group that the topic exists before writing its first event; nothing was written, retry (%w)", reason)
 }

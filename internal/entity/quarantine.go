@@ -216,7 +216,7 @@ func (c *Core) quarantineError(cmd *command, s *crashStats) error {
 }
 
 func errNameQuarantined(cmd *command, losses int, until string) error {
-	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and none has executed it since; the command was not executed; one such command will be allowed at %s", losses, cmd.e.kind.name, cmd.call.Command, until).
+	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; one such command will be allowed at %s to test for recovery", losses, cmd.e.kind.name, cmd.call.Command, until).
 		With("reason", "circuit_breaker")
 }
 

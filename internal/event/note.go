@@ -63,7 +63,7 @@ func ReadNote(recorded []byte, e *Prepared) (b *DecisionData, belongs bool, err 
 		return nil, false, err
 	}
 	if err := json.Unmarshal(r.Data, &n); err != nil {
-		return nil, false, errs.New(errs.Corrupt, "cannot decode decision note in stream %s: %w", r.Key, err)
+		return nil, false, errs.New(errs.Corrupt, "cannot decode the stored command ID, reply and snapshot in internal stream %s: %w", r.Key, err)
 	}
 	b = &DecisionData{CommandID: n.Command, Reply: n.Reply, State: n.State, Revision: n.Revision}
 	copy(b.Digest[:], n.Digest)

@@ -52,7 +52,7 @@ func ReadOvertaking(recorded []byte) (o Outcome, err error) {
 		return o, err
 	}
 	if err := json.Unmarshal(r.Data, &kept); err != nil {
-		return o, errs.New(errs.Corrupt, "cannot decode append note in stream %s: %w", r.Key, err)
+		return o, errs.New(errs.Corrupt, "cannot decode the stored result of an interleaved Kafka append in internal stream %s: %w", r.Key, err)
 	}
 	o.Streams = []StreamOutcome{{FirstRevision: kept.Revision, LastRevision: kept.Revision, FirstOffset: kept.Offset, LastOffset: kept.Offset}}
 	o.Position, o.Repeated = position.Position{Shard: kept.Shard, History: kept.History, Offset: kept.Offset}, true

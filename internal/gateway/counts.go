@@ -80,9 +80,9 @@ func checkTimeRange(from, to time.Time, buckets uint64) error {
 	const first, last = 1678, 2261
 	switch {
 	case from.Year() < first || to.Sub(from) >= math.MaxInt64-time.Duration(buckets):
-		return errs.New(errs.Invalid, "from (%s) is too far in the past; use start to count from the topic's creation", from.Format(time.RFC3339)).With("field", "from")
+		return errs.New(errs.Invalid, "from (%s) is too far in the past; use the value start to count from the topic's creation", from.Format(time.RFC3339)).With("field", "from")
 	case to.Year() > last:
-		return errs.New(errs.Invalid, "to (%s) is too far in the future; use end to count up to now", to.Format(time.RFC3339)).With("field", "to")
+		return errs.New(errs.Invalid, "to (%s) is too far in the future; use the value end to count up to now", to.Format(time.RFC3339)).With("field", "to")
 	}
 	return nil
 }

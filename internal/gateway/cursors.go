@@ -153,5 +153,5 @@ func (g *Gateway) checkShardPosition(ctx context.Context, p position.Position) e
 }
 
 func errForeignPosition() error {
-	return errs.New(errs.Invalid, "position belongs to another cluster or history; use one returned by this cluster").With("field", "position")
+	return errs.New(errs.Invalid, "position belongs to another cluster, or to a history that diverged in a recovery or restore; use one returned by this cluster").With("field", "position")
 }

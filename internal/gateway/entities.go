@@ -150,7 +150,7 @@ func (g *Gateway) checkCall(caller Caller, c *entity.Call) error {
 		return err
 	}
 	if len(c.Aside) > g.limits.MetadataBytes {
-		return errs.New(errs.TooLarge, "command attachment has %d bytes, exceeding the metadata_bytes limit of %d", len(c.Aside), g.limits.MetadataBytes).With("limit", "metadata_bytes")
+		return errs.New(errs.TooLarge, "command attachment (forwarded request headers) has %d bytes, exceeding the metadata_bytes limit of %d", len(c.Aside), g.limits.MetadataBytes).With("limit", "metadata_bytes")
 	}
 	if len(c.Metadata) == 0 {
 		return nil

@@ -152,11 +152,11 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	old, there := s.Resources[ref{d.Kind, d.Was}]
 	switch {
 	case known && there:
-		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the was field", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the `was` field (the previous name)", d.Kind, d.Was, d.Name).With("field", "was")
 	case known: // already renamed
 		return was, known, nil
 	case !there:
-		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the was field, or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
+		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the `was` field (the previous name), or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
 	case d.Kind == resource.KindTopic:
 		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.Was).With("field", "was")
 	}

@@ -93,7 +93,7 @@ func ownerOf(name string, all []string) ([]string, error) {
 		return all, nil
 	}
 	slices.Sort(all)
-	return nil, errs.New(errs.Invalid, "node_id is %q; it must be the node that stores the file, one of: %s",
+	return nil, errs.New(errs.Invalid, "node_id is %q; it must be the node that stores the sink's SQLite file, one of: %s",
 		name, strings.Join(all, ", "))
 }
 

@@ -240,7 +240,7 @@ func (r *Replica) answerAbout(number uint64) []byte {
 func (r *Replica) forgot(from, number uint64) {
 	if r.forgotten++; r.forgotten > maxForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
-			"%s has seen a startup that it does not record. Make sure that only one process uses it; if the error "+
+			"%s has seen a startup of this replica that the directory does not record. Make sure that only one process uses it; if the error "+
 			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.name(from))
 		return
 	}

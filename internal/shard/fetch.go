@@ -151,7 +151,7 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 		if err == nil && !f.fits(p, s) {
 			_ = f.FS.Remove(filepath.Join(in, name+partExt))
 			if s.Generation > f.Manifest.Index {
-				return errs.New(errs.Unavailable, "%s was compacted after it was offered; waiting for the next offer", name)
+				return errs.New(errs.Unavailable, "%s was compacted after the leader listed it for transfer; waiting for a new segment manifest", name)
 			}
 			return errs.New(errs.Corrupt, "fetched segment %s differs from the leader's; one copy is corrupt despite valid checksums", name)
 		}

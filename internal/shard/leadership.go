@@ -30,7 +30,7 @@ func (c *Core) checkTenure(t *task) error {
 	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leaderTerm()) {
 		return nil
 	}
-	return errs.New(errs.NoLeader, "this node no longer leads in term %d of shard %d; nothing was written",
+	return errs.New(errs.NoLeader, "this node's leadership in term %d of shard %d has ended; nothing was written",
 		t.call.Tenure.Term, c.cfg.Number)
 }
 

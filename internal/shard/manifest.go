@@ -233,7 +233,7 @@ func (c *Core) handleOffer(s replica.Snapshot) {
 	case m.Cluster != c.cfg.Cluster:
 		err = errs.New(errs.Invalid, "manifest is from cluster %s", m.Cluster)
 	case c.settings.History != 0 && m.History != c.settings.History:
-		err = errs.New(errs.Invalid, "manifest is from another history")
+		err = errs.New(errs.Invalid, "manifest is from another history (the shard's log diverged in a forced recovery or restore)")
 	}
 	if err != nil {
 		c.cfg.Logger.Error("rejected a segment manifest from the leader", "replica", s.From, "error", err)

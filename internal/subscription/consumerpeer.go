@@ -95,7 +95,7 @@ func (m *Subscriptions) handleConsumers(ctx context.Context, body []byte) ([]byt
 
 func (m *Subscriptions) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
 	if !m.isDeclared(q.Subscription) {
-		return nil, errs.New(errs.NotFound, "subscription not found on this node")
+		return nil, errs.New(errs.NotFound, "subscription not found on this node; check the name with `gesta get subscription`, or retry if it was just created")
 	}
 	h, a := m.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
 	if q.Do != doLeave {

@@ -104,7 +104,7 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 // another command must not make as a side effect.
 func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused }
 
-var errNeedsResume = errs.New(errs.Conflict, "the subscription is stopped for another reason; check `gesta subscriptions describe` and resume it first")
+var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
 // that the operator has accepted the current table.

@@ -29,7 +29,7 @@ func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint3
 	missing, skipped := m.checkLeads(name, nil), false
 	for _, r := range inLane(m.localLanes(name, nil), &lane) {
 		if r.sub.paused {
-			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event", lane, name)
+			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event to skip", lane, name)
 			continue
 		}
 		switch err := r.execute(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {

@@ -78,7 +78,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 		return spec, nil
 	}
 	if t.opts.Where == nil {
-		return spec, errs.New(errs.Unsupported, "this node does not support where filters; upgrade it").With("field", "where")
+		return spec, errs.New(errs.Unsupported, "this node does not support `where` filters; upgrade it").With("field", "where")
 	}
 	spec.Where, err = t.opts.Where(q.GetWhere())
 	return spec, err

@@ -199,7 +199,7 @@ func (t *Transport) requireLink(to uint64) (*link, error) {
 	if l := t.link(to); l != nil {
 		return l, nil
 	}
-	return nil, errs.New(errs.Unavailable, "incarnation %s: %w", hex(to), errUnknown)
+	return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(to), errUnknown)
 }
 
 // Send sends Raft messages to their addressees and never blocks. Like a network, it drops messages if a queue is full

@@ -79,7 +79,7 @@ func frameError(err error) error {
 	case errors.As(err, &many):
 		return errs.New(errs.TooLarge, "%w", many)
 	case errors.Is(err, wire.ErrOutcomes):
-		return errs.New(errs.Invalid, "a decision must have exactly one known outcome").With("field", "decision")
+		return errs.New(errs.Invalid, "a decision must have exactly one known outcome: acceptance, rejection, retry or failure").With("field", "decision")
 	case errors.Is(err, wire.ErrMalformed):
 		return malformed()
 	}

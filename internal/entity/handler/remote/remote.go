@@ -98,7 +98,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 		return nil, err
 	}
 	if f.Hello == nil {
-		return nil, errs.New(errs.Invalid, "the first frame must contain hello").With("field", "hello")
+		return nil, errs.New(errs.Invalid, "the first frame must contain hello, the message that registers the handler").With("field", "hello")
 	}
 	m := &gestav1.Hello{}
 	if err := cost.CheckProto(f.Hello, m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {

@@ -48,7 +48,7 @@ func (l *TxSink) Rebuildable(ctx context.Context) (notes []string, err error) {
 		const how = "table %s does not exist; restart the subscription to populate it from the start"
 		return nil, errs.New(errs.Invalid, how, l.target())
 	case t.view:
-		return nil, errs.New(errs.Invalid, "%s is not a base table", l.target())
+		return nil, errs.New(errs.Invalid, "%s is not a base table; a view cannot be rebuilt", l.target())
 	}
 	if len(t.triggers) > 0 {
 		names := strings.Join(slices.Sorted(maps.Keys(t.triggers)), ", ")

@@ -62,7 +62,7 @@ from pg_class c where c.oid = to_regclass($1)`})...)
 		return nil, errs.New(errs.Invalid, "table %s does not exist; restart the subscription to populate it from the start", l.target())
 	}
 	if string(found[0][0]) != "t" {
-		return nil, errs.New(errs.Invalid, "%s is not a base table", l.target())
+		return nil, errs.New(errs.Invalid, "%s is not a base table; a view or foreign table cannot be rebuilt", l.target())
 	}
 	if triggers := found[0][1]; triggers != nil {
 		notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", l.target(), triggers))

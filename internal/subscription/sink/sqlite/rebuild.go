@@ -90,7 +90,7 @@ func (l *TxSink) Rebuildable(ctx context.Context) (notes []string, err error) {
 		case err != nil:
 			return err
 		case kind != "table":
-			unfit = errs.New(errs.Invalid, "%s is not a base table", quote(l.plan.Table))
+			unfit = errs.New(errs.Invalid, "%s is not a base table; a view cannot be rebuilt", quote(l.plan.Table))
 			return nil
 		case triggers.Valid:
 			notes = append(notes, fmt.Sprintf("triggers on %s will fire for changed rows: %s", quote(l.plan.Table), triggers.String))
