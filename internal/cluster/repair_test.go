@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // The scrub rate limit applies to the whole node, however many shards it has.
@@ -14,17 +15,17 @@ func TestShardsShareTheScrubbersBudget(t *testing.T) {
 	h := New(Options{Transport: Alone{}})
 	defer h.stop()
 	h.meta = openMeta(t, 1)
-	pace := func(number uint32, bytes int) error {
-		soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	pace := func(number uint32, bytes int, timeout time.Duration) error {
+		soon, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		s := h.scrubOptions(&shard.Options{Config: shard.Config{Number: number}})
 		return s.Pace(soon, bytes)
 	}
-	if err := pace(1, scrubRate/8); err != nil {
+	if err := pace(1, scrubRate/8, testkit.Timeout); err != nil {
 		t.Fatal(err)
 	}
-	_ = pace(1, scrubRate)
-	if err := pace(2, 1); !errors.Is(err, context.DeadlineExceeded) {
+	_ = pace(1, 60*scrubRate, time.Millisecond)
+	if err := pace(2, 1, 100*time.Millisecond); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("the second shard was not throttled by the first shard's reads: %v", err)
 	}
 }
