@@ -43,7 +43,7 @@ def row(delivery):
 
 
 def serve(db):
-    print("accounts.db is subscribed to account events", flush=True)
+    print("projecting accounts into accounts.db", flush=True)
     while True:
         try:
             deliveries = call("pull", {"max": 100, "wait_seconds": 30})["deliveries"]

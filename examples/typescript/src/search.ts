@@ -32,7 +32,7 @@ function row({ event, state, restart }: any): Row {
 }
 
 async function serve() {
-  console.log(`${file} is subscribed to account events`);
+  console.log(`projecting accounts into ${file}`);
   for (;;) {
     try {
       const { deliveries } = await call("pull", { max: 100, wait_seconds: 30 });
