@@ -25,7 +25,7 @@ func TestConcurrentReaders(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	var readers, sealer, merger sync.WaitGroup
-	for _, read := range []func(*testing.T, *Index, []Event, int){readHead, readStream, readTopic, readIDHash, readPlace, readList} {
+	for _, read := range []func(*testing.T, *Index, []Event, int){readHead, readStream, readTopic, readIDHash, readPlace, readList, reloadFilters} {
 		readers.Go(func() {
 			for n := 0; ; n++ {
 				select {
@@ -177,6 +177,13 @@ func readList(t *testing.T, ix *Index, known []Event, n int) {
 	list, _, err := ix.Streams(benchTopic, e.Key, nil, false, 1)
 	if err != nil || len(list) != 1 || list[0].Revision < e.Revision {
 		t.Errorf("list: %+v %v, want %s", list, err, e.Key)
+	}
+}
+
+// reloadFilters must not report corruption for a segment that is being ingested at the same time.
+func reloadFilters(t *testing.T, ix *Index, _ []Event, _ int) {
+	if err := ix.fitFilters(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -23,7 +23,8 @@ type cursor struct {
 	group      locationGroup
 }
 
-// cursor returns a pooled or new cursor that sees all currently ingested tables.
+// cursor returns a pooled or new cursor that sees all currently ingested tables, but none that are ingested later.
+// Load the view first: a later view can list a segment that the cursor cannot read.
 func (ix *Index) cursor() (*cursor, error) {
 	version := ix.version.Load()
 	for {

@@ -91,12 +91,12 @@ func (ix *Index) warmIDs(sealed []*segment) error {
 func (ix *Index) fitFilters() error {
 	ix.filterMu.Lock()
 	defer ix.filterMu.Unlock()
+	v, left := ix.view.Load(), ix.o.HeadsCacheBytes/2
 	c, err := ix.cursor()
 	if err != nil {
 		return err
 	}
 	defer c.release()
-	v, left := ix.view.Load(), ix.o.HeadsCacheBytes/2
 	for i, s := range slices.Backward(v.sealed) {
 		if ix.warm.stop.Load() {
 			return nil
@@ -148,17 +148,18 @@ func (ix *Index) wantHeads() {
 // without an active table, so their heads are not cached. One that arrives during the pass calls markPartial, which
 // aborts it.
 func (ix *Index) warmHeads() error {
+	epoch, fits := ix.heads.epoch.Load(), true
+	sealed := ix.view.Load().sealed
 	c, err := ix.cursor()
 	if err != nil {
 		return err
 	}
 	defer c.release()
-	epoch, fits := ix.heads.epoch.Load(), true
 	fill := func(topic, key []byte, head Head) bool {
 		fits = ix.heads.fill(topic, key, head, epoch) && fits
 		return !ix.warm.stop.Load()
 	}
-	for _, s := range slices.Backward(ix.view.Load().sealed) {
+	for _, s := range slices.Backward(sealed) {
 		if err := c.eachStream(s, fill); err != nil || ix.warm.stop.Load() || !fits {
 			return err
 		}
