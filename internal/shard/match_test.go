@@ -61,7 +61,7 @@ func TestShardLikeModel(t *testing.T) {
 		})
 		m.compareAll()
 	})
-	if t.Logf("%d segments were sealed", sealed.Load()); sealed.Load() == 0 {
+	if t.Logf("%d segments were sealed", sealed.Load()); sealed.Load() == 0 && !testing.Short() {
 		t.Fatal("nothing was ever sealed")
 	}
 }
