@@ -75,7 +75,7 @@ func checkTransactions(ctx context.Context, at configuredCluster) error {
 	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return fmt.Errorf("the Kafka user cannot use transactional IDs; grant Write on the transactional ID prefix gesta-: %w", err)
 	}
-	return fmt.Errorf("Kafka transactions are unavailable; if the brokers do not support them, set exactly_once: false: %w", err)
+	return fmt.Errorf("cannot use Kafka transactions; if the brokers do not support them, set exactly_once: false: %w", err)
 }
 
 // checkTopic reports missing permissions on a topic, or the reason why it cannot be created.
