@@ -81,7 +81,7 @@ func TestChiefOfStateAlike(t *testing.T) {
 	_, one := manifest(t, "one")
 	_, three := manifest(t, "three")
 	for line := range strings.Lines(one) {
-		if !strings.Contains(three, line) && !regexp.MustCompile(`^# One|replicas: 1|value: "1"`).MatchString(strings.TrimSpace(line)) {
+		if !strings.Contains(three, line) && !regexp.MustCompile(`^# A single-node|replicas: 1|value: "1"`).MatchString(strings.TrimSpace(line)) {
 			t.Errorf("only one node has %s", line)
 		}
 	}
