@@ -382,7 +382,7 @@ func TestEntitiesContinueAfterImport(t *testing.T) {
 		}
 	}
 	if again := o.run(t.Context(), "import-journal", "--addr", addr); again.code == 0 || !strings.Contains(again.err,
-		"in use") {
+		"not from this journal") {
 		t.Errorf("an import into entities that are in use: %+v", again)
 	}
 }
