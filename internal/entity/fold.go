@@ -192,7 +192,7 @@ func (c *Core) foldResult(t *activeTask, r *Result) {
 		c.endFold(f, nil, errFailed(r))
 	case r.Missing || r.State == nil:
 		c.fault(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
-		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state").With("reason", "handler_fault"))
+		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state; check how the handler answers state queries").With("reason", "handler_fault"))
 	default:
 		c.succeeded(t.binding)
 		o := f.call.Outcome

@@ -39,7 +39,7 @@ func (m *Meta) offer() (replica.Snapshot, error) {
 	}
 	var ok bool
 	if in.Conf, in.ConfIndex, ok = m.disk.ConfAt(s.Index); !ok {
-		return replica.Snapshot{}, errs.New(errs.Unavailable, "group membership at entry %d is no longer known", s.Index)
+		return replica.Snapshot{}, errs.New(errs.Unavailable, "cannot create a Raft snapshot: the group membership at entry %d is no longer known", s.Index)
 	}
 	body, err := json.Marshal(in)
 	return replica.Snapshot{Index: s.Index, Term: in.Term, Data: encodeSnapshot(body)}, err

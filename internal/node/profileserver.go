@@ -20,7 +20,7 @@ func observabilityFields() []Field {
 		text(Field{Name: "admin", Kind: Address, Help: "listen address for pprof profiles (/debug/pprof), served without TLS; disabled if unset. A non-loopback address requires --insecure. Port 0 selects a free port",
 			Reason: "profiles expose process internals and cost CPU time to collect"},
 			func(c *Config) *string { return &c.Admin }),
-		count(Field{Name: "trace.stream_every", Default: "1000", Help: "trace sampling interval for append streams: when traces are exported, one in this many frames is traced. 0 disables tracing of append streams",
+		count(Field{Name: "trace.stream_every", Default: "1000", Help: "trace one in this many messages of a gRPC AppendStream call when traces are exported. 0 disables tracing of these calls",
 			Reason: "a frame can contain hundreds of appends, and a span for each would cost more than the append"},
 			func(c *Config) *int64 { return &c.TraceEvery }),
 	}

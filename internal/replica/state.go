@@ -330,7 +330,7 @@ func decodeSlot(b []byte) (uint64, HardState, error) {
 	}
 	format := binary.LittleEndian.Uint32(b[4:])
 	if format == 0 || format > stateFormat {
-		return 0, h, errs.New(errs.Unsupported, "hard state has format %d, but this version supports up to %d; run the version that wrote it or a newer one", format, stateFormat)
+		return 0, h, errs.New(errs.Unsupported, "the Raft hard state has format %d, but this version supports up to %d; run the version that wrote it or a newer one", format, stateFormat)
 	}
 	h, ok := decodeState(b[slotHeader:slotHeader+n], format)
 	if !ok {

@@ -186,7 +186,7 @@ func buildManifest(cfg *Config, disk *replica.Disk, ix *index.Index, history uin
 		return m, err
 	}
 	if m.Conf, m.ConfIndex, ok = disk.ConfAt(m.Index); !ok {
-		return m, errs.New(errs.Unavailable, "group membership at entry %d is no longer known", m.Index)
+		return m, errs.New(errs.Unavailable, "cannot create a Raft snapshot: the group membership at entry %d is no longer known", m.Index)
 	}
 	return m, nil
 }

@@ -144,7 +144,7 @@ func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) err
 		return f.repairPrefix(ctx, cfg, g, r)
 	}
 	if r.voter && !f.Manifest.Conf.Counts(cfg.Replica) {
-		return errs.New(errs.Unavailable, "this replica is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
+		return errs.New(errs.Unavailable, "cannot repair this replica from its peers: it is no longer a voter and may hold entries that the others lost; its directory is left unchanged")
 	}
 	// The log also lacks the later entries, so catch up like a replica that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)

@@ -90,7 +90,7 @@ func (s *Shard) checkSystemStream(topic, key []byte, head index.Head, segment, f
 	if err != nil || !behind {
 		return err
 	}
-	return errs.New(errs.Conflict, "internal stream %s/%s is still needed and precedes the first retained entry", topic, key).With("topic", string(topic)).With("key", string(key))
+	return errs.New(errs.Conflict, "cannot trim the log: it would delete the latest state of internal stream %s/%s", topic, key).With("topic", string(topic)).With("key", string(key))
 }
 
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
