@@ -73,7 +73,7 @@ func TestKilledImportOfAJournal(t *testing.T) {
 		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
 	}
-	if out, err := run().CombinedOutput(); err != nil || !strings.Contains(string(out), "compared") {
+	if out, err := run().CombinedOutput(); err != nil || !strings.Contains(string(out), "verified against snapshots") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	sameEvents(t, from, c)

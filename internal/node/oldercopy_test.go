@@ -48,14 +48,14 @@ func TestOlderCopyIsDetected(t *testing.T) {
 			c.putBack(dir, older)
 			c.start("n1", "n3")
 			c.until("n1 reports that its data directory is an older copy", func() bool {
-				return c.nodes["n1"].reports("older copy")
+				return c.nodes["n1"].reports("stale copy")
 			})
 			c.start("n2")
 			c.leader(1)
 			c.heads("a", 7)
 			c.puts("n1", "a", 1)
 			c.until("n1 has caught up", func() bool {
-				return !c.nodes["n1"].reports("older copy")
+				return !c.nodes["n1"].reports("stale copy")
 			})
 			c.drop("n2")
 			c.puts("n3", "a", 1)
