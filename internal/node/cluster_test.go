@@ -586,7 +586,7 @@ func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
 		n, err := clusterOf(c.nodes[other]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
 		return err == nil && n.GetNode().GetState() == gateway.NodeSilent
 	})
-	c.mayNotLead(other, gone, gone+" does not answer")
+	c.mayNotLead(other, gone, gone+" is unreachable")
 }
 
 // mayNotLead checks that transferring the leadership of any group to the named node is rejected.

@@ -80,7 +80,7 @@ func TestANodeIsAdded(t *testing.T) {
 		}
 		return err == nil
 	})
-	if err := c.add("n2", "n9", addr); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "node n4 answers") {
+	if err := c.add("n2", "n9", addr); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "found node n4") {
 		t.Fatalf("the address of another node: %v", err)
 	}
 	select {

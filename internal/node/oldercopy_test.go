@@ -83,7 +83,7 @@ func TestDivergedLogsAreDetected(t *testing.T) {
 	c.start("n2")
 	c.until("n2 reports that its log has diverged", func() bool {
 		why := c.host("n2").Stopped(1)
-		return why != nil && strings.Contains(why.Error(), "differs")
+		return why != nil && strings.Contains(why.Error(), "diverged")
 	})
 	c.until("n1 and n3 see the stopped replica", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
 	c.puts("n3", "b", 1)
