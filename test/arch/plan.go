@@ -34,6 +34,7 @@ var foundation = map[string]rule{
 	"internal/cost":   {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
 	"internal/vfs":    {layer: layerFoundation, imports: []string{"internal/errs"}},
 	"internal/ports":  {layer: layerFoundation},
+	"internal/retry":  {layer: layerFoundation},
 	"internal/tlsmux": {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
