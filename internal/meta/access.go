@@ -7,14 +7,6 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// Access returns the cluster's access-control state, other than the rules, which are resources. A change to it closes
-// the channel that Declared returns.
-func (m *Meta) Access() authz.State {
-	s := m.state.Load().Access
-	s.Closed = s.Closed || m.o.Closed && s.Changed.IsZero()
-	return s
-}
-
 // BeginClosed records for the whole cluster that it was bootstrapped with access control enforced. It does nothing if
 // that is not the case, or if the mode has been set since.
 func (m *Meta) BeginClosed(ctx context.Context) error {

@@ -2,7 +2,19 @@
 // shard placement, topics, named cursors, access-control state and the resources that package resource defines. Package
 // cluster opens one replica on each node.
 //
-// Start with the state machine in state.go, then read propose.go for the write path and meta.go for the main loop.
+// A Meta has two parts. The catalog (catalog.go) answers reads from the latest state. The raftNode (raftnode.go) runs
+// the Raft replica and applies committed commands to the catalog. Start with the state machine in state.go, then read
+// propose.go for the write path.
+//
+// # Terms
+//
+//   - A command is one change of the state, and one entry in the log. A refusal is the error with which the state
+//     machine rejects a committed command; the state then stays as it was.
+//   - An application is a set of resources that are applied together, as by gesta apply.
+//   - A layout selects the shards of a topic. A placement selects the nodes of a shard.
+//   - The feature level is the newest set of stored formats that the cluster may use; see feature.go.
+//   - A lane is one of the partitions of a subscription that are delivered in parallel.
+//   - A replica is in doubt about entries that it may have acknowledged and then lost; see package replica.
 //
 // # Guarantees
 //

@@ -86,26 +86,3 @@ func (m *Meta) DropTopic(ctx context.Context, name string) error {
 func (m *Meta) TopicClosed(ctx context.Context, name string, shard uint32) error {
 	return m.propose(ctx, command{CloseTopic: &topicOnShard{name, shard}})
 }
-
-// Dropped returns the topics that were deleted with their events, and the shards that still have some.
-func (m *Meta) Dropped() map[string][]uint32 { return m.state.Load().Dropped }
-
-// UsersOf returns the kind and name of every other resource that refers to a topic.
-func (m *Meta) UsersOf(topic string) (users []string) {
-	s := m.state.Load()
-	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		r, uses := s.Resources[at], false
-		switch r.Kind {
-		case resource.KindSubscription:
-			body, err := r.Subscription()
-			uses = err == nil && slices.Contains(body.Patterns(), topic)
-		case resource.KindSource:
-			body, err := r.Source()
-			uses = err == nil && (slices.Contains(body.Topics(), topic) || body.Events != nil && body.Events.Reads(topic))
-		}
-		if uses {
-			users = append(users, r.Kind+" "+r.Name)
-		}
-	}
-	return users
-}

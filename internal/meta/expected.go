@@ -1,10 +1,8 @@
 package meta
 
 import (
-	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -64,17 +62,3 @@ func (s *state) clearExpected(node string) {
 		delete(s.Expected, node)
 	}
 }
-
-// Expected returns the expected nodes, sorted by name.
-func (m *Meta) Expected() []Expected {
-	return slices.SortedFunc(maps.Values(m.state.Load().Expected), func(a, b Expected) int { return cmp.Compare(a.Node, b.Node) })
-}
-
-// IsExpected returns an expected node by name.
-func (m *Meta) IsExpected(node string) (Expected, bool) {
-	e, ok := m.state.Load().Expected[node]
-	return e, ok
-}
-
-// At returns the name of the member or expected node that has an address, or "" if there is none.
-func (m *Meta) At(peer string) string { return m.state.Load().nodeAt(peer) }

@@ -1,9 +1,7 @@
 package meta
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -96,11 +94,7 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 	return nil
 }
 
-// Lowest returns the highest feature level that every member supports, or 0 if there are no members.
-func (m *Meta) Lowest() uint32 {
-	members := m.Members()
-	if len(members) == 0 {
-		return 0
-	}
-	return slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(a.Feature, b.Feature) }).Feature
+// Raise raises the cluster's feature level.
+func (m *Meta) Raise(ctx context.Context, level uint32) error {
+	return m.propose(ctx, command{Raise: &level})
 }

@@ -29,16 +29,16 @@ type installation struct {
 }
 
 // offer returns a snapshot of the current state for a lagging follower. Raft calls it in the loop.
-func (m *Meta) offer() (replica.Snapshot, error) {
-	s := *m.state.Load()
-	s.Index = m.applied
+func (n *raftNode) offer() (replica.Snapshot, error) {
+	s := *n.catalog.state.Load()
+	s.Index = n.applied
 	in := installation{State: &s}
 	var err error
-	if in.Term, err = m.disk.Log.Term(s.Index); err != nil || s.Index == 0 {
+	if in.Term, err = n.disk.Log.Term(s.Index); err != nil || s.Index == 0 {
 		return replica.Snapshot{}, errs.New(errs.Unavailable, "no entries applied yet: %w", err)
 	}
 	var ok bool
-	if in.Conf, in.ConfIndex, ok = m.disk.ConfAt(s.Index); !ok {
+	if in.Conf, in.ConfIndex, ok = n.disk.ConfAt(s.Index); !ok {
 		return replica.Snapshot{}, errs.New(errs.Unavailable, "cannot create a Raft snapshot: the group membership at entry %d is no longer known", s.Index)
 	}
 	body, err := json.Marshal(in)
@@ -59,58 +59,58 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 
 // install replaces this replica's state and log with a leader's snapshot and reopens the replica, unless the log has
 // caught up meanwhile. Proposals in flight fail with an unknown outcome.
-func (m *Meta) install(offer replica.Snapshot) error {
+func (n *raftNode) install(offer replica.Snapshot) error {
 	in, err := decodeInstallation("the leader's snapshot", offer.Data)
 	if err == nil && (in.State.Index == 0 || in.State.Index != offer.Index || in.Term != offer.Term) {
 		err = errs.New(errs.Invalid, "snapshot ends at entry %d of term %d", in.State.Index, in.Term)
 	}
 	if err != nil {
-		m.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)
+		n.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)
 		return nil
 	}
-	if m.disk.Holds(offer.Index, offer.Term) {
+	if n.disk.Holds(offer.Index, offer.Term) {
 		return nil
 	}
-	m.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
-	m.quiesce()
+	n.o.Logger.Info("meta group replica is far behind; installing the leader's snapshot", "index", offer.Index)
+	n.quiesce()
 	// The last writes may have completed meanwhile.
-	held := m.disk.Holds(offer.Index, offer.Term)
-	in.Doubt = m.disk.Doubt()
-	if err := m.disk.Close(); err != nil {
+	held := n.disk.Holds(offer.Index, offer.Term)
+	in.Doubt = n.disk.Doubt()
+	if err := n.disk.Close(); err != nil {
 		return err
 	}
 	if !held {
-		if err := writeIntent(m.o.FS, m.o.Dir, in); err != nil {
+		if err := writeIntent(n.o.FS, n.o.Dir, in); err != nil {
 			return err
 		}
 	}
-	if err := m.openOrRepair(); err != nil { // completes the installation
+	if err := n.openOrRepair(); err != nil { // completes the installation
 		return err
 	}
-	if m.pump != nil {
-		m.startPump()
+	if n.pump != nil {
+		n.startPump()
 	}
-	if m.o.Changed != nil {
-		m.o.Changed()
+	if n.o.Changed != nil {
+		n.o.Changed()
 	}
 	return nil
 }
 
 // quiesce stops the disk writer and fails the proposals that only the old replica could resolve.
-func (m *Meta) quiesce() {
-	if m.pump != nil {
-		m.pump.Close()
-		<-m.pumpDone
+func (n *raftNode) quiesce() {
+	if n.pump != nil {
+		n.pump.Close()
+		<-n.pumpDone
 	}
-	m.writes = nil
-	m.mu.Lock()
-	m.inbox.wrote = nil
-	m.mu.Unlock()
-	for index, c := range m.inFlight {
+	n.writes = nil
+	n.mu.Lock()
+	n.inbox.wrote = nil
+	n.mu.Unlock()
+	for index, c := range n.inFlight {
 		c.end(0, errs.New(errs.UnknownOutcome, "this replica fell behind while the change was replicating; the change may have been applied, retry"))
-		delete(m.inFlight, index)
+		delete(n.inFlight, index)
 	}
-	m.role, m.leader = replica.Follower, 0
+	n.role, n.leader = replica.Follower, 0
 }
 
 func writeIntent(fsys vfs.FS, dir string, in *installation) error {

@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -232,56 +231,3 @@ func (s *state) raise(level uint32) error {
 	s.Feature = max(s.Feature, level)
 	return nil
 }
-
-// Members returns the cluster's nodes, sorted by name.
-func (m *Meta) Members() []Member {
-	st := m.state.Load()
-	return slices.SortedFunc(maps.Values(st.Members), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
-}
-
-// Size returns the number of nodes in the cluster.
-func (m *Meta) Size() int { return len(m.state.Load().Members) }
-
-// Member returns a node by its replica ID.
-func (m *Meta) Member(replica uint64) (Member, bool) {
-	for _, o := range m.state.Load().Members {
-		if o.Replica == replica {
-			return o, true
-		}
-	}
-	return Member{}, false
-}
-
-// Gone reports whether a replica was removed from the cluster, and returns its node's name.
-func (m *Meta) Gone(replica uint64) (node string, gone bool) {
-	node, gone = m.state.Load().Gone[replica]
-	return node, gone
-}
-
-// Removed returns the names of the nodes that were removed and have not rejoined.
-func (m *Meta) Removed() []string {
-	st := m.state.Load()
-	var nodes []string
-	for _, node := range st.Gone {
-		if _, back := st.Members[node]; !back {
-			nodes = append(nodes, node)
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
-}
-
-// Shards returns the shards, sorted by number.
-func (m *Meta) Shards() []Shard {
-	st := m.state.Load()
-	return slices.SortedFunc(maps.Values(st.Shards), func(a, b Shard) int { return cmp.Compare(a.Number, b.Number) })
-}
-
-// Shard returns a shard by its number.
-func (m *Meta) Shard(number uint32) (Shard, bool) {
-	s, ok := m.state.Load().Shards[number]
-	return s, ok
-}
-
-// Feature returns the cluster's feature level.
-func (m *Meta) Feature() uint32 { return m.state.Load().Feature }

@@ -10,72 +10,80 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Open opens the meta group's directory and starts the replica.
-func Open(o Options) (*Meta, error) {
-	m := &Meta{o: o, inFlight: map[uint64]*proposal{}, confirmations: map[uint64]chan uint64{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
-	if err := m.openOrRepair(); err != nil {
+// openRaftNode opens the directory and loads its state into c. The replica does not run until launch is called.
+func openRaftNode(o Options, c *catalog) (*raftNode, error) {
+	n := &raftNode{
+		o: o, catalog: c, inFlight: map[uint64]*proposal{}, confirmations: map[uint64]chan uint64{},
+		wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{}),
+	}
+	if err := n.openOrRepair(); err != nil {
 		return nil, err
 	}
-	m.startPump()
-	m.publish()
-	m.running.Go(m.loop)
-	if v := m.disk.State.Load().Conf.Voters; len(v) == 1 && v[0] == o.Replica {
-		if err := m.catchUp(); err != nil {
-			return nil, err
-		}
+	n.publish()
+	return n, nil
+}
+
+// launch starts the pump and the loop. A sole replica also waits until it has caught up, and is closed if that fails.
+func (n *raftNode) launch() error {
+	n.startPump()
+	n.running.Go(n.loop)
+	if v := n.disk.State.Load().Conf.Voters; len(v) == 1 && v[0] == n.o.Replica {
+		return n.catchUp()
 	}
-	return m, nil
+	return nil
 }
 
 // openOrRepair opens the directory. It runs at startup, and again after a snapshot installation or corruption.
-func (m *Meta) openOrRepair() error {
-	log := seglog.Options{FS: m.o.FS, Dir: m.o.Dir, Shard: group, SegmentBytes: cmp.Or(m.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: m.o.Salt, Listener: &seglog.Listener{Poisoned: m.o.Poisoned}}
+func (n *raftNode) openOrRepair() error {
+	log := seglog.Options{FS: n.o.FS, Dir: n.o.Dir, Shard: group, SegmentBytes: cmp.Or(n.o.segment, segmentBytes), MaxBatchEntries: 1024, Salt: n.o.Salt, Listener: &seglog.Listener{Poisoned: n.o.Poisoned}}
 	if err := finishInstall(log); err != nil {
 		return fmt.Errorf("install meta group snapshot: %w", err)
 	}
-	err := m.open(log)
+	err := n.open(log)
 	if err != nil {
-		if err = m.repair(log, err); err == nil {
-			err = m.open(log)
+		if err = n.repair(log, err); err == nil {
+			err = n.open(log)
 		}
 	}
 	return err
 }
 
-func (m *Meta) open(log seglog.Options) error {
-	disk, err := replica.OpenDisk(log, m.o.Voters)
+// open opens the log, loads the state and creates the Raft replica.
+func (n *raftNode) open(log seglog.Options) error {
+	disk, err := replica.OpenDisk(log, n.o.Voters)
 	if err != nil {
 		return fmt.Errorf("open meta log: %w", err)
 	}
-	if m.o.Hold != nil {
-		if err := m.o.Hold(); err != nil {
+	if n.o.Hold != nil {
+		if err := n.o.Hold(); err != nil {
 			_ = disk.Close()
 			return fmt.Errorf("record meta group replica: %w", err)
 		}
 	}
-	m.disk, m.o.Voters = disk, nil // a reopened replica is not new
-	if err := m.load(); err != nil {
+	n.disk, n.o.Voters = disk, nil // a reopened replica is not new
+	if err := n.load(); err != nil {
 		_ = disk.Close()
 		return fmt.Errorf("load meta: %w", err)
 	}
-	m.rep, err = replica.Open(replica.Config{
-		ID: m.o.Replica, Disk: disk, ElectionTicks: 10, HeartbeatTicks: 2, EntryBytes: entryBytes, UncommittedBytes: 8 * entryBytes,
-		CacheBytes: entryBytes, Logger: m.o.Logger, Snapshot: m.offer,
-	}, m)
+	n.rep, err = replica.Open(replica.Config{
+		ID: n.o.Replica, Disk: disk, ElectionTicks: 10, HeartbeatTicks: 2, EntryBytes: entryBytes, UncommittedBytes: 8 * entryBytes,
+		CacheBytes: entryBytes, Logger: n.o.Logger, Snapshot: n.offer,
+	}, n)
 	if err != nil {
 		_ = disk.Close()
 		return err
 	}
-	m.repairing.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
+	n.repairing.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
 	// Entries without a command do not advance the state's index.
-	m.markApplied(max(m.state.Load().Index, disk.Loadable()))
+	n.markApplied(max(n.catalog.state.Load().Index, disk.Loadable()))
 	return nil
 }
 
-func (m *Meta) startPump() {
-	pump, pumpDone := replica.NewPump(m.disk, m.wrote), make(chan struct{})
-	m.pump, m.pumpDone = pump, pumpDone
-	m.running.Go(func() {
+// startPump starts the goroutine that writes to the log.
+func (n *raftNode) startPump() {
+	pump, pumpDone := replica.NewPump(n.disk, n.wrote), make(chan struct{})
+	n.pump, n.pumpDone = pump, pumpDone
+	n.running.Go(func() {
 		defer close(pumpDone)
 		pump.Run()
 	})
@@ -83,39 +91,39 @@ func (m *Meta) startPump() {
 
 // catchUp waits until a sole replica has applied everything that it ever acknowledged. Its last entries are committed
 // again only with the first entry of the new term.
-func (m *Meta) catchUp() error {
-	<-m.caughtUp
-	m.mu.Lock()
-	err := m.stopped
-	m.mu.Unlock()
+func (n *raftNode) catchUp() error {
+	<-n.caughtUp
+	n.mu.Lock()
+	err := n.stopped
+	n.mu.Unlock()
 	if err != nil {
-		_ = m.Close()
+		_ = n.Close()
 		return fmt.Errorf("open meta: %w", err)
 	}
 	return nil
 }
 
 // load reads the snapshot and replays the committed entries after it.
-func (m *Meta) load() error {
-	s, err := loadSnapshot(m.o.FS, m.o.Dir)
-	if isFileCorruption(err) && m.disk.Log.First() == 1 {
-		m.o.Logger.Error("meta group snapshot is corrupt; replaying the full log, and the next snapshot will replace it", "error", err)
+func (n *raftNode) load() error {
+	s, err := loadSnapshot(n.o.FS, n.o.Dir)
+	if isFileCorruption(err) && n.disk.Log.First() == 1 {
+		n.o.Logger.Error("meta group snapshot is corrupt; replaying the full log, and the next snapshot will replace it", "error", err)
 		s, err = newState(), nil
 	}
 	if err != nil {
 		return err
 	}
-	m.snapshot = s.Index
-	m.setState(s)
-	if first := m.disk.Log.First(); first > s.Index+1 {
-		return errMissingEntries(m.o.Dir, first, s.Index)
+	n.snapshot = s.Index
+	n.catalog.setState(s)
+	if first := n.disk.Log.First(); first > s.Index+1 {
+		return errMissingEntries(n.o.Dir, first, s.Index)
 	}
-	for i := s.Index + 1; i <= m.disk.Loadable(); i++ {
-		es, err := m.disk.Log.Entries(i, i+1, 1)
+	for i := s.Index + 1; i <= n.disk.Loadable(); i++ {
+		es, err := n.disk.Log.Entries(i, i+1, 1)
 		if err != nil {
 			return err
 		}
-		if _, err := m.fold(es[0]); err != nil {
+		if _, err := n.catalog.fold(es[0]); err != nil {
 			return err
 		}
 	}
@@ -126,21 +134,4 @@ func errMissingEntries(dir string, first, snapshot uint64) error {
 	name := filepath.Join(dir, snapshotName)
 	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot ends at %d", first, snapshot).
 		With("file", name).With("offset", "0")
-}
-
-// fold applies an entry's command unless the state already includes it. refusal is the result for the proposer.
-func (m *Meta) fold(e replica.Entry) (refusal, err error) {
-	if e.Type != seglog.TypeRecords || len(e.Data) == 0 || e.Index <= m.state.Load().Index {
-		return nil, nil
-	}
-	w := seglog.WalkRecords(e.Data)
-	for w.Next() {
-		next, no, err := m.state.Load().apply(e.Index, w.Payload())
-		if err != nil {
-			return nil, err
-		}
-		refusal = no
-		m.setState(next)
-	}
-	return refusal, w.Err()
 }

@@ -39,23 +39,23 @@ func (m *Meta) Refresh(ctx context.Context) error {
 }
 
 // requestCommitIndex asks the leader for the commit index. It runs in the loop.
-func (m *Meta) requestCommitIndex(r *replica.Replica, index chan uint64) {
-	m.confirmRound++
-	m.confirmations[m.confirmRound] = index
-	r.Confirm(m.confirmRound)
+func (n *raftNode) requestCommitIndex(r *replica.Replica, index chan uint64) {
+	n.confirmRound++
+	n.confirmations[n.confirmRound] = index
+	r.Confirm(n.confirmRound)
 }
 
-// Confirmed delivers the commit index to the requests up to confirmation round n.
-func (m *Meta) Confirmed(n, index uint64) {
-	for k, to := range m.confirmations {
-		if k <= n {
+// Confirmed delivers the commit index to the requests up to the given confirmation round.
+func (n *raftNode) Confirmed(round, index uint64) {
+	for k, to := range n.confirmations {
+		if k <= round {
 			select {
 			case to <- index:
 			default: // an earlier request was already answered
 			}
-			delete(m.confirmations, k)
-		} else if k+maxConfirmations < m.confirmRound {
-			delete(m.confirmations, k) // the caller has since retried or given up
+			delete(n.confirmations, k)
+		} else if k+maxConfirmations < n.confirmRound {
+			delete(n.confirmations, k) // the caller has since retried or given up
 		}
 	}
 }

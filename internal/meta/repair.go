@@ -30,16 +30,16 @@ func isFileCorruption(err error) bool {
 }
 
 // repair makes a corrupt directory usable again. If that is impossible, it returns the error with a remedy.
-func (m *Meta) repair(log seglog.Options, cause error) error {
+func (n *raftNode) repair(log seglog.Options, cause error) error {
 	if !isFileCorruption(cause) {
 		return cause
 	}
 	const unknown = "this node's Raft term and vote are lost; " + replica.Remedy
-	if !replica.HasPeers(m.o.FS, m.o.Dir) {
-		if replica.VerifyState(m.o.FS, m.o.Dir) != nil {
+	if !replica.HasPeers(n.o.FS, n.o.Dir) {
+		if replica.VerifyState(n.o.FS, n.o.Dir) != nil {
 			return errUnrepairable(unknown, cause)
 		}
-		return errUnrepairable("no other replica exists; restore the directory "+m.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
+		return errUnrepairable("no other replica exists; restore the directory "+n.o.Dir+" from the latest intact backup. Events are stored in the shards and are not affected", cause)
 	}
 	kept, err := replica.Forget(log)
 	if errs.CodeOf(err) == errs.Corrupt {
@@ -48,9 +48,9 @@ func (m *Meta) repair(log seglog.Options, cause error) error {
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	m.o.Logger.Error("meta group log is corrupt; moving it aside and fetching the state from other members",
-		"aside", filepath.Join(m.o.Dir, quarantineDir), "error", cause)
-	return errors.Join(writeIntent(m.o.FS, m.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
+	n.o.Logger.Error("meta group log is corrupt; moving it aside and fetching the state from other members",
+		"aside", filepath.Join(n.o.Dir, quarantineDir), "error", cause)
+	return errors.Join(writeIntent(n.o.FS, n.o.Dir, &installation{State: newState(), Conf: kept.Conf, ConfIndex: kept.ConfIndex, Doubt: kept.Doubt}), finishInstall(log))
 }
 
 // errUnrepairable adds a remedy to an error for corruption that this node cannot repair. It preserves the file and
@@ -87,31 +87,31 @@ func quarantine(o seglog.Options) error {
 
 // SalvagedMembers returns the members that can be read from the quarantined files, until the state has arrived from the
 // other members. Their old addresses are this node's best guess at whom to contact.
-func (m *Meta) SalvagedMembers() []Member {
-	if !m.repairing.Load() {
+func (n *raftNode) SalvagedMembers() []Member {
+	if !n.repairing.Load() {
 		return nil
 	}
-	members, _ := In(m.o.FS, filepath.Join(m.o.Dir, quarantineDir))
+	members, _ := In(n.o.FS, filepath.Join(n.o.Dir, quarantineDir))
 	return members
 }
 
 // In returns the members and shards that can be read from a closed meta directory.
 func In(fsys vfs.FS, dir string) ([]Member, []Shard) {
-	m := stateIn(fsys, dir)
-	return m.Members(), m.Shards()
+	c := stateIn(fsys, dir)
+	return c.Members(), c.Shards()
 }
 
-// stateIn returns a Meta that holds only the state of a closed directory, as far as it is readable.
-func stateIn(fsys vfs.FS, dir string) *Meta {
+// stateIn returns a catalog with the state of a closed directory, as far as it is readable.
+func stateIn(fsys vfs.FS, dir string) *catalog {
 	s, err := loadSnapshot(fsys, dir)
 	if err != nil {
 		s = newState()
 	}
-	m := &Meta{}
-	m.setState(s)
+	c := &catalog{}
+	c.setState(s)
 	_, _ = seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
-		_, err := m.fold(e)
+		_, err := c.fold(e)
 		return err
 	})
-	return m
+	return c
 }

@@ -310,7 +310,7 @@ type pause struct {
 	// Lane, if set, restricts the command to one of a subscription's Lanes.
 	Lane  *int `json:"lane,omitempty"`
 	Lanes int  `json:"lanes,omitempty"`
-	// Patient, if set, changes only Resource.Patient.
+	// Patient, if set, changes only Resource.RetryForever.
 	Patient *bool `json:"patient,omitempty"`
 }
 

@@ -19,11 +19,10 @@ type Stepped struct {
 // snapshots.
 func OpenStepped(o Options, segment int64, every uint64) (*Stepped, error) {
 	o.segment, o.every = segment, every
-	m := &Meta{o: o, inFlight: map[uint64]*proposal{}, wake: make(chan struct{}, 1), stop: make(chan struct{}), ended: make(chan struct{}), caughtUp: make(chan struct{})}
-	if err := m.openOrRepair(); err != nil {
+	m, err := openIdle(o)
+	if err != nil {
 		return nil, err
 	}
-	m.publish()
 	return &Stepped{m: m}, nil
 }
 

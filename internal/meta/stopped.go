@@ -10,18 +10,6 @@ import (
 // A replica that has stopped after a disk failure does not participate again until its node restarts. The node keeps
 // running in the meantime: it forwards changes to the leader and fetches the state from there.
 
-// Stopped returns the error that stopped the local replica, or nil if it is running or was closed.
-func (m *Meta) Stopped() error {
-	select {
-	case <-m.stop:
-		return nil
-	default:
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.stopped
-}
-
 // forwardTarget reports whether a change that failed locally can be forwarded, and to which leader. A leader of 0 means
 // that the other nodes must be asked.
 func (m *Meta) forwardTarget(err error) (leader uint64, can bool) {

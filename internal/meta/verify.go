@@ -14,8 +14,8 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 	if broken != nil {
 		s = newState() // still verify the log
 	}
-	m := &Meta{}
-	m.setState(s)
+	c := &catalog{}
+	c.setState(s)
 	last := s.Index
 	report, err := seglog.Verify(seglog.Options{FS: fsys, Dir: dir, Shard: group, SegmentBytes: segmentBytes}, func(e seglog.Entry, _ string, _ int64) error {
 		// Nothing can be applied after a gap, which is already reported as corruption.
@@ -23,7 +23,7 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 			return nil
 		}
 		last = max(last, e.Index)
-		_, err := m.fold(e)
+		_, err := c.fold(e)
 		return err
 	})
 	if broken != nil {
@@ -33,5 +33,5 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 	} else if err == nil && report.First > s.Index+1 {
 		err = errMissingEntries(dir, report.First, s.Index)
 	}
-	return m.Count(), report.Damages, err
+	return c.Count(), report.Damages, err
 }

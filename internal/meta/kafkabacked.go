@@ -45,14 +45,6 @@ func (s *state) backed() (all map[string]uint32) {
 	return all
 }
 
-// Backed returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
-func (m *Meta) Backed() map[string]uint32 {
-	if all := m.backed.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
-
 // PauseOutward pauses everything that connects to external systems: subscriptions, sources and Kafka-backed topics.
 func (m *Meta) PauseOutward(ctx context.Context) error {
 	for _, kind := range []string{resource.KindSubscription, resource.KindSource} {

@@ -2,40 +2,11 @@ package meta
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
-
-// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
-// all. The channel is closed when any resource is changed, paused or resumed.
-func (m *Meta) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
-	m.mu.Lock()
-	changed = m.resourcesChanged
-	m.mu.Unlock()
-	s := m.state.Load() // Load the state after the channel, so that no change is missed.
-	for _, name := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
-		if kind == "" || name.Kind == kind {
-			all = append(all, s.Resources[name])
-		}
-	}
-	return all, s.Change, changed
-}
-
-// Resource returns a resource by kind and name.
-func (m *Meta) Resource(kind, name string) (resource.Resource, bool) {
-	r, ok := m.state.Load().Resources[ref{kind, name}]
-	return r, ok
-}
-
-// Plan returns the effects that an application would have on the current resources.
-func (m *Meta) Plan(a resource.Application) ([]resource.Effect, uint64, error) {
-	s := *m.state.Load()
-	effects, err := s.declare(&a)
-	return effects, s.Change, err
-}
 
 // maxApplyAttempts limits how often an application is replanned because of concurrent changes.
 const maxApplyAttempts = 10
@@ -119,47 +90,3 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	}
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, Patient: &on}})
 }
-
-// TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
-func (m *Meta) TopicShards() (topics map[string][]uint32, changed <-chan struct{}) {
-	m.mu.Lock()
-	changed = m.topicsChanged
-	m.mu.Unlock()
-	s := m.state.Load() // Load the state after the channel, so that no change is missed.
-	topics = make(map[string][]uint32, len(s.Topics))
-	for name, t := range s.Topics {
-		topics[name] = t.shards()
-	}
-	return topics, changed
-}
-
-// setState publishes a new state, and wakes the waiters for resources or topics if those have changed.
-func (m *Meta) setState(next *state) {
-	was := m.state.Swap(next)
-	declared := was == nil || was.Touched != next.Touched
-	laid := was == nil || was.Placed != next.Placed || len(was.Topics) != len(next.Topics)
-	if !declared && !laid {
-		return
-	}
-	backed := next.backed()
-	m.backed.Store(&backed)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if declared {
-		broadcast(&m.resourcesChanged)
-	}
-	if laid {
-		broadcast(&m.topicsChanged)
-	}
-}
-
-// broadcast closes the current channel and replaces it with a new one.
-func broadcast(c *chan struct{}) {
-	if *c != nil {
-		close(*c)
-	}
-	*c = make(chan struct{})
-}
-
-// Change returns the resource version that is applied locally. It does not allocate, because every append calls it.
-func (m *Meta) Change() uint64 { return m.state.Load().Change }

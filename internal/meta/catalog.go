@@ -1,0 +1,274 @@
+package meta
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/seglog"
+)
+
+// catalog publishes the latest applied state and answers all reads from it. Reads take no lock, because a state is
+// immutable. The catalog has one writer at a time: the Raft loop or, after that has stopped, Meta.fetchFromLeader.
+type catalog struct {
+	// enforcedByDefault is Options.Closed: access control is enforced until its mode is set explicitly.
+	enforcedByDefault bool
+
+	state atomic.Pointer[state]
+	// backed caches the result of state.backed, which every append needs.
+	backed atomic.Pointer[map[string]uint32]
+
+	// watchMu guards the channels below. No other lock is acquired while it is held.
+	watchMu sync.Mutex
+	// resourcesChanged is closed and replaced whenever the resources change.
+	resourcesChanged chan struct{}
+	topicsChanged    chan struct{} // likewise for the set of topics
+}
+
+// setState publishes a new state, and wakes the waiters for resources or topics if those have changed.
+func (c *catalog) setState(next *state) {
+	was := c.state.Swap(next)
+	declared := was == nil || was.Touched != next.Touched
+	laid := was == nil || was.Placed != next.Placed || len(was.Topics) != len(next.Topics)
+	if !declared && !laid {
+		return
+	}
+	backed := next.backed()
+	c.backed.Store(&backed)
+	c.watchMu.Lock()
+	defer c.watchMu.Unlock()
+	if declared {
+		broadcast(&c.resourcesChanged)
+	}
+	if laid {
+		broadcast(&c.topicsChanged)
+	}
+}
+
+// broadcast closes the current channel and replaces it with a new one.
+func broadcast(c *chan struct{}) {
+	if *c != nil {
+		close(*c)
+	}
+	*c = make(chan struct{})
+}
+
+// fold applies an entry's command unless the state already includes it. refusal is the result for the proposer.
+func (c *catalog) fold(e replica.Entry) (refusal, err error) {
+	if e.Type != seglog.TypeRecords || len(e.Data) == 0 || e.Index <= c.state.Load().Index {
+		return nil, nil
+	}
+	w := seglog.WalkRecords(e.Data)
+	for w.Next() {
+		next, no, err := c.state.Load().apply(e.Index, w.Payload())
+		if err != nil {
+			return nil, err
+		}
+		refusal = no
+		c.setState(next)
+	}
+	return refusal, w.Err()
+}
+
+// Topic returns a topic by name.
+func (c *catalog) Topic(name string) (Topic, bool) {
+	t, ok := c.state.Load().Topics[name]
+	return t, ok
+}
+
+// Topics returns a page of topics, sorted by name.
+func (c *catalog) Topics(prefix, after string, limit int) ([]Topic, bool) {
+	return c.state.Load().list(prefix, after, limit)
+}
+
+// Count returns the number of topics.
+func (c *catalog) Count() int { return len(c.state.Load().Topics) }
+
+// TopicShards returns the shards of every topic. The channel is closed when a topic is created or deleted.
+func (c *catalog) TopicShards() (topics map[string][]uint32, changed <-chan struct{}) {
+	c.watchMu.Lock()
+	changed = c.topicsChanged
+	c.watchMu.Unlock()
+	s := c.state.Load() // Load the state after the channel, so that no change is missed.
+	topics = make(map[string][]uint32, len(s.Topics))
+	for name, t := range s.Topics {
+		topics[name] = t.shards()
+	}
+	return topics, changed
+}
+
+// Used reports whether a topic is marked as used, which blocks DeleteTopic. While some member does not support marks,
+// all topics count as marked, and a deletion relies on its caller's check of the shards.
+func (c *catalog) Used(topic []byte) bool {
+	s := c.state.Load()
+	return s.Topics[string(topic)].Used || s.Feature < FeatureLayouts
+}
+
+// Reserved reports whether only a topic's entity handler may append to it. It does not allocate, because every append
+// calls it.
+func (c *catalog) Reserved(topic []byte) bool {
+	s := c.state.Load()
+	return len(s.Resources) > 0 && s.Topics[string(topic)].Reserved
+}
+
+// Backed returns the shard of every Kafka-backed topic, or nil if there are none. The caller must not modify the map.
+func (c *catalog) Backed() map[string]uint32 {
+	if all := c.backed.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// Dropped returns the topics that were deleted with their events, and the shards that still have some.
+func (c *catalog) Dropped() map[string][]uint32 { return c.state.Load().Dropped }
+
+// UsersOf returns the kind and name of every other resource that refers to a topic.
+func (c *catalog) UsersOf(topic string) (users []string) {
+	s := c.state.Load()
+	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
+		r, uses := s.Resources[at], false
+		switch r.Kind {
+		case resource.KindSubscription:
+			body, err := r.Subscription()
+			uses = err == nil && slices.Contains(body.Patterns(), topic)
+		case resource.KindSource:
+			body, err := r.Source()
+			uses = err == nil && (slices.Contains(body.Topics(), topic) || body.Events != nil && body.Events.Reads(topic))
+		}
+		if uses {
+			users = append(users, r.Kind+" "+r.Name)
+		}
+	}
+	return users
+}
+
+// Cursor returns a cursor by name.
+func (c *catalog) Cursor(name string) (Cursor, bool) {
+	cursor, ok := c.state.Load().Cursors[name]
+	return cursor, ok
+}
+
+// Cursors returns a page of the cursors with the given prefix, sorted by name.
+func (c *catalog) Cursors(prefix, after string, limit int) ([]Cursor, bool) {
+	return page(c.state.Load().Cursors, prefix, after, limit)
+}
+
+// Declared returns the resources of a kind, sorted by name, and the current resource version. An empty kind selects
+// all. The channel is closed when any resource is changed, paused or resumed.
+func (c *catalog) Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{}) {
+	c.watchMu.Lock()
+	changed = c.resourcesChanged
+	c.watchMu.Unlock()
+	s := c.state.Load() // Load the state after the channel, so that no change is missed.
+	for _, name := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
+		if kind == "" || name.Kind == kind {
+			all = append(all, s.Resources[name])
+		}
+	}
+	return all, s.Change, changed
+}
+
+// Resource returns a resource by kind and name.
+func (c *catalog) Resource(kind, name string) (resource.Resource, bool) {
+	r, ok := c.state.Load().Resources[ref{kind, name}]
+	return r, ok
+}
+
+// Change returns the resource version that is applied locally. It does not allocate, because every append calls it.
+func (c *catalog) Change() uint64 { return c.state.Load().Change }
+
+// Plan returns the effects that an application would have on the current resources.
+func (c *catalog) Plan(a resource.Application) ([]resource.Effect, uint64, error) {
+	s := *c.state.Load()
+	effects, err := s.declare(&a)
+	return effects, s.Change, err
+}
+
+// Access returns the cluster's access-control state, other than the rules, which are resources. A change to it closes
+// the channel that Declared returns.
+func (c *catalog) Access() authz.State {
+	s := c.state.Load().Access
+	s.Closed = s.Closed || c.enforcedByDefault && s.Changed.IsZero()
+	return s
+}
+
+// Members returns the cluster's nodes, sorted by name.
+func (c *catalog) Members() []Member {
+	st := c.state.Load()
+	return slices.SortedFunc(maps.Values(st.Members), func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
+}
+
+// Size returns the number of nodes in the cluster.
+func (c *catalog) Size() int { return len(c.state.Load().Members) }
+
+// Member returns a node by its replica ID.
+func (c *catalog) Member(replica uint64) (Member, bool) {
+	for _, o := range c.state.Load().Members {
+		if o.Replica == replica {
+			return o, true
+		}
+	}
+	return Member{}, false
+}
+
+// Gone reports whether a replica was removed from the cluster, and returns its node's name.
+func (c *catalog) Gone(replica uint64) (node string, gone bool) {
+	node, gone = c.state.Load().Gone[replica]
+	return node, gone
+}
+
+// Removed returns the names of the nodes that were removed and have not rejoined.
+func (c *catalog) Removed() []string {
+	st := c.state.Load()
+	var nodes []string
+	for _, node := range st.Gone {
+		if _, back := st.Members[node]; !back {
+			nodes = append(nodes, node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// Expected returns the expected nodes, sorted by name.
+func (c *catalog) Expected() []Expected {
+	return slices.SortedFunc(maps.Values(c.state.Load().Expected), func(a, b Expected) int { return cmp.Compare(a.Node, b.Node) })
+}
+
+// IsExpected returns an expected node by name.
+func (c *catalog) IsExpected(node string) (Expected, bool) {
+	e, ok := c.state.Load().Expected[node]
+	return e, ok
+}
+
+// At returns the name of the member or expected node that has an address, or "" if there is none.
+func (c *catalog) At(peer string) string { return c.state.Load().nodeAt(peer) }
+
+// Shards returns the shards, sorted by number.
+func (c *catalog) Shards() []Shard {
+	st := c.state.Load()
+	return slices.SortedFunc(maps.Values(st.Shards), func(a, b Shard) int { return cmp.Compare(a.Number, b.Number) })
+}
+
+// Shard returns a shard by its number.
+func (c *catalog) Shard(number uint32) (Shard, bool) {
+	s, ok := c.state.Load().Shards[number]
+	return s, ok
+}
+
+// Feature returns the cluster's feature level.
+func (c *catalog) Feature() uint32 { return c.state.Load().Feature }
+
+// Lowest returns the highest feature level that every member supports, or 0 if there are no members.
+func (c *catalog) Lowest() uint32 {
+	members := c.Members()
+	if len(members) == 0 {
+		return 0
+	}
+	return slices.MinFunc(members, func(a, b Member) int { return cmp.Compare(a.Feature, b.Feature) }).Feature
+}
