@@ -151,8 +151,10 @@ func TestResentAppendsStayInOrder(t *testing.T) {
 }
 
 // The queue is bounded without a leader too. A call beyond the limit fails immediately with busy, and expired calls
-// free their space.
-func TestQueueIsBoundedWithoutLeader(t *testing.T) {
+// free their space. Virtual time is needed because in real time, two calls may expire in either order.
+func TestQueueIsBoundedWithoutLeader(t *testing.T) { synctest.Test(t, testQueueIsBoundedWithoutLeader) }
+
+func testQueueIsBoundedWithoutLeader(t *testing.T) {
 	way := remoteCluster{}
 	r := New(Options{Cluster: way, Transport: way, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}})
 	s, err := r.Shard(FirstShard)
