@@ -18,8 +18,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
 	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/cosjournal"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -38,7 +38,7 @@ func TestKilledImportOfAJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close(context.Background())
-	made, err := journaltest.New(t.Context(), db, "public", journaltest.Newest)
+	made, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
 	if err == nil {
 		err = made.Use(t.Context(), 500, 20)
 	}

@@ -8,8 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/opening"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/probes"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readiness"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writeside"
 	"github.com/gesta-db/gesta/internal/node"
@@ -100,30 +99,30 @@ func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
-	o := opening.Options{Marks: journal.Marks, Ended: journal.Ended, Logger: log}
+	o := readiness.GateOptions{MarkerTopic: journal.Marks, EndMarker: journal.Ended, Logger: log}
 	if s.Journal.Given {
 		o.Journal = func(ctx context.Context) (bool, error) { return journal.Exists(ctx, s.Journal) }
 	}
-	events := opening.New(o)
+	gate := readiness.NewImportGate(o)
 	options := []node.Option{
-		node.WithCheck(events.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
-		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Server { return probes.New(p.Starting) }}),
+		node.WithCheck(gate.Check), node.WithSink("chief_of_state", readside.Open(s.Keepalive)),
+		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Parts) node.Server { return readiness.NewProbes(p.Starting) }}),
 	}
-	add := func(name, setting, addr string, newServer func(*node.Parts) opening.Server) {
+	add := func(name, setting, addr string, newServer func(*node.Parts) readiness.Server) {
 		if addr == "" {
 			return
 		}
 		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, New: func(p *node.Parts) node.Server {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return events.Hold(newServer(&plain))
+			return gate.Delay(newServer(&plain))
 		}}))
 	}
-	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) opening.Server {
+	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Parts) readiness.Server {
 		d := side.GRPC(p.RPC())
 		reads.Register(d)
 		return reads.Wrap(d)
 	})
-	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) opening.Server { return reads.Wrap(side.HTTP(p.RPC())) })
+	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) readiness.Server { return reads.Wrap(side.HTTP(p.RPC())) })
 	return options, nil
 }

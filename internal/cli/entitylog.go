@@ -9,9 +9,9 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -45,11 +45,11 @@ func (l *entityLog) Append(ctx context.Context, rows []*journal.Row) (wait func(
 		a.Expect, a.FirstRevision = client.None(), rows[0].Revision
 	}
 	for _, r := range rows {
-		state, err := record.State(r.GetResultingState(), r.GetMeta())
+		state, err := codec.EncodeState(r.GetResultingState(), r.GetMeta())
 		if err != nil {
 			return func() error { return err }
 		}
-		e := record.Event(journal.EventID(r.Entity, r.Revision), r.GetEvent(), r.GetMeta())
+		e := codec.EncodeEvent(journal.EventID(r.Entity, r.Revision), r.GetEvent(), r.GetMeta())
 		a.Events = append(a.Events, client.Event{
 			ID: e.GetId(), Type: e.GetType(), ContentType: e.GetContentType(), Data: e.GetData(), Time: e.GetTime().AsTime(), Metadata: e.GetMetadata(),
 		})
@@ -96,5 +96,5 @@ func (l *entityLog) State(ctx context.Context, entity string, revision uint64) (
 	if e.Revision != revision || e.State == nil {
 		return nil, errs.New(errs.Corrupt, "snapshot not found on the server for an imported event")
 	}
-	return record.ReadState(e.State.Data)
+	return codec.DecodeState(e.State.Data)
 }

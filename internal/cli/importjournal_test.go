@@ -25,16 +25,16 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
+	"github.com/gesta-db/gesta/test/cosjournal"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
 // journalFixture is a Chief of State journal, with the settings and environment that refer to it.
 type journalFixture struct {
-	*journaltest.Journal
+	*cosjournal.Journal
 	settings chiefofstate.Journal
 	environ  []string
 }
@@ -49,7 +49,7 @@ func newJournalFixture(t testing.TB) journalFixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close(context.Background()) })
-	j, err := journaltest.New(t.Context(), db, "public", journaltest.Newest)
+	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestImportJournal(t *testing.T) {
 	if err := json.Unmarshal([]byte(got.out), &total); err != nil {
 		t.Fatal(err)
 	}
-	if total.New != total.Events || total.States == 0 || total.Entities != 20+int64(len(journaltest.OddIDs))+1 ||
+	if total.New != total.Events || total.States == 0 || total.Entities != 20+int64(len(cosjournal.OddIDs))+1 ||
 		len(total.ReadSides) != 4 {
 		t.Errorf("%+v", total)
 	}
@@ -130,7 +130,7 @@ func (o journalFixture) compare(t *testing.T, c *client.Client, events int64) {
 		}
 		n++
 		if e.Key != r.Entity || e.Revision != r.Revision || !e.Time.Equal(r.GetMeta().GetRevisionDate().AsTime()) ||
-			!proto.Equal(record.Any(protoEvent(e)), r.GetEvent()) {
+			!proto.Equal(codec.DecodeEvent(protoEvent(e)), r.GetEvent()) {
 			t.Fatalf("event %d is %+v, want %v", n, e, r)
 		}
 		return nil

@@ -32,7 +32,7 @@ func (c *statusCmd) Run(a *app) error {
 	}
 	if s.Uptime == 0 { // the caller lacks the observe permission
 		a.note("more details require the observe permission; see gesta whoami")
-		return a.printDetails(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readiness(s))
+		return a.printDetails(c.output, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readinessText(s))
 	}
 	if err := a.printDetails(c.output,
 		"address", s.Addr,
@@ -40,7 +40,7 @@ func (c *statusCmd) Run(a *app) error {
 		"cluster", s.ClusterID,
 		"version", s.Version,
 		"up", s.Uptime.Truncate(time.Second).String(),
-		"ready", readiness(s),
+		"ready", readinessText(s),
 		"topics", thousands(uint64(s.Topics)),
 		"disk free", bytesText(s.DiskFreeBytes)+", appends are rejected below "+bytesText(s.DiskFloorBytes)); err != nil {
 		return err
@@ -72,7 +72,8 @@ func shardsJSON(shards []client.ShardStatus) []shardJSON {
 	return shown
 }
 
-func readiness(s client.Status) string {
+// readinessText describes whether a node is ready, with the reasons if it reports any.
+func readinessText(s client.Status) string {
 	why := strings.Join(s.Reasons, "; ")
 	switch {
 	case !s.Ready:

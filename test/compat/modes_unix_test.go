@@ -27,7 +27,7 @@ import (
 func TestChiefOfStateUpgrade(t *testing.T) {
 	t.Parallel()
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
-		bank, dir := r.build(t, "internal/compat/chiefofstate/cosbank"), t.TempDir()
+		bank, dir := r.buildApp(t, "internal/compat/chiefofstate", "cosbank"), t.TempDir()
 		statement := filepath.Join(dir, "statement")
 		writeSide, readSide := startHandler(t, bank, "writeside"), startHandler(t, bank, "readside", statement)
 		var addr, probes string
@@ -71,7 +71,7 @@ func TestChiefOfStateUpgrade(t *testing.T) {
 func TestGoetheUpgrade(t *testing.T) {
 	t.Parallel()
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
-		goethecall, data := r.build(t, "internal/compat/goethe/goethecall"), t.TempDir()
+		goethecall, data := r.buildApp(t, "internal/compat/goethe", "goethecall"), t.TempDir()
 		var addr, metrics string
 		startMode := func(program string) *process {
 			addr, metrics = testkit.FreeAddr(t), testkit.FreeAddr(t)
@@ -157,6 +157,17 @@ func upgradeBKES(t *testing.T, r release, broker string) {
 		t.Errorf("Retrieve: %v", reply)
 	}
 	upgraded.stop(t)
+}
+
+// buildApp builds one of the release's test applications. They are in test/apps, or in oldDir in early releases.
+func (r release) buildApp(t *testing.T, oldDir, name string) string {
+	t.Helper()
+	lookup := exec.CommandContext(t.Context(), "git", "cat-file", "-e", r.name+":./test/apps/"+name)
+	lookup.Dir = "../.."
+	if lookup.Run() == nil {
+		return r.build(t, "test/apps/"+name)
+	}
+	return r.build(t, oldDir+"/"+name)
 }
 
 // startHandler runs a handler of cosbank until the test ends, and returns its address.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
+	"github.com/gesta-db/gesta/test/cosjournal"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -67,10 +67,10 @@ func session(t testing.TB, url string) *pgx.Conn {
 }
 
 // made returns an empty journal.
-func made(t testing.TB) (*journaltest.Journal, chiefofstate.Journal) {
+func made(t testing.TB) (*cosjournal.Journal, chiefofstate.Journal) {
 	t.Helper()
 	db, from := database(t)
-	j, err := journaltest.New(t.Context(), db, "public", journaltest.Newest)
+	j, err := cosjournal.New(t.Context(), db, "public", cosjournal.Newest)
 	must(t, err)
 	return j, from
 }

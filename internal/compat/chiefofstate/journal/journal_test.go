@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal/journaltest"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/test/cosjournal"
 )
 
 // TestImportResumes interrupts an import repeatedly and checks that every event is imported once and in order.
@@ -31,7 +31,7 @@ func TestImportResumes(t *testing.T) {
 			}
 			c, err := j.Compare(t.Context(), p, to, noStep)
 			must(t, err)
-			if c.Events != int64(len(to.rows)) || c.Entities != 40+int64(len(journaltest.OddIDs))+1 ||
+			if c.Events != int64(len(to.rows)) || c.Entities != 40+int64(len(cosjournal.OddIDs))+1 ||
 				c.States != 14 || c.Lost != 0 {
 				t.Errorf("%+v of %d", c, len(to.rows))
 			}
@@ -104,7 +104,7 @@ func TestReadSideCheckpoints(t *testing.T) {
 	}
 	newest, half := make([]int64, 9), make([]int64, 9)
 	must(t, opened(t, from).Rows(t.Context(), 0, nil, func(r *Row) error {
-		tag := journaltest.Tag(r.Entity, 9)
+		tag := cosjournal.Tag(r.Entity, 9)
 		if tag < 0 {
 			return nil // never delivered to any read side
 		}
@@ -131,8 +131,8 @@ func TestCheckpointsAfterShardCountChange(t *testing.T) {
 	must(t, made.Use(t.Context(), 30, 6))
 	made.Shards = 16
 	for n := range 100 {
-		must(t, made.Write(t.Context(), fmt.Sprintf("entity-%d", n%30), journaltest.Any("later"),
-			journaltest.Any("state")))
+		must(t, made.Write(t.Context(), fmt.Sprintf("entity-%d", n%30), cosjournal.Any("later"),
+			cosjournal.Any("state")))
 	}
 	must(t, made.SQL(t.Context(),
 		`UPDATE read_side_offsets SET current_offset = '250' WHERE projection_name = 'all' AND projection_key = '3'`))
@@ -145,7 +145,7 @@ func TestCheckpointsAfterShardCountChange(t *testing.T) {
 	must(t, j.each(t.Context(), "SELECT 1", []any{new(int)}, func() { handled = all.handled }))
 	ended := make([]bool, 16)
 	must(t, opened(t, from).Rows(t.Context(), 0, nil, func(r *Row) error {
-		tag, was := journaltest.Tag(r.Entity, 16), r.Ordering <= handled[r.Tag]
+		tag, was := cosjournal.Tag(r.Entity, 16), r.Ordering <= handled[r.Tag]
 		ended[tag] = ended[tag] || !was
 		if before := r.Ordering <= all.Places[tag].Ordering; before == ended[tag] {
 			t.Errorf("tag %d, ordering %d, handled %v: the cursor is at %d", tag, r.Ordering, was,
@@ -204,7 +204,7 @@ func TestOpenErrors(t *testing.T) {
 		}
 	}
 	refused("an empty database", errs.NotFound, from, false, "COS_DB_NAME")
-	_, err := journaltest.New(t.Context(), db, "Orders", 5) // unquoted, as in Chief of State
+	_, err := cosjournal.New(t.Context(), db, "Orders", 5) // unquoted, as in Chief of State
 	must(t, err)
 	refused("another schema", errs.NotFound, from, false, "orders", "COS_DB_SCHEMA")
 	from.Schema = "Orders"
@@ -214,7 +214,7 @@ func TestOpenErrors(t *testing.T) {
 	if found, err := Exists(t.Context(), from); found || err != nil {
 		t.Errorf("an empty journal: %v, %v", found, err)
 	}
-	_, err = journaltest.New(t.Context(), db, "early", 4)
+	_, err = cosjournal.New(t.Context(), db, "early", 4)
 	must(t, err)
 	from.Schema = "early"
 	refused("an early release", errs.Unsupported, from, true, "0.8.1", "version 4")
@@ -251,7 +251,7 @@ func TestJournalGrowsDuringImport(t *testing.T) {
 	made, from := made(t)
 	must(t, made.Use(t.Context(), 2, 3))
 	j := opened(t, from)
-	must(t, made.Write(t.Context(), "entity-0", journaltest.Any("late"), journaltest.Any("state")))
+	must(t, made.Write(t.Context(), "entity-0", cosjournal.Any("late"), cosjournal.Any("state")))
 	if err := j.CheckUnchanged(t.Context()); errs.CodeOf(err) != errs.Conflict {
 		t.Errorf("with one event more: %v", err)
 	}

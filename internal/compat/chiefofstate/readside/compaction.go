@@ -7,12 +7,12 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // snapshotType is the type of the snapshots from which entities are loaded after compaction.
-const snapshotType = record.StateType + "/0"
+const snapshotType = codec.StateType + "/0"
 
 // unlimitedHold is the retention hold of read sides when compaction is enabled, so that they miss no events.
 const unlimitedHold = resource.Duration(10 * 365 * 24 * time.Hour)

@@ -9,8 +9,8 @@ import (
 	"net/http"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/jsonwire"
 )
 
 const (
@@ -33,7 +33,7 @@ func newHTTPHandler(at chiefofstate.Handler) *httpHandler {
 func (h *httpHandler) close() { h.client.CloseIdleConnections() }
 
 func (h *httpHandler) handle(ctx context.Context, q *cospb.HandleReadSideRequest, headers []header) (bool, error) {
-	body, err := jsonwire.Marshal(q)
+	body, err := codec.MarshalJSON(q)
 	if err != nil {
 		return false, eventFailure("unreadable", err.Error())
 	}
@@ -64,7 +64,7 @@ func parseResponse(code int, text []byte) (successful bool, err error) {
 	switch code {
 	case http.StatusOK:
 		r := &cospb.HandleReadSideResponse{}
-		if err := jsonwire.Unmarshal(text, r); err != nil {
+		if err := codec.UnmarshalJSON(text, r); err != nil {
 			return false, eventFailure("unreadable", "cannot decode response: "+err.Error())
 		}
 		return r.GetSuccessful(), nil

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -131,7 +131,7 @@ func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, t
 	if e.State == nil {
 		return nil, nil, errors.New("event has no resulting state")
 	}
-	state, err := record.ReadState(e.State.Data)
+	state, err := codec.DecodeState(e.State.Data)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot decode the event's Chief of State state: %w", err)
 	}
@@ -140,6 +140,6 @@ func (o *sink) request(e *subscription.Event) (q *cospb.HandleReadSideRequest, t
 			trace = append(trace, header{name, chiefofstate.Plain(value)})
 		}
 	}
-	msg := record.Any(&gestav1.Event{Type: stored.Type, Metadata: stored.Metadata, Data: stored.Data})
+	msg := codec.DecodeEvent(&gestav1.Event{Type: stored.Type, Metadata: stored.Metadata, Data: stored.Data})
 	return &cospb.HandleReadSideRequest{Event: msg, State: state.GetState(), Meta: state.GetMeta(), ReadSideId: o.id}, trace, nil
 }

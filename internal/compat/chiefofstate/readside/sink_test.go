@@ -20,8 +20,8 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -34,13 +34,13 @@ func stored(t testing.TB, entity string) subscription.Event {
 	}}
 	what := message("test.Added", "x")
 	what.TypeUrl = "example.com/test.Added"
-	e := record.Event("1", what, meta)
+	e := codec.EncodeEvent("1", what, meta)
 	e.Metadata["traceparent"] = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	encoded, err := proto.Marshal(e)
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := record.State(message("test.List", "wx"), meta)
+	state, err := codec.EncodeState(message("test.List", "wx"), meta)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestHandlerRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := h.of("a")[0]
-	kept, err := record.ReadState(e.State.Data)
+	kept, err := codec.DecodeState(e.State.Data)
 	if err != nil || !proto.Equal(got.GetMeta(), kept.GetMeta()) || !proto.Equal(got.GetState(), message("test.List", "wx")) ||
 		got.GetEvent().GetTypeUrl() != "example.com/test.Added" || string(got.GetEvent().GetValue()) != "x" || got.GetReadSideId() != "READSIDE_1" {
 		t.Errorf("%v %v", got, err)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -32,7 +32,7 @@ func (e *WriteSide) process(
 	if id == "" {
 		return nil, errNoID()
 	}
-	first, err := decide.Command(id, command, commandHeaders(&e.settings.WriteSide, r))
+	first, err := writehandler.NewCall(id, command, commandHeaders(&e.settings.WriteSide, r))
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
@@ -100,7 +100,7 @@ func (e *WriteSide) withRetry(
 		deadline = ctxDeadline
 	}
 	for unknownErr := error(nil); ; {
-		o, commandID, err := try(deadline.Add(decide.Margin))
+		o, commandID, err := try(deadline.Add(writehandler.DeadlineMargin))
 		if err == nil {
 			return stateOf(&o)
 		}
@@ -115,7 +115,7 @@ func (e *WriteSide) withRetry(
 		case unknownErr != nil:
 			return nil, statusOf(unknownErr)
 		case retryable:
-			return nil, decide.ErrLate(id, e.settings.CommandTimeout)
+			return nil, writehandler.TimeoutError(id, e.settings.CommandTimeout)
 		default:
 			return nil, statusOf(err)
 		}
@@ -139,7 +139,7 @@ func stateOf(o *entity.Outcome) (*cospb.StateWrapper, error) {
 	if o.State == nil {
 		return nil, status.Error(codes.NotFound, "") // the entity has since been deleted
 	}
-	w, err := record.ReadState(o.State.Data)
+	w, err := codec.DecodeState(o.State.Data)
 	if err != nil {
 		return nil, status.Error(codes.Internal, "cannot decode state: "+err.Error())
 	}

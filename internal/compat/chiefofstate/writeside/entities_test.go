@@ -8,14 +8,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/record"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // TestRetries covers calls that do not succeed on the first attempt. The last result in each case repeats forever.
 func TestRetries(t *testing.T) {
-	state, err := record.State(nil, nil)
+	state, err := codec.EncodeState(nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

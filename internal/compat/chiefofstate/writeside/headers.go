@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
@@ -33,8 +33,8 @@ func (m grpcHeaders) values(name string) []string { return m[name] }
 func (m grpcHeaders) binary() bool                { return true }
 
 // commandHeaders selects the request headers to forward to the write handler and to store with the events.
-func commandHeaders(s *chiefofstate.WriteSide, r request) *decide.Aside {
-	return &decide.Aside{Propagated: selectHeaders(r, s.Propagated), Persisted: selectHeaders(r, s.Persisted), Trace: selectHeaders(r, traceHeaders)}
+func commandHeaders(s *chiefofstate.WriteSide, r request) *writehandler.Headers {
+	return &writehandler.Headers{Propagated: selectHeaders(r, s.Propagated), Persisted: selectHeaders(r, s.Persisted), Trace: selectHeaders(r, traceHeaders)}
 }
 
 // selectHeaders returns the named headers, ordered as in names and then as in the request. Keys are spelled as in

@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/jsonwire"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -156,7 +156,7 @@ func decodeRequest(r *http.Request, q *cospb.ProcessCommandRequest) (int, error)
 	if is, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || is != typeJSON {
 		return http.StatusUnsupportedMediaType, errors.New("the request's Content-Type is not supported. Expected: " + typeJSON)
 	}
-	if err := jsonwire.Unmarshal(body, q); err != nil {
+	if err := codec.UnmarshalJSON(body, q); err != nil {
 		return http.StatusBadRequest, errors.New("the request content was malformed: " + err.Error())
 	}
 	return 0, nil
@@ -168,7 +168,7 @@ func writeResponse(w http.ResponseWriter, s *cospb.StateWrapper, err error) {
 		writeError(w, http.StatusInternalServerError, err)
 		return
 	}
-	body, err := jsonwire.Marshal(&cospb.GetStateResponse{State: s.GetState(), Meta: s.GetMeta()})
+	body, err := codec.MarshalJSON(&cospb.GetStateResponse{State: s.GetState(), Meta: s.GetMeta()})
 	if err != nil {
 		writeError(w, http.StatusInternalServerError, err)
 		return
@@ -184,11 +184,11 @@ const codeHeader = "Grpc-Status"
 func writeError(w http.ResponseWriter, httpStatus int, err error) {
 	s := status.Convert(err)
 	text := code.Code(s.Code()).String() + ": " + s.Message()
-	if decide.IsLate(s) {
+	if writehandler.IsTimeout(s) {
 		text = s.Message()
 	}
 	w.Header().Set("Content-Type", typeJSON)
 	w.Header().Set(codeHeader, strconv.Itoa(int(s.Code())))
 	w.WriteHeader(httpStatus)
-	_, _ = w.Write(jsonwire.Object("error", text))
+	_, _ = w.Write(codec.JSONObject("error", text))
 }

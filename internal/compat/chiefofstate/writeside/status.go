@@ -4,13 +4,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // statusOf converts err to the gRPC status that Chief of State clients expect.
 func statusOf(err error) error {
-	if s := decide.StatusOf(err); s != nil {
+	if s := writehandler.StatusOf(err); s != nil {
 		return s.Err()
 	}
 	e := errs.As(err)

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/live"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -21,8 +20,8 @@ func (s *service) Subscribe(q *cospb.SubscribeRequest, stream grpc.ServerStreami
 	if q.GetEntityId() == "" {
 		return status.Error(codes.InvalidArgument, "entity_id is required")
 	}
-	id := cmp.Or(q.GetSubscriptionId(), live.NewID())
-	return s.subscribe(stream, q.GetEntityId(), id, func(e *live.Event) error {
+	id := cmp.Or(q.GetSubscriptionId(), newUUID())
+	return s.subscribe(stream, q.GetEntityId(), id, func(e *liveEvent) error {
 		return stream.Send(&cospb.SubscribeResponse{Event: e.Event, ResultingState: e.State, Meta: e.Meta, SubscriptionId: id})
 	})
 }
@@ -32,8 +31,8 @@ func (s *service) SubscribeAll(q *cospb.SubscribeAllRequest, stream grpc.ServerS
 	if err := s.checkSubscriptionsEnabled(); err != nil {
 		return err
 	}
-	id := cmp.Or(q.GetSubscriptionId(), live.NewID())
-	return s.subscribe(stream, "", id, func(e *live.Event) error {
+	id := cmp.Or(q.GetSubscriptionId(), newUUID())
+	return s.subscribe(stream, "", id, func(e *liveEvent) error {
 		return stream.Send(&cospb.SubscribeAllResponse{Event: e.Event, ResultingState: e.State, Meta: e.Meta, SubscriptionId: id})
 	})
 }
@@ -55,17 +54,17 @@ func (s *service) checkSubscriptionsEnabled() error {
 	return status.Error(codes.Unimplemented, "Subscription is not enabled; configure subscription to use streaming")
 }
 
-func (s *service) feed() *live.Feed {
-	return &live.Feed{Gate: s.server.Gate(), Limits: s.server.limits, Self: internalCaller()}
+func (s *service) feed() *liveFeed {
+	return &liveFeed{gate: s.server.Gate(), limits: s.server.limits, self: internalCaller()}
 }
 
 // subscribe sends events until the client disconnects, the subscription is canceled or the node shuts down. It sends
 // the response headers once the subscription is established.
-func (s *service) subscribe(stream grpc.ServerStream, entity, id string, send func(*live.Event) error) error {
+func (s *service) subscribe(stream grpc.ServerStream, entity, id string, send func(*liveEvent) error) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
 	defer context.AfterFunc(s.server.Draining(), cancel)()
-	err := s.feed().Subscribe(ctx, s.server.Caller(ctx), entity, id, func() error { return stream.SendHeader(nil) }, send)
+	err := s.feed().subscribe(ctx, s.server.Caller(ctx), entity, id, func() error { return stream.SendHeader(nil) }, send)
 	switch {
 	case err == nil:
 		return nil
@@ -84,5 +83,5 @@ func (s *service) unsubscribe(ctx context.Context, id string) error {
 	if id == "" {
 		return status.Error(codes.InvalidArgument, "subscription_id is required")
 	}
-	return s.feed().End(ctx, id)
+	return s.feed().cancel(ctx, id)
 }

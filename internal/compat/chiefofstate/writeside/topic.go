@@ -6,7 +6,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/live"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -18,7 +17,7 @@ const applyRetryInterval = 200 * time.Millisecond
 func topicResources(s *chiefofstate.Settings) string {
 	text := "kind: topic\nname: " + chiefofstate.Topic + "\nwriters: handler\n"
 	if s.Subscriptions {
-		text += "---\nkind: topic\nname: " + live.Topic + "\n"
+		text += "---\nkind: topic\nname: " + controlTopic + "\n"
 	}
 	return text
 }

@@ -8,7 +8,6 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/compat/chiefofstate/decide"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -18,7 +17,7 @@ import (
 // State clients expect.
 type WriteSide struct {
 	settings *chiefofstate.Settings
-	handler  writehandler.Handler
+	handler  writehandler.Client
 	log      *slog.Logger
 
 	mu      sync.Mutex
@@ -35,7 +34,7 @@ func internalCaller() gateway.Caller {
 
 // New returns the write side of a deployment. Use its GRPC and HTTP methods to create servers.
 func New(s *chiefofstate.Settings, log *slog.Logger) (*WriteSide, error) {
-	h, err := writehandler.New(s)
+	h, err := writehandler.NewClient(s)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +52,7 @@ func (w *WriteSide) open(g *gateway.Gateway) {
 	w.gate, w.stop = g, stop
 	w.tasks.Go(func() { w.applyTopics(ctx, g) })
 	w.tasks.Go(func() {
-		decide.Serve(ctx, w.handler, w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
+		writehandler.Serve(ctx, w.handler, w.settings, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 			return g.Attach(ctx, internalCaller(), hello, h)
 		}, w.log)
 	})

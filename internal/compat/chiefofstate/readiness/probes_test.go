@@ -1,0 +1,116 @@
+package readiness
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/node"
+)
+
+// addrReporter wraps a server and reports its listen address.
+type addrReporter struct {
+	*Probes
+	at chan string
+}
+
+func (h addrReporter) Serve(l net.Listener) error {
+	h.at <- l.Addr().String()
+	return h.Probes.Serve(l)
+}
+
+func get(t *testing.T, addr, path string) (status int, body string) {
+	t.Helper()
+	answer, err := http.Get("http://" + addr + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	all, err := io.ReadAll(answer.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return answer.StatusCode, string(all)
+}
+
+func TestProbes(t *testing.T) {
+	c := node.DefaultConfig()
+	c.Data, c.GRPC, c.HTTP, c.Cluster.NodeID = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "n1"
+	at, closed := make(chan string, 1), atomic.Bool{}
+	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Parts) node.Server { return addrReporter{NewProbes(p.Starting), at} }}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n, err := node.Start(ctx, c, node.WithServer(own), node.WithCheck(func() gateway.Check {
+		return gateway.Check{Name: "test", OK: !closed.Load(), Reason: "the journal is not here"}
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := n.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	}()
+	addr := <-at
+	for _, path := range []string{"/ready", "/alive", "/startup"} {
+		if status, body := get(t, addr, path); status != http.StatusOK || body != "OK" {
+			t.Errorf("%s: %d %s", path, status, body)
+		}
+	}
+	closed.Store(true)
+	if status, body := get(t, addr, "/ready"); status != http.StatusInternalServerError || strings.TrimSpace(body) != "Not Healthy: the journal is not here" {
+		t.Errorf("%d %s", status, body)
+	}
+	if status, _ := get(t, addr, "/alive"); status != http.StatusOK {
+		t.Errorf("liveness probe failed for a node that is not ready: %d", status)
+	}
+	for path, list := range map[string]string{"/cluster/members": "members", "/bootstrap/seed-nodes": "seedNodes"} {
+		_, body := get(t, addr, path)
+		var got map[string]any
+		if err := json.Unmarshal([]byte(body), &got); err != nil || got["selfNode"] != "gesta://n1" || len(got[list].([]any)) != 1 {
+			t.Errorf("%s: %s %v", path, body, err)
+		}
+	}
+	if status, _ := get(t, addr, "/other"); status != http.StatusNotFound {
+		t.Errorf("%d", status)
+	}
+}
+
+// notReady simulates a node that is not ready.
+type notReady struct{}
+
+func (notReady) Ready() (bool, []gateway.Check) {
+	return false, []gateway.Check{{Name: "disk", Reason: "the disk of n1 is full"}}
+}
+
+// TestEnforcedModeHidesReasons checks that unauthorized callers see only the names of the checks.
+func TestEnforcedModeHidesReasons(t *testing.T) {
+	guard := gatewaytest.Closed(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
+	d, lim := NewProbes(notReady{}), limits.Default()
+	d.Open(gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Cluster: gatewaytest.NewCluster("n1"), Limits: &lim}))
+	for shown, may := range map[string]bool{"Bearer ops": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
+		ask := func(path string) *httptest.ResponseRecorder {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
+			r.Header.Set("Authorization", shown)
+			d.server.Handler.ServeHTTP(w, r)
+			return w
+		}
+		if got := ask("/ready"); got.Code != http.StatusInternalServerError || strings.Contains(got.Body.String(), "full") != may || !strings.Contains(got.Body.String(), "disk") {
+			t.Errorf("%q: %d %s", shown, got.Code, got.Body)
+		}
+		if got := ask("/cluster/members"); (got.Code == http.StatusOK) != may {
+			t.Errorf("%q: %d %s", shown, got.Code, got.Body)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package writeside
+
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+)
+
+// readRetryInterval is the delay before retrying a read while the log is unavailable.
+const readRetryInterval = 50 * time.Millisecond
+
+// follower tails new events.
+type follower struct {
+	gate   *gateway.Gateway
+	caller gateway.Caller
+	spec   event.ReadSpec
+	// onReady is called once, when all later events are guaranteed to be read.
+	onReady func() error
+	// onEvent is called for each event.
+	onEvent func(*eventwire.View) error
+	ready   bool
+}
+
+// run reads from the current end of the log until ctx is done or a permanent error occurs.
+func (f *follower) run(ctx context.Context) error {
+	f.spec.From, f.spec.Follow, f.spec.Quiet = event.Point{Kind: event.End}, true, true
+	for {
+		err := f.read(ctx)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		switch errs.CodeOf(err) {
+		case errs.Unavailable, errs.NoLeader, errs.Busy:
+		case errs.NotFound: // the topic is being created
+		default:
+			return err
+		}
+		select {
+		case <-time.After(readRetryInterval):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (f *follower) read(ctx context.Context) error {
+	r, err := f.gate.Read(ctx, f.caller, 0, f.spec)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for {
+		b, err := r.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, recorded := range b.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return err
+			}
+			if err := f.onEvent(&v); err != nil {
+				return err
+			}
+			taken := b.Position
+			taken.Offset = v.Offset
+			f.spec.From = event.Point{Kind: event.AtPosition, Position: taken, Others: b.Others}
+		}
+		f.spec.From = event.Point{Kind: event.AtPosition, Position: b.Position, Others: b.Others}
+		if b.Live && !f.ready {
+			f.ready = true
+			if err := f.onReady(); err != nil {
+				return err
+			}
+		}
+	}
+}
