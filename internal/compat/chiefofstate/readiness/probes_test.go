@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
@@ -94,11 +95,22 @@ func (notReady) Ready() (bool, []gateway.Check) {
 	return false, []gateway.Check{{Name: "disk", Reason: "the disk of n1 is full"}}
 }
 
+// emptyCluster reports a cluster without nodes.
+type emptyCluster struct {
+	gestav1.UnimplementedClusterServer
+}
+
+func (emptyCluster) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
+	return &gestav1.ClusterStatusResponse{}, nil
+}
+
 // TestEnforcedModeHidesReasons checks that unauthorized callers see only the names of the checks.
 func TestEnforcedModeHidesReasons(t *testing.T) {
 	guard := gatewaytest.Closed(authz.Rule{Name: "ops", Subjects: []string{"token:ops"}, Actions: []authz.Action{authz.Observe}})
 	d, lim := NewProbes(notReady{}), limits.Default()
-	d.Open(gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Cluster: gatewaytest.NewCluster("n1"), Limits: &lim}))
+	g := gateway.New(gateway.Options{Authorizer: guard, Authenticator: guard, Limits: &lim})
+	gestav1.RegisterClusterServer(g.Admin(), emptyCluster{})
+	d.Open(g)
 	for shown, may := range map[string]bool{"Bearer ops": true, "Bearer ann": false, "Bearer wrong": false, "": false} {
 		ask := func(path string) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
