@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 type eraseCmd struct {
@@ -272,18 +272,9 @@ func (c *erasuresCmd) Run(a *app) error {
 		if !c.Wait || !slices.ContainsFunc(all, func(e client.Erasure) bool { return e.State != "erased" }) {
 			return c.print(a, all)
 		}
-		if err := sleep(a.ctx, erasurePollInterval); err != nil {
+		if err := retry.Sleep(a.ctx, erasurePollInterval); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // AppendConfig configures the append benchmark. Zero values select the defaults shown in brackets.
@@ -197,12 +198,12 @@ func (r *appendRun) drive(ctx context.Context, clock func(context.Context) error
 // clock waits through the warm-up, and then starts and ends the measurement period.
 func (r *appendRun) clock(ctx context.Context) error {
 	stop := r.cfg.watch(Warming, 0, r.total.Load)
-	err := sleep(ctx, r.cfg.Warmup)
+	err := retry.Sleep(ctx, r.cfg.Warmup)
 	stop()
 	r.began.Store(int64(time.Since(r.epoch)))
 	if err == nil {
 		stop = r.cfg.watch(Measuring, 0, r.events.Load)
-		err = sleep(ctx, r.cfg.Duration)
+		err = retry.Sleep(ctx, r.cfg.Duration)
 		stop()
 	}
 	r.ends.Store(int64(time.Since(r.epoch)))
@@ -250,17 +251,6 @@ func (r *appendRun) result() AppendResult {
 		res.FirstError = (*err).Error()
 	}
 	return res
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // or returns v, or otherwise if v is the zero value.

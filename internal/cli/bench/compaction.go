@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const newestTopic = "bench-keep-newest"
@@ -61,7 +62,7 @@ func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig,
 		if t.Events <= uint64(cfg.keys) && time.Since(since) >= stablePeriod {
 			return nil
 		}
-		if err := sleep(ctx, growSample); err != nil {
+		if err := retry.Sleep(ctx, growSample); err != nil {
 			return err
 		}
 	}

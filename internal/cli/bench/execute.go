@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Kind is the entity kind to which Execute sends commands.
@@ -258,12 +259,12 @@ func (r *executeRun) drive(ctx context.Context) error {
 
 func (r *executeRun) clock(ctx context.Context) {
 	stop := r.cfg.watch(Warming, 0, r.total.Load)
-	err := sleep(ctx, r.cfg.Warmup)
+	err := retry.Sleep(ctx, r.cfg.Warmup)
 	stop()
 	r.began.Store(int64(time.Since(r.epoch)))
 	if err == nil {
 		stop = r.cfg.watch(Measuring, 0, r.counted.Load)
-		_ = sleep(ctx, r.cfg.Duration) // drive reports cancellation
+		_ = retry.Sleep(ctx, r.cfg.Duration) // drive reports cancellation
 		stop()
 	}
 	r.ends.Store(int64(time.Since(r.epoch)))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Nodes controls the processes of a cluster, identified by node ID, for the failover benchmark.
@@ -87,7 +88,7 @@ func oneKill(ctx context.Context, c *client.Client, w *failoverWriter, nodes Nod
 	if err != nil {
 		return 0, err
 	}
-	if err := wait(ctx, steadyPeriod); err != nil {
+	if err := retry.Sleep(ctx, steadyPeriod); err != nil {
 		return 0, err
 	}
 	at := time.Now()
@@ -110,7 +111,7 @@ func awaitHealthy(ctx context.Context, c *client.Client) (leader string, err err
 		if leader = leaderOf(s); err == nil && leader != "" {
 			return leader, nil
 		}
-		if err := wait(ctx, 50*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 50*time.Millisecond); err != nil {
 			return "", invalid("not all nodes became ready within %v", failoverTimeout)
 		}
 	}
@@ -130,17 +131,6 @@ func leaderOf(s client.ClusterStatus) (leader string) {
 		}
 	}
 	return leader
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // failoverWriter appends events one at a time.

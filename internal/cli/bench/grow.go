@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // GrowConfig configures the log growth benchmark. Zero values select the defaults shown in brackets.
@@ -99,7 +100,7 @@ func (g *growRun) until(ctx context.Context) error {
 		if s.events >= g.cfg.Events || g.cfg.MaxDuration > 0 && s.at >= g.cfg.MaxDuration {
 			return nil
 		}
-		if err := sleep(ctx, growSample); err != nil {
+		if err := retry.Sleep(ctx, growSample); err != nil {
 			return err
 		}
 	}

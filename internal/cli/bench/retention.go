@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // KeepConfig configures the retention benchmark. Zero values select the defaults shown in brackets.
@@ -81,7 +82,7 @@ func watchLog(ctx context.Context, c *client.Client) (stop func() uint64) {
 	var wg sync.WaitGroup
 	peak := uint64(0)
 	wg.Go(func() {
-		for sleep(ctx, time.Second) == nil {
+		for retry.Sleep(ctx, time.Second) == nil {
 			t, err := c.Topic(ctx, keepTopic)
 			if err != nil || t.Keep == nil {
 				continue

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -160,7 +161,7 @@ func (o *embeddedNode) erase(ctx context.Context, key string) (w rewriteStats, e
 			if err := w.poll(o, before); err != nil {
 				return w, err
 			}
-			if err := sleep(ctx, 10*time.Millisecond); err != nil {
+			if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
 				return w, err
 			}
 		}

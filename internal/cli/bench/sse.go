@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // SSEConfig configures the server-sent events benchmark. Zero values select the defaults shown in brackets.
@@ -91,10 +92,8 @@ func (res *SSEResult) measureIdle(ctx context.Context, cfg SSEConfig, before usa
 	began := time.Now()
 	stop := cfg.watch(Measuring, uint64(cfg.Duration), func() uint64 { return uint64(time.Since(began)) })
 	defer stop()
-	select {
-	case <-time.After(cfg.Duration):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := retry.Sleep(ctx, cfg.Duration); err != nil {
+		return err
 	}
 	last, err := usageOf(ctx, cfg.HTTP)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // retryInterval is the delay between retries and between polls.
@@ -41,18 +42,9 @@ func (d *Server) load(ctx context.Context) error {
 			d.log.Warn("topic is not fully loaded; the port stays closed until it is", "topic", d.s.Topic, "error", text)
 			lastLogged = text
 		}
-		if err := pause(ctx); err != nil {
+		if err := retry.Sleep(ctx, retryInterval); err != nil {
 			return err
 		}
-	}
-}
-
-func pause(ctx context.Context) error {
-	select {
-	case <-time.After(retryInterval):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
@@ -93,7 +94,7 @@ func (d *Server) listen(at string) (net.Listener, error) {
 			return l, err
 		}
 		d.log.Warn("another process bound the port while the topic was loading; stop that process", "addr", at)
-		if pause(d.ctx) != nil {
+		if retry.Sleep(d.ctx, retryInterval) != nil {
 			return nil, nil
 		}
 	}

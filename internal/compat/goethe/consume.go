@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -211,7 +212,7 @@ func (t *session) startPoint(ctx context.Context, id string) (from event.Point, 
 func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, err error) {
 	if !p.time.IsZero() {
 		if wait := time.Until(p.time); wait > 0 {
-			return from, sleep(ctx, min(wait, minWait), errEnd)
+			return from, endAfter(ctx, min(wait, minWait))
 		}
 		return event.Point{Kind: event.AtTime, Time: p.time}, nil
 	}
@@ -228,7 +229,7 @@ func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, er
 		return from, err
 	}
 	if p.offset-1 > at.Offset {
-		return from, sleep(ctx, minWait, errEnd)
+		return from, endAfter(ctx, minWait)
 	}
 	at.Offset = p.offset - 1
 	return after(at), nil
@@ -241,7 +242,7 @@ func withRetry(ctx context.Context, do func() error) error {
 		if err == nil || !isTransient(err) || time.Now().After(until) {
 			return err
 		}
-		if err := sleep(ctx, retryInterval, nil); err != nil {
+		if err := retry.Sleep(ctx, retryInterval); err != nil {
 			return err
 		}
 	}

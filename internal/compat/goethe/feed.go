@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -55,25 +56,23 @@ func (f *feed) next(ctx context.Context, timeout time.Duration) (feedEvent, erro
 		}
 		f.drop()
 		if errs.CodeOf(err) == errs.NotFound { // the topic does not exist yet
-			return e, sleep(ctx, timeout, errEnd)
+			return e, endAfter(ctx, timeout)
 		}
 		if !isTransient(err) || time.Now().After(until) {
 			return e, err
 		}
-		if err := sleep(ctx, retryInterval, nil); err != nil {
+		if err := retry.Sleep(ctx, retryInterval); err != nil {
 			return e, err
 		}
 	}
 }
 
-// sleep waits for d and returns result, or returns the error of ctx if it is done first.
-func sleep(ctx context.Context, d time.Duration, result error) error {
-	select {
-	case <-time.After(d):
-		return result
-	case <-ctx.Done():
-		return ctx.Err()
+// endAfter waits for d and returns errEnd, or returns the error of ctx if it is done first.
+func endAfter(ctx context.Context, d time.Duration) error {
+	if err := retry.Sleep(ctx, d); err != nil {
+		return err
 	}
+	return errEnd
 }
 
 // read returns the next event, opening a reader if necessary.

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -90,10 +91,8 @@ func (p *ImportGate) poll(ctx context.Context, g *gateway.Gateway) {
 			p.lastLogged, p.lastLoggedAt = reason, time.Now()
 			p.o.Logger.Warn("Chief of State API is not available yet", "reason", reason)
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, pollInterval) != nil {
 			return
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -64,10 +65,7 @@ func (r *ReadSides) applyWithRetry(ctx context.Context, g *gateway.Gateway) {
 			r.log.Warn("failed to apply read side subscriptions; retrying", "error", err)
 			lastLogged = err.Error()
 		}
-		select {
-		case <-time.After(applyRetryInterval):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, applyRetryInterval) // the loop checks ctx
 	}
 }
 

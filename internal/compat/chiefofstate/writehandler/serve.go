@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Attach registers a handler. The gateway provides the implementation.
@@ -53,12 +54,7 @@ func Serve(ctx context.Context, h Client, settings *chiefofstate.Settings, attac
 			lastLogged = err.Error()
 			log.Warn("failed to attach the write handler; retrying", "reason", err)
 		}
-		pause := time.NewTimer(attachRetryInterval)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
-		}
+		_ = retry.Sleep(ctx, attachRetryInterval) // the loop checks ctx
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // retryInterval is the delay before retrying a call that no node could accept.
@@ -108,10 +109,10 @@ func (e *WriteSide) withRetry(
 		if unknown && unknownErr == nil {
 			unknownErr = err
 		}
-		switch retry := retryable || unknown && commandID != ""; {
+		switch again := retryable || unknown && commandID != ""; {
 		case ctx.Err() != nil:
 			return nil, status.FromContextError(ctx.Err()).Err()
-		case retry && left > 0:
+		case again && left > 0:
 		case unknownErr != nil:
 			return nil, statusOf(unknownErr)
 		case retryable:
@@ -119,10 +120,7 @@ func (e *WriteSide) withRetry(
 		default:
 			return nil, statusOf(err)
 		}
-		select {
-		case <-time.After(min(retryInterval, left)):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, min(retryInterval, left)) // the loop checks ctx
 	}
 }
 

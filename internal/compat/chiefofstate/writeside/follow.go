@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // readRetryInterval is the delay before retrying a read while the log is unavailable.
@@ -39,9 +40,7 @@ func (f *follower) run(ctx context.Context) error {
 		default:
 			return err
 		}
-		select {
-		case <-time.After(readRetryInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, readRetryInterval) != nil {
 			return context.Cause(ctx)
 		}
 	}

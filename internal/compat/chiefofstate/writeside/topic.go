@@ -7,6 +7,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // applyRetryInterval is the delay between attempts to apply the topic resources.
@@ -36,9 +37,6 @@ func (w *WriteSide) applyTopics(ctx context.Context, g *gateway.Gateway) {
 			w.log.Warn("failed to apply the entity topic; commands with multiple events are waiting for it", "error", err)
 		}
 		logged = true
-		select {
-		case <-time.After(applyRetryInterval):
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, applyRetryInterval) // the loop checks ctx
 	}
 }
