@@ -246,7 +246,7 @@ func (s *StateFile) read() (damaged []int64, err error) {
 		}
 	}
 	if len(damaged) == 2 {
-		return nil, errs.New(errs.Corrupt, "%s: both copies are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
+		return nil, errs.New(errs.Corrupt, "both copies in Raft hard state file %s are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
 	}
 	return damaged, nil
 }
@@ -420,7 +420,7 @@ func VerifyState(fsys vfs.FS, dir string) error {
 		return err
 	}
 	if len(damaged) > 0 {
-		return errs.New(errs.Corrupt, "%s: one of its two copies is corrupt; the next start uses the other and rewrites both", name).
+		return errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and one copy is corrupt; start the node to repair it from the intact copy", name).
 			With("file", name).With("offset", strconv.FormatInt(damaged[0], 10))
 	}
 	if size, err := f.Size(); err == nil && size != 2*slotBytes {
