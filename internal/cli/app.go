@@ -127,11 +127,19 @@ func Run(ctx context.Context, args []string, w World) (code int) {
 	return 0
 }
 
+// newGrammar returns the command tree, with the server settings added to each command that starts a server.
+func newGrammar() *commands {
+	var grammar commands
+	grammar.Serve.Plugins = serveFlags(nil)
+	grammar.As.ChiefOfState.Plugins = serveFlags(chiefOfStateDefaults())
+	grammar.As.Goethe.Plugins = serveFlags(goetheDefaults())
+	grammar.As.BKES.Plugins = serveFlags(bkesDefaults())
+	return &grammar
+}
+
 // newParser returns the parser for the whole command line, bound to a.
 func (a *app) newParser() (*kong.Kong, error) {
-	var grammar commands
-	grammar.Serve.Plugins, grammar.As.ChiefOfState.Plugins, grammar.As.Goethe.Plugins, grammar.As.BKES.Plugins = serveFlags(), serveFlags(), serveFlags(), serveFlags()
-	return kong.New(&grammar,
+	return kong.New(newGrammar(),
 		kong.Name("gesta"), kong.Description(description), groups, kong.Bind(a), kong.Writers(a.Out, a.Err),
 		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))

@@ -66,12 +66,7 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Chief of
 // State environment variables.
 func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Config, error) {
-	defaults := map[string]string{
-		"insecure": "true",
-		// Chief of State accepts events and states of 4 MiB. Allowing fewer events per commit keeps the segment size
-		// unchanged.
-		"limits.event_bytes": "4352KiB", "limits.state_bytes": "4352KiB", "limits.commit_bytes": "14MiB", "limits.commit_events": "1024",
-	}
+	defaults := chiefOfStateDefaults()
 	for name, value := range map[string]string{"log.level": s.LogLevel, "log.format": s.LogFormat} {
 		if value != "" {
 			defaults[name] = value
@@ -87,6 +82,16 @@ func (c *chiefOfStateCmd) settings(a *app, s *chiefofstate.Settings) (node.Confi
 	}
 	maps.Copy(defaults, together)
 	return c.load(a, defaults)
+}
+
+// chiefOfStateDefaults returns the settings whose defaults differ from those of gesta serve.
+func chiefOfStateDefaults() map[string]string {
+	return map[string]string{
+		"insecure": "true",
+		// Chief of State accepts events and states of 4 MiB. Allowing fewer events per commit keeps the segment size
+		// unchanged.
+		"limits.event_bytes": "4352KiB", "limits.state_bytes": "4352KiB", "limits.commit_bytes": "14MiB", "limits.commit_events": "1024",
+	}
 }
 
 // nodeOptions returns the options that add the Chief of State listeners, sink and readiness check to the node.

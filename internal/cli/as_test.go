@@ -123,7 +123,7 @@ func configured(t *testing.T, environ ...string) (node.Config, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := chiefOfStateCmd{serveCmd: serveCmd{Plugins: serveFlags()}}
+	c := chiefOfStateCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
 	return c.settings(&app{ctx: t.Context(), World: World{Environ: environ}}, &s)
 }
 

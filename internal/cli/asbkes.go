@@ -42,10 +42,15 @@ func (c *bkesCmd) Run(a *app) error {
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the BKES
 // environment variables.
 func (c *bkesCmd) settings(a *app, s *bkes.Settings) (node.Config, error) {
-	// Kafka accepts records of 1 MiB by default, and can be configured to accept more.
-	defaults := map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB", "data": "./data"}
+	defaults := bkesDefaults()
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel
 	}
 	return c.loadWithDataDir(a, defaults, s.Data)
+}
+
+// bkesDefaults returns the settings whose defaults differ from those of gesta serve.
+func bkesDefaults() map[string]string {
+	// Kafka accepts records of 1 MiB by default, and can be configured to accept more.
+	return map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB", "data": "./data"}
 }

@@ -42,8 +42,7 @@ func (c *goetheCmd) Run(a *app) error {
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Goethe
 // environment variables.
 func (c *goetheCmd) settings(a *app, s *goethe.Settings) (node.Config, error) {
-	// A Goethe message can be up to 4 MiB.
-	defaults := map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB"}
+	defaults := goetheDefaults()
 	if s.LogLevel != "" {
 		defaults["log.level"] = s.LogLevel
 	}
@@ -51,4 +50,10 @@ func (c *goetheCmd) settings(a *app, s *goethe.Settings) (node.Config, error) {
 		defaults["data"] = goethe.DefaultDataDir
 	}
 	return c.loadWithDataDir(a, defaults, s.Data)
+}
+
+// goetheDefaults returns the settings whose defaults differ from those of gesta serve.
+func goetheDefaults() map[string]string {
+	// A Goethe message can be up to 4 MiB.
+	return map[string]string{"insecure": "true", "limits.event_bytes": "4352KiB", "limits.commit_bytes": "5MiB"}
 }

@@ -22,10 +22,7 @@ var (
 // Every command in the documentation exists, with the arguments and flags shown. Console blocks are skipped, because
 // test/doctest runs them.
 func TestPagesNameCommands(t *testing.T) {
-	var grammar commands
-	grammar.Serve.Plugins = serveFlags()
-	grammar.As.ChiefOfState.Plugins, grammar.As.Goethe.Plugins, grammar.As.BKES.Plugins = serveFlags(), serveFlags(), serveFlags()
-	parser, err := kong.New(&grammar, kong.Name("gesta"), groups, kong.Bind(&app{}),
+	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&app{}),
 		kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
 		t.Fatal(err)

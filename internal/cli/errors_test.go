@@ -67,7 +67,7 @@ func TestEverySettingHasAFlag(t *testing.T) {
 	var grammar struct {
 		Serve serveCmd `cmd:""`
 	}
-	grammar.Serve.Plugins = serveFlags()
+	grammar.Serve.Plugins = serveFlags(nil)
 	parser, err := kong.New(&grammar, kong.Name("gesta"))
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +95,7 @@ func TestEverySettingHasAFlag(t *testing.T) {
 }
 
 func TestOmittedFlagsSetNothing(t *testing.T) {
-	c := serveCmd{Plugins: serveFlags()}
+	c := serveCmd{Plugins: serveFlags(nil)}
 	if got := c.explicitFlags(); len(got) != 0 {
 		t.Errorf("got %v", got)
 	}

@@ -14,9 +14,7 @@ import (
 // Reference returns the contents of docs/reference/cli.md. It is generated from the parser's grammar and covers every
 // command, argument and flag.
 func Reference() (string, error) {
-	var grammar commands
-	grammar.Serve.Plugins = serveFlags()
-	parser, err := kong.New(&grammar, kong.Name("gesta"), groups, kong.Bind(&app{}))
+	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&app{}))
 	if err != nil {
 		return "", err
 	}
@@ -163,8 +161,11 @@ func overridesCommonFlag(f *kong.Flag) bool {
 	return f.Name == "output" && !strings.Contains(f.FormatPlaceHolder(), "table")
 }
 
-// runsServer reports whether a command accepts the server settings.
-func runsServer(n *kong.Node) bool { return n.Name == "serve" || n.Name == "chief-of-state" }
+// runsServer reports whether a command accepts the server settings, which it does if it is or embeds a serveCmd.
+func runsServer(n *kong.Node) bool {
+	_, ok := n.Target.Addr().Interface().(interface{ explicitFlags() map[string]string })
+	return ok
+}
 
 func isSetting(f *kong.Flag) bool {
 	return slices.ContainsFunc(node.AcceptedFields(), func(s node.Field) bool { return s.Flag() == f.Name })

@@ -33,11 +33,12 @@ immediately.`
 }
 
 // serveFlags builds a struct with one flag for each server setting, using the names, defaults and help from package
-// node.
-func serveFlags() kong.Plugins {
+// node. The help shows the values in defaults, which is keyed by setting name, instead of the built-in defaults.
+func serveFlags(defaults map[string]string) kong.Plugins {
 	settings := node.AcceptedFields()
 	fields := make([]reflect.StructField, len(settings))
 	for i, s := range settings {
+		s.Default = cmp.Or(defaults[s.Name], s.Default)
 		fields[i] = flagField(i, s)
 	}
 	return kong.Plugins{reflect.New(reflect.StructOf(fields)).Interface()}
@@ -75,8 +76,9 @@ func valuesText(s node.Field) string {
 	return ". Allowed values: " + s.Range
 }
 
+// defaultText describes a setting's default, unless it is empty or false.
 func defaultText(s node.Field) string {
-	if s.Default == "" || s.Kind == node.Bool {
+	if s.Default == "" || s.Kind == node.Bool && s.Default != "true" {
 		return ""
 	}
 	return " (default " + s.Default + ")"

@@ -42,7 +42,7 @@ func (sourcesPauseCmd) Help() string {
 
 type sourcesResumeCmd struct {
 	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Confirm that no changes were lost although the upstream has a new history (timeline) or replication slot, for example after an upgrade. For a Kafka source, accept the gap and continue with the records that remain."`
-	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Does not accept a gap or skip a snapshot."`
+	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Needed when the source has stopped because it cannot determine, after a schema change, which columns contain excluded data. Does not accept a gap or skip a snapshot."`
 	namedSource       `embed:""`
 }
 

@@ -96,6 +96,12 @@ type subscriptionsWaitCmd struct {
 	Position          string `name:"position" placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
 }
 
+// Help returns the detailed help for gesta subscriptions wait.
+func (subscriptionsWaitCmd) Help() string {
+	return `--timeout limits the entire wait (default 10s). If the subscription has not processed the position by then, the command
+fails and the subscription keeps running. To wait for a large backlog, pass a longer limit, such as --timeout 10m.`
+}
+
 // withClient connects, runs call, and prints the confirmation unless done is empty.
 func (c namedSubscription) withClient(a *app, done string, call func(*client.Client) error) error {
 	server, err := a.connect(c.remote)
