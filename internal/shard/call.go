@@ -28,7 +28,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 		}
 		tasks = append(tasks, t)
 	}
-	s.post(func(in *inbox) { in.tasks = append(in.tasks, tasks...) })
+	s.mail.post(func(in *inbox) { in.tasks = append(in.tasks, tasks...) })
 }
 
 // prefetch admits a task and performs its lookups. On error, it releases the task's share of the queue.
@@ -37,24 +37,12 @@ func (s *Shard) prefetch(t *task) error {
 		return err
 	}
 	defer s.release()
-	if err := s.admit(t.call); err != nil {
+	if err := s.admission.admit(t.call); err != nil {
 		return err
 	}
 	if err := s.resolver.resolve(t); err != nil {
-		s.queued.Add(-int64(t.call.Commit.Bytes))
+		s.admission.release(t.call)
 		return s.reportCorruption(err)
-	}
-	return nil
-}
-
-// admit limits the queued bytes. A call beyond the limit fails immediately with errs.Busy.
-func (s *Shard) admit(call *event.Call) error {
-	if e := s.refusal.Load(); e != nil && !(call.Commit.Frees && e.Code == errs.NoSpace) {
-		return e
-	}
-	if n := s.queued.Add(int64(call.Commit.Bytes)); n > s.o.Limits.UncommittedBytes {
-		s.queued.Add(-int64(call.Commit.Bytes))
-		return errs.New(errs.Busy, "append queue for shard %d is full (%d MiB); nothing was written; retry later", s.o.Number, s.o.Limits.UncommittedBytes>>20).With("limit", "uncommitted_bytes")
 	}
 	return nil
 }
@@ -83,7 +71,7 @@ func (s *Shard) Barrier(ctx context.Context) error {
 	if d, ok := ctx.Deadline(); ok {
 		q.deadline = d
 	}
-	s.post(func(in *inbox) { in.queries = append(in.queries, q) })
+	s.mail.post(func(in *inbox) { in.queries = append(in.queries, q) })
 	select {
 	case err := <-got:
 		return err
@@ -106,12 +94,8 @@ func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, positi
 	return event.Head(h), s.position(max(last, h.Offset)), err
 }
 
-func (s *Shard) position(offset uint64) position.Position {
-	return position.Position{Shard: s.o.Number, History: s.o.Lineage.history(s.status.Load().originalHistory), Offset: offset}
-}
-
 // Streams lists a topic's streams in the byte order of their keys.
-func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
+func (s *store) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
 	if err := s.acquire(); err != nil {
 		return nil, false, err
 	}
@@ -125,28 +109,10 @@ func (s *Shard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 }
 
 // TopicEvents returns the number of events in a topic.
-func (s *Shard) TopicEvents(topic []byte) (uint64, error) {
+func (s *store) TopicEvents(topic []byte) (uint64, error) {
 	if err := s.acquire(); err != nil {
 		return 0, err
 	}
 	defer s.release()
 	return s.topicEvents(topic)
-}
-
-// acquire keeps the log and the index open until release, or fails if they are closed. The caller must not block in
-// between.
-func (s *Shard) acquire() error {
-	s.using.RLock()
-	if s.ended {
-		s.using.RUnlock()
-		return s.errClosed()
-	}
-	return nil
-}
-
-func (s *Shard) release() { s.using.RUnlock() }
-
-// errClosed returns the error for calls after Close. Another replica may have replaced this one.
-func (s *Shard) errClosed() error {
-	return errs.New(errs.NoLeader, "the replica of shard %d on this node is closed; retry, or use another node", s.o.Number)
 }

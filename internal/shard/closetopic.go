@@ -87,7 +87,7 @@ func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err
 }
 
 // maxRevision returns the highest revision among a topic's streams.
-func (s *Shard) maxRevision(topic []byte) (revision uint64, err error) {
+func (s *store) maxRevision(topic []byte) (revision uint64, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, err
 	}
@@ -110,7 +110,7 @@ func (s *Shard) maxRevision(topic []byte) (revision uint64, err error) {
 const streamsBatchSize = 10_000
 
 // eachInTopic calls f with the postings of a topic, starting at an offset, until f returns false.
-func (s *Shard) eachInTopic(topic []byte, from uint64, f func(index.Posting) bool) error {
+func (s *store) eachInTopic(topic []byte, from uint64, f func(index.Posting) bool) error {
 	if err := s.acquire(); err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (s *Shard) eachInTopic(topic []byte, from uint64, f func(index.Posting) boo
 }
 
 // streams lists a topic's streams, excluding those from before the topic was deleted.
-func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
+func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
 	lost := s.removed.load()
 	for more = true; more && len(all) < limit; hasAfter = true {
 		var some []index.StreamHead
@@ -150,7 +150,7 @@ func (s *Shard) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 }
 
 // topicEvents counts a topic's events. For a recreated topic, it excludes leftovers from before the deletion.
-func (s *Shard) topicEvents(topic []byte) (n uint64, err error) {
+func (s *store) topicEvents(topic []byte) (n uint64, err error) {
 	closed := s.removed.load().forTopic(topic).Closed
 	if closed == 0 {
 		return s.ix.TopicEvents(topic)

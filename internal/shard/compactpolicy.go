@@ -51,7 +51,7 @@ func (k *maintainer) free(before uint64) {
 	}
 	k.freed = before
 	if bytes > 0 {
-		k.s.freed.Add(bytes)
+		k.freedBytes.Add(bytes)
 		k.s.o.Logger.Info("deleted expired segments", "first_entry", before, "bytes", bytes)
 	}
 	k.wake()
@@ -77,7 +77,7 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 			k.s.o.Logger.Error("failed to compact segment; retrying", "segment", d.segment.Name, "error", k.s.reportCorruption(err))
 			continue
 		}
-		k.s.freed.Add(d.segment.Bytes - made.Bytes)
+		k.freedBytes.Add(d.segment.Bytes - made.Bytes)
 		k.s.o.Logger.Info("compacted segment", "segment", d.segment.Name, "events", d.list.Gone.Len(), "bytes", d.segment.Bytes-made.Bytes, "took", time.Since(began).Round(time.Millisecond).String())
 	}
 }
@@ -102,13 +102,7 @@ func (k *maintainer) stopped() bool {
 func (k *maintainer) exclusively(do func() error) error {
 	k.tablesMu.Lock()
 	defer k.tablesMu.Unlock()
-	k.s.using.Lock()
-	defer k.s.using.Unlock()
-	if k.s.ended {
-		return k.s.errClosed()
-	}
-	k.s.swaps.Add(1)
-	return do()
+	return k.s.withWriteLock(do)
 }
 
 // compactionPolicy returns a function that decides whether a segment is worth compacting: if it contains erased events,
@@ -162,7 +156,7 @@ func (k *maintainer) pace(bytes int) error {
 		return nil
 	}
 	k.paced = 0
-	last, busy := k.s.disk.Log.Last(), k.s.queued.Load() > 0
+	last, busy := k.s.disk.Log.Last(), k.admission.queued.Load() > 0
 	rest := time.Duration(0)
 	if busy || last != k.last {
 		rest = min(pauseFactor*time.Since(k.since), maxPause)

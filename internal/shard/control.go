@@ -22,17 +22,17 @@ func (s *Shard) Transfer(to uint64) error {
 
 // Unreachable reports that messages to a replica may have been lost.
 func (s *Shard) Unreachable(id uint64) {
-	s.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
+	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
 // do runs f in the shard's loop.
 func (s *Shard) do(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
-	s.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })
+	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })
 	select {
 	case err := <-done:
 		return err
-	case <-s.halted:
+	case <-s.mail.halted:
 		return s.errClosed()
 	}
 }
@@ -43,7 +43,7 @@ func (s *Shard) Leader() uint64 { return s.status.Load().Leader }
 // Running reports whether the shard has not stopped.
 func (s *Shard) Running() bool {
 	select {
-	case <-s.halted:
+	case <-s.mail.halted:
 		return false
 	default:
 		return true

@@ -17,7 +17,7 @@ import (
 // Command returns the newest outcome of a command ID in a stream within the deduplication window, and the digest of
 // that request. It sees only applied entries, so it does not find a command in flight. It reads only memory unless an
 // ID with the same hash exists.
-func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
+func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	if err := s.acquire(); err != nil {
 		return o, digest, false, err
 	}
@@ -30,7 +30,7 @@ func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 }
 
 // findCommand looks up a command whose ID hash is present in the index.
-func (s *Shard) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
+func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
 	hashes(&t)
 	if err := s.resolver.findCommand(&t); err != nil || t.prior == nil {
@@ -47,7 +47,7 @@ func (s *Shard) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]
 }
 
 // Commanded reports whether a stream contains the result of a command ID, regardless of the deduplication window.
-func (s *Shard) Commanded(topic, key, id []byte) (bool, error) {
+func (s *store) Commanded(topic, key, id []byte) (bool, error) {
 	if err := s.acquire(); err != nil {
 		return false, err
 	}
@@ -63,7 +63,7 @@ func (s *Shard) Commanded(topic, key, id []byte) (bool, error) {
 }
 
 // Revision returns a stream's newest revision that is applied on this replica.
-func (s *Shard) Revision(topic, key []byte) (uint64, error) {
+func (s *store) Revision(topic, key []byte) (uint64, error) {
 	if err := s.acquire(); err != nil {
 		return 0, err
 	}
@@ -85,7 +85,7 @@ func (s *Shard) Look(ctx context.Context, looks []*event.Lookup) error {
 	return nil
 }
 
-func (s *Shard) lookAt(l *event.Lookup) (err error) {
+func (s *store) lookAt(l *event.Lookup) (err error) {
 	if l.Head, err = s.Revision(l.Topic, l.Key); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 		return l, s.reportCorruption(err)
 	}
 	for {
-		l, known := loader{r: reader{s: s}, spec: spec}, s.removed.load().at
+		l, known := loader{r: reader{s: &s.store}, spec: spec}, s.removed.load().at
 		err := l.load()
 		if errs.CodeOf(err) == errs.Trimmed && s.removed.load().at != known {
 			continue // a concurrent removal invalidated the load
@@ -135,7 +135,7 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, er
 
 // loadSnapshotOnly returns the snapshot stored at exactly one revision. Usually there is none, which costs one index
 // lookup.
-func (s *Shard) loadSnapshotOnly(spec *event.LoadSpec) (event.Loaded, error) {
+func (s *store) loadSnapshotOnly(spec *event.LoadSpec) (event.Loaded, error) {
 	revision, loc, ok, err := s.ix.State(spec.Topic, spec.Key, spec.AtMost)
 	if err != nil || !ok || revision != spec.AtMost {
 		return event.Loaded{}, err

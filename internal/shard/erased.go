@@ -45,11 +45,11 @@ func (l *removalView) erasedUpTo() uint64 {
 }
 
 // Removed returns the entry index of the newest applied removal record, or 0 if there is none.
-func (s *Shard) Removed() uint64 { return s.removed.load().at }
+func (s *store) Removed() uint64 { return s.removed.load().at }
 
 // ErasedUpTo returns the entry index of the newest removal up to which this replica's files contain nothing that must
 // be erased. known is false while segments are being fetched, rewritten or deleted.
-func (s *Shard) ErasedUpTo() (entry uint64, known bool, err error) {
+func (s *store) ErasedUpTo() (entry uint64, known bool, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, false, err
 	}

@@ -336,7 +336,7 @@ func diskError(err error, path string) error {
 }
 
 // Pieces lists the shard's sealed segments, for a peer that compares or repairs its own.
-func (s *Shard) Pieces() []Piece { return pieces(s.Segments()) }
+func (s *store) Pieces() []Piece { return pieces(s.Segments()) }
 
 func pieces(segs []seglog.Segment) (all []Piece) {
 	for _, seg := range segs {
@@ -347,48 +347,8 @@ func pieces(segs []seglog.Segment) (all []Piece) {
 	return all
 }
 
-// Segments lists the segments of the shard's log. It returns nil once the shard is closed.
-func (s *Shard) Segments() []seglog.Segment {
-	if s.acquire() != nil {
-		return nil
-	}
-	defer s.release()
-	return s.disk.Log.Segments()
-}
-
 // StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
-func (s *Shard) StoredReason() uint64 { return s.removed.load().Entry }
-
-// Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
-func (s *Shard) Replace(first uint64, from string) error {
-	if done, err := s.replaceSameGeneration(first, from); done || err != nil {
-		return err
-	}
-	s.maint.compactMu.Lock()
-	defer s.maint.compactMu.Unlock()
-	if err := s.acquire(); err != nil {
-		return err
-	}
-	c := s.maint.compaction()
-	s.release() // the swap waits for all readers
-	return c.replace(first, from)
-}
-
-// replaceSameGeneration replaces a segment with a copy of the same generation. The index table stays valid, so it need
-// not wait for a compaction.
-func (s *Shard) replaceSameGeneration(first uint64, from string) (bool, error) {
-	s.maint.tablesMu.Lock()
-	defer s.maint.tablesMu.Unlock()
-	if err := s.acquire(); err != nil {
-		return false, err
-	}
-	defer s.release()
-	other, err := seglog.Describe(seglog.Options{FS: s.o.FS, Dir: from, Shard: uint64(s.o.Number)}, first)
-	if err != nil || !hasGeneration(s.disk.Log, other) {
-		return false, err
-	}
-	return true, s.disk.Log.Replace(first, from)
-}
+func (s *store) StoredReason() uint64 { return s.removed.load().Entry }
 
 // OpenSegment opens a sealed segment or its index table by file name, for a peer to fetch. The file stays readable
 // after the shard is closed.

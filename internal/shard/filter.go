@@ -102,7 +102,7 @@ func among(all [][]byte, one []byte) bool {
 
 // typeNames returns the event types of a read with all their aliases. For a read of several topics, this may be a
 // superset.
-func (s *Shard) typeNames(spec *event.ReadSpec) [][]byte {
+func (s *store) typeNames(spec *event.ReadSpec) [][]byte {
 	if len(spec.Types) == 0 || s.o.Names == nil {
 		return spec.Types
 	}

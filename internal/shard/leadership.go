@@ -6,17 +6,6 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// reportLeads calls Options.Leads when the term in which this replica leads changes. Only the main loop calls it.
-func (s *Shard) reportLeads(term uint64) {
-	if term == s.led {
-		return
-	}
-	s.led = term
-	if s.o.Leads != nil {
-		s.o.Leads(s, term)
-	}
-}
-
 // leaderTerm returns the term in which this replica serves appends as the leader, or 0 if it does not.
 func (c *Core) leaderTerm() uint64 {
 	if !c.canValidate() {

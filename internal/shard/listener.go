@@ -30,7 +30,7 @@ func (c *Config) corruptionCallback() func(error) {
 
 // reportCorruption returns err. If err indicates corruption, it also notifies the listener and adds a remedy to the
 // message.
-func (s *Shard) reportCorruption(err error) error {
+func (s *store) reportCorruption(err error) error {
 	if err == nil || errs.CodeOf(err) != errs.Corrupt {
 		return err
 	}

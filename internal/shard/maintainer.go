@@ -24,10 +24,12 @@ const (
 // maintainer does a shard's background work outside the main loop. It preallocates the next segment, seals full ones,
 // merges index tables and compacts segments.
 type maintainer struct {
-	s      *Shard
-	wakeCh chan struct{}
-	stop   chan struct{}
-	full   bool
+	s         *store
+	admission *admission      // rejects appends on a full disk or a sealing backlog
+	halted    <-chan struct{} // closed when the main loop stops
+	wakeCh    chan struct{}
+	stop      chan struct{}
+	full      bool
 	// sealed is the segment before which everything is sealed and ingested.
 	sealed         uint64
 	merging        chan struct{} // wakes merge
@@ -36,16 +38,20 @@ type maintainer struct {
 	starved        atomic.Bool // set while there is no space for the next segment
 
 	// Compaction state; see applyRemovals.
-	compactMu sync.Mutex // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
-	freed     uint64     // segments before this one are deleted, with their tables
-	waits     map[uint64]time.Time
-	paced     int
-	since     time.Time
-	last      uint64 // last entry of the log at the previous pause
+	compactMu  sync.Mutex   // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
+	freed      uint64       // segments before this one are deleted, with their tables
+	freedBytes atomic.Int64 // bytes freed by removals since the shard was opened
+	waits      map[uint64]time.Time
+	paced      int
+	since      time.Time
+	last       uint64 // last entry of the log at the previous pause
 }
 
-func newMaintainer(s *Shard) *maintainer {
-	return &maintainer{s: s, wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1)}
+func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
+	return &maintainer{
+		s: s, admission: a, halted: halted,
+		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
+	}
 }
 
 func (k *maintainer) wake() { wake(k.wakeCh) }
@@ -68,7 +74,7 @@ func (k *maintainer) run() {
 		select {
 		case <-k.stop:
 			return
-		case <-k.s.halted:
+		case <-k.halted:
 			return
 		case <-k.wakeCh:
 		case <-again.C:
@@ -102,12 +108,12 @@ func (k *maintainer) prepare() {
 	switch {
 	case err == nil && k.full:
 		k.full = false
-		k.s.Refuse("space", nil)
+		k.admission.refuse("space", nil)
 		k.s.o.Logger.Info("disk space is available again; accepting appends")
 	case errs.CodeOf(err) == errs.NoSpace && !k.full:
 		k.full = true
 		e := errs.New(errs.NoSpace, "no disk space for the next segment of shard %d; nothing was written, free space and retry", k.s.o.Number)
-		k.s.Refuse("space", e)
+		k.admission.refuse("space", e)
 		k.s.o.Logger.Error("no disk space for the next segment; rejecting appends", "error", err)
 	}
 }
@@ -122,7 +128,7 @@ func (k *maintainer) applyBackpressure() {
 	if waiting >= maxUnsealed {
 		e = errs.New(errs.Busy, "%d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
 	}
-	k.s.Refuse("sealing", e)
+	k.admission.refuse("sealing", e)
 }
 
 // unsealed lists the segments whose index is in memory, oldest first: those that are not sealed or whose table is not

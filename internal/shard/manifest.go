@@ -211,7 +211,7 @@ func coversLogStart(log *seglog.Log, ix *index.Index, l *removalView, m *Manifes
 }
 
 // Offer returns a manifest of this replica's sealed segments, for a peer whose log is corrupt.
-func (s *Shard) Offer() (Manifest, error) {
+func (s *store) Offer() (Manifest, error) {
 	if err := s.acquire(); err != nil {
 		return Manifest{}, err
 	}

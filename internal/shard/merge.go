@@ -32,7 +32,7 @@ func (k *maintainer) merge() {
 		select {
 		case <-k.stop:
 			return
-		case <-k.s.halted:
+		case <-k.halted:
 			return
 		case <-k.merging:
 		case <-retry.C:

@@ -82,17 +82,37 @@ func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settin
 	if err != nil {
 		return nil, err
 	}
-	s := &Shard{o: o, disk: disk, ix: ix, core: core, tail: core.tail, removed: core.removed, wakeCh: make(chan struct{}, 1), progressInterval: progressInterval, stop: make(chan struct{}), halted: make(chan struct{}), refusals: map[string]*errs.Error{}}
-	s.resolver = newResolver(core)
-	s.pump = replica.NewPump(disk, s.wrote)
-	s.pump.Full, s.pump.Turns = s.diskFull, o.Turns
-	s.maint = newMaintainer(s)
-	s.publish()
-	s.group.Go(s.loop)
+	s := newShard(o, core)
+	loop := &mainLoop{
+		o: &s.o, core: core, store: &s.store, mail: &s.mail, admission: &s.admission, pump: s.pump, maint: s.maint,
+		stop: s.stop, group: &s.group,
+	}
+	if o.Leads != nil {
+		loop.onLeadership = func(term uint64) { o.Leads(s, term) }
+	}
+	loop.publish()
+	s.group.Go(loop.run)
 	s.group.Go(s.pump.Run)
 	s.group.Go(s.maint.run)
 	s.group.Go(s.maint.merge)
 	return s, nil
+}
+
+// newShard connects a shard's components around the log and index of its core. It starts no goroutines.
+func newShard(o Options, core *Core) *Shard {
+	s := &Shard{
+		store: store{
+			o: o, disk: core.disk, ix: core.ix, resolver: newResolver(core), tail: core.tail, removed: core.removed,
+			progressInterval: progressInterval,
+		},
+		admission: admission{shard: o.Number, limit: o.Limits.UncommittedBytes, refusals: map[string]*errs.Error{}},
+		stop:      make(chan struct{}),
+	}
+	s.mail = mailbox{admission: &s.admission, wakeCh: make(chan struct{}, 1), halted: make(chan struct{})}
+	s.pump = replica.NewPump(s.disk, s.mail.wrote)
+	s.pump.Full, s.pump.Turns = s.diskFull, o.Turns
+	s.maint = newMaintainer(&s.store, &s.admission, s.mail.halted)
+	return s
 }
 
 // openCore creates the core for a loaded directory.

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -25,7 +24,7 @@ type Portion struct {
 }
 
 // Portions lists the portions of the log, oldest first, starting at the first retained segment.
-func (s *Shard) Portions() ([]Portion, error) {
+func (s *store) Portions() ([]Portion, error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
@@ -65,7 +64,7 @@ func (s *Shard) Portions() ([]Portion, error) {
 }
 
 // describeUnsealed fills in the offsets and times of the unsealed portion.
-func (s *Shard) describeUnsealed(e *Portion) error {
+func (s *store) describeUnsealed(e *Portion) error {
 	last, at := s.ix.Last()
 	e.FirstOffset, e.LastOffset = last+1, last
 	for i := e.Segment; i <= s.disk.Log.Last(); i++ {
@@ -89,7 +88,7 @@ func (s *Shard) describeUnsealed(e *Portion) error {
 }
 
 // TopicsIn calls f with the name and event count of every topic in a sealed portion's file.
-func (s *Shard) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error {
+func (s *store) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error {
 	if err := s.acquire(); err != nil {
 		return err
 	}
@@ -112,7 +111,7 @@ const weighBatchSize = 4096
 
 // MeasureTopic adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
 // called again.
-func (s *Shard) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, err error) {
+func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, err error) {
 	if err := s.acquire(); err != nil {
 		return false, err
 	}
@@ -143,7 +142,7 @@ func (s *Shard) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, 
 }
 
 // FirstFrom returns the offset and recorded time of a topic's first event at or after an offset, or 0 if there is none.
-func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int64, err error) {
+func (s *store) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int64, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, 0, err
 	}
@@ -167,7 +166,7 @@ func (s *Shard) FirstFrom(topic []byte, offset uint64) (at uint64, recorded int6
 
 // StreamFrom returns the offset of a stream's first event in or after a segment, or 0 if there is none. The event may
 // already be removed.
-func (s *Shard) StreamFrom(segment uint64, topic, key string) (offset uint64, err error) {
+func (s *store) StreamFrom(segment uint64, topic, key string) (offset uint64, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, err
 	}
@@ -179,14 +178,11 @@ func (s *Shard) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 	return one[0].Offset, err
 }
 
-// Window returns the settings that define the deduplication window, as an event count and a maximum age.
-func (s *Shard) Window() event.Settings { return s.status.Load().window }
-
 // Cut is the logical start of the log: the first retained segment and offset. It is zero if nothing has been trimmed.
 type Cut struct{ Segment, Offset uint64 }
 
 // Cut returns the logical start of the log.
-func (s *Shard) Cut() Cut {
+func (s *store) Cut() Cut {
 	l := s.removed.load()
 	return Cut{l.Entry, l.Offset}
 }
@@ -195,7 +191,7 @@ func (s *Shard) Cut() Cut {
 type StreamOf struct{ Topic, Key string }
 
 // KeptBefore lists the system streams that would make TrimBefore fail for a segment.
-func (s *Shard) KeptBefore(segment uint64) (all []StreamOf, err error) {
+func (s *store) KeptBefore(segment uint64) (all []StreamOf, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ const (
 )
 
 // startsAhead reports whether a read resumes at a position that this replica has not reached yet.
-func (s *Shard) startsAhead(spec *event.ReadSpec) bool {
+func (s *store) startsAhead(spec *event.ReadSpec) bool {
 	last, _, _ := s.tail.end()
 	return spec.From.Kind == event.AtPosition && spec.From.Position.Offset > last
 }
@@ -48,7 +48,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 		return nil, err
 	}
 	defer s.release()
-	r := &reader{s: s, spec: spec, types: s.typeNames(&spec), left: spec.Limit}
+	r := &reader{s: &s.store, spec: spec, types: s.typeNames(&spec), left: spec.Limit}
 	r.end, _, _ = s.tail.end()
 	if err := r.seek(); err != nil {
 		r.Close()
@@ -82,7 +82,7 @@ func (s *Shard) barrierWithTimeout(ctx context.Context) error {
 // reader iterates over a shard's events. It scans the log to read everything, uses the index's postings to read a
 // stream or a topic, and uses the in-memory tail near the end.
 type reader struct {
-	s     *Shard
+	s     *store
 	spec  event.ReadSpec
 	types [][]byte       // the types in spec, with their aliases
 	disk  *seglog.Reader // created on first use
@@ -106,7 +106,7 @@ type reader struct {
 
 	resolves      bool   // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64 // the actual start offset
-	swaps         uint64 // Shard.swaps when the postings were fetched
+	swaps         uint64 // store.swaps when the postings were fetched
 	live, over    bool
 	progressTimer *time.Timer // fires when a following read has reported nothing for a while
 	fired         bool

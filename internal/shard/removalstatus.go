@@ -16,7 +16,7 @@ type Removals struct {
 
 // Removals reports how far this replica's files lag behind the removal records.
 func (s *Shard) Removals() Removals {
-	r := Removals{Freed: s.freed.Load()}
+	r := Removals{Freed: s.maint.freedBytes.Load()}
 	l := s.removed.load()
 	if l.at == 0 || s.acquire() != nil {
 		return r
@@ -46,7 +46,7 @@ func (s *Shard) Removals() Removals {
 
 // RemovalOpen reports whether compaction is blocked because the newest removal record is not sealed, and whether any
 // erasure is outstanding.
-func (s *Shard) RemovalOpen() (open, erases bool) {
+func (s *store) RemovalOpen() (open, erases bool) {
 	l := s.removed.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.Behind(0), len(l.erasing) > 0
 }

@@ -32,7 +32,7 @@ func (s *Shard) Remove(ctx context.Context, build func(*event.Removal) error) er
 func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	got := make(chan error, 1)
 	r.done = func(err error) { got <- err }
-	s.post(func(in *inbox) { in.removals = append(in.removals, r) })
+	s.mail.post(func(in *inbox) { in.removals = append(in.removals, r) })
 	select {
 	case err := <-got:
 		return err

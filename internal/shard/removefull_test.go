@@ -25,7 +25,7 @@ func TestRemovalFreesAFullDisk(t *testing.T) {
 			}
 			eventually(t, func() bool { // wait for the maintainer to catch up
 				r.s.maint.wake()
-				return r.s.refusal.Load() != nil || r.s.disk.Log.Prepare() == nil
+				return r.s.admission.refusal.Load() != nil || r.s.disk.Log.Prepare() == nil
 			})
 		}
 		ctx, done := context.WithTimeout(t.Context(), time.Minute)

@@ -7,6 +7,40 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
+// Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
+func (s *Shard) Replace(first uint64, from string) error { return s.maint.replace(first, from) }
+
+// replace implements Shard.Replace. It takes the locks that exclude concurrent changes to the index tables.
+func (k *maintainer) replace(first uint64, from string) error {
+	if done, err := k.replaceSameGeneration(first, from); done || err != nil {
+		return err
+	}
+	k.compactMu.Lock()
+	defer k.compactMu.Unlock()
+	if err := k.s.acquire(); err != nil {
+		return err
+	}
+	c := k.compaction()
+	k.s.release() // the swap waits for all readers
+	return c.replace(first, from)
+}
+
+// replaceSameGeneration replaces a segment with a copy of the same generation. The index table stays valid, so it need
+// not wait for a compaction.
+func (k *maintainer) replaceSameGeneration(first uint64, from string) (bool, error) {
+	k.tablesMu.Lock()
+	defer k.tablesMu.Unlock()
+	if err := k.s.acquire(); err != nil {
+		return false, err
+	}
+	defer k.s.release()
+	other, err := seglog.Describe(seglog.Options{FS: k.s.o.FS, Dir: from, Shard: uint64(k.s.o.Number)}, first)
+	if err != nil || !hasGeneration(k.s.disk.Log, other) {
+		return false, err
+	}
+	return true, k.s.disk.Log.Replace(first, from)
+}
+
 // replace replaces a corrupt segment with a verified copy from another directory. Both cover the same entries, but may
 // have been compacted to different generations. In that case the index table is replaced too, and removed events that
 // reappear are hidden until the next local compaction.

@@ -161,7 +161,7 @@ func (r *rig) pass() {
 	for range 2 { // the first iteration may have started earlier
 		was := r.s.status.Load()
 		for r.s.status.Load() == was {
-			r.s.wake()
+			r.s.mail.wake()
 			runtime.Gosched()
 		}
 	}

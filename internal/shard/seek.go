@@ -167,7 +167,7 @@ func (r *reader) fromID(id []byte) error {
 }
 
 // postingAt returns the posting of a stream's first event at or after a revision.
-func (s *Shard) postingAt(topic, key []byte, revision uint64) (index.Posting, bool, error) {
+func (s *store) postingAt(topic, key []byte, revision uint64) (index.Posting, bool, error) {
 	it := s.ix.Stream(topic, key, revision, false)
 	defer it.Close()
 	var one [1]index.Posting
@@ -177,7 +177,7 @@ func (s *Shard) postingAt(topic, key []byte, revision uint64) (index.Posting, bo
 
 // revisionAt returns the first revision of a stream at or after an offset, or the newest revision plus one if there is
 // none.
-func (s *Shard) revisionAt(topic, key []byte, offset uint64) (uint64, error) {
+func (s *store) revisionAt(topic, key []byte, offset uint64) (uint64, error) {
 	h, err := s.removed.load().head(s.ix, topic, key)
 	if err != nil {
 		return 0, err

@@ -25,11 +25,14 @@ type Selection struct {
 }
 
 // Add adds the event of a posting. Adding an event twice has no effect.
-func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) {
+func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) { x.add(s.disk.Log, topic, p) }
+
+// add implements Add. It uses the log to find the event's segment.
+func (x *Selection) add(log *seglog.Log, topic []byte, p index.Posting) {
 	if x.by == nil {
 		x.by, x.losses = map[uint64]*event.Offsets{}, map[string]uint64{}
 	}
-	segment := s.disk.Log.SegmentOf(p.Loc.Entry)
+	segment := log.SegmentOf(p.Loc.Entry)
 	if segment == 0 {
 		return // already trimmed
 	}
@@ -121,7 +124,7 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 const listOverhead = 32
 
 // removalAt reads the removal record at an entry. For entry 0, it returns an empty record.
-func (s *Shard) removalAt(entry uint64) (event.Removal, error) {
+func (s *store) removalAt(entry uint64) (event.Removal, error) {
 	if entry == 0 {
 		return event.Removal{}, nil
 	}

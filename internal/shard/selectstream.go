@@ -45,7 +45,7 @@ func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err er
 }
 
 // Extent returns the extent of a span's retained events.
-func (s *Shard) Extent(p Span) (e Extent, err error) {
+func (s *store) Extent(p Span) (e Extent, err error) {
 	var first, last uint64
 	lost := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
@@ -68,7 +68,7 @@ func (s *Shard) Extent(p Span) (e Extent, err error) {
 	return e, err
 }
 
-func (s *Shard) recordedAt(offset uint64) (time.Time, error) {
+func (s *store) recordedAt(offset uint64) (time.Time, error) {
 	if err := s.acquire(); err != nil {
 		return time.Time{}, err
 	}
@@ -78,7 +78,7 @@ func (s *Shard) recordedAt(offset uint64) (time.Time, error) {
 }
 
 // eachInSpan calls f with the postings of a span until f returns false.
-func (s *Shard) eachInSpan(p Span, f func(index.Posting) bool) error {
+func (s *store) eachInSpan(p Span, f func(index.Posting) bool) error {
 	if err := s.acquire(); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (s *Shard) eachInSpan(p Span, f func(index.Posting) bool) error {
 }
 
 // eachWithID is eachInSpan for a span that is restricted to one ID.
-func (s *Shard) eachWithID(p Span, f func(index.Posting) bool) error {
+func (s *store) eachWithID(p Span, f func(index.Posting) bool) error {
 	offsets, err := s.ix.FindIDs(p.Topic, p.Key, index.IDHash(p.Topic, p.Key, p.ID), nil)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (s *Shard) eachWithID(p Span, f func(index.Posting) bool) error {
 
 // StateOf returns a stream's newest snapshot of the given types and its revision, which is 0 if there is none. A nil
 // state with a nonzero revision is a tombstone, which supersedes all earlier events.
-func (s *Shard) StateOf(topic, key []byte, of event.States) (revision uint64, state *event.State, err error) {
+func (s *store) StateOf(topic, key []byte, of event.States) (revision uint64, state *event.State, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, nil, err
 	}
@@ -146,6 +146,3 @@ func (s *Shard) StateOf(topic, key []byte, of event.States) (revision uint64, st
 	err = l.findSnapshot()
 	return l.Base, l.Carried, s.reportCorruption(err)
 }
-
-// Settings returns the settings stored in the shard's log.
-func (s *Shard) Settings() event.Settings { return s.status.Load().window }

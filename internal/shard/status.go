@@ -38,13 +38,8 @@ type Status struct {
 	Doubt replica.Doubt
 }
 
-// publish makes the core's state visible to other goroutines.
-func (s *Shard) publish() {
-	s.status.Store(&Status{Status: s.core.rep.Status(), History: s.core.cfg.Lineage.history(s.core.settings.History), originalHistory: s.core.settings.History, LastOffset: s.core.lastOffset, LastEvent: s.core.lastEvent, Serving: s.core.serving, segment: s.core.segment, window: s.core.settings, Members: s.members, Committed: s.committed, Conf: s.core.rep.Conf(), Doubt: s.core.rep.Doubt()})
-}
-
 // Newest returns the term and index of the last entry in this replica's log, committed or not.
-func (s *Shard) Newest() (term, index uint64, err error) {
+func (s *store) Newest() (term, index uint64, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, 0, err
 	}
@@ -62,17 +57,15 @@ func (s *Shard) Status() Status {
 		st.LogBytes = s.disk.Log.Bytes()
 		s.release()
 	}
-	st.Queued, st.Pace = s.queued.Load(), s.pump.Pace()
-	s.mu.Lock()
-	st.Stopped = s.stopped
-	s.mu.Unlock()
-	st.Refusal = s.refusal.Load()
+	st.Queued, st.Pace = s.admission.queued.Load(), s.pump.Pace()
+	st.Stopped = s.mail.err()
+	st.Refusal = s.admission.refusal.Load()
 	return st
 }
 
 // IndexBytes returns the size of the index on disk. It is separate from Status, which is called constantly and is much
 // cheaper.
-func (s *Shard) IndexBytes() int64 {
+func (s *store) IndexBytes() int64 {
 	if s.acquire() != nil {
 		return 0
 	}
@@ -81,7 +74,7 @@ func (s *Shard) IndexBytes() int64 {
 }
 
 // Index returns the index's size and cache metrics, or zero values once the shard is closed.
-func (s *Shard) Index() index.Metrics {
+func (s *store) Index() index.Metrics {
 	if s.acquire() != nil {
 		return index.Metrics{}
 	}

@@ -137,7 +137,7 @@ func TestDiskFull(t *testing.T) {
 			got := r.submit(one("a", "1", event.Expect{}, id), time.Time{})
 			eventually(t, func() bool { return len(got) > 0 || r.waits() })
 			if len(got) == 0 {
-				doubt, acked, full = got, append(acked, id), r.s.refusal.Load()
+				doubt, acked, full = got, append(acked, id), r.s.admission.refusal.Load()
 			} else if full = (<-got).Err; full == nil {
 				acked = append(acked, id)
 			} else if r.sealing(full) {
@@ -186,9 +186,9 @@ func (r *rig) used() uint64 {
 
 // waits reports whether a write in flight is waiting for space.
 func (r *rig) waits() bool {
-	r.s.mu.Lock()
-	defer r.s.mu.Unlock()
-	return r.s.refusals["storing"] != nil
+	r.s.admission.mu.Lock()
+	defer r.s.admission.mu.Unlock()
+	return r.s.admission.refusals["storing"] != nil
 }
 
 // TestFailedSyncStops fails one sync. The shard must stop and report it, calls in flight get an unknown outcome, queued

@@ -36,31 +36,39 @@ const (
 // removed. It therefore examines each event once and ignores idle streams. mode returns a stream's compaction mode, or
 // nil to keep all its events.
 func (s *Shard) SelectSuperseded(ctx context.Context, segment uint64, mode func(topic, key []byte) *CompactionMode, x *Selection) error {
-	all, err := s.streamsToCompact(segment, mode)
+	c := supersededScan{s: &s.store, segment: segment, selected: x}
+	all, err := c.streamsToCompact(mode)
 	for len(all) > 0 && err == nil {
 		n := 1
 		for n < len(all) && bytes.Equal(all[n].topic, all[0].topic) {
 			n++
 		}
-		err = s.selectInTopic(ctx, segment, all[:n], x)
+		err = c.selectInTopic(ctx, all[:n])
 		all = all[n:]
 	}
 	return s.reportCorruption(err)
 }
 
+// supersededScan is one call of SelectSuperseded: it finds the events that one segment makes obsolete.
+type supersededScan struct {
+	s        *store
+	segment  uint64     // the first entry index of the scanned segment
+	selected *Selection // collects the superseded events
+}
+
 // selectInTopic selects the superseded events in streams of one topic.
-func (s *Shard) selectInTopic(ctx context.Context, segment uint64, all []streamInSegment, x *Selection) error {
-	one := s.selectInStream
+func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegment) error {
+	one := c.selectInStream
 	if !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
-		if err := s.selectAllButNewest(ctx, segment, all, x); err != nil {
+		if err := c.selectAllButNewest(ctx, all); err != nil {
 			return err
 		}
-		one = s.selectPrevious
+		one = c.selectPrevious
 	}
 	for some := range slices.Chunk(all, streamsPerLock) {
-		if err := s.withReadLock(ctx, func() error {
+		if err := c.s.withReadLock(ctx, func() error {
 			for i := range some {
-				if err := one(segment, &some[i], x); err != nil {
+				if err := one(&some[i]); err != nil {
 					return err
 				}
 			}
@@ -70,18 +78,6 @@ func (s *Shard) selectInTopic(ctx context.Context, segment uint64, all []streamI
 		}
 	}
 	return nil
-}
-
-// withReadLock runs one step of a long read. Callers that need exclusive access can run between steps.
-func (s *Shard) withReadLock(ctx context.Context, do func() error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	if err := s.acquire(); err != nil {
-		return err
-	}
-	defer s.release()
-	return do()
 }
 
 // streamInSegment is a stream that has events in a segment. head is the newest of them.
@@ -95,13 +91,13 @@ type streamInSegment struct {
 // are kept.
 func (r *streamInSegment) isKeyless() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
-func (s *Shard) streamsToCompact(segment uint64, mode func(topic, key []byte) *CompactionMode) (all []streamInSegment, err error) {
-	if err := s.acquire(); err != nil {
+func (c *supersededScan) streamsToCompact(mode func(topic, key []byte) *CompactionMode) (all []streamInSegment, err error) {
+	if err := c.s.acquire(); err != nil {
 		return nil, err
 	}
-	defer s.release()
+	defer c.s.release()
 	var names []byte // one allocation for all topics and keys
-	err = s.ix.EachStream(segment, func(topic, key []byte, head index.Head) bool {
+	err = c.s.ix.EachStream(c.segment, func(topic, key []byte, head index.Head) bool {
 		h := mode(topic, key)
 		if h == nil {
 			return true
@@ -116,64 +112,64 @@ func (s *Shard) streamsToCompact(segment uint64, mode func(topic, key []byte) *C
 }
 
 // selectInStream selects a stream's events before its newest event, or before its base snapshot.
-func (s *Shard) selectInStream(segment uint64, r *streamInSegment, x *Selection) (err error) {
+func (c *supersededScan) selectInStream(r *streamInSegment) (err error) {
 	first := r.head.Revision
 	if !r.mode.Newest {
-		if first, err = s.baseSnapshot(r); err != nil {
+		if first, err = c.baseSnapshot(r); err != nil {
 			return err
 		}
 		r.mode.Looked++
 	}
-	return s.selectBefore(segment, r, first, x)
+	return c.selectBefore(r, first)
 }
 
 // selectPrevious selects a stream's newest event before a segment. Earlier scans left no other there.
-func (s *Shard) selectPrevious(segment uint64, r *streamInSegment, x *Selection) error {
-	if r.head.Revision <= 1 || segment <= 1 || r.isKeyless() {
+func (c *supersededScan) selectPrevious(r *streamInSegment) error {
+	if r.head.Revision <= 1 || c.segment <= 1 || r.isKeyless() {
 		return nil
 	}
-	it := s.ix.StreamBefore(segment-1, r.topic, r.key, r.head.Revision-1)
+	it := c.s.ix.StreamBefore(c.segment-1, r.topic, r.key, r.head.Revision-1)
 	defer it.Close()
 	var one [1]index.Posting
 	n, err := it.Next(one[:])
-	if n == 1 && !s.removed.load().gone(one[0].Offset) {
-		x.Add(s, r.topic, one[0])
+	if n == 1 && !c.s.removed.load().gone(one[0].Offset) {
+		c.selected.add(c.s.disk.Log, r.topic, one[0])
 	}
 	return err
 }
 
 // selectAllButNewest selects a topic's events in a segment, except the newest of each stream.
-func (s *Shard) selectAllButNewest(ctx context.Context, segment uint64, all []streamInSegment, x *Selection) error {
+func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInSegment) error {
 	var newest event.Offsets
 	first, last := all[0].head.Offset, uint64(0)
 	for i := range all {
 		newest.Put(all[i].head.Offset)
 		last = max(last, all[i].head.Offset)
 	}
-	if m, ok := s.ix.Mark(segment); ok {
+	if m, ok := c.s.ix.Mark(c.segment); ok {
 		first = m.FirstOffset
 	}
 	for i := range all {
 		if !all[i].isKeyless() {
 			continue
 		}
-		if err := s.offsetsOf(ctx, segment, &all[i], first, &newest); err != nil {
+		if err := c.offsetsOf(ctx, &all[i], first, &newest); err != nil {
 			return err
 		}
 	}
-	it := s.ix.Topic(all[0].topic, first, false)
+	it := c.s.ix.Topic(all[0].topic, first, false)
 	defer it.Close()
 	var some [1024]index.Posting
 	for first <= last {
-		err := s.withReadLock(ctx, func() error {
+		err := c.s.withReadLock(ctx, func() error {
 			n, err := it.Next(some[:])
 			if first = last + 1; n > 0 {
 				first = some[n-1].Offset + 1
 			}
-			lost := s.removed.load()
+			lost := c.s.removed.load()
 			for _, p := range some[:n] {
 				if p.Offset <= last && !newest.Has(p.Offset) && !lost.gone(p.Offset) {
-					x.Add(s, all[0].topic, p)
+					c.selected.add(c.s.disk.Log, all[0].topic, p)
 				}
 			}
 			return err
@@ -186,12 +182,12 @@ func (s *Shard) selectAllButNewest(ctx context.Context, segment uint64, all []st
 }
 
 // offsetsOf collects a stream's offsets in a segment that starts at offset first.
-func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *streamInSegment, first uint64, to *event.Offsets) error {
-	it := s.ix.StreamBefore(segment, r.topic, r.key, r.head.Revision)
+func (c *supersededScan) offsetsOf(ctx context.Context, r *streamInSegment, first uint64, to *event.Offsets) error {
+	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, r.head.Revision)
 	defer it.Close()
 	var some [1024]index.Posting
 	for more := true; more; {
-		err := s.withReadLock(ctx, func() error {
+		err := c.s.withReadLock(ctx, func() error {
 			n, err := it.Next(some[:])
 			more = n > 0 && some[n-1].Offset > first
 			for _, p := range some[:n] {
@@ -210,17 +206,17 @@ func (s *Shard) offsetsOf(ctx context.Context, segment uint64, r *streamInSegmen
 
 // baseSnapshot returns the revision of the snapshot from which a stream can be loaded, at or before its newest event in
 // a segment. It returns 0 if there is none.
-func (s *Shard) baseSnapshot(r *streamInSegment) (revision uint64, err error) {
+func (c *supersededScan) baseSnapshot(r *streamInSegment) (revision uint64, err error) {
 	behind := 0
 	countOnly := func() bool { return behind >= maxSparesRead && behind < r.mode.Spares }
 	if r.mode.Spares > 0 { // Count later snapshots first; the newest Spares of them suffice.
-		err = s.eachState(r, ^uint64(0), r.head.Revision, countOnly, func(uint64) bool {
+		err = c.eachState(r, ^uint64(0), r.head.Revision, countOnly, func(uint64) bool {
 			behind++
 			return behind < r.mode.Spares
 		})
 	}
 	if err == nil {
-		err = s.eachState(r, r.head.Revision, 0, countOnly, func(at uint64) bool {
+		err = c.eachState(r, r.head.Revision, 0, countOnly, func(at uint64) bool {
 			if behind++; behind > r.mode.Spares {
 				revision = at
 			}
@@ -235,10 +231,10 @@ func (s *Shard) baseSnapshot(r *streamInSegment) (revision uint64, err error) {
 
 // eachState calls f with the revisions of a stream's wanted snapshots, descending from atMost to just above the given
 // revision, until f returns false. While countOnly returns true, snapshots are assumed to be wanted without being read.
-func (s *Shard) eachState(r *streamInSegment, atMost, above uint64, countOnly func() bool, f func(revision uint64) bool) error {
-	l := loader{r: reader{s: s}, spec: event.LoadSpec{Topic: r.topic, Key: r.key}}
+func (c *supersededScan) eachState(r *streamInSegment, atMost, above uint64, countOnly func() bool, f func(revision uint64) bool) error {
+	l := loader{r: reader{s: c.s}, spec: event.LoadSpec{Topic: r.topic, Key: r.key}}
 	for others := 0; others < maxOtherStates && atMost > above; {
-		revision, loc, ok, err := s.ix.State(r.topic, r.key, atMost)
+		revision, loc, ok, err := c.s.ix.State(r.topic, r.key, atMost)
 		if err != nil || !ok || revision <= above {
 			return err
 		}
@@ -247,11 +243,11 @@ func (s *Shard) eachState(r *streamInSegment, atMost, above uint64, countOnly fu
 			return err
 		}
 		if wanted && !countOnly() {
-			c, err := l.state(revision, loc)
+			snap, err := l.state(revision, loc)
 			if err != nil {
 				return err
 			}
-			wanted = c.Type != event.Tombstone && r.mode.States.Has(c.Type, c.Version)
+			wanted = snap.Type != event.Tombstone && r.mode.States.Has(snap.Type, snap.Version)
 		}
 		if !wanted {
 			others++
@@ -265,12 +261,12 @@ func (s *Shard) eachState(r *streamInSegment, atMost, above uint64, countOnly fu
 
 // selectBefore selects a stream's events before a revision. It stops at events that are already removed, since none
 // remain before those.
-func (s *Shard) selectBefore(segment uint64, r *streamInSegment, revision uint64, x *Selection) error {
+func (c *supersededScan) selectBefore(r *streamInSegment, revision uint64) error {
 	if revision <= 1 {
 		return nil
 	}
-	lost := s.removed.load()
-	it := s.ix.StreamBefore(segment, r.topic, r.key, revision-1)
+	lost := c.s.removed.load()
+	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, revision-1)
 	defer it.Close()
 	var some [256]index.Posting
 	for {
@@ -278,13 +274,13 @@ func (s *Shard) selectBefore(segment uint64, r *streamInSegment, revision uint64
 		if err != nil {
 			return err
 		}
-		found := x.Len()
+		found := c.selected.Len()
 		for _, p := range some[:n] {
 			if !lost.gone(p.Offset) {
-				x.Add(s, r.topic, p)
+				c.selected.add(c.s.disk.Log, r.topic, p)
 			}
 		}
-		if x.Len() == found {
+		if c.selected.Len() == found {
 			return nil
 		}
 	}

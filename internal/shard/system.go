@@ -19,7 +19,7 @@ func (c *Core) recordLastEvent(events []index.Event) {
 }
 
 // countUserEvents counts the events of all non-system topics in each time bucket.
-func (s *Shard) countUserEvents(times []int64) ([]uint64, error) {
+func (s *store) countUserEvents(times []int64) ([]uint64, error) {
 	counts, err := s.ix.Counts(nil, times)
 	for _, topic := range systemTopics {
 		if err != nil {

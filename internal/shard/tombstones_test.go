@@ -134,7 +134,7 @@ func TestTombstoneCacheOverflow(t *testing.T) {
 			r.mustAppend(one("filler", "", event.Expect{}, ids...))
 		}
 	}
-	e := &r.s.core.tombstones
+	e := r.s.resolver.tombstones
 	e.mu.Lock()
 	e.n = 2 * maxTombstones // each block evicts the others
 	clear(e.blocks)

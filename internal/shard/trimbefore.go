@@ -38,7 +38,7 @@ func (s *Shard) TrimForgetting(ctx context.Context, segment uint64, forgets func
 }
 
 // planTrim computes the removal record for trimming the segments before the given one.
-func (s *Shard) planTrim(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
+func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r event.Removal, err error) {
 	if err := s.acquire(); err != nil {
 		return r, err
 	}
@@ -61,7 +61,7 @@ func (s *Shard) planTrim(segment uint64, forgets func(cursor string) bool) (r ev
 	return r, nil
 }
 
-func (s *Shard) planTrimSegment(from, segment, front uint64, lost map[string]event.Loss, forgets func(cursor string) bool) (err error) {
+func (s *store) planTrimSegment(from, segment, front uint64, lost map[string]event.Loss, forgets func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, there index.Head) bool {
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
@@ -85,7 +85,7 @@ func (s *Shard) planTrimSegment(from, segment, front uint64, lost map[string]eve
 }
 
 // checkSystemStream returns an error if a trim would remove a system stream's newest event or newest snapshot.
-func (s *Shard) checkSystemStream(topic, key []byte, head index.Head, segment, front uint64) error {
+func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, front uint64) error {
 	behind, err := s.stateIsBefore(topic, key, head, segment, front)
 	if err != nil || !behind {
 		return err
@@ -94,7 +94,7 @@ func (s *Shard) checkSystemStream(topic, key []byte, head index.Head, segment, f
 }
 
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
-func (s *Shard) stateIsBefore(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
+func (s *store) stateIsBefore(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
 	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
 	return head.Offset < front || carries && loc.Entry < segment, err
 }
