@@ -14,6 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
+// authenticator checks callers against Options.Prove. It tracks the accepted connections, so that Review can close
+// those that no longer pass. It is safe for concurrent use.
+type authenticator struct {
+	opts  *Options // for TLS, Plain and Prove
+	conns sync.Map // set of *inboundConn
+}
+
 // trackingCredentials wraps server credentials to track the accepted connections.
 type trackingCredentials struct {
 	credentials.TransportCredentials
@@ -33,15 +40,15 @@ func (v *inboundConn) Close() error {
 	return v.Conn.Close()
 }
 
-func (t *Transport) acceptCredentials() credentials.TransportCredentials {
-	if t.opts.TLS == nil {
-		return trackingCredentials{insecure.NewCredentials(), &t.inboundConns}
+func (a *authenticator) acceptCredentials() credentials.TransportCredentials {
+	if a.opts.TLS == nil {
+		return trackingCredentials{insecure.NewCredentials(), &a.conns}
 	}
-	creds := serverCredentials(t.opts.TLS)
-	if t.opts.Plain {
+	creds := serverCredentials(a.opts.TLS)
+	if a.opts.Plain {
 		creds = rpc.AllowPlaintext(creds)
 	}
-	return trackingCredentials{creds, &t.inboundConns}
+	return trackingCredentials{creds, &a.conns}
 }
 
 // ServerHandshake performs the handshake and registers the connection.
@@ -59,12 +66,12 @@ func (i trackingCredentials) ServerHandshake(raw net.Conn) (net.Conn, credential
 func (i trackingCredentials) Clone() credentials.TransportCredentials { return i }
 
 // Review closes the inbound connections that Options.Prove now rejects.
-func (t *Transport) Review(ctx context.Context) {
-	if t.opts.Prove == nil {
+func (a *authenticator) Review(ctx context.Context) {
+	if a.opts.Prove == nil {
 		return
 	}
-	t.inboundConns.Range(func(key, _ any) bool {
-		if v := key.(*inboundConn); t.opts.Prove(ctx, tlsState(v.info)) != nil {
+	a.conns.Range(func(key, _ any) bool {
+		if v := key.(*inboundConn); a.opts.Prove(ctx, tlsState(v.info)) != nil {
 			_ = v.Close()
 		}
 		return true
@@ -72,15 +79,15 @@ func (t *Transport) Review(ctx context.Context) {
 }
 
 // authenticate rejects a caller whose connection does not satisfy Options.Prove.
-func (t *Transport) authenticate(ctx context.Context) error {
-	if t.opts.Prove == nil {
+func (a *authenticator) authenticate(ctx context.Context) error {
+	if a.opts.Prove == nil {
 		return nil
 	}
 	var info credentials.AuthInfo
 	if conn, ok := grpcpeer.FromContext(ctx); ok {
 		info = conn.AuthInfo
 	}
-	if err := t.opts.Prove(ctx, tlsState(info)); err != nil {
+	if err := a.opts.Prove(ctx, tlsState(info)); err != nil {
 		return errs.As(err).With(reasonKey, "certificate")
 	}
 	return nil

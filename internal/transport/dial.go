@@ -30,18 +30,24 @@ const (
 	bulkBuffer           = 256 * limits.KiB
 )
 
+// dialer opens the outbound gRPC connections. It is immutable.
+type dialer struct {
+	opts     *Options // for Dial, TLS, Plain and Prove
+	maxFrame int      // size limit of a received frame
+}
+
 // dial returns a client connection for a traffic class. It connects on first use.
-func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
+func (d *dialer) dial(addr string, class Class) (*grpc.ClientConn, error) {
 	buffer := smallBuffer
 	if class == Log || class == Bulk {
 		buffer = bulkBuffer
 	}
 	var own []grpc.DialOption
-	if t.opts.Dial != nil {
-		own = append(own, grpc.WithContextDialer(t.opts.Dial))
+	if d.opts.Dial != nil {
+		own = append(own, grpc.WithContextDialer(d.opts.Dial))
 	}
 	c, err := grpc.NewClient("passthrough:///"+addr, append(own,
-		grpc.WithTransportCredentials(t.dialCredentials(addr)),
+		grpc.WithTransportCredentials(d.dialCredentials(addr)),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithIdleTimeout(0),
@@ -55,26 +61,10 @@ func (t *Transport) dial(addr string, class Class) (*grpc.ClientConn, error) {
 		experimental.WithBufferPool(pool),
 		grpc.WithReadBufferSize(buffer),
 		grpc.WithWriteBufferSize(buffer),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rpc.NewCodec(pool)), grpc.MaxCallRecvMsgSize(t.maxFrameSize()), grpc.MaxCallSendMsgSize(int(limits.GiB))),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(rpc.NewCodec(pool)), grpc.MaxCallRecvMsgSize(d.maxFrame), grpc.MaxCallSendMsgSize(int(limits.GiB))),
 	)...)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "invalid peer address %q: %w", addr, err)
 	}
 	return c, nil
-}
-
-// maxFrameSize returns the size limit of a received frame. It leaves room for peers with slightly larger limits.
-func (t *Transport) maxFrameSize() int {
-	return max(2*t.maxShardMessage, t.maxMessageSize(metaGroup)) + frameBytes
-}
-
-// metaGroup is the number of the meta group, whose entire snapshot is sent in one message.
-const metaGroup = 0
-
-// maxMessageSize returns the size limit of one Raft message of a group.
-func (t *Transport) maxMessageSize(group uint32) int {
-	if group == metaGroup {
-		return max(t.maxShardMessage, limits.GroupBytes)
-	}
-	return t.maxShardMessage
 }

@@ -13,27 +13,27 @@ import (
 // fallbackCredentials tries TLS and falls back to plaintext for a peer that has no TLS yet.
 type fallbackCredentials struct {
 	credentials.TransportCredentials
-	t    *Transport
-	addr string
+	dialer *dialer
+	addr   string
 }
 
 // dialCredentials returns the credentials for connections to an address.
-func (t *Transport) dialCredentials(addr string) credentials.TransportCredentials {
-	creds := clientCredentials(t.opts.TLS)
-	if t.opts.TLS == nil || !t.opts.Plain {
+func (d *dialer) dialCredentials(addr string) credentials.TransportCredentials {
+	creds := clientCredentials(d.opts.TLS)
+	if d.opts.TLS == nil || !d.opts.Plain {
 		return creds
 	}
-	return fallbackCredentials{creds, t, addr}
+	return fallbackCredentials{creds, d, addr}
 }
 
 // ClientHandshake tries TLS and, if that fails, opens a new plaintext connection. It never falls back if the peer
 // supports TLS but verification failed, or if this node would itself reject plaintext.
 func (p fallbackCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := p.TransportCredentials.ClientHandshake(ctx, authority, raw)
-	if err == nil || hasTLS(err) || ctx.Err() != nil || p.t.opts.Prove != nil && p.t.opts.Prove(ctx, nil) != nil {
+	if err == nil || hasTLS(err) || ctx.Err() != nil || p.dialer.opts.Prove != nil && p.dialer.opts.Prove(ctx, nil) != nil {
 		return conn, info, err
 	}
-	again, failed := p.t.connect(ctx, p.addr)
+	again, failed := p.dialer.connect(ctx, p.addr)
 	if failed != nil {
 		return nil, nil, errors.Join(err, failed)
 	}
@@ -51,10 +51,10 @@ func hasTLS(err error) bool {
 }
 
 // connect opens a network connection in the same way as gRPC.
-func (t *Transport) connect(ctx context.Context, addr string) (net.Conn, error) {
-	if t.opts.Dial != nil {
-		return t.opts.Dial(ctx, addr)
+func (d *dialer) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if d.opts.Dial != nil {
+		return d.opts.Dial(ctx, addr)
 	}
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", addr)
+	var tcp net.Dialer
+	return tcp.DialContext(ctx, "tcp", addr)
 }

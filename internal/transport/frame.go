@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
@@ -195,4 +196,26 @@ func classOf(m *raftpb.Message) Class {
 		return Log
 	}
 	return Control
+}
+
+// frameLimits derives the size limits of Raft messages and frames from the node's configured limits.
+type frameLimits struct {
+	// maxShardMessage is the size limit of one Raft message of a shard's group.
+	maxShardMessage int
+}
+
+// metaGroup is the number of the meta group, whose entire snapshot is sent in one message.
+const metaGroup = 0
+
+// maxMessageSize returns the size limit of one Raft message of a group.
+func (f frameLimits) maxMessageSize(group uint32) int {
+	if group == metaGroup {
+		return max(f.maxShardMessage, limits.GroupBytes)
+	}
+	return f.maxShardMessage
+}
+
+// maxFrameSize returns the size limit of a received frame. It leaves room for peers with slightly larger limits.
+func (f frameLimits) maxFrameSize() int {
+	return max(2*f.maxShardMessage, f.maxMessageSize(metaGroup)) + frameBytes
 }

@@ -3,7 +3,9 @@ package transport
 import (
 	"context"
 	"strconv"
+	"sync/atomic"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
@@ -23,33 +25,49 @@ const (
 // helloHeader is the header that carries a Hello, in both directions.
 const helloHeader = "gesta-hello-bin"
 
+// handshaker holds this node's identity. It builds the Hello that starts every call and stream, and checks the Hello
+// of the other side against it. It is safe for concurrent use.
+type handshaker struct {
+	self atomic.Pointer[Self]
+	// process distinguishes this process from others that run on a copy of its data directory.
+	process     string
+	activeLevel func() uint32 // Options.Level; may be nil
+}
+
+// SetCluster sets the node's cluster ID once it is known.
+func (s *handshaker) SetCluster(id string) {
+	self := *s.self.Load()
+	self.Cluster = id
+	s.self.Store(&self)
+}
+
 // hello returns this node's handshake for an incarnation, or for any node if to is 0.
-func (t *Transport) hello(to uint64) *peerv1.Hello {
-	self := t.self.Load()
+func (s *handshaker) hello(to uint64) *peerv1.Hello {
+	self := s.self.Load()
 	return &peerv1.Hello{
 		Protocol: protocol, OldestProtocol: oldestProtocol, Cluster: self.Cluster, Node: self.Node, Incarnation: self.Incarnation,
-		Addressee: to, Feature: self.Feature, Level: t.level(), Version: self.Version,
+		Addressee: to, Feature: self.Feature, Level: s.level(), Version: self.Version,
 	}
 }
 
-func (t *Transport) level() uint32 {
-	if t.opts.Level == nil {
+func (s *handshaker) level() uint32 {
+	if s.activeLevel == nil {
 		return 0
 	}
-	return t.opts.Level()
+	return s.activeLevel()
 }
 
-func (t *Transport) header(to uint64) metadata.MD {
-	b, err := proto.Marshal(t.hello(to))
+func (s *handshaker) header(to uint64) metadata.MD {
+	b, err := proto.Marshal(s.hello(to))
 	if err != nil {
 		return nil // the node ID is not valid UTF-8; the peer will reject the call
 	}
-	return metadata.MD{helloHeader: []string{string(b)}, processHeader: []string{t.process}}
+	return metadata.MD{helloHeader: []string{string(b)}, processHeader: []string{s.process}}
 }
 
 // withHello returns ctx with this node's handshake for an incarnation as outgoing metadata.
-func (t *Transport) withHello(ctx context.Context, to uint64) context.Context {
-	return metadata.NewOutgoingContext(ctx, t.header(to))
+func (s *handshaker) withHello(ctx context.Context, to uint64) context.Context {
+	return metadata.NewOutgoingContext(ctx, s.header(to))
 }
 
 // helloOf decodes the handshake in md.
@@ -89,8 +107,8 @@ func refusal(c errs.Code, reason, format string, args ...any) *errs.Error {
 
 // checkCompatible verifies that this node may communicate with the sender of h. If unary is set, either node may still
 // lack a cluster, and feature levels are not compared.
-func (t *Transport) checkCompatible(h *peerv1.Hello, unary bool) error {
-	self := t.self.Load()
+func (s *handshaker) checkCompatible(h *peerv1.Hello, unary bool) error {
+	self := s.self.Load()
 	switch {
 	case h.GetProtocol() < oldestProtocol || h.GetOldestProtocol() > protocol:
 		return refusal(errs.Unsupported, "protocol", "node %s (%s) supports peer protocol versions %d to %d, but node %s (%s) supports %d to %d; upgrade the older node, one release at a time",
@@ -102,8 +120,8 @@ func (t *Transport) checkCompatible(h *peerv1.Hello, unary bool) error {
 			h.GetNode(), self.Node).With(successorKey, successorOf(h.GetCluster(), self.Cluster))
 	case h.GetCluster() != self.Cluster && h.GetCluster() != "" && self.Cluster != "":
 		return refusal(errs.Forbidden, "cluster", "node %s belongs to cluster %q, but node %s belongs to %q; check the member addresses", h.GetNode(), h.GetCluster(), self.Node, self.Cluster)
-	case !unary && h.GetFeature() < t.level():
-		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", t.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
+	case !unary && h.GetFeature() < s.level():
+		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", s.level(), h.GetNode(), h.GetVersion(), h.GetFeature())
 	case !unary && h.GetLevel() > self.Feature:
 		return refusal(errs.Unsupported, "feature", "cluster uses feature level %d, but node %s (%s) supports only up to %d; upgrade that node", h.GetLevel(), self.Node, self.Version, self.Feature)
 	}
@@ -123,8 +141,8 @@ func successorOf(a, b string) string {
 }
 
 // checkAddressee verifies that h is addressed to this node.
-func (t *Transport) checkAddressee(h *peerv1.Hello, unary bool) error {
-	self := t.self.Load()
+func (s *handshaker) checkAddressee(h *peerv1.Hello, unary bool) error {
+	self := s.self.Load()
 	if to := h.GetAddressee(); to != self.Incarnation && !(unary && to == 0) {
 		return refusal(errs.Gone, "addressee", "request is addressed to incarnation %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
 	}
@@ -133,47 +151,6 @@ func (t *Transport) checkAddressee(h *peerv1.Hello, unary bool) error {
 
 // hex formats an incarnation for display.
 func hex(incarnation uint64) string { return strconv.FormatUint(incarnation, 16) }
-
-// checkCaller validates a caller's handshake, and logs and counts a rejection. Set unary for calls, which are allowed
-// before a cluster exists.
-func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	h, err := helloOf(md)
-	if err == nil {
-		err = t.authenticate(ctx)
-	}
-	if err == nil {
-		err = t.checkCompatible(h, unary)
-	}
-	if err == nil {
-		err = t.checkAddressee(h, unary)
-	}
-	if err == nil {
-		err = t.checkUniqueProcess(md, h)
-	}
-	from := peerOf(ctx, h)
-	if err == nil && from.Addressed && t.opts.Admit != nil {
-		if err = t.opts.Admit(from); err != nil {
-			err = errs.As(err).With(reasonKey, "admission")
-		}
-	}
-	if err != nil {
-		t.recordRefusal(from, err)
-	}
-	return from, err
-}
-
-func (t *Transport) recordRefusal(from Peer, err error) {
-	reason := errs.As(err).Details[reasonKey]
-	if notify := t.opts.Listener.Refused; notify != nil {
-		notify(reason)
-	}
-	if reason == reasonForming {
-		return
-	}
-	t.refused.add(from, errs.As(err).Message)
-	t.logOnce.warn(reason+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(peerLogFields(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
-}
 
 func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 	p := Peer{
@@ -187,16 +164,21 @@ func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 }
 
 // checkResponder validates the handshake of the node that accepted a stream to an incarnation.
-func (t *Transport) checkResponder(md metadata.MD, to uint64) (*peerv1.Hello, error) {
+func (s *handshaker) checkResponder(md metadata.MD, to uint64) (*peerv1.Hello, error) {
 	h, err := helloOf(md)
 	if err != nil {
 		return nil, refusal(errs.Unavailable, "protocol", "the server at this address is not a Gesta peer; check the address")
 	}
-	if err := t.checkCompatible(h, false); err != nil {
+	if err := s.checkCompatible(h, false); err != nil {
 		return nil, err
 	}
 	if h.GetIncarnation() != to {
 		return nil, refusal(errs.Gone, "addressee", "expected incarnation %s, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
 	}
 	return h, nil
+}
+
+// accept signals that a stream was accepted by sending this node's handshake. Rejected streams get no header.
+func (s *handshaker) accept(stream grpc.ServerStream) error {
+	return stream.SendHeader(s.header(caller(stream.Context()).Incarnation))
 }

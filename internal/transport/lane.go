@@ -14,6 +14,7 @@ import (
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
@@ -94,7 +95,7 @@ func (n *lane) put(group uint32, m *raftpb.Message) {
 // run maintains a stream to the peer, reconnecting with backoff, until the link is closed.
 func (n *lane) run() {
 	defer n.link.wg.Done()
-	wait := minBackoff
+	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for n.link.ctx.Err() == nil {
 		accepted, err := n.attempt()
 		n.down(accepted, err)
@@ -102,12 +103,11 @@ func (n *lane) run() {
 			n.link.t.retire(n.link)
 		}
 		if accepted {
-			wait = minBackoff
+			backoff.Reset()
 		}
-		if !n.link.sleep(wait/2 + rand.N(wait/2)) {
+		if wait := backoff.Next(); retry.Sleep(n.link.ctx, wait/2+rand.N(wait/2)) != nil {
 			break
 		}
-		wait = min(2*wait, maxBackoff)
 	}
 	n.clear()
 }
@@ -191,10 +191,10 @@ func (n *lane) down(accepted bool, err error) {
 	n.mu.Unlock()
 	t := n.link.t
 	for group := range entries {
-		t.markLost(group, n.link.to, false)
+		t.losses.add(group, n.link.to, false)
 	}
 	for group := range snapshots {
-		t.markLost(group, n.link.to, true)
+		t.losses.add(group, n.link.to, true)
 	}
 	n.clear()
 	n.link.onDisconnected(n.class, accepted, err)

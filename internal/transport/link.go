@@ -154,17 +154,6 @@ func (l *link) open(ctx context.Context, conn *grpc.ClientConn, method string, r
 	return stream, nil
 }
 
-func (l *link) sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-l.ctx.Done():
-		return false
-	}
-}
-
 // onConnected records that the peer accepted a lane's stream.
 func (l *link) onConnected(class Class) {
 	if class == Control {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -72,11 +73,47 @@ type peerStream struct {
 
 func (g peerStream) Context() context.Context { return g.ctx }
 
-// accept signals that a stream was accepted by sending this node's handshake. Rejected streams get no header.
-func (t *Transport) accept(s grpc.ServerStream) error {
-	return s.SendHeader(t.header(caller(s.Context()).Incarnation))
-}
-
 func (t *Transport) errDraining() *errs.Error {
 	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.opts.Self.Node).With(reasonKey, "draining")
+}
+
+// checkCaller validates a caller's handshake, and logs and counts a rejection. Set unary for calls, which are allowed
+// before a cluster exists.
+func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
+	md, _ := metadata.FromIncomingContext(ctx)
+	h, err := helloOf(md)
+	if err == nil {
+		err = t.authenticate(ctx)
+	}
+	if err == nil {
+		err = t.checkCompatible(h, unary)
+	}
+	if err == nil {
+		err = t.checkAddressee(h, unary)
+	}
+	if err == nil {
+		err = t.checkUniqueProcess(md, h)
+	}
+	from := peerOf(ctx, h)
+	if err == nil && from.Addressed && t.opts.Admit != nil {
+		if err = t.opts.Admit(from); err != nil {
+			err = errs.As(err).With(reasonKey, "admission")
+		}
+	}
+	if err != nil {
+		t.recordRefusal(from, err)
+	}
+	return from, err
+}
+
+func (t *Transport) recordRefusal(from Peer, err error) {
+	reason := errs.As(err).Details[reasonKey]
+	if notify := t.opts.Listener.Refused; notify != nil {
+		notify(reason)
+	}
+	if reason == reasonForming {
+		return
+	}
+	t.refused.add(from, errs.As(err).Message)
+	t.logOnce.warn(reason+" "+from.Node+" "+hex(from.Incarnation), "rejected a peer", append(peerLogFields(from.Node, from.Incarnation), "addr", from.Addr, "error", err)...)
 }

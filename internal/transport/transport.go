@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -19,25 +18,24 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-const (
-	// heartbeatInterval is how often peers are pinged. Every second ping carries this node's health report.
-	heartbeatInterval = 500 * time.Millisecond
-	// lossReportInterval is the minimum time between reports of lost messages to the handler.
-	lossReportInterval = 50 * time.Millisecond
-)
+// heartbeatInterval is how often peers are pinged. Every second ping carries this node's health report.
+const heartbeatInterval = 500 * time.Millisecond
 
-// Transport connects a node with its peers.
+// Transport connects a node with its peers. It owns the gRPC server, one link for each peer, and the inbound message
+// streams. Its methods are safe for concurrent use.
 type Transport struct {
-	opts Options
-	// process distinguishes this process from others that run on a copy of its data directory.
-	process string
+	handshaker
+	authenticator
+	dialer
+	frameLimits
+	losses  *lossReporter
+	refused refusals
+
+	opts    Options
 	log     *slog.Logger
 	clock   clock.Clock
 	logOnce dedupLogger
 	server  *grpc.Server
-	self    atomic.Pointer[Self]
-	// maxShardMessage is the size limit of one Raft message of a shard's group.
-	maxShardMessage int
 
 	ctx    context.Context // canceled when all sending must stop
 	cancel context.CancelFunc
@@ -46,22 +44,13 @@ type Transport struct {
 	drain    context.CancelFunc
 	wg       sync.WaitGroup
 
-	inboundConns sync.Map // set of *inboundConn
-	refused      refusals
-
 	healthChanged chan struct{} // requests an immediate health report
 
-	mu      sync.RWMutex
-	links   map[uint64]*link
+	mu      sync.RWMutex     // guards the fields below
+	links   map[uint64]*link // by incarnation, like peers
 	peers   map[uint64]*peerState
 	inbound map[inboundKey]*inboundStream
 	closed  bool
-
-	losses struct {
-		sync.Mutex
-		markLost map[lostKey]struct{}
-		wake     chan struct{}
-	}
 }
 
 // peerState holds the information received from a peer.
@@ -71,12 +60,6 @@ type peerState struct {
 	health    []byte
 	healthAt  time.Time
 	streams   int // number of message streams that the peer has open to this node
-}
-
-type lostKey struct {
-	group    uint32
-	to       uint64
-	snapshot bool
 }
 
 // New returns a Transport with no connections. It returns an Invalid error if a required option is missing.
@@ -94,18 +77,22 @@ func New(o Options) (*Transport, error) {
 		o.Clock = clock.System()
 	}
 	t := &Transport{
-		process: newProcess(), opts: o, log: o.Logger, clock: o.Clock, links: map[uint64]*link{}, peers: map[uint64]*peerState{}, inbound: map[inboundKey]*inboundStream{}, healthChanged: make(chan struct{}, 1),
-		maxShardMessage: int(2*o.Limits.LargestEntry()) + frameBytes,
+		handshaker:  handshaker{process: newProcess(), activeLevel: o.Level},
+		frameLimits: frameLimits{maxShardMessage: int(2*o.Limits.LargestEntry()) + frameBytes},
+		losses:      newLossReporter(o.Handler),
+
+		opts: o, log: o.Logger, clock: o.Clock, healthChanged: make(chan struct{}, 1),
+		links: map[uint64]*link{}, peers: map[uint64]*peerState{}, inbound: map[inboundKey]*inboundStream{},
 	}
+	t.authenticator.opts = &t.opts
+	t.dialer = dialer{opts: &t.opts, maxFrame: t.maxFrameSize()}
 	t.logOnce.log = o.Logger
 	t.self.Store(&o.Self)
-	t.losses.markLost, t.losses.wake = map[lostKey]struct{}{}, make(chan struct{}, 1)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.draining, t.drain = context.WithCancel(context.Background())
 	t.server = t.newServer()
-	t.wg.Add(2)
-	go t.heartbeatLoop()
-	go t.reportLossesLoop()
+	t.wg.Go(t.heartbeatLoop)
+	t.wg.Go(func() { t.losses.run(t.ctx) })
 	return t, nil
 }
 
@@ -116,13 +103,6 @@ func (t *Transport) Serve(l net.Listener) error {
 		return nil
 	}
 	return err
-}
-
-// SetCluster sets the node's cluster ID once it is known.
-func (t *Transport) SetCluster(id string) {
-	self := *t.self.Load()
-	self.Cluster = id
-	t.self.Store(&self)
 }
 
 // SetPeers connects to the given incarnations, so that they receive this node's health reports, and disconnects from
@@ -229,60 +209,13 @@ func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
 			t.logOnce.warn("large "+hex(to), "dropped a peer message that exceeds the size limit", "incarnation", hex(to), "group", e.group, "bytes", e.size, "limit", limit)
 		}
 		if class == Log {
-			t.markLost(e.group, to, e.m.GetType() == raftpb.MsgSnap)
-		}
-	}
-}
-
-// markLost schedules a report to the handler that entries or a snapshot may have been lost.
-func (t *Transport) markLost(group uint32, to uint64, snapshot bool) {
-	t.losses.Lock()
-	t.losses.markLost[lostKey{group, to, snapshot}] = struct{}{}
-	t.losses.Unlock()
-	select {
-	case t.losses.wake <- struct{}{}:
-	default:
-	}
-}
-
-// reportLossesLoop reports lost messages to the handler, at most once per lossReportInterval.
-func (t *Transport) reportLossesLoop() {
-	defer t.wg.Done()
-	rest := time.NewTimer(0)
-	defer rest.Stop()
-	for {
-		select {
-		case <-t.ctx.Done():
-			return
-		case <-rest.C:
-		}
-		select {
-		case <-t.ctx.Done():
-			return
-		case <-t.losses.wake:
-		}
-		t.reportLosses()
-		rest.Reset(lossReportInterval)
-	}
-}
-
-func (t *Transport) reportLosses() {
-	t.losses.Lock()
-	lost := t.losses.markLost
-	t.losses.markLost = map[lostKey]struct{}{}
-	t.losses.Unlock()
-	for k := range lost {
-		if k.snapshot {
-			t.opts.Handler.SnapshotLost(k.group, k.to)
-		} else {
-			t.opts.Handler.Unreachable(k.group, k.to)
+			t.losses.add(e.group, to, e.m.GetType() == raftpb.MsgSnap)
 		}
 	}
 }
 
 // heartbeatLoop pings all peers and detects unresponsive ones.
 func (t *Transport) heartbeatLoop() {
-	defer t.wg.Done()
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	last, number := time.Now(), uint64(0)
