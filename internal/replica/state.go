@@ -246,7 +246,7 @@ func (s *StateFile) read() (damaged []int64, err error) {
 		}
 	}
 	if len(damaged) == 2 {
-		return nil, errs.New(errs.Corrupt, "both copies in Raft hard state file %s are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
+		return nil, errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and both copies are corrupt, so this replica's vote is unknown; %s", s.name, Remedy).With("file", s.name).With("offset", "0")
 	}
 	return damaged, nil
 }
