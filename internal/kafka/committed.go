@@ -23,7 +23,7 @@ func committed(ctx context.Context, client Client, id string) (bool, error) {
 	}
 	req.TransactionalIDs = []string{id}
 	commit := false
-	err = retry(ctx, func() error {
+	err = sendWithRetries(ctx, func() error {
 		resp, err := req.RequestWith(ctx, client)
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -187,7 +188,7 @@ func (m *marker) mark(ctx context.Context, now Mark, commit bool, all []Partitio
 	}
 	end := kmsg.NewPtrEndTxnRequest()
 	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = m.id, now.ProducerID, now.Epoch, commit
-	err := retry(ctx, func() error {
+	err := sendWithRetries(ctx, func() error {
 		resp, err := end.RequestWith(ctx, m)
 		if err != nil {
 			return err
@@ -212,7 +213,7 @@ func (m *marker) begin(ctx context.Context, now Mark, all []Partition) error {
 		}
 		begin.Topics[i].Partitions = append(begin.Topics[i].Partitions, p.Number)
 	}
-	return retry(ctx, func() (first error) {
+	return sendWithRetries(ctx, func() (first error) {
 		resp, err := begin.RequestWith(ctx, m)
 		if err != nil {
 			return err
@@ -237,17 +238,15 @@ var errLate = errors.New("a broker did not respond while initializing the transa
 // retriable lists the errors after which the same request may succeed.
 var retriable = []error{kerr.ConcurrentTransactions, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator}
 
-// retry repeats a request while the previous transaction is still completing or the coordinator is unavailable.
-func retry(ctx context.Context, send func() error) error {
+// sendWithRetries repeats a request while the previous transaction is still completing or the coordinator is unavailable.
+func sendWithRetries(ctx context.Context, send func() error) error {
 	for {
 		err := send()
 		if !slices.ContainsFunc(retriable, func(one error) bool { return errors.Is(err, one) }) {
 			return err
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

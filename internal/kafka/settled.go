@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -27,9 +29,7 @@ func (p *Producer) Settled() {
 		if err != nil || len(resp.TransactionStates) != 1 || !strings.HasPrefix(resp.TransactionStates[0].State, "Prepare") {
 			return
 		}
-		select {
-		case <-time.After(settlePollInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, settlePollInterval) != nil {
 			return
 		}
 	}

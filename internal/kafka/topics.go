@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Topic is a topic's metadata.
@@ -136,9 +138,7 @@ func (c *Cluster) waitForLeaders(ctx context.Context, name string) error {
 		if ready {
 			return nil
 		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, 20*time.Millisecond) != nil {
 			return fmt.Errorf("topic %s was created but is not in the broker metadata yet: %w", name, ctx.Err())
 		}
 	}

@@ -3,7 +3,6 @@ package node
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"fmt"
 	"html"
 	"io"
@@ -16,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // profiles returns a handler with the same paths and parameters as net/http/pprof. That package is not imported because
@@ -76,15 +77,6 @@ func secondsOf(r *http.Request) time.Duration {
 	return time.Duration(s * float64(time.Second))
 }
 
-func wait(ctx context.Context, d time.Duration) {
-	late := time.NewTimer(d)
-	defer late.Stop()
-	select {
-	case <-late.C:
-	case <-ctx.Done():
-	}
-}
-
 // timedProfile returns a handler that records a profile for the requested duration, or for the default number of
 // seconds.
 func timedProfile(defaultSeconds int, name string, start func(w io.Writer) error, stop func()) http.HandlerFunc {
@@ -99,7 +91,7 @@ func timedProfile(defaultSeconds int, name string, start func(w io.Writer) error
 			return
 		}
 		defer stop()
-		wait(r.Context(), d)
+		_ = retry.Sleep(r.Context(), d) // ends early if the client disconnects
 	}
 }
 
@@ -138,8 +130,8 @@ func serveDelta(w http.ResponseWriter, r *http.Request, p *pprof.Profile, d time
 		return
 	}
 	var before, after bytes.Buffer
-	_ = p.WriteTo(&before, 0) // writing to a buffer cannot fail
-	wait(r.Context(), d)
+	_ = p.WriteTo(&before, 0)       // writing to a buffer cannot fail
+	_ = retry.Sleep(r.Context(), d) // ends early if the client disconnects
 	if r.Context().Err() != nil {
 		return
 	}

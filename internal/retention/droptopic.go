@@ -6,6 +6,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // newDropTopicsJob returns the job that removes the events of deleted topics.
@@ -69,9 +70,7 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 		if a.Done = len(s.r.o.Dropped()[name]) == 0; a.Done {
 			return a, nil
 		}
-		select {
-		case <-time.After(dropPollInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, dropPollInterval) != nil {
 			return a, nil
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Place describes where a topic's streams are stored.
@@ -221,9 +222,7 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 		if len(open) == 0 {
 			return all, nil
 		}
-		select {
-		case <-time.After(leaderRetryInterval):
-		case <-ctx.Done():
+		if retry.Sleep(ctx, leaderRetryInterval) != nil {
 			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", place.ShardOf(requests[open[0]].Key), topic, requests[open[0]].Key)
 		}
 	}

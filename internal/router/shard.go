@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 const (
@@ -175,10 +176,8 @@ func (s *Shard) query(ctx context.Context, fn func(context.Context, event.Log) e
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Unavailable {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, queryRetryInterval) != nil {
 			return err
-		case <-time.After(queryRetryInterval):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Log is the leader's view of a shard during one term.
@@ -27,14 +28,16 @@ type Loader interface {
 // effect from that position on, under any leader.
 func (b *Registry) Lead(ctx context.Context, log Log) {
 	var in recordedChange
-	for wait := shortWait; ctx.Err() == nil; {
+	backoff := retry.Backoff{Min: shortWait, Max: longWait}
+	for ctx.Err() == nil {
 		all, _, changed := b.store.Declared("")
 		if err := b.record(ctx, log, latestChange(all), &in); err != nil {
-			sleep(ctx, wait)
-			wait = min(2*wait, longWait)
+			if backoff.Wait(ctx) != nil {
+				return
+			}
 			continue
 		}
-		wait = shortWait
+		backoff.Reset()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -46,13 +49,6 @@ const (
 	shortWait = 10 * time.Millisecond
 	longWait  = time.Second
 )
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}
 
 func (b *Registry) record(ctx context.Context, log Log, change uint64, in *recordedChange) error {
 	if change == 0 {
@@ -124,7 +120,8 @@ func Await(ctx context.Context, change uint64, shards []uint32,
 	log func(shard uint32) (Loader, error)) (from position.List, left []uint32) {
 	for _, shard := range shards {
 		var in recordedChange
-		for wait := shortWait; in.change < change; wait = min(2*wait, longWait/4) {
+		backoff := retry.Backoff{Min: shortWait, Max: longWait / 4}
+		for in.change < change {
 			l, err := log(shard)
 			if err == nil {
 				err = in.read(ctx, l)
@@ -133,7 +130,7 @@ func Await(ctx context.Context, change uint64, shards []uint32,
 				from = append(from, in.at)
 				break
 			}
-			if sleep(ctx, wait); ctx.Err() != nil {
+			if backoff.Wait(ctx) != nil {
 				left = append(left, shard)
 				break
 			}

@@ -96,8 +96,8 @@ var Kafka = []Mutation{
 	{
 		Rule: "backed: an append is acknowledged as soon as it is written to Kafka",
 		File: "internal/source/backed/core.go",
-		Old:  "		c.wait = 0\n",
-		New: `		c.wait = 0
+		Old:  "		c.backoff.Reset()\n",
+		New: `		c.backoff.Reset()
 		for _, a := range batch {
 			c.finish(a, event.Outcome{Streams: []event.StreamOutcome{{FirstRevision: a.Commit.Streams[0].Expect.Revision + 1}}}, nil)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -36,7 +37,7 @@ type Core struct {
 	awaited  []source.Mark
 	passed   map[source.Mark]int16 // latest epoch read back per partition and producer since the attempt began
 	retryAt  time.Time
-	wait     time.Duration
+	backoff  retry.Backoff
 	writeErr error // latest error that blocks writing, or nil
 	stopped  error // why appends are rejected, or nil
 
@@ -120,7 +121,8 @@ var ErrUnknown = errors.New("transaction outcome is unknown")
 
 // NewCore returns an idle Core that queues at most limit bytes of appends.
 func NewCore(limit int64) *Core {
-	return &Core{lanes: map[string]*lane{}, inFlight: map[string]*Append{}, passed: map[source.Mark]int16{}, limit: limit}
+	return &Core{lanes: map[string]*lane{}, inFlight: map[string]*Append{}, passed: map[source.Mark]int16{}, limit: limit,
+		backoff: retry.Backoff{Min: firstWait, Max: maxWait}}
 }
 
 // Add queues an append. If the topic cannot accept it, the call completes immediately with an error.
@@ -269,8 +271,7 @@ func (c *Core) Acquired(now time.Time, ticket uint64, marks []source.Mark, err e
 // backOff records an error and delays the next attempt to acquire the writer.
 func (c *Core) backOff(now time.Time, why error) {
 	c.writeErr = why
-	c.wait = min(max(2*c.wait, firstWait), maxWait)
-	c.retryAt = now.Add(c.wait)
+	c.retryAt = now.Add(c.backoff.Next())
 }
 
 // Passed reports that the log has all records before the given marks, which may also come from other producers.
@@ -366,7 +367,7 @@ func (c *Core) Wrote(now time.Time, err error, over bool) {
 	c.batch = nil
 	switch {
 	case err == nil && !over:
-		c.wait = 0
+		c.backoff.Reset()
 		c.lingerUntil = now.Add(min(now.Sub(c.began), maxLinger))
 	case over || errors.Is(err, ErrUnknown):
 		c.abandonWriter(now, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -128,9 +129,8 @@ func (f *feed) run(r *follower, s *followerState) error {
 		f.mu.Lock()
 		s.err = err
 		f.mu.Unlock()
-		select {
-		case <-f.ctx.Done():
-		case <-time.After(retryAfter):
+		if retry.Sleep(f.ctx, retryAfter) != nil {
+			break
 		}
 	}
 	return nil

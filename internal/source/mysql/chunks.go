@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -107,7 +108,7 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 			return err
 		}
 		if !before.within(found.low) {
-			if err = pause(ctx, visibilityInterval); err != nil {
+			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue
@@ -133,17 +134,6 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 		after, limit = found.last, min(2*max(limit, 1), maxRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // awaitPassed waits until the stream has emitted the given transactions.

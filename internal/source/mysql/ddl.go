@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -73,7 +74,7 @@ func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 		if !errors.As(err, &held) || time.Now().After(end) {
 			return all, err
 		}
-		if err = pause(ctx, again); err != nil {
+		if err = retry.Sleep(ctx, again); err != nil {
 			return nil, err
 		}
 	}
@@ -140,7 +141,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 			return err
 		}
 		if !found.low.has(at.seen) {
-			if err = pause(ctx, visibilityInterval); err != nil {
+			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue

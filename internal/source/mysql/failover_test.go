@@ -5,6 +5,7 @@ import (
 	"time"
 
 	address "github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -39,7 +40,7 @@ func TestFailover(t *testing.T) {
 				if err == nil && all[0][0] == count {
 					return
 				}
-				must(t, pause(t.Context(), visibilityInterval))
+				must(t, retry.Sleep(t.Context(), visibilityInterval))
 			}
 		}
 		has("1")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -183,7 +184,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
 			return number, err
 		}
-		if err = pause(ctx, drainInterval); err != nil {
+		if err = retry.Sleep(ctx, drainInterval); err != nil {
 			return 0, err
 		}
 	}

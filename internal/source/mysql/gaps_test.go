@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -50,7 +51,7 @@ func (d *database) purge() {
 			return
 		}
 		d.run("purge binary logs to '" + all[len(all)-1][0] + "'")
-		must(d.t, pause(d.t.Context(), visibilityInterval))
+		must(d.t, retry.Sleep(d.t.Context(), visibilityInterval))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -49,7 +50,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 			return err
 		}
 		if !f.position.within(found.low) { // the starting position is not visible yet
-			if err = pause(ctx, visibilityInterval); err != nil {
+			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}
 			continue

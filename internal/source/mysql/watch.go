@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -23,7 +24,7 @@ func (f *feed) watch(ctx context.Context) error {
 		if executed, err := f.server.executed(ctx, f.sql); err == nil {
 			f.updateStatus(executed, warnings)
 		}
-		if err := pause(ctx, watchInterval); err != nil {
+		if err := retry.Sleep(ctx, watchInterval); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -30,11 +31,7 @@ func (r *fencing) wait(ctx context.Context) error {
 	if !r.fenced {
 		return nil
 	}
-	select {
-	case <-time.After(stepDownDelay):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
+	return retry.Sleep(ctx, stepDownDelay)
 }
 
 // check evaluates the checkpoint that was found after reacquiring the ID. It tolerates one write by another producer,
