@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/jsonquote"
 )
 
 // Attribute is a CloudEvents attribute in binary content mode, where attributes travel separately from the data. The
@@ -115,8 +116,8 @@ func (w *attributes) metadata(metadata map[string]string) {
 	var bare []string
 	var others []byte
 	add := func(name, value string) {
-		others = appendQuoted(append(others, ','), name)
-		others = appendQuoted(append(others, ':'), value)
+		others = jsonquote.Append(append(others, ','), name)
+		others = jsonquote.Append(append(others, ':'), value)
 	}
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
 		value := metadata[name]
@@ -167,7 +168,7 @@ func ParseAttributes(all iter.Seq2[string, string], data []byte) (eventwire.Reco
 		if name == attrData || name == attrDataBase64 {
 			return eventwire.Recorded{}, malformed("%s is not an attribute; pass the data separately", name)
 		}
-		if err := p.member(name, appendQuoted(nil, value)); err != nil {
+		if err := p.member(name, jsonquote.Append(nil, value)); err != nil {
 			return eventwire.Recorded{}, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/api/jsonquote"
 )
 
 // MarshalJSON encodes an event as one line of JSON, without a trailing newline. It fails only for a time outside the
@@ -89,7 +90,7 @@ func appendList(dst []byte, all []string) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendQuoted(dst, text)
+		dst = jsonquote.Append(dst, text)
 	}
 	return append(dst, ']')
 }
@@ -145,15 +146,15 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 		case ok:
 			dst = appendText(dst, attr, value)
 		case name != eventwire.AttributeTypes:
-			others = appendQuoted(append(others, ','), name)
-			others = appendQuoted(append(others, ':'), value)
+			others = jsonquote.Append(append(others, ','), name)
+			others = jsonquote.Append(append(others, ':'), value)
 		}
 	}
 	slices.Sort(bare)
 	// parsing could not reconstruct this entry, so write it out
 	if found && (bare == nil || strings.Join(bare, " ") != recorded) {
-		others = appendQuoted(append(others, ','), eventwire.AttributeTypes)
-		others = appendQuoted(append(others, ':'), recorded)
+		others = jsonquote.Append(append(others, ','), eventwire.AttributeTypes)
+		others = jsonquote.Append(append(others, ':'), recorded)
 	}
 	if others == nil {
 		return dst
@@ -187,11 +188,11 @@ func isText(data []byte) bool {
 }
 
 func appendName(dst []byte, attr string) []byte {
-	return append(appendQuoted(append(dst, ','), attr), ':')
+	return append(jsonquote.Append(append(dst, ','), attr), ':')
 }
 
 func appendText(dst []byte, attr, value string) []byte {
-	return appendQuoted(appendName(dst, attr), value)
+	return jsonquote.Append(appendName(dst, attr), value)
 }
 
 // appendNumber writes a numeric attribute unless it is 0. A value beyond the 32-bit CloudEvents Integer is written as a
@@ -215,27 +216,4 @@ func appendTime(dst []byte, attr string, t time.Time) ([]byte, error) {
 		return nil, err
 	}
 	return appendText(dst, attr, string(text)), nil
-}
-
-// appendQuoted writes a JSON string with minimal escaping. Invalid UTF-8 becomes U+FFFD.
-func appendQuoted(dst []byte, s string) []byte {
-	dst = append(dst, '"')
-	for _, r := range s {
-		switch {
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r == '\n':
-			dst = append(dst, `\n`...)
-		case r == '\r':
-			dst = append(dst, `\r`...)
-		case r == '\t':
-			dst = append(dst, `\t`...)
-		case r < ' ':
-			dst = append(dst, `\u00`...)
-			dst = append(dst, "0123456789abcdef"[r>>4], "0123456789abcdef"[r&15])
-		default:
-			dst = utf8.AppendRune(dst, r)
-		}
-	}
-	return append(dst, '"')
 }

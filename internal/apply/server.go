@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // Store holds resources. The meta group implements it.
@@ -125,7 +126,7 @@ func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource
 		for i := range all {
 			names = append(names, all[i].Name)
 		}
-		hint := resource.Nearest(name, names)
+		hint := suggest.DidYouMean(name, names)
 		if _, undeclared := s.topicsWith(nil)[name]; undeclared && kind == resource.KindTopic {
 			hint = ": the topic was created implicitly by an append; see `gesta topics`"
 		}

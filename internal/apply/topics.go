@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in
@@ -24,7 +25,7 @@ func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effe
 		for _, name := range spec.Patterns() {
 			if !strings.Contains(name, "*") && !known[name] {
 				answer[i].Notes = append(answer[i].Notes, "topic "+name+" does not exist yet"+
-					resource.Nearest(name, slices.Sorted(maps.Keys(known))))
+					suggest.DidYouMean(name, slices.Sorted(maps.Keys(known))))
 			}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 const (
@@ -113,7 +114,7 @@ func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscriptio
 	known := slices.Sorted(maps.Keys(seen))
 	for _, name := range spec.Types {
 		has := slices.ContainsFunc(by.Names(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
-		if nearest := resource.Nearest(name, known); !has && nearest != "" {
+		if nearest := suggest.DidYouMean(name, known); !has && nearest != "" {
 			notes = append(notes, "none of the latest events has type "+name+nearest)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // CheckAccess reports whether a subject would be allowed an action in enforced mode.
@@ -21,7 +22,7 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 	action := authz.ParseAction(q.GetAction())
 	if action == 0 {
 		all := authz.Actions()
-		return nil, errs.New(errs.Invalid, "unknown action %.60q; valid actions are %s%s", q.GetAction(), strings.Join(all, ", "), resource.Nearest(q.GetAction(), all)).With("field", "action")
+		return nil, errs.New(errs.Invalid, "unknown action %.60q; valid actions are %s%s", q.GetAction(), strings.Join(all, ", "), suggest.DidYouMean(q.GetAction(), all)).With("field", "action")
 	}
 	if err := s.refresh(ctx); err != nil {
 		return nil, err

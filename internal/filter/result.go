@@ -4,14 +4,12 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
@@ -20,6 +18,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -51,7 +50,7 @@ func (r Result) AppendJSON(dst []byte) []byte {
 	case None, Null:
 		return append(dst, "null"...)
 	case Text, Time:
-		return appendText(dst, r.Text)
+		return jsonquote.AppendWithSurrogates(dst, r.Text)
 	case Bytes:
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), []byte(r.Text)), '"')
 	}
@@ -80,27 +79,6 @@ func (r Result) Members() iter.Seq2[string, Result] {
 // IsObject reports whether the result is a JSON object.
 func (r Result) IsObject() bool { return r.Kind == JSON && r.Text[0] == '{' }
 
-// appendText appends s as a JSON string. An unpaired surrogate, which JSON can represent but UTF-8 cannot, is written
-// as its original escape.
-func appendText(dst []byte, s string) []byte {
-	dst = append(dst, '"')
-	for i := 0; i < len(s); {
-		r, size := utf8.DecodeRuneInString(s[i:])
-		switch {
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r < ' ':
-			dst = fmt.Appendf(dst, `\u%04x`, r)
-		case r == utf8.RuneError && size == 1 && i+2 < len(s) && s[i] == 0xed && s[i+1] >= 0xa0:
-			dst, size = fmt.Appendf(dst, `\ud%03x`, int(s[i+1]&0x3f)<<6|int(s[i+2]&0x3f)), 3
-		default:
-			dst = utf8.AppendRune(dst, r)
-		}
-		i += size
-	}
-	return append(dst, '"')
-}
-
 // object is an object literal. Members without a value are omitted.
 type object struct {
 	names  []string
@@ -120,7 +98,7 @@ func (o object) eval(s *Scope) (Result, error) {
 		if len(doc) > 1 {
 			doc = append(doc, ',')
 		}
-		if doc, err = appendPart(append(appendText(doc, o.names[i]), ':'), r, s); err != nil {
+		if doc, err = appendPart(append(jsonquote.AppendWithSurrogates(doc, o.names[i]), ':'), r, s); err != nil {
 			return Result{}, err
 		}
 	}
@@ -321,7 +299,7 @@ func appendMap(doc []byte, m traits.Mapper, limit int) (_ []byte, err error) {
 		if i > 0 {
 			doc = append(doc, ',')
 		}
-		if doc, err = appendValue(append(appendText(doc, string(name)), ':'), m.Get(name), limit); err != nil {
+		if doc, err = appendValue(append(jsonquote.AppendWithSurrogates(doc, string(name)), ':'), m.Get(name), limit); err != nil {
 			return nil, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // maxConfigFileSize limits the size of the configuration file and of files named by settings. Such files are a few KiB,
@@ -107,7 +108,7 @@ func (r *fileReader) entry(name string, key, value *yaml.Node) error {
 	}
 	f, ok := FieldOf(name)
 	if !ok {
-		return r.errorAt(key.Line, "unknown setting %q%s", name, didYouMean(name, fileNames()))
+		return r.errorAt(key.Line, "unknown setting %q%s", name, suggest.DidYouMean(name, fileNames()))
 	}
 	if line, twice := r.seen[name]; twice {
 		return r.errorAt(key.Line, "duplicate setting %s (first set on line %d)", name, line)

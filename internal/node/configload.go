@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // Sources lists the sources of settings in increasing order of precedence: defaults, file, environment, flags.
@@ -62,7 +63,7 @@ func (c *Config) readEnv(environ []string) error {
 			continue
 		}
 		if !ok {
-			return errs.New(errs.Invalid, "unknown environment variable %s%s", name, didYouMean(name, envNames())).With("field", name)
+			return errs.New(errs.Invalid, "unknown environment variable %s%s", name, suggest.DidYouMean(name, envNames())).With("field", name)
 		}
 		if strings.Contains(value, " # ") && !pathExists(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
@@ -87,7 +88,7 @@ func (c *Config) readFlags(flags map[string]string) error {
 	for name, value := range flags {
 		i := slices.IndexFunc(fields, func(f Field) bool { return f.Flag() == name })
 		if i < 0 {
-			return errs.New(errs.Invalid, "unknown flag --%s%s", name, didYouMean(name, flagNames())).With("field", name)
+			return errs.New(errs.Invalid, "unknown flag --%s%s", name, suggest.DidYouMean(name, flagNames())).With("field", name)
 		}
 		f := fields[i]
 		if err := f.setFromInput(c, value); err != nil {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // checker validates a YAML document against the shape of its kind.
@@ -96,7 +98,7 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 		ok = len(s.enum) == 0 || slices.Contains(s.enum, n.Value)
 	}
 	if !ok {
-		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, Nearest(n.Value, s.enum))
+		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggest.DidYouMean(n.Value, s.enum))
 		return nil
 	}
 	return value
@@ -183,7 +185,7 @@ func (c *checker) suggest(name string, fields []field, empty []member) string {
 	if above := emptyParent(name, fields, empty); above != "" {
 		return "; indent it under " + above
 	}
-	if near := Nearest(name, names(fields)); near != "" {
+	if near := suggest.DidYouMean(name, names(fields)); near != "" {
 		return near
 	}
 	for _, f := range fields {

@@ -68,56 +68,6 @@ func (all Problems) Err() error {
 	return e
 }
 
-// maxSuggestedLength is the longest word for which Nearest looks for a match, which takes quadratic time.
-const maxSuggestedLength = 256
-
-// Nearest returns a "did you mean" hint for the known word that is closest to word, or "" if none is close enough to be
-// a typo.
-func Nearest(word string, known []string) string {
-	best, least := "", max(2, len(word)/3)+1
-	if len(word) > maxSuggestedLength {
-		return ""
-	}
-	lower, joined := strings.ToLower(word), strings.ReplaceAll(word, "-", "")
-	for _, k := range known {
-		d := least
-		if max(len(k)-len(word), len(word)-len(k)) < least { // the distance is at least the difference in length
-			d = distance(lower, strings.ToLower(k))
-		}
-		if strings.EqualFold(joined, strings.ReplaceAll(k, "_", "")) {
-			d = 0 // keyPrefix, key-prefix
-		}
-		if d < least {
-			best, least = k, d
-		}
-	}
-	if best == "" {
-		return ""
-	}
-	return "; did you mean " + best + "?"
-}
-
-// distance returns the Levenshtein distance between a and b, in bytes.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
-}
-
 // lines maps field paths to line numbers.
 type lines map[string]int
 

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // MaxBytes limits the size of a resource, because every node holds all resources in memory.
@@ -198,7 +199,7 @@ func (c *checker) kind(n *yaml.Node) (*kind, bool) {
 		name := n.Content[i+1].Value
 		at := indexOf(name)
 		if at < 0 {
-			c.refuse(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds()))
+			c.refuse(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds()))
 			return nil, false
 		}
 		return &kinds[at], true
@@ -279,7 +280,7 @@ func indexOf(name string) int {
 // CheckKind returns an error if name is not a resource kind.
 func CheckKind(name string) error {
 	if indexOf(name) < 0 {
-		return errs.New(errs.Invalid, "kind is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), Nearest(name, Kinds())).With("field", "kind")
+		return errs.New(errs.Invalid, "kind is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds())).With("field", "kind")
 	}
 	return nil
 }

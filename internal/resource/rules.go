@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 type refuseFunc = func(field, format string, args ...any)
@@ -237,7 +238,7 @@ func (t *Table) check(at string, refuse refuseFunc) {
 		}
 	}
 	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !Grows(t.Version) {
-		refuse(at+"version", "is %.60q, which is not listed in columns%s", t.Version, Nearest(t.Version, keys(t.Columns.Each)))
+		refuse(at+"version", "is %.60q, which is not listed in columns%s", t.Version, suggest.DidYouMean(t.Version, keys(t.Columns.Each)))
 	}
 	for kind, list := range t.Statements {
 		if len(list) == 0 {

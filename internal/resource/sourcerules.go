@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // The starting points that every source accepts.
@@ -134,7 +135,7 @@ func (s *Source) checkTopicName(refuse refuseFunc) {
 		if len(known) == 0 {
 			refuse("topic", "contains {%.40s}, but this source type does not support placeholders", found[1])
 		} else {
-			refuse("topic", "contains unknown placeholder {%.40s}; use {%s}%s", found[1], strings.Join(known, "} or {"), Nearest(found[1], known))
+			refuse("topic", "contains unknown placeholder {%.40s}; use {%s}%s", found[1], strings.Join(known, "} or {"), suggest.DidYouMean(found[1], known))
 		}
 		return
 	}

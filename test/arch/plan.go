@@ -28,14 +28,15 @@ const (
 
 // foundation lists the packages that every higher layer may import. They may import each other only as listed.
 var foundation = map[string]rule{
-	"internal/errs":   {layer: layerFoundation},
-	"internal/clock":  {layer: layerFoundation},
-	"internal/limits": {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/cost":   {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
-	"internal/vfs":    {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/ports":  {layer: layerFoundation},
-	"internal/retry":  {layer: layerFoundation},
-	"internal/tlsmux": {layer: layerFoundation}, // serves TLS and plaintext on one address
+	"internal/errs":    {layer: layerFoundation},
+	"internal/clock":   {layer: layerFoundation},
+	"internal/limits":  {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/cost":    {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
+	"internal/vfs":     {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/ports":   {layer: layerFoundation},
+	"internal/retry":   {layer: layerFoundation},
+	"internal/suggest": {layer: layerFoundation},
+	"internal/tlsmux":  {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
@@ -48,9 +49,10 @@ var public = map[string]rule{
 	"api/position":    {layer: layerFoundation},
 	"api/jsondata":    {layer: layerFoundation},
 	"api/jsonwalk":    {layer: layerFoundation},
+	"api/jsonquote":   {layer: layerFoundation},
 	"api/partition":   {layer: layerFoundation},
 	"api/wire":        {layer: layerFoundation, imports: []string{"api/gesta/v1", "api/handling", "api/position"}},
-	"api/cloudevents": {layer: layerFoundation, imports: []string{"api/eventwire", "api/jsondata", "api/jsonwalk"}},
+	"api/cloudevents": {layer: layerFoundation, imports: []string{"api/eventwire", "api/jsondata", "api/jsonquote", "api/jsonwalk"}},
 
 	"api/gesta/peer/v1": {layer: layerFoundation}, // the peer protocol; not for clients
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // EventViolation describes an event that violates its schema, or that lacks a required schema.
@@ -130,7 +131,7 @@ func (c *Schema) suggestVersion(than uint32, contentType string, data []byte) st
 // refusal returns the error for the appender, which identifies the event by its indexes in the commit.
 func (f *EventViolation) refusal(stream, n int) error {
 	field := fmt.Sprintf("streams[%d].events[%d].%s", stream, n, f.Field)
-	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, resource.Nearest(f.lastName(), f.Known), f.schemaSuffix(),
+	e := errs.New(f.Code(), "%s %s%s%s%s", field, f.Rule, suggest.DidYouMean(f.lastName(), f.Known), f.schemaSuffix(),
 		f.advice).With("field", field)
 	return f.withCause(e.With("schema", f.Schema))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // Complete inlines the files that a schema resource references and checks that it compiles. sent holds the uploaded
@@ -55,7 +56,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	_, wrong := Compile(d.Name, whole.Body.(*resource.EventSchema))
 	for _, m := range wrong {
 		last := m.Field[strings.LastIndexByte(m.Field, '.')+1:]
-		c.problems.Add(d.Problem(m.Field, "%s%s", m.Rule, resource.Nearest(last, m.Known)))
+		c.problems.Add(d.Problem(m.Field, "%s%s", m.Rule, suggest.DidYouMean(last, m.Known)))
 	}
 	return whole, c.problems
 }

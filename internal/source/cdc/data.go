@@ -4,6 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -32,7 +33,7 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) so
 }
 
 func (r *Events) truncated(t *Table, at Position) source.Event {
-	r.data = append(AppendString(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
+	r.data = append(jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
 	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When()}
 }
 
@@ -40,15 +41,15 @@ func (r *Events) truncated(t *Table, at Position) source.Event {
 // column is excluded.
 func (r *Events) refuse(t *Table, row []Cell, reason string, at Position) source.Event {
 	e := source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeRefused, Time: at.When()}
-	r.data = AppendString(append(r.data[:0], `{"table":`...), []byte(t.name))
+	r.data = jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name))
 	if row != nil && t.refused == "" {
 		if key := t.appendKey(nil, row); utf8.Valid(key) {
 			r.data = append(append(r.data, `,"key":`...), key...)
 			e.Key = t.key(row)
 		}
 	}
-	r.data = AppendString(append(r.data, `,"place":`...), []byte(at.String()))
-	r.data = append(AppendString(append(r.data, `,"reason":`...), []byte(reason)), '}')
+	r.data = jsonquote.AppendUnvalidated(append(r.data, `,"place":`...), []byte(at.String()))
+	r.data = append(jsonquote.AppendUnvalidated(append(r.data, `,"reason":`...), []byte(reason)), '}')
 	e.Data = r.arena.Keep(r.data)
 	return e
 }

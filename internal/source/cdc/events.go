@@ -5,8 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // The event types of row changes.
@@ -135,7 +137,7 @@ func (r *Events) Table(rel *Relation) *Table {
 	for i := range rel.Columns {
 		c := &rel.Columns[i]
 		excluded := c.Excluded || r.db.Excludes(rel, c.Name)
-		t.columns = append(t.columns, column{member: append(AppendString(nil, []byte(c.Name)), ':'), codec: r.db.Codec(c), excluded: excluded})
+		t.columns = append(t.columns, column{member: append(jsonquote.AppendUnvalidated(nil, []byte(c.Name)), ':'), codec: r.db.Codec(c), excluded: excluded})
 		if c.Key {
 			t.keys = append(t.keys, i)
 		}
@@ -183,7 +185,7 @@ func (d *Database) CheckExcluded(all []*Relation) (notes []string, err error) {
 			}
 		}
 		if !found {
-			unknown = append(unknown, source.UnknownColumn{Entry: name, Hint: resource.Nearest(column, candidates)})
+			unknown = append(unknown, source.UnknownColumn{Entry: name, Hint: suggest.DidYouMean(column, candidates)})
 		}
 	}
 	if len(unknown) > 0 {

@@ -1,6 +1,8 @@
 package cdc
 
-import "bytes"
+import (
+	"bytes"
+)
 
 // IsNumber reports whether text is a valid JSON number, which excludes NaN and Infinity.
 func IsNumber(text []byte) bool {
@@ -31,29 +33,4 @@ func digits(text []byte) (n int) {
 		n++
 	}
 	return n
-}
-
-// AppendString appends text as a JSON string.
-func AppendString(to, text []byte) []byte {
-	const hex = "0123456789abcdef"
-	to = append(to, '"')
-	from := 0
-	for i, c := range text {
-		if c >= ' ' && c != '"' && c != '\\' {
-			continue
-		}
-		to = append(to, text[from:i]...)
-		from = i + 1
-		switch c {
-		case '"', '\\':
-			to = append(to, '\\', c)
-		case '\n':
-			to = append(to, '\\', 'n')
-		case '\t':
-			to = append(to, '\\', 't')
-		default:
-			to = append(to, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-		}
-	}
-	return append(append(to, text[from:]...), '"')
 }

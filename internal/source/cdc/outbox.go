@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -105,12 +106,12 @@ const maxTopic = 128
 
 // refuse returns a gesta.refused event for an invalid row, in the topic named after the outbox table.
 func (o *Outbox) refuse(rel *Relation, e *source.Event, reason string, at Position) source.Event {
-	data := AppendString([]byte(`{"table":`), []byte(rel.Schema+"."+rel.Table))
+	data := jsonquote.AppendUnvalidated([]byte(`{"table":`), []byte(rel.Schema+"."+rel.Table))
 	if utf8.ValidString(e.ID) {
-		data = AppendString(append(data, `,"id":`...), []byte(e.ID))
+		data = jsonquote.AppendUnvalidated(append(data, `,"id":`...), []byte(e.ID))
 	}
-	data = AppendString(append(data, `,"place":`...), []byte(at.String()))
-	data = append(AppendString(append(data, `,"reason":`...), []byte(reason)), '}')
+	data = jsonquote.AppendUnvalidated(append(data, `,"place":`...), []byte(at.String()))
+	data = append(jsonquote.AppendUnvalidated(append(data, `,"reason":`...), []byte(reason)), '}')
 	topic := o.Source.TopicOf(map[string]string{resource.NameAggregateType: rel.Table})
 	return source.Event{Topic: topic, Type: TypeRefused, Data: data, Time: at.When()}
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -45,7 +46,7 @@ func (c codec) Append(to, text []byte) []byte {
 	case asLocal, asInstant:
 		return c.appendTime(to, text)
 	}
-	return cdc.AppendString(to, text)
+	return jsonquote.AppendUnvalidated(to, text)
 }
 
 // appendTime converts a value such as 2026-01-31 12:00:00.5 to RFC 3339. It keeps MySQL's text if the day, month or
@@ -54,7 +55,7 @@ func (c codec) appendTime(to, text []byte) []byte {
 	const day = len("2026-01-31")
 	date, _, _ := strings.Cut(string(text[:min(day, len(text))]), " ")
 	if len(text) < len("2026-01-31 12:00:00") || strings.HasPrefix(date, "0000") || strings.Contains(date, "-00") {
-		return cdc.AppendString(to, text)
+		return jsonquote.AppendUnvalidated(to, text)
 	}
 	to = append(append(append(to, '"'), text[:day]...), 'T')
 	if to = append(to, text[day+1:]...); form(c) == asInstant {

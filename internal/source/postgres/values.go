@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -80,7 +81,7 @@ func (c *codec) Append(to, text []byte) []byte {
 	if json.Valid(text) { // the value comes from a stream key and is already JSON
 		return append(to, text...)
 	}
-	return cdc.AppendString(to, text)
+	return jsonquote.AppendUnvalidated(to, text)
 }
 
 func appendAs(to []byte, f form, text []byte) []byte {
@@ -94,7 +95,7 @@ func appendAs(to []byte, f form, text []byte) []byte {
 	case f == asTime:
 		return appendTime(to, text)
 	}
-	return cdc.AppendString(to, text)
+	return jsonquote.AppendUnvalidated(to, text)
 }
 
 // appendTime converts a timestamp such as 2026-01-31 12:00:00.5+00 to RFC 3339. It keeps PostgreSQL's text for values
@@ -103,14 +104,14 @@ func appendTime(to, text []byte) []byte {
 	const day, second = len("2026-01-31"), len("2026-01-31 12:00:00")
 	numeric := func(part []byte) bool { return len(bytes.Trim(part, "0123456789:.+-")) == 0 }
 	if len(text) < second || text[day] != ' ' || !numeric(text[:day]) || !numeric(text[day+1:]) {
-		return cdc.AppendString(to, text)
+		return jsonquote.AppendUnvalidated(to, text)
 	}
 	zone := []byte(nil)
 	if i := bytes.IndexAny(text[second:], "+-"); i >= 0 {
 		text, zone = text[:second+i], text[second+i:]
 	}
 	if len(zone) > len("+00:00") {
-		return cdc.AppendString(to, append(text[:len(text):len(text)], zone...))
+		return jsonquote.AppendUnvalidated(to, append(text[:len(text):len(text)], zone...))
 	}
 	to = append(append(to, '"'), text[:day]...)
 	to = append(append(to, 'T'), text[day+1:]...)
