@@ -40,6 +40,7 @@ func (v *inboundConn) Close() error {
 	return v.Conn.Close()
 }
 
+// acceptCredentials returns the credentials for inbound connections, according to Options.TLS and Options.Plain.
 func (a *authenticator) acceptCredentials() credentials.TransportCredentials {
 	if a.opts.TLS == nil {
 		return trackingCredentials{insecure.NewCredentials(), &a.conns}

@@ -49,6 +49,8 @@ func (t *Transport) CallAddr(ctx context.Context, addr, method string, body []by
 // wrongPortErrors are substrings of the errors that gRPC returns when it connects to a gRPC or HTTP client port.
 var wrongPortErrors = []string{"unknown service gesta.peer.", "looked like an HTTP/1.1 header", "unexpected HTTP status code"}
 
+// call performs a unary call on conn. to is the addressed incarnation, or 0 for any node, and name identifies the peer
+// in errors.
 func (t *Transport) call(ctx context.Context, conn *grpc.ClientConn, to uint64, name, method string, body []byte) ([]byte, error) {
 	if len(body) > maxBodyBytes {
 		return nil, errs.New(errs.TooLarge, "%s: peer request of %d bytes exceeds the limit of %d", method, len(body), maxBodyBytes)

@@ -29,12 +29,14 @@ func (t *Transport) Execute(to uint64, body []byte, deadline time.Time, done fun
 	l.commands.submit(&c.outgoingCall)
 }
 
+// fill implements callPayload.
 func (c *command) fill(w *forwardCall) {
 	if w.command = c.body; w.command == nil {
 		w.command = []byte{} // non-nil marks the call as a command
 	}
 }
 
+// complete implements callPayload. It passes the response or the error to the done callback.
 func (c *command) complete(r *reply) {
 	if r.err == nil && r.answer == nil {
 		r.err = errMalformedReply()

@@ -80,7 +80,7 @@ func TestLargeAnswersToCommands(t *testing.T) {
 			t.Fatal(len(e.answer), e.err)
 		}
 	}
-	ends = a.execute(2, time.Time{}, "too large by itself", "beside it")
+	ends = a.execute(2, time.Time{}, "too large by itself", "a second command")
 	receive(t, held)(make([]byte, b.maxFrameSize()), nil)
 	receive(t, held)(nil, nil)
 	wantCode(t, receive(t, ends).err, errs.UnknownOutcome)

@@ -52,6 +52,7 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 	}
 }
 
+// fill implements callPayload.
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
 	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.RestsOn, m.NewLife

@@ -20,17 +20,18 @@ type forwardCall struct {
 	commit  *event.Commit // set when encoding
 	request []byte        // set when decoding: a gesta.v1.AppendRequest that aliases the frame
 	// Parts of the commit other than its events.
-	digest  []byte
-	reply   *event.Payload
-	state   *event.State
-	states  []event.State // snapshots after each event except the last
-	restsOn []byte
-	newLife [][]byte // topics whose deleted streams the commit may recreate
+	digest  []byte         // digest of the command's request, which detects a reused command ID
+	reply   *event.Payload // the entity handler's response, stored with the commit
+	state   *event.State   // snapshot after the last event
+	states  []event.State  // snapshots after each event except the last
+	restsOn []byte         // required ID of the event at the first stream's expected revision
+	newLife [][]byte       // topics whose deleted streams the commit may recreate
 
-	command []byte
-	err     error // set if this call, but not the frame, is malformed
+	command []byte // non-nil if the call is an entity command instead of a commit
+	err     error  // set if this call, but not the frame, is malformed
 }
 
+// fields encodes or decodes the message, depending on the direction of c.
 func (w *forwardCall) fields(c *wire.Codec) {
 	var caller []byte // unused field
 	for c.Fields("forwarded commit") {
@@ -120,6 +121,8 @@ func splitCalls(b []byte, calls []forwardCall) ([]forwardCall, error) {
 	return calls, nil
 }
 
+// splitCall decodes one ForwardCall, except for its commit, which stays encoded in request. A failure is stored in the
+// result's err field.
 func splitCall(b []byte) (w forwardCall) {
 	c := wire.Read(b, peerDecodeOptions)
 	w.fields(&c)
@@ -166,6 +169,8 @@ func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 	return w.attachEarlierStates(c, lim)
 }
 
+// attachEarlierStates adds the snapshots after each event except the last to a commit, and checks their number and
+// sizes.
 func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) error {
 	if len(w.states) == 0 {
 		return nil
@@ -183,6 +188,8 @@ func (w *forwardCall) attachEarlierStates(c *event.Commit, lim *limits.Limits) e
 	return nil
 }
 
+// errTooLarge returns the error for a part of a commit, named by what, whose n bytes exceed the configured limit of
+// that name.
 func errTooLarge(what string, n int, limit string, maxBytes int) error {
 	return errs.New(errs.TooLarge, "%s has %d bytes, exceeding the %s limit of %d", what, n, limit, maxBytes).With("limit", limit)
 }

@@ -20,6 +20,8 @@ func errorKind(err error) string {
 	return "away"
 }
 
+// isTLSError reports whether an error message comes from TLS or certificate verification. gRPC preserves only the text
+// of such errors.
 func isTLSError(text string) bool {
 	return strings.Contains(text, "x509: ") || strings.Contains(text, "tls: ")
 }

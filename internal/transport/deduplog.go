@@ -18,10 +18,12 @@ type dedupLogger struct {
 	logged map[string]bool
 }
 
+// warn is like logAt with the warning level.
 func (o *dedupLogger) warn(key, text string, args ...any) {
 	o.logAt(slog.LevelWarn, key, text, args...)
 }
 
+// logAt logs a message, unless one with the same key has been logged and not forgotten.
 func (o *dedupLogger) logAt(level slog.Level, key, text string, args ...any) {
 	o.mu.Lock()
 	known := o.logged[key]

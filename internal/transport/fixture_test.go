@@ -112,8 +112,8 @@ func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Load
 }
 
 // Look finds every second command.
-func (s countedShard) Look(ctx context.Context, looks []*event.Lookup) error {
-	for _, l := range looks {
+func (s countedShard) Look(ctx context.Context, lookups []*event.Lookup) error {
+	for _, l := range lookups {
 		h, at, err := s.Head(ctx, l.Topic, l.Key)
 		if err != nil {
 			return err

@@ -34,10 +34,10 @@ type forwarder struct {
 
 	mu      sync.Mutex
 	queue   []*outgoingCall
-	pending map[uint64]*outgoingCall
-	bytes   int64 // total size of queue and pending
-	next    uint64
-	running bool
+	pending map[uint64]*outgoingCall // sent and unanswered, by ID
+	bytes   int64                    // total size of queue and pending
+	next    uint64                   // ID of the latest call
+	running bool                     // the sending goroutine exists
 	closed  bool
 	idle    chan struct{} // closed once closed is set and no calls remain
 	wake    chan struct{}
@@ -60,6 +60,8 @@ type callPayload interface {
 	complete(r *reply)
 }
 
+// newForwarder returns a forwarder without a stream; the first call opens one. Calls that it could not send fail with
+// unsentCode, and their errors refer to the peer as peerDesc.
 func newForwarder(l *link, peerDesc string, unsentCode errs.Code) *forwarder {
 	return &forwarder{link: l, peerDesc: peerDesc, unsentCode: unsentCode, pending: map[uint64]*outgoingCall{}, idle: make(chan struct{}), wake: make(chan struct{}, 1)}
 }
@@ -92,6 +94,7 @@ func (f *forwarder) submit(outgoing ...*outgoingCall) {
 	}
 }
 
+// wakeUp wakes the sending goroutine without blocking.
 func (f *forwarder) wakeUp() {
 	select {
 	case f.wake <- struct{}{}:
@@ -113,6 +116,7 @@ func (f *forwarder) admit(size int) error {
 	return nil
 }
 
+// notSent returns the error for a call that certainly did not reach the peer.
 func (f *forwarder) notSent(reason error) error {
 	return errs.New(f.unsentCode, "%s is unreachable; nothing was written, retry: %w", f.peerDesc, reason)
 }
@@ -217,6 +221,7 @@ func (f *forwarder) send(ctx context.Context, stream grpc.ClientStream, closing 
 	}
 }
 
+// sendAll sends frames until the queue is empty.
 func (f *forwarder) sendAll(stream grpc.ClientStream) error {
 	for {
 		batch, size := f.nextBatch()
@@ -299,6 +304,7 @@ func (f *forwarder) signalIfIdle() {
 	}
 }
 
+// isClosed reports whether the forwarder rejects new calls.
 func (f *forwarder) isClosed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

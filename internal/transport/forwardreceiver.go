@@ -24,13 +24,13 @@ type forwardReceiver struct {
 	from   Peer
 
 	mu          sync.Mutex
-	replies     []*[]byte // encoded frames waiting to be sent
-	waiting     int       // calls that have no reply yet
-	bytes       int64     // size of unanswered calls and unsent replies
-	inputClosed bool      // no more calls will arrive
-	abandoned   bool      // sendLoop has returned
-	wake        chan struct{}
-	freed       chan struct{}
+	replies     []*[]byte     // encoded frames waiting to be sent
+	waiting     int           // calls that have no reply yet
+	bytes       int64         // size of unanswered calls and unsent replies
+	inputClosed bool          // no more calls will arrive
+	abandoned   bool          // sendLoop has returned
+	wake        chan struct{} // signals sendLoop that replies are queued
+	freed       chan struct{} // signals waitForCapacity that bytes has decreased
 }
 
 // receivedCall is a commit that a peer forwarded. It is stored in event.Call.User, which marks the call so that it is
@@ -43,6 +43,7 @@ type receivedCall struct {
 	shard uint32
 }
 
+// cameFromPeer reports whether another node forwarded the commit to this one.
 func cameFromPeer(c *event.Call) bool {
 	_, ok := c.User.(*receivedCall)
 	return ok
@@ -86,6 +87,7 @@ func (in *forwardReceiver) receiveLoop(ctx context.Context) error {
 	}
 }
 
+// handleFrame passes a frame's calls to the handler. Consecutive commits for the same shard are submitted as one batch.
 func (in *forwardReceiver) handleFrame(ctx context.Context, calls []forwardCall) error {
 	if err := in.waitForCapacity(ctx); err != nil {
 		return err
@@ -115,6 +117,7 @@ func (in *forwardReceiver) handleFrame(ctx context.Context, calls []forwardCall)
 	return nil
 }
 
+// submit passes a batch of commits to the handler. at is the first of them and determines the shard.
 func (in *forwardReceiver) submit(at *receivedCall, batch []*event.Call) {
 	if len(batch) > 0 {
 		in.t.opts.Handler.Submit(in.from, at.shard, batch)
@@ -192,6 +195,7 @@ func (in *forwardReceiver) reply(size int, encode func(dst []byte) []byte) {
 	signal(in.freed)
 }
 
+// signal sends on a wake-up channel of capacity 1, unless a signal is already pending.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -237,6 +241,7 @@ func (in *forwardReceiver) sendLoop(ended <-chan error) (err error) {
 	}
 }
 
+// send sends a frame of replies and releases its bytes from the in-flight limit.
 func (in *forwardReceiver) send(frame *[]byte) error {
 	size := len(*frame)
 	if err := in.stream.SendMsg(encoded(frame)); err != nil {
@@ -249,6 +254,7 @@ func (in *forwardReceiver) send(frame *[]byte) error {
 	return nil
 }
 
+// finish records that no more calls will arrive.
 func (in *forwardReceiver) finish() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -265,6 +271,7 @@ func (in *forwardReceiver) askToClose() {
 	in.bytes += int64(len(*frame) - before)
 }
 
+// takeQueued removes and returns the frames that wait to be sent. done is true if no more replies will follow them.
 func (in *forwardReceiver) takeQueued() (frames []*[]byte, done bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -31,7 +31,8 @@ func sizeOf(m *raftpb.Message) int {
 
 // The following functions each append one part of an ExchangeRequest.
 
-// appendClass appends the class of the stream's messages as Protobuf field 1, a varint with the value class+1.
+// appendClass appends the class field (number 1) of an ExchangeRequest. Its enum value is class+1, because 0 means
+// unspecified.
 func appendClass(dst []byte, class Class) []byte { return append(dst, 1<<3, byte(class)+1) }
 
 // appendEnvelope appends a message for a group.
@@ -47,6 +48,7 @@ func appendEnvelope(dst []byte, e envelope) (_ []byte, err error) {
 	return c.Bytes(), err
 }
 
+// appendPing appends a ping with a sequence number, which the peer echoes in its pong.
 func appendPing(dst []byte, number uint64) []byte {
 	c := wire.Write(dst)
 	c.Open(3, true)
@@ -55,6 +57,7 @@ func appendPing(dst []byte, number uint64) []byte {
 	return c.Bytes()
 }
 
+// appendHealth appends this node's health report.
 func appendHealth(dst, payload []byte) []byte {
 	c := wire.Write(dst)
 	c.Open(4, true)
@@ -79,6 +82,7 @@ func pongFields(c *wire.Codec, number, unixNanos *uint64) (found bool) {
 	return found
 }
 
+// pongFrame encodes the response to the ping with this number. unixNanos is this node's current time.
 func pongFrame(number uint64, unixNanos int64) rpc.Encoded {
 	b, at := newFrame(32), uint64(unixNanos)
 	c := wire.Write(*b)
@@ -97,12 +101,12 @@ func decodePong(b []byte) (number uint64, unixNanos int64, ok bool, err error) {
 
 // exchangeFrame is a decoded ExchangeRequest. It does not alias the received buffer.
 type exchangeFrame struct {
-	class    Class
-	ping     uint64
+	class    Class  // set only in the first frame of a stream
+	ping     uint64 // sequence number of the ping, if pinged is set
 	pinged   bool
-	health   []byte
+	health   []byte // nil if the frame has no health report
 	groups   []groupMessages
-	messages int
+	messages int // total number of messages in groups
 }
 
 // groupMessages holds a frame's messages for one group, in order.
@@ -111,6 +115,7 @@ type groupMessages struct {
 	ms    []*raftpb.Message
 }
 
+// malformed returns the error for undecodable data from a peer. what is a noun phrase, such as "a file chunk".
 func malformed(what string) error {
 	return errs.New(errs.Invalid, "cannot decode %s from a peer; check that all nodes run the same or consecutive releases", what)
 }
@@ -149,6 +154,7 @@ func decodeExchange(b []byte) (x exchangeFrame, err error) {
 	return x, readError(&c)
 }
 
+// envelope decodes one Raft message with its group number and adds it to x.
 func (x *exchangeFrame) envelope(c *wire.Codec) {
 	var group uint32
 	var message []byte

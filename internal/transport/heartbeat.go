@@ -22,8 +22,9 @@ func (n *lane) onPong(number uint64, unixNanos int64) {
 	}
 }
 
-// heartbeat schedules a ping, or cancels the stream if an earlier ping has timed out. The paused argument is how long
-// this process itself was stalled, which does not count toward the timeout.
+// heartbeat schedules a ping with the given number and, on the control lane, the health report if it is not nil. If an
+// earlier ping has timed out, it cancels the stream instead and returns true. paused is how long this process itself
+// was stalled, which does not count toward the timeout.
 func (n *lane) heartbeat(now time.Time, paused time.Duration, number uint64, health []byte) (silent bool) {
 	n.mu.Lock()
 	cancel := n.cancel

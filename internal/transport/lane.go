@@ -39,7 +39,7 @@ const (
 type lane struct {
 	link  *link
 	class Class
-	limit int64
+	limit int64 // maximum size of queue in bytes
 
 	mu      sync.Mutex
 	queue   []envelope
@@ -62,10 +62,12 @@ type lane struct {
 	wake   chan struct{}
 }
 
+// newLane returns a disconnected lane whose queue holds up to limit bytes.
 func newLane(l *link, class Class, limit int64) *lane {
 	return &lane{link: l, class: class, limit: limit, wake: make(chan struct{}, 1)}
 }
 
+// wakeUp wakes the sending goroutine without blocking.
 func (n *lane) wakeUp() {
 	select {
 	case n.wake <- struct{}{}:
@@ -168,6 +170,8 @@ func causeOr(ctx context.Context, err error) error {
 	return err
 }
 
+// up records that the peer has accepted a stream, which cancel ends. On the control lane, it also queues a health
+// report.
 func (n *lane) up(cancel context.CancelCauseFunc) {
 	var health []byte
 	if n.class == Control {
@@ -243,7 +247,7 @@ func (n *lane) send(ctx context.Context, stream grpc.ClientStream) error {
 }
 
 // nextFrame encodes the pending ping and health report, and queued messages up to the frame size. It returns nil if
-// there is nothing to send.
+// there is nothing to send. The first frame of a stream is always sent, because it names the class.
 func (n *lane) nextFrame(first bool) (frame *[]byte, messages int, err error) {
 	batch, size, ping, health := n.dequeue()
 	if len(batch) == 0 && ping == 0 && health == nil && !first {
@@ -270,6 +274,8 @@ func (n *lane) nextFrame(first bool) (frame *[]byte, messages int, err error) {
 	return frame, len(batch), nil
 }
 
+// dequeue takes the contents of the next frame: messages with their total size, the number of the pending ping (0 if
+// none) and the pending health report (nil if none).
 func (n *lane) dequeue() (batch []envelope, size int, ping uint64, health []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -292,6 +298,8 @@ func (n *lane) dequeue() (batch []envelope, size int, ping uint64, health []byte
 	return batch, size, ping, health
 }
 
+// trackSent records that a group's entries or snapshot were sent on the current stream, so that down can report them as
+// possibly lost. The caller must hold n.mu.
 func (n *lane) trackSent(e envelope) {
 	if n.entries == nil {
 		return
@@ -324,6 +332,7 @@ func (n *lane) receive(stream grpc.ClientStream, cancel context.CancelCauseFunc)
 	}
 }
 
+// streamError converts the error that ended a stream to errEnded, the peer's own error or a plain network error.
 func (n *lane) streamError(err error) error {
 	if errors.Is(err, io.EOF) {
 		return errEnded
@@ -334,16 +343,18 @@ func (n *lane) streamError(err error) error {
 	return unwrapStatus(err)
 }
 
+// abort ends the current stream, if there is one. The lane then reconnects.
 func (n *lane) abort(reason error) {
 	n.mu.Lock()
-	cut := n.cancel
+	cancel := n.cancel
 	n.mu.Unlock()
-	if cut != nil {
-		cut(reason)
+	if cancel != nil {
+		cancel(reason)
 	}
 }
 
-func (n *lane) load() (bytes int64, dropped uint64) {
+// queueStats returns the size of the queued messages and the number of messages dropped so far.
+func (n *lane) queueStats() (bytes int64, dropped uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.bytes, n.dropped

@@ -17,7 +17,7 @@ import (
 // other traffic, and the connection status.
 type link struct {
 	t       *Transport
-	to      uint64
+	to      uint64 // the peer's incarnation
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
@@ -33,11 +33,11 @@ type link struct {
 	// Fields reported in Status.
 	connected bool
 	lastDown  time.Time // time of the last disconnect or failed attempt
-	since     time.Time
-	reason    string
+	since     time.Time // when connected last changed
+	reason    string    // why the control lane is down
 	clock     clockEstimate
-	seceded   bool // the peer was recovered into a new cluster; see Transport.Seceded
-	process   string
+	seceded   bool   // gesta recover has made the peer a separate cluster; see Transport.Seceded
+	process   string // the peer's process ID from its latest handshake; see processHeader
 }
 
 // connection is a Work or Bulk connection.
@@ -46,6 +46,7 @@ type connection struct {
 	created time.Time
 }
 
+// newLink returns the link to an incarnation. It does not connect until start is called.
 func newLink(t *Transport, to uint64) *link {
 	l := &link{t: t, to: to, conns: map[Class]connection{}, since: time.Now(), reason: "connecting"}
 	l.ctx, l.cancel = context.WithCancel(t.ctx)
@@ -55,6 +56,7 @@ func newLink(t *Transport, to uint64) *link {
 	return l
 }
 
+// start starts the goroutines of the two lanes.
 func (l *link) start() {
 	l.wg.Add(2)
 	go l.control.run()
@@ -171,7 +173,8 @@ func (l *link) onConnected(class Class) {
 	}
 }
 
-// onDisconnected records that a lane's stream ended or was not accepted.
+// onDisconnected records that a lane's stream ended or, if accepted is false, that the peer never accepted it. err is
+// the reason.
 func (l *link) onDisconnected(class Class, accepted bool, err error) {
 	if notify := l.t.opts.Listener.Lost; notify != nil && accepted {
 		notify(l.to, class, err)
@@ -210,9 +213,11 @@ func endedByPeer(err error) bool {
 	return errors.Is(err, errEnded) || errors.As(err, &coded)
 }
 
+// heard records that something was received from the peer.
 func (l *link) heard(now time.Time) { l.t.noteHeard(l.to, now) }
 
-// heartbeat pings the lanes and expires calls. If the control lane times out, all connections to the peer are closed.
+// heartbeat pings the lanes and expires calls; see lane.heartbeat for the arguments. If the control lane times out, all
+// connections to the peer are closed.
 func (l *link) heartbeat(now time.Time, paused time.Duration, number uint64, health []byte) {
 	if agreed := l.t.opts.Agreed; agreed != nil {
 		if addr, known := agreed(l.to); known {
@@ -229,6 +234,7 @@ func (l *link) heartbeat(now time.Time, paused time.Duration, number uint64, hea
 	l.commands.expire(l.t.clock.Now())
 }
 
+// roundTrip records a ping that was answered after took. unixNanos is the peer's clock when it answered.
 func (l *link) roundTrip(took time.Duration, unixNanos int64) {
 	ahead := time.Unix(0, unixNanos).Sub(l.t.clock.Now().Add(-took / 2).Round(0))
 	l.mu.Lock()
@@ -239,9 +245,10 @@ func (l *link) roundTrip(took time.Duration, unixNanos int64) {
 	}
 }
 
+// status returns the outbound part of the peer's Status. peerState.fillStatus adds the rest.
 func (l *link) status() Status {
-	controlBytes, controlDropped := l.control.load()
-	logBytes, logDropped := l.log.load()
+	controlBytes, controlDropped := l.control.queueStats()
+	logBytes, logDropped := l.log.queueStats()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := Status{Incarnation: l.to, Addr: l.addr, Connected: l.connected, Since: l.since, Reason: l.reason, QueuedBytes: controlBytes + logBytes, Dropped: controlDropped + logDropped}
@@ -251,8 +258,8 @@ func (l *link) status() Status {
 
 // clockEstimate estimates a peer's clock offset from recent round trips.
 type clockEstimate struct {
-	took, ahead [8]time.Duration // ring buffers of round-trip times and of how far the peer's clock was ahead
-	n           int              // number of samples added
+	roundTrips, offsets [8]time.Duration // ring buffers of round-trip times and of how far the peer's clock was ahead
+	n                   int              // number of samples added
 }
 
 // add records a round trip in which the peer's clock was ahead by the given amount, plus or minus half of took. A
@@ -261,16 +268,16 @@ func (e *clockEstimate) add(took, ahead time.Duration) {
 	if t, a := e.best(); e.n > 0 && (ahead-a).Abs() > (took+t)/2+time.Millisecond {
 		e.n = 0
 	}
-	i := e.n % len(e.took)
-	e.took[i], e.ahead[i] = took, ahead
+	i := e.n % len(e.roundTrips)
+	e.roundTrips[i], e.offsets[i] = took, ahead
 	e.n++
 }
 
 // best returns the sample with the shortest round trip.
 func (e *clockEstimate) best() (took, ahead time.Duration) {
-	for i := range min(e.n, len(e.took)) {
-		if i == 0 || e.took[i] < took {
-			took, ahead = e.took[i], e.ahead[i]
+	for i := range min(e.n, len(e.roundTrips)) {
+		if i == 0 || e.roundTrips[i] < took {
+			took, ahead = e.roundTrips[i], e.offsets[i]
 		}
 	}
 	return took, ahead

@@ -83,6 +83,7 @@ const (
 	classes
 )
 
+// String returns the name of the class in logs and metrics.
 func (c Class) String() string {
 	return [...]string{"control", "log", "work", "bulk"}[c]
 }

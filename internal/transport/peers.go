@@ -28,10 +28,12 @@ func (t *Transport) recordHello(h *peerv1.Hello) {
 	t.updatePeer(h.GetIncarnation(), func(k *peerState) { k.hello, k.lastHeard = h, time.Now() })
 }
 
+// noteHeard records the time at which something was received from a peer.
 func (t *Transport) noteHeard(incarnation uint64, now time.Time) {
 	t.updatePeer(incarnation, func(k *peerState) { k.lastHeard = now })
 }
 
+// nodeOf returns the node ID of an incarnation, or "" before its first handshake.
 func (t *Transport) nodeOf(incarnation uint64) string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -85,6 +87,7 @@ func (t *Transport) Seceded(member uint64) bool {
 	return l.seceded
 }
 
+// fillStatus copies the peer's handshake, last contact and health report into s.
 func (k *peerState) fillStatus(s *Status) {
 	s.Node, s.Feature, s.Level, s.Version = k.hello.GetNode(), k.hello.GetFeature(), k.hello.GetLevel(), k.hello.GetVersion()
 	s.LastHeard, s.Health, s.HealthAt = k.lastHeard, k.health, k.healthAt

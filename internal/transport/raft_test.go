@@ -155,7 +155,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 		}
 	}
 	if now := old.term.Load(); now != term || !old.leads.Load() {
-		t.Errorf("term %d became %d beside bulk", term, now)
+		t.Errorf("term %d became %d during bulk traffic", term, now)
 	}
 	enough()
 	wg.Wait()

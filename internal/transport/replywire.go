@@ -14,6 +14,7 @@ type reply struct {
 	outcome event.Outcome
 }
 
+// fields encodes or decodes the message, depending on the direction of c.
 func (r *reply) fields(c *wire.Codec) {
 	for c.Fields("reply") {
 		wire.Number(c, 1, &r.id)
@@ -31,6 +32,7 @@ func (r *reply) fields(c *wire.Codec) {
 	}
 }
 
+// outcomeFields encodes or decodes the outcome of a commit.
 func outcomeFields(c *wire.Codec, o *event.Outcome) {
 	for c.Fields("outcome") {
 		for i := 0; c.Open(1, i < len(o.Streams)); i++ {

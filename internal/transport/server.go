@@ -18,6 +18,7 @@ type server struct {
 	t *Transport
 }
 
+// newServer returns the gRPC server for the peer port. Its interceptors check the handshake of every request.
 func (t *Transport) newServer() *grpc.Server {
 	settings := rpc.Settings{
 		Pool: pool, MaxRecvSize: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
@@ -38,6 +39,7 @@ func (t *Transport) newServer() *grpc.Server {
 // callerKey is the context key of the calling Peer.
 type callerKey struct{}
 
+// caller returns the peer that sent the request with this context.
 func caller(ctx context.Context) Peer {
 	p, _ := ctx.Value(callerKey{}).(Peer)
 	return p
@@ -71,8 +73,10 @@ type peerStream struct {
 	ctx context.Context
 }
 
+// Context implements grpc.ServerStream.
 func (g peerStream) Context() context.Context { return g.ctx }
 
+// errDraining returns the error for work that is rejected because the transport is closing.
 func (t *Transport) errDraining() *errs.Error {
 	return errs.New(errs.Unavailable, "node %s is shutting down; retry, or use another node", t.opts.Self.Node).With(reasonKey, "draining")
 }
@@ -106,6 +110,8 @@ func (t *Transport) checkCaller(ctx context.Context, unary bool) (Peer, error) {
 	return from, err
 }
 
+// recordRefusal counts a rejected peer. Unless the cluster is still forming, it also lists the peer in Refused and logs
+// the rejection once.
 func (t *Transport) recordRefusal(from Peer, err error) {
 	reason := errs.As(err).Details[reasonKey]
 	if notify := t.opts.Listener.Refused; notify != nil {

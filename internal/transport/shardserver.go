@@ -24,7 +24,7 @@ const (
 func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error), method string, body []byte) (answer []byte, handled bool, err error) {
 	serve, ok := map[string]shardHandler{
 		methodHead: newShardHandler(serveHead), methodStreams: newShardHandler(serveStreams), methodEvents: newShardHandler(serveEvents), methodCounts: newShardHandler(serveCounts),
-		methodLoad: newShardHandler(serveLoad), methodLook: newShardHandler(serveLook),
+		methodLoad: newShardHandler(serveLoad), methodLookup: newShardHandler(serveLookup),
 	}[method]
 	if !ok {
 		return nil, false, nil
@@ -59,6 +59,7 @@ func newShardHandler[Q any, A proto.Message, P interface {
 	}
 }
 
+// serveHead is the server side of RemoteShard.Head.
 func serveHead(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	h, at, err := s.Head(ctx, q.GetTopic(), q.GetKey())
 	if err != nil {
@@ -67,6 +68,7 @@ func serveHead(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peer
 	return &peerv1.ShardAnswer{Heads: []*peerv1.StreamHead{streamHead(event.StreamHead{Head: h})}, Place: positionMessage(at)}, nil
 }
 
+// streamHead converts a stream's key and head to their Protobuf message.
 func streamHead(h event.StreamHead) *peerv1.StreamHead {
 	return &peerv1.StreamHead{Key: h.Key, Revision: h.Revision, Offset: h.Offset, UnixNanos: uint64(h.Time)}
 }
@@ -92,11 +94,13 @@ func serveStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*pee
 	return a, nil
 }
 
+// serveEvents is the server side of RemoteShard.TopicEvents.
 func serveEvents(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	n, err := s.TopicEvents(q.GetTopic())
 	return &peerv1.ShardAnswer{Counts: []uint64{n}}, err
 }
 
+// serveCounts is the server side of RemoteShard.Counts.
 func serveCounts(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	if q.GetBuckets() > maxBodyBytes/16 {
 		return nil, errs.New(errs.TooLarge, "%d buckets exceed the response size limit", q.GetBuckets())

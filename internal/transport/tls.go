@@ -16,6 +16,7 @@ type reloadingCredentials struct {
 	config                           func() *tls.Config
 }
 
+// clientCredentials returns the credentials for outbound connections: mutual TLS, or plaintext if config is nil.
 func clientCredentials(config func() *tls.Config) credentials.TransportCredentials {
 	if config == nil {
 		return insecure.NewCredentials()
@@ -23,6 +24,7 @@ func clientCredentials(config func() *tls.Config) credentials.TransportCredentia
 	return reloadingCredentials{forClient(config()), config}
 }
 
+// serverCredentials returns the mutual TLS credentials for inbound connections.
 func serverCredentials(config func() *tls.Config) credentials.TransportCredentials {
 	return reloadingCredentials{forServer(config()), config}
 }
@@ -40,6 +42,7 @@ func (r reloadingCredentials) ServerHandshake(conn net.Conn) (net.Conn, credenti
 // Clone returns r, which is immutable.
 func (r reloadingCredentials) Clone() credentials.TransportCredentials { return r }
 
+// forClient returns client credentials for one handshake. It trusts c.ClientCAs if c has no RootCAs.
 func forClient(c *tls.Config) credentials.TransportCredentials {
 	c = c.Clone()
 	if c.RootCAs == nil {
@@ -48,6 +51,8 @@ func forClient(c *tls.Config) credentials.TransportCredentials {
 	return credentials.NewTLS(requireTLS13(c))
 }
 
+// forServer returns server credentials for one handshake, which require a client certificate. It trusts c.RootCAs if c
+// has no ClientCAs.
 func forServer(c *tls.Config) credentials.TransportCredentials {
 	c = c.Clone()
 	if c.ClientCAs == nil {

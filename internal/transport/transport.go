@@ -141,6 +141,7 @@ func (t *Transport) drop(l *link) {
 	}
 }
 
+// dropLinksExcept removes the links to all incarnations that are not in keep, and returns them for the caller to close.
 func (t *Transport) dropLinksExcept(keep []uint64) (gone []*link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -252,6 +253,7 @@ func (t *Transport) BroadcastHealth() {
 	}
 }
 
+// sendHealth queues this node's current health report on the control lane of every link.
 func (t *Transport) sendHealth() {
 	links := t.allLinks()
 	if len(links) == 0 {
@@ -264,6 +266,7 @@ func (t *Transport) sendHealth() {
 	}
 }
 
+// health returns the handler's health report, or nil if it is too large to send.
 func (t *Transport) health() []byte {
 	h := t.opts.Handler.Health()
 	if len(h) > maxHealthBytes {
@@ -273,6 +276,7 @@ func (t *Transport) health() []byte {
 	return h
 }
 
+// allLinks returns a copy of the current links, in no particular order.
 func (t *Transport) allLinks() []*link {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

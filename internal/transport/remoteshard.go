@@ -29,6 +29,7 @@ func (t *Transport) RemoteShard(number uint32, at func() (incarnation uint64, ok
 	return &RemoteShard{t: t, number: number, at: at}
 }
 
+// target returns the incarnation to which the next request is sent.
 func (r *RemoteShard) target() (uint64, error) {
 	to, ok := r.at()
 	if !ok {
@@ -90,6 +91,7 @@ func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Ti
 	return a.GetCounts(), nil
 }
 
+// query is like exchange for the methods that share the ShardQuestion and ShardAnswer messages.
 func (r *RemoteShard) query(ctx context.Context, method string, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	q.Shard = r.number
 	a := new(peerv1.ShardAnswer)
@@ -99,8 +101,8 @@ func (r *RemoteShard) query(ctx context.Context, method string, q *peerv1.ShardQ
 	return a, nil
 }
 
-// exchange sends a request to the node that has the shard. Requests are read-only and safe to retry, so an unknown
-// outcome is reported as Unavailable.
+// exchange sends the request q to the node that has the shard and decodes the response into a. Requests are read-only
+// and safe to retry, so an unknown outcome is reported as Unavailable.
 func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Message) error {
 	to, err := r.target()
 	if err != nil {
@@ -123,6 +125,7 @@ func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Me
 	return nil
 }
 
+// headOf is the inverse of streamHead.
 func headOf(h *peerv1.StreamHead) event.StreamHead {
 	return event.StreamHead{Key: h.GetKey(), Head: event.Head{Revision: h.GetRevision(), Offset: h.GetOffset(), Time: int64(h.GetUnixNanos())}}
 }

@@ -345,7 +345,7 @@ func TestCorruptChunksAreDetected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f := &File{name: "seg", size: 20, offset: 10, pull: &pull{stream: &frames{list: [][]byte{b}}, cancel: func() {}}, t: a.Transport}
+		f := &File{name: "seg", size: 20, offset: 10, call: &serverStream{stream: &frames{list: [][]byte{b}}, cancel: func() {}}, t: a.Transport}
 		got, err := f.Next()
 		if name == "as it is" {
 			if err != nil || string(got) != "data" || f.Offset() != 14 {

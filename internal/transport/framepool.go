@@ -15,4 +15,5 @@ func newFrame(n int) *[]byte {
 	return b
 }
 
+// encoded wraps a frame from newFrame as a gRPC message. The buffer returns to the pool once it has been sent.
 func encoded(b *[]byte) rpc.Encoded { return rpc.Encode(b, pool) }

@@ -24,6 +24,7 @@ const chunkBytes = 256 * limits.KiB
 // maxIdentityBytes limits the length of a file's identity.
 const maxIdentityBytes = 256
 
+// castagnoli is the CRC-32C table for chunk checksums.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // File is a file being fetched from another node. It is not safe for concurrent use. The peer sends only a few chunks
@@ -33,8 +34,8 @@ type File struct {
 	size     int64
 	offset   int64
 	identity []byte
-	pull     *pull
-	held     rpc.Received
+	call     *serverStream
+	held     rpc.Received // the frame that the last chunk aliases
 	t        *Transport
 }
 
@@ -51,11 +52,11 @@ type Resume struct {
 // unreachable. The context applies only to opening the file.
 func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name string, from Resume) (*File, error) {
 	q := &peerv1.FetchRequest{Group: group, Name: name, Offset: uint64(from.Offset), Identity: from.Identity}
-	p, err := t.openPull(ctx, to, Bulk, peerv1.Peer_Fetch_FullMethodName, q)
+	p, err := t.openServerStream(ctx, to, Bulk, peerv1.Peer_Fetch_FullMethodName, q)
 	if err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", name, err)
 	}
-	f := &File{name: name, pull: p, t: t}
+	f := &File{name: name, call: p, t: t}
 	if err := f.readHeader(from); err != nil {
 		f.Close()
 		return nil, err
@@ -66,7 +67,7 @@ func (t *Transport) Fetch(ctx context.Context, to uint64, group uint32, name str
 // readHeader receives the file's size, offset and identity.
 func (f *File) readHeader(from Resume) error {
 	var first peerv1.FetchResponse
-	if err := f.pull.stream.RecvMsg(&first); err != nil {
+	if err := f.call.stream.RecvMsg(&first); err != nil {
 		return fmt.Errorf("fetch %s: %w", f.name, f.transferError(err))
 	}
 	f.size, f.offset, f.identity = int64(first.GetSize()), int64(first.GetOffset()), first.GetIdentity()
@@ -93,7 +94,7 @@ func (f *File) Next() ([]byte, error) {
 	if f.offset == f.size {
 		return nil, io.EOF
 	}
-	if err := f.pull.stream.RecvMsg(&f.held); err != nil {
+	if err := f.call.stream.RecvMsg(&f.held); err != nil {
 		return nil, fmt.Errorf("fetch %s: %w", f.name, f.transferError(err))
 	}
 	c, err := decodeChunk(f.held.Bytes())
@@ -112,15 +113,15 @@ func (f *File) Next() ([]byte, error) {
 
 // transferError returns the error for a transfer that ended early.
 func (f *File) transferError(err error) error {
-	if err = f.pull.translateError(err, "fetch"); errors.Is(err, io.EOF) {
-		return errs.New(errs.Unavailable, "node %s ended the transfer at byte %d of %d; retry from that offset", hex(f.pull.to), f.offset, f.size)
+	if err = f.call.translateError(err, "fetch"); errors.Is(err, io.EOF) {
+		return errs.New(errs.Unavailable, "node %s ended the transfer at byte %d of %d; retry from that offset", hex(f.call.to), f.offset, f.size)
 	}
 	return err
 }
 
 // Close ends the fetch.
 func (f *File) Close() {
-	f.pull.close()
+	f.call.close()
 	f.held.Free()
 }
 
@@ -131,6 +132,7 @@ type chunk struct {
 	checksum uint32
 }
 
+// decodeChunk decodes a FetchResponse that carries file data. The data aliases b.
 func decodeChunk(b []byte) (c chunk, err error) {
 	for len(b) > 0 {
 		number, kind, n := protowire.ConsumeTag(b)
@@ -186,6 +188,7 @@ func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[
 	return nil
 }
 
+// checkFetchRequest rejects a fetch whose offset or identity does not match the file src.
 func checkFetchRequest(q *peerv1.FetchRequest, src Source) error {
 	switch {
 	case q.GetOffset() > uint64(src.Size()):

@@ -14,8 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// pull is a server-streaming call to a peer, used for reads and file transfers.
-type pull struct {
+// call is a server-streaming call to a peer, used for reads and file transfers.
+type serverStream struct {
 	stream grpc.ClientStream
 	to     uint64
 	ctx    context.Context
@@ -23,9 +23,9 @@ type pull struct {
 	once   sync.Once
 }
 
-// openPull starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives ctx, and
+// openServerStream starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives ctx, and
 // ends when it or its link is closed.
-func (t *Transport) openPull(ctx context.Context, to uint64, class Class, method string, q any) (*pull, error) {
+func (t *Transport) openServerStream(ctx context.Context, to uint64, class Class, method string, q any) (*serverStream, error) {
 	l, err := t.requireLink(to)
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (t *Transport) openPull(ctx context.Context, to uint64, class Class, method
 	if err := ctx.Err(); err != nil {
 		return nil, errs.New(errs.Unavailable, "request canceled: %w", err)
 	}
-	p := &pull{to: to}
+	p := &serverStream{to: to}
 	p.ctx, p.cancel = context.WithCancel(l.ctx)
 	stop := context.AfterFunc(ctx, p.cancel)
 	p.stream, err = l.open(p.ctx, conn, method, q)
@@ -54,10 +54,11 @@ func (t *Transport) openPull(ctx context.Context, to uint64, class Class, method
 	return p, nil
 }
 
-func (p *pull) close() { p.once.Do(p.cancel) }
+// close ends the stream. It is idempotent.
+func (p *serverStream) close() { p.once.Do(p.cancel) }
 
 // translateError converts the error that ended the stream to io.EOF, the peer's own error, TooLarge or Unavailable.
-func (p *pull) translateError(err error, what string) error {
+func (p *serverStream) translateError(err error, what string) error {
 	var e *errs.Error
 	switch {
 	case errors.Is(err, io.EOF):

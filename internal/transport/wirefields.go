@@ -50,6 +50,7 @@ func stateField(c *wire.Codec, number uint32, s **event.State) {
 	c.Close()
 }
 
+// stateFields encodes or decodes the fields of an entity snapshot.
 func stateFields(c *wire.Codec, state *event.State) {
 	data := &state.Payload
 	for c.Fields("state") {

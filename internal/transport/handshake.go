@@ -50,6 +50,7 @@ func (s *handshaker) hello(to uint64) *peerv1.Hello {
 	}
 }
 
+// level returns the cluster's active feature level, or 0 if it is not configured.
 func (s *handshaker) level() uint32 {
 	if s.activeLevel == nil {
 		return 0
@@ -57,6 +58,7 @@ func (s *handshaker) level() uint32 {
 	return s.activeLevel()
 }
 
+// header returns the gRPC metadata that carries this node's handshake for an incarnation, and its process ID.
 func (s *handshaker) header(to uint64) metadata.MD {
 	b, err := proto.Marshal(s.hello(to))
 	if err != nil {
@@ -94,6 +96,7 @@ const successorKey = "successor"
 // reasonOf returns the rejection reason in a handshake error from either side.
 func reasonOf(err error) string { return detailOf(err, reasonKey) }
 
+// detailOf returns a detail of a local error or of one that a peer sent, or "" if it has none.
 func detailOf(err error, key string) string {
 	if e, ok := rpc.FromStatus(err); ok {
 		return e.Details[key]
@@ -101,6 +104,7 @@ func detailOf(err error, key string) string {
 	return errs.As(err).Details[key]
 }
 
+// refusal returns the error that rejects a peer. reason is one of the values listed at Listener.Refused.
 func refusal(c errs.Code, reason, format string, args ...any) *errs.Error {
 	return errs.New(c, format, args...).With(reasonKey, reason)
 }
@@ -152,6 +156,7 @@ func (s *handshaker) checkAddressee(h *peerv1.Hello, unary bool) error {
 // hex formats an incarnation for display.
 func hex(incarnation uint64) string { return strconv.FormatUint(incarnation, 16) }
 
+// peerOf describes a caller from its handshake h, which may be nil, and from the connection in ctx.
 func peerOf(ctx context.Context, h *peerv1.Hello) Peer {
 	p := Peer{
 		Cluster: h.GetCluster(), Node: h.GetNode(), Incarnation: h.GetIncarnation(), Addressed: h.GetAddressee() != 0,

@@ -9,15 +9,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// processHeader carries a random process ID with the handshake, in both directions. It detects a cloned machine that
-// runs on a copy of a node's data directory and claims to be that node. Older versions do not send it.
+// processHeader is the header that carries a random process ID with the handshake, in both directions. It detects a
+// cloned machine that runs on a copy of a node's data directory and claims to be that node. A peer that omits the
+// header is not checked.
 const processHeader = "gesta-process"
 
 // reasonDuplicateNode is the reason with which such a clone is rejected.
 const reasonDuplicateNode = "node"
 
+// newProcess returns a random ID for this process; see processHeader.
 func newProcess() string { return rand.Text() }
 
+// processOf returns the process ID in a peer's metadata, or "" if it sent none.
 func processOf(md metadata.MD) string {
 	if values := md.Get(processHeader); len(values) == 1 {
 		return values[0]

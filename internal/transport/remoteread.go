@@ -24,11 +24,11 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 	if err != nil {
 		return nil, err
 	}
-	s, err := t.openPull(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
+	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	if err != nil {
 		return nil, fmt.Errorf("read shard %d: %w", shard, err)
 	}
-	r := &reader{pull: s, t: t}
+	r := &reader{call: s, t: t}
 	r.start()
 	return r, nil
 }
@@ -109,6 +109,7 @@ func (s server) Read(q *peerv1.ReadRequest, stream grpc.ServerStreamingServer[pe
 	return s.t.errDraining()
 }
 
+// sendAll sends the batches of r to the peer until the read ends or fails.
 func sendAll(ctx context.Context, stream grpc.ServerStream, r event.Reader) error {
 	for {
 		b, err := r.Next(ctx)
@@ -161,29 +162,30 @@ func decodeBatch(b []byte, events [][]byte) (event.Batch, error) {
 // reader returns the batches of a remote read. A goroutine receives one frame ahead, so that Next can return when its
 // context ends and be called again.
 type reader struct {
-	pull   *pull
+	call   *serverStream
 	t      *Transport
 	frames chan rpc.Received
-	held   rpc.Received
+	held   rpc.Received // the frame that the last batch aliases
 	events [][]byte
 	err    error // set before frames is closed
 }
 
+// start starts the goroutine that receives frames.
 func (r *reader) start() {
 	r.frames = make(chan rpc.Received)
 	go func() {
 		defer close(r.frames)
 		for {
 			var f rpc.Received
-			if err := r.pull.stream.RecvMsg(&f); err != nil {
+			if err := r.call.stream.RecvMsg(&f); err != nil {
 				r.err = err
 				return
 			}
 			select {
 			case r.frames <- f:
-			case <-r.pull.ctx.Done():
+			case <-r.call.ctx.Done():
 				f.Free()
-				r.err = r.pull.ctx.Err()
+				r.err = r.call.ctx.Err()
 				return
 			}
 		}
@@ -196,7 +198,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	select {
 	case f, ok := <-r.frames:
 		if !ok {
-			return event.Batch{}, r.pull.translateError(r.err, "read")
+			return event.Batch{}, r.call.translateError(r.err, "read")
 		}
 		r.held = f
 	case <-ctx.Done():
@@ -209,7 +211,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 
 // Close ends the read and waits for its goroutine.
 func (r *reader) Close() {
-	r.pull.close()
+	r.call.close()
 	for f := range r.frames {
 		f.Free()
 	}

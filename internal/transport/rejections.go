@@ -28,6 +28,8 @@ type refusals struct {
 	all map[string]Refusal
 }
 
+// add records that a peer was rejected with the given message, and drops expired records. A new record is ignored if
+// the list is full.
 func (r *refusals) add(from Peer, reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 
 // Peer methods used by a node that runs an entity whose shard is on another node.
 const (
-	methodLoad = "shard.load"
-	methodLook = "shard.look"
+	methodLoad   = "shard.load"
+	methodLookup = "shard.look"
 )
 
-// Load loads an entity from the remote shard.
+// Load reads an entity's snapshot and the events after it from the remote shard; see event.Log.
 func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Loaded, err error) {
 	q, a := &peerv1.LoadQuestion{
 		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.AtMost, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
@@ -34,6 +34,7 @@ func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Lo
 	return l, nil
 }
 
+// serveLoad is the server side of RemoteShard.Load. It limits the result so that it fits in one response.
 func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv1.LoadAnswer, error) {
 	l, err := s.Load(ctx, event.LoadSpec{
 		Topic: q.GetTopic(), Key: q.GetKey(), AtMost: q.GetAtMost(), Accept: event.States{Type: q.GetStateType(), Versions: q.GetStateVersions()},
@@ -52,27 +53,29 @@ func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv
 	return a, nil
 }
 
-// Look fetches the heads of streams and the outcomes of earlier commands from the remote shard.
-func (r *RemoteShard) Look(ctx context.Context, looks []*event.Lookup) error {
-	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(looks))}, new(peerv1.LookAnswer)
-	for i, l := range looks {
+// Look fills in each lookup with the current revision of its stream and the outcomes of those of its command IDs that
+// have already been committed; see event.Log.
+func (r *RemoteShard) Look(ctx context.Context, lookups []*event.Lookup) error {
+	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(lookups))}, new(peerv1.LookAnswer)
+	for i, l := range lookups {
 		q.Looks[i] = &peerv1.Look{Topic: l.Topic, Key: l.Key, Ids: l.IDs}
 	}
-	if err := r.exchange(ctx, methodLook, q, a); err != nil {
+	if err := r.exchange(ctx, methodLookup, q, a); err != nil {
 		return err
 	}
-	if len(a.GetLooked()) != len(looks) {
+	if len(a.GetLooked()) != len(lookups) {
 		return malformed("a stream lookup response")
 	}
 	for i, got := range a.GetLooked() {
-		if err := applyLookResult(looks[i], got); err != nil {
+		if err := applyLookupResult(lookups[i], got); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func applyLookResult(l *event.Lookup, got *peerv1.Looked) error {
+// applyLookupResult validates the peer's result for one lookup and copies it into l.
+func applyLookupResult(l *event.Lookup, got *peerv1.Looked) error {
 	l.Head, l.Known = got.GetRevision(), nil
 	for _, k := range got.GetKnown() {
 		known := event.Known{Place: int(k.GetPlace()), Outcome: outcomeOf(k.GetOutcome())}
@@ -84,16 +87,17 @@ func applyLookResult(l *event.Lookup, got *peerv1.Looked) error {
 	return nil
 }
 
-func serveLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
-	looks := make([]*event.Lookup, len(q.GetLooks()))
+// serveLookup is the server side of RemoteShard.Look.
+func serveLookup(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
+	lookups := make([]*event.Lookup, len(q.GetLooks()))
 	for i, l := range q.GetLooks() {
-		looks[i] = &event.Lookup{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
+		lookups[i] = &event.Lookup{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
 	}
-	if err := s.Look(ctx, looks); err != nil {
+	if err := s.Look(ctx, lookups); err != nil {
 		return nil, err
 	}
-	a := &peerv1.LookAnswer{Looked: make([]*peerv1.Looked, len(looks))}
-	for i, l := range looks {
+	a := &peerv1.LookAnswer{Looked: make([]*peerv1.Looked, len(lookups))}
+	for i, l := range lookups {
 		a.Looked[i] = &peerv1.Looked{Revision: l.Head}
 		for _, k := range l.Known {
 			a.Looked[i].Known = append(a.Looked[i].Known, &peerv1.KnownCommand{Place: uint32(k.Place), Outcome: outcomeMessage(&k.Outcome), Digest: k.Digest[:]})
@@ -102,6 +106,7 @@ func serveLook(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv
 	return a, nil
 }
 
+// outcomeMessage converts the outcome of a commit to its Protobuf message.
 func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
 	m := &peerv1.Outcome{Place: positionMessage(o.Position), Repeated: o.Repeated, Overtaken: o.Overtaken}
 	for _, s := range o.Streams {
@@ -113,6 +118,7 @@ func outcomeMessage(o *event.Outcome) *peerv1.Outcome {
 	return m
 }
 
+// outcomeOf converts a Protobuf message to the outcome of a commit.
 func outcomeOf(m *peerv1.Outcome) event.Outcome {
 	o := event.Outcome{Position: positionOf(m.GetPlace()), Repeated: m.GetRepeated()}
 	for _, s := range m.GetStreams() {
@@ -124,10 +130,12 @@ func outcomeOf(m *peerv1.Outcome) event.Outcome {
 	return o
 }
 
+// positionMessage converts a log position to its Protobuf message, which is named Place.
 func positionMessage(p position.Position) *peerv1.Place {
 	return &peerv1.Place{Shard: p.Shard, History: p.History, Offset: p.Offset}
 }
 
+// positionOf is the inverse of positionMessage.
 func positionOf(p *peerv1.Place) position.Position {
 	return position.Position{Shard: p.GetShard(), History: p.GetHistory(), Offset: p.GetOffset()}
 }

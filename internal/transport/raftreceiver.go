@@ -23,8 +23,8 @@ type inboundKey struct {
 // delivering only after it has ended, so that messages stay in order.
 type inboundStream struct {
 	from     Peer
-	replaced chan struct{}
-	ended    chan struct{}
+	replaced chan struct{} // closed when a newer stream has the same key
+	ended    chan struct{} // closed when this stream delivers no more messages
 }
 
 // errReplaced ends an inbound stream that a newer one has replaced.
@@ -79,6 +79,8 @@ func (t *Transport) checkUniqueNode(from Peer) error {
 	return nil
 }
 
+// registerInbound makes current the stream for key. If it replaces an older stream, it signals that one to stop and
+// returns it.
 func (t *Transport) registerInbound(key inboundKey, current *inboundStream) (old *inboundStream) {
 	t.mu.Lock()
 	old = t.inbound[key]
@@ -91,6 +93,7 @@ func (t *Transport) registerInbound(key inboundKey, current *inboundStream) (old
 	return old
 }
 
+// unregisterInbound removes a stream that has ended, unless a newer one has taken its key.
 func (t *Transport) unregisterInbound(key inboundKey, current *inboundStream) {
 	t.mu.Lock()
 	if t.inbound[key] == current {
@@ -137,6 +140,7 @@ func (t *Transport) deliverLoop(stream grpc.ServerStream, current *inboundStream
 	}
 }
 
+// deliverFrame answers a frame's ping, records the peer's health report, and passes its Raft messages to the handler.
 func (t *Transport) deliverFrame(stream grpc.ServerStream, from Peer, x *exchangeFrame) error {
 	if x.pinged { // reply first, because the sender measures the round trip
 		if err := stream.SendMsg(pongFrame(x.ping, t.clock.Now().UnixNano())); err != nil {
@@ -176,6 +180,7 @@ func (t *Transport) dropMisdirected(from Peer, ms []*raftpb.Message) []*raftpb.M
 	return kept
 }
 
+// hello rebuilds the part of the peer's handshake that Status reports.
 func (p Peer) hello() *peerv1.Hello {
 	return &peerv1.Hello{Cluster: p.Cluster, Node: p.Node, Incarnation: p.Incarnation, Feature: p.Feature, Level: p.Level, Version: p.Version}
 }
