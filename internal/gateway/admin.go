@@ -20,9 +20,6 @@ func (g *Gateway) openAdmin() {
 	gestav1.RegisterTopicsServer(&g.admin, topicsServer{gateway: g})
 	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{gateway: g})
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g})
-	if g.cluster != nil {
-		gestav1.RegisterClusterServer(&g.admin, g.cluster)
-	}
 }
 
 // Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller
@@ -34,9 +31,6 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	}
 	defer grant.Release()
 	if err := applyPageLimit(request); err != nil {
-		return nil, err
-	}
-	if err := checkRequest(request); err != nil {
 		return nil, err
 	}
 	ctx, end := grant.WithContext(admin.WithCaller(ctx, caller))

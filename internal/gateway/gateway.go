@@ -33,9 +33,11 @@ type Options struct {
 	Forms Forms
 	// Histories enables commits that import history (see event.Commit.BringsHistory), or returns the reason why the
 	// cluster cannot accept them yet. If nil, they are always accepted.
-	Histories  func(ctx context.Context) error
-	Cluster    Cluster    // nil if there is no cluster
-	Authorizer Authorizer // defaults to AllowAll
+	Histories func(ctx context.Context) error
+	// ClusterReady reports whether this node has caught up with the cluster and can serve calls. The strings are the
+	// reasons if it cannot, and warnings otherwise. If nil, the node counts as caught up.
+	ClusterReady func() (bool, []string)
+	Authorizer   Authorizer // defaults to AllowAll
 	// Authenticator authenticates callers. If nil, all callers are anonymous.
 	Authenticator authz.Authenticator
 	Limits        *limits.Limits
@@ -60,8 +62,7 @@ type Gateway struct {
 	log      *router.Router
 	topics   Topics
 	cursors  Cursors
-	cluster  Cluster // may be nil
-	forms    Forms   // may be nil
+	forms    Forms // may be nil
 	keep     func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
 	reserved func(topic []byte) bool
 	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
@@ -73,6 +74,7 @@ type Gateway struct {
 	listener      Listener
 	tracer        Tracer
 	checks        []func() Check
+	clusterReady  func() (bool, []string) // may be nil
 	identity      Identity
 	admin         admin.Servers
 	language      func() *filter.Language // initialized on first use
@@ -101,7 +103,7 @@ type Gateway struct {
 
 // New returns a Gateway with the given options.
 func New(o Options) *Gateway {
-	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, cluster: o.Cluster, auth: o.Authorizer, authenticator: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
+	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, clusterReady: o.ClusterReady, auth: o.Authorizer, authenticator: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
 		epoch: newAppendEpoch(nil), language: sync.OnceValue(filter.New)}
 	if g.auth == nil {
 		g.auth = AllowAll{}

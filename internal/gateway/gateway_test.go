@@ -479,14 +479,15 @@ func status(f fixture, caller gateway.Caller) (*gestav1.StatusResponse, error) {
 }
 
 func TestReadyAndStatus(t *testing.T) {
-	nodes := gatewaytest.NewCluster("n1")
-	f := open(t, gateway.Options{Identity: gateway.Identity{NodeID: "n1", Version: "v"}, Cluster: nodes}, "a")
+	var reasons []string
+	ready := func() (bool, []string) { return len(reasons) == 0, reasons }
+	f := open(t, gateway.Options{Identity: gateway.Identity{NodeID: "n1", Version: "v"}, ClusterReady: ready}, "a")
 	f.SetDisk(gateway.Disk{Free: 2, Floor: 1})
 	s, err := status(f, anonymous)
 	if err != nil || !s.Ready || s.GetNodeId() != "n1" || s.Topics != 1 || s.GetDiskFreeBytes() != 2 || len(s.Shards) != 1 {
 		t.Fatalf("%+v %v", s, err)
 	}
-	nodes.NotReady("it is behind", "and more")
+	reasons = []string{"it is behind", "and more"}
 	if s, _ := status(f, anonymous); s.Ready || len(s.Reasons) != 1 || s.Reasons[0] != "it is behind; and more" {
 		t.Fatalf("%+v", s)
 	}

@@ -12,6 +12,15 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
+// States of a node, as reported in gestav1.ClusterNode.State.
+const (
+	NodeReady    = "ready"
+	NodeNotReady = "not_ready"
+	NodeDraining = "draining"
+	NodeStopping = "stopping"
+	NodeSilent   = "silent" // no message received for several seconds
+)
+
 // Disk describes the volume of the data directory: its free space and the required minimum, in bytes.
 type Disk struct {
 	Free, Floor uint64
@@ -59,10 +68,10 @@ func reasons(checks []Check) (reason []string) {
 
 // clusterCheck passes if the node has caught up with the cluster and can forward calls to the leaders.
 func (g *Gateway) clusterCheck() Check {
-	if g.cluster == nil {
+	if g.clusterReady == nil {
 		return Check{Name: "cluster", OK: true}
 	}
-	ok, reason := g.cluster.Ready()
+	ok, reason := g.clusterReady()
 	return Check{Name: "cluster", OK: ok, Reason: strings.Join(reason, "; ")}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/clusteradmin"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/transport"
@@ -130,8 +131,8 @@ func shardLabel(number uint32) string { return strconv.FormatUint(uint64(number)
 var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeDraining, gateway.NodeStopping, gateway.NodeSilent}
 
 // clusterGauges registers the gauges that describe the cluster as this node sees it.
-func (m *metrics) clusterGauges(c clusterService) {
-	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(c.host.Level()) })
+func (m *metrics) clusterGauges(host *cluster.Host, status *clusteradmin.Server) {
+	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(host.Level()) })
 	m.group([]metricDoc{
 		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent.", Labels: []string{"state"}},
 		{Name: "gesta_cluster_leads", Help: "Raft groups led by a node, including the meta group, as last reported by that node.", Labels: []string{"node"}},
@@ -145,15 +146,15 @@ func (m *metrics) clusterGauges(c clusterService) {
 		{Name: "gesta_replica_lag_entries", Help: "Replication lag of a replica in Raft entries. Reported only by the leader.", Labels: []string{"shard", "node"}},
 		{Name: "gesta_replica_lag_seconds", Help: "Replication lag of a replica in whole seconds, capped at 600. Reported only by the leader.", Labels: []string{"shard", "node"}},
 	}, func(emit func(int, float64, ...string)) {
-		nodes := c.nodes()
+		nodes := status.Nodes()
 		emitNodeGauges(nodes, emit)
-		for _, g := range c.groups() {
+		for _, g := range status.Groups() {
 			label := shardLabel(g.Shard)
 			emit(6, float64(len(g.Voters)), label)
 			emit(7, float64(len(g.Learners)), label)
 			emit(8, float64(g.Tolerates), label)
 		}
-		for _, l := range c.host.Lags() {
+		for _, l := range host.Lags() {
 			emit(9, float64(l.Entries), shardLabel(l.Group), l.Node)
 			emit(10, l.Time.Seconds(), shardLabel(l.Group), l.Node)
 		}

@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authn"
 	"github.com/gesta-db/gesta/internal/authn/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/clusteradmin"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/meta"
@@ -199,7 +201,7 @@ func (n *Node) openGate(o *options) {
 		Forms:      n.engine.schemas,
 		Keep:       n.retentionOf,
 		Authorizer: authorizer{&n.authorizer}, Authenticator: n.authn,
-		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, Cluster: n.clusterService(), Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
+		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{NodeID: i.Node, ClusterID: i.Cluster, Version: o.version, Started: time.Now()},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
@@ -209,6 +211,7 @@ func (n *Node) openGate(o *options) {
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 		},
 	})
+	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())
 	n.serveAccess()
 	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.MinFreeDisk), gate: n.gate, log: n.log}
 	if n.engine.peers != nil {
@@ -218,8 +221,11 @@ func (n *Node) openGate(o *options) {
 	n.disk.poll()
 }
 
-func (n *Node) clusterService() clusterService {
-	return clusterService{host: n.engine.host, factor: int(n.config.Cluster.Replication), localHealth: n.localHealth, certificates: n.certificates}
+// clusterAdmin returns the server for the cluster calls of the admin API.
+func (n *Node) clusterAdmin() *clusteradmin.Server {
+	return clusteradmin.NewServer(n.engine.host, clusteradmin.Options{
+		DefaultFactor: int(n.config.Cluster.Replication), LocalHealth: n.localHealth, CheckNodeID: checkNodeID,
+	})
 }
 
 // localHealth returns the parts of this node's health that package cluster cannot determine by itself.
@@ -250,7 +256,7 @@ func (n *Node) openMetrics() {
 		freed:    shards.freed,
 		entities: n.gate.EntityStats,
 	})
-	n.metrics.clusterGauges(n.clusterService())
+	n.metrics.clusterGauges(n.engine.host, n.clusterAdmin())
 	n.metrics.expiryGauge(n.certificates)
 }
 

@@ -88,7 +88,7 @@ func metricsPage() string {
 	m := newMetrics()
 	m.startGauges("", nil)
 	m.gauges(gaugeSources{})
-	m.clusterGauges(clusterService{})
+	m.clusterGauges(nil, nil)
 	m.expiryGauge(nil)
 	m.subscriptionMetrics(nil)
 	m.sinkUsageMetrics(nil)

@@ -25,7 +25,7 @@ func enforced(t *testing.T) (*fixture, *gatewaytest.Guard) {
 	guard, l := gatewaytest.Closed(annsRules()...), limits.Default()
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders", "payroll"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{
-		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Limits: &l,
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: &l,
 		Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}, Authorizer: guard, Authenticator: guard,
 	})
 	f.serve(t, Options{})

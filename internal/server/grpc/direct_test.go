@@ -22,7 +22,7 @@ func TestDirect(t *testing.T) {
 		"Stream": TestAppendStreamValidatesInOrder, "StreamEnds": TestAppendStreamEndsAfterItsReplies, "StreamBudget": TestAppendStreamStopsReadingAtItsBudget,
 		"StreamCut": TestCanceledAppendStreamReleasesBudget, "StreamsBounded": TestAppendStreamsOfAConnectionAreBounded, "Malformed": TestMalformedFramesEndTheStream,
 		"Read": TestRead, "ReadRefusals": TestReadErrors, "Follow": TestFollowSendsLiveMarker, "ReaderLeaves": TestCancelEndsRead,
-		"Topics": TestTopicsService, "Node": TestNodeService, "Cluster": TestClusterService, "Cursors": TestCursorsService, "Health": TestHealthFollowsReadiness,
+		"Topics": TestTopicsService, "Node": TestNodeService, "Cursors": TestCursorsService, "Health": TestHealthFollowsReadiness,
 		"UnknownFields": TestUnknownFieldsAreRejected, "Traces": TestUnaryCallsAreTraced, "Traceparent": TestTraceparentStoredWithoutTracing,
 		"DrainAnswers": TestDrainAnswersAcceptedCalls, "DrainCuts": TestDrainAbortsOnTimeout, "DrainReaders": TestDrainEndsReadersThatFollow,
 	} {

@@ -128,7 +128,7 @@ func enforcedWithAllServices(t *testing.T, guard *gatewaytest.Guard) *fixture {
 	close(e.let)
 	f := &fixture{shard: gatewaytest.NewShard(), topics: gatewaytest.NewTopics("orders"), limits: &l, served: make(chan error, 1)}
 	f.gw = gateway.New(gateway.Options{
-		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Cluster: gatewaytest.NewCluster("n1"), Limits: &l,
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: gatewaytest.NewCursors(), Limits: &l,
 		Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1"}, Authorizer: guard, Authenticator: guard,
 		Entities: &gateway.EntityOptions{Placement: e, Nodes: e},
 	})

@@ -17,7 +17,7 @@ func enforced(t *testing.T, s Settings) (*fixture, *gatewaytest.Guard) {
 	t.Helper()
 	f, guard := openWith(t, s, "orders", "payroll"), gatewaytest.Closed(annsRule)
 	f.gw = gateway.New(gateway.Options{
-		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1"), Limits: f.limits,
+		Log: gatewaytest.Log(f.topics, f.shard), Topics: f.topics, Cursors: f.cursors, Limits: f.limits,
 		Identity: f.gw.Identity(), Authorizer: guard, Authenticator: guard,
 	})
 	f.server.opts.Gateway = f.gw

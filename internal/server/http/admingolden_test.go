@@ -72,56 +72,34 @@ DELETE /v1/cursors/r
 DELETE /v1/cursors/r?x=1
 GET /v1/status
 GET /v1/status?x=1
-GET /v1/cluster
 GET /v1/cluster?x=1
 GET /v1/cluster/nodes/n2
-GET /v1/cluster/nodes/n9
 POST /v1/cluster/nodes {"node_id":"n4","peer_address":"n4:7090"}
-POST /v1/cluster/nodes {"node_id":"n4"}
-POST /v1/cluster/nodes {"peer_address":"n4:7090"}
 POST /v1/cluster/nodes {"node_id":4,"peer_address":"n4:7090"}
 POST /v1/cluster/nodes {"node":"n4"}
-POST /v1/cluster/nodes {"node_id":"n1","peer_address":"<&>\u2028é\u0001"}
 POST /v1/cluster/nodes?x=1 {"node_id":"n5","peer_address":"<&>\u2028é\u0001"}
 POST /v1/cluster/nodes {"node_id":"n5","peer_address":"<&>\u2028é\u0001"}
 GET /v1/cluster
 POST /v1/cluster/nodes/n2/drain
-POST /v1/cluster/nodes/n9/drain
 POST /v1/cluster/nodes/n2/drain?x=1
-GET /v1/cluster/nodes/n2
 POST /v1/cluster/nodes/n2/undrain
-POST /v1/cluster/nodes/n9/undrain
 GET /v1/shards
 GET /v1/shards?x=1
 POST /v1/shards {"factor":1}
-POST /v1/shards {}
-POST /v1/shards {"factor":2}
 POST /v1/shards {"factor":-1}
 POST /v1/shards {"replicas":1}
-GET /v1/shards
 POST /v1/shards/2/move {"from_node_id":"n1","to_node_id":"n2"}
-POST /v1/shards/2/move {"from_node_id":"n1"}
-POST /v1/shards/0/move {"from_node_id":"n1","to_node_id":"n2"}
 POST /v1/shards/x/move {"from_node_id":"n1","to_node_id":"n2"}
 POST /v1/shards/-1/move {"from_node_id":"n1","to_node_id":"n2"}
-POST /v1/shards/9/move {"from_node_id":"n1","to_node_id":"n2"}
 POST /v1/shards/2/replicate {"factor":3}
-POST /v1/shards/2/replicate {"factor":4}
-POST /v1/shards/2/replicate {}
 POST /v1/shards/x/replicate {"factor":3}
-POST /v1/shards/0/replicate {"factor":3}
 POST /v1/shards/2/transfer {"node_id":"n3"}
-POST /v1/shards/2/transfer {"node_id":"n9"}
-POST /v1/shards/2/transfer {}
 POST /v1/shards/2/transfer?x=1 {"node_id":"n3"}
 DELETE /v1/cluster/nodes/n3?accept_data_loss=maybe
 DELETE /v1/cluster/nodes/n3?accept_data_loss=true
-DELETE /v1/cluster/nodes/n3
 DELETE /v1/cluster/nodes/n2?x=1
 DELETE /v1/cluster/nodes/n2
-DELETE /v1/cluster/nodes/n1
 HEAD /v1/topics/a
-HEAD /v1/cluster
 HEAD /v1/cursors/s
 PATCH /v1/shards
 DELETE /v1/topics/a

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -35,6 +36,7 @@ type fixture struct {
 	cursors *gatewaytest.Cursors
 	limits  *limits.Limits
 	bank    *bank
+	cluster stubCluster
 	t       testing.TB
 }
 
@@ -51,7 +53,8 @@ func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Lim
 	t.Helper()
 	f := &fixture{t: t, topics: gatewaytest.NewTopics(topics...), cursors: gatewaytest.NewCursors(), limits: l, bank: &bank{}}
 	f.shard, _ = shard.(*gatewaytest.Shard)
-	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, shard), Topics: f.topics, Cursors: f.cursors, Cluster: gatewaytest.NewCluster("n1", "n2", "n3"), Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1.2.3", Started: time.Now()}})
+	f.gw = gateway.New(gateway.Options{Log: gatewaytest.Log(f.topics, shard), Topics: f.topics, Cursors: f.cursors, Limits: l, Identity: gateway.Identity{NodeID: "n1", ClusterID: "c1", Version: "v1.2.3", Started: time.Now()}})
+	gestav1.RegisterClusterServer(f.gw.Admin(), &f.cluster)
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = io.WriteString(w, "gesta_up 1\n")

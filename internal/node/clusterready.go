@@ -1,0 +1,19 @@
+package node
+
+// clusterReady reports whether this node has caught up and can serve requests. If it cannot, the reasons include
+// problems with its peer certificate and the age of its access rules.
+func (n *Node) clusterReady() (bool, []string) {
+	host := n.engine.host
+	ok, reasons := host.Ready()
+	if ok {
+		return ok, reasons
+	}
+	certProblem := n.certificates.peerCertExpired()
+	if host.AccessEnforced() && n.certificates.peers() == nil && len(host.Meta().Members()) > 1 {
+		certProblem = "this node has no peer certificate, so other nodes reject it while access control is enabled; set tls.cert, tls.key and tls.peer_ca"
+	}
+	if certProblem != "" {
+		reasons = append([]string{certProblem}, reasons...)
+	}
+	return ok, append(reasons, staleRulesWarning(host)...)
+}
