@@ -2,56 +2,82 @@ package cluster
 
 import (
 	"cmp"
-	"time"
+	"maps"
+	"sync"
 )
 
+// addressBook resolves replica IDs to peer addresses. It owns the addresses that were learned outside the meta group.
+//
 // A node's self-reported address takes precedence over the one registered in the meta group. A node that restarts at a
 // new address needs a leader to register it, and there may be no leader until the others can reach that node. The
 // registered address may also be stale or arrive late. While the two differ, the node is probed again (see
-// hasUnresolvedPeers), so the correct address eventually wins.
+// isUnresolved), so the correct address eventually wins.
+type addressBook struct {
+	roster *roster
+
+	mu           sync.RWMutex
+	knownAddrs   map[uint64]string // by replica ID; used if the meta group has no address
+	selfReported map[uint64]string // by replica ID; addresses that nodes reported for themselves
+}
 
 // recordAddrs records the addresses that a node reported for itself and for other members.
-func (h *Host) recordAddrs(p *probeInfo) {
+func (b *addressBook) recordAddrs(p *probeInfo) {
 	for id, addr := range p.Members {
-		h.learnAddr(id, addr)
+		b.learnAddr(id, addr)
 	}
 	if addr := p.Members[p.Replica]; addr != "" {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.selfReported[p.Replica] = addr
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.selfReported[p.Replica] = addr
 	}
 }
 
 // learnAddr records a replica's address.
-func (h *Host) learnAddr(replica uint64, addr string) {
+func (b *addressBook) learnAddr(replica uint64, addr string) {
 	if addr == "" {
 		return
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.knownAddrs[replica] = addr
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.knownAddrs[replica] = addr
+}
+
+// learnSalvagedAddrs recovers peer addresses from the meta group state that was salvaged after corruption.
+func (b *addressBook) learnSalvagedAddrs() {
+	for _, m := range b.roster.meta.SalvagedMembers() {
+		if _, known := b.Addr(m.Replica); !known {
+			b.learnAddr(m.Replica, m.Peer)
+		}
+	}
+}
+
+// learned returns a copy of the addresses that were learned outside the meta group, by replica ID.
+func (b *addressBook) learned() map[uint64]string {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return maps.Clone(b.knownAddrs)
 }
 
 // Addr returns the peer address of a replica's node, and whether it is known.
-func (h *Host) Addr(replica uint64) (string, bool) {
+func (b *addressBook) Addr(replica uint64) (string, bool) {
 	var registered string
-	if m, err := h.openedMeta(); err == nil {
+	if m, err := b.roster.openedMeta(); err == nil {
 		if _, gone := m.Gone(replica); gone {
 			return "", false
 		}
 		o, _ := m.Member(replica)
 		registered = o.Peer
 	}
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	addr := cmp.Or(h.selfReported[replica], registered, h.knownAddrs[replica])
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	addr := cmp.Or(b.selfReported[replica], registered, b.knownAddrs[replica])
 	return addr, addr != ""
 }
 
 // Agreed returns the peer address of a replica's node, provided that its registered and self-reported addresses agree.
-func (h *Host) Agreed(replica uint64) (string, bool) {
-	m, err := h.openedMeta()
-	if err != nil || h.addrMismatch(replica) {
+func (b *addressBook) Agreed(replica uint64) (string, bool) {
+	m, err := b.roster.openedMeta()
+	if err != nil || b.addrMismatch(replica) {
 		return "", false
 	}
 	o, known := m.Member(replica)
@@ -59,39 +85,16 @@ func (h *Host) Agreed(replica uint64) (string, bool) {
 }
 
 // addrMismatch reports whether a node's self-reported address differs from its registered one.
-func (h *Host) addrMismatch(replica uint64) bool {
-	m, member := h.meta.Member(replica)
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	reported, ok := h.selfReported[replica]
+func (b *addressBook) addrMismatch(replica uint64) bool {
+	m, member := b.roster.meta.Member(replica)
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	reported, ok := b.selfReported[replica]
 	return member && ok && reported != m.Peer
 }
 
-// silentPeers returns the nodes that are reachable but send no health reports. They may still be dialing a previous
-// address of this node.
-func (h *Host) silentPeers() (ids []uint64) {
-	for _, id := range h.others() {
-		if h.isReachable(id) && !h.inContact(id) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-// announceTo sends the known peer addresses, including this node's, to the given nodes, and then pauses.
-func (h *Host) announceTo(ids []uint64) {
-	for _, id := range ids {
-		if addr, known := h.Addr(id); known {
-			_, _ = h.probe(h.context, addr) // an unresponsive node is probed again later
-		}
-	}
-	h.sleep(silenceTimeout)
-}
-
-// sleep waits for d, or until the host is closed.
-func (h *Host) sleep(d time.Duration) {
-	select {
-	case <-h.context.Done():
-	case <-time.After(d):
-	}
+func (b *addressBook) isUnresolved(id uint64) bool {
+	_, known := b.Addr(id)
+	_, gone := b.roster.meta.Gone(id)
+	return (!known || b.addrMismatch(id)) && !gone && id != 0 && id != b.roster.self
 }

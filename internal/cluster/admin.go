@@ -9,23 +9,24 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 )
 
+// admin serves the operator's requests to drain a node and to change a shard's placement or leader. It has no state: it
+// validates a request against the health reports and writes the desired state to the meta group.
+type admin struct {
+	o      *Options
+	roster *roster
+	health *healthTracker
+	rpc    *peerRPC
+	groups *groupTracker
+}
+
 type transferRequest struct {
 	Shard uint32 `json:"shard"`
 	Node  string `json:"node"`
 }
 
-func (h *Host) member(node string) (meta.Member, bool) {
-	for _, m := range h.meta.Members() {
-		if m.Node == node {
-			return m, true
-		}
-	}
-	return meta.Member{}, false
-}
-
 // DrainNode starts or stops draining a node. A draining node leads no group and receives no new replicas.
-func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
-	m, err := h.openedMeta()
+func (a *admin) DrainNode(ctx context.Context, node string, on bool) error {
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -33,17 +34,17 @@ func (h *Host) DrainNode(ctx context.Context, node string, on bool) error {
 }
 
 // TransferShard makes a node the leader of a shard. Shard 0 is the meta group.
-func (h *Host) TransferShard(ctx context.Context, number uint32, node string) error {
-	m, err := h.openedMeta()
+func (a *admin) TransferShard(ctx context.Context, number uint32, node string) error {
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return err
 	}
-	to, ok := h.member(node)
+	to, ok := a.roster.member(node)
 	if !ok {
 		return errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
 	if number == metaGroup {
-		return h.retryAtLeader(ctx, methodTransfer, transferRequest{number, node})
+		return a.rpc.retryAtLeader(ctx, methodTransfer, transferRequest{number, node})
 	}
 	s, ok := m.Shard(number)
 	if !ok {
@@ -52,39 +53,39 @@ func (h *Host) TransferShard(ctx context.Context, number uint32, node string) er
 	if !slices.Contains(s.Replicas, to.Replica) {
 		return errs.New(errs.Invalid, "node %s has no replica of shard %d", node, number).With("field", "node")
 	}
-	if err := h.checkCanLead(ctx, number, to); err != nil {
+	if err := a.checkCanLead(ctx, number, to); err != nil {
 		return err
 	}
 	s.Leader, s.Pinned = to.Replica, m.Feature() >= meta.FeatureLayouts
 	return m.PlaceShard(ctx, s, s.Replicas)
 }
 
-func (h *Host) handleTransfer(ctx context.Context, body []byte) (any, error) {
+func (a *admin) handleTransfer(ctx context.Context, body []byte) (any, error) {
 	t, err := decode[transferRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.openedMeta()
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return nil, err
 	}
-	to, ok := h.member(t.Node)
+	to, ok := a.roster.member(t.Node)
 	if !ok {
 		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
 	}
-	if err := h.checkCanLead(ctx, metaGroup, to); err != nil {
+	if err := a.checkCanLead(ctx, metaGroup, to); err != nil {
 		return nil, err
 	}
 	return struct{}{}, m.Transfer(to.Replica)
 }
 
 // checkCanLead rejects a node that could not become the group's leader, so that the caller does not wait in vain.
-func (h *Host) checkCanLead(ctx context.Context, number uint32, to meta.Member) error {
+func (a *admin) checkCanLead(ctx context.Context, number uint32, to meta.Member) error {
 	if to.Draining {
 		return errs.New(errs.Conflict, "node %s is draining and cannot become a leader; undrain it first (gesta cluster undrain %s)", to.Node, to.Node).With("node", to.Node)
 	}
 	err := retryBriefly(ctx, func() error {
-		if h.inContact(to.Replica) {
+		if a.health.inContact(to.Replica) {
 			return nil
 		}
 		return errs.New(errs.Conflict, "node %s is unreachable and cannot lead %s; start it first", to.Node, groupName(number)).With("node", to.Node)
@@ -92,17 +93,17 @@ func (h *Host) checkCanLead(ctx context.Context, number uint32, to meta.Member) 
 	if err != nil {
 		return err
 	}
-	return h.checkVoter(number, to)
+	return a.checkVoter(number, to)
 }
 
 // checkVoter rejects a node whose replica is not a voter in the group. The leader's report can be up to a second old,
 // so the local replica's configuration is consulted too.
-func (h *Host) checkVoter(number uint32, to meta.Member) error {
-	rs, known := h.reportedReplicas(number)
+func (a *admin) checkVoter(number uint32, to meta.Member) error {
+	rs, known := a.health.reportedReplicas(number)
 	if !known || slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == to.Node && !r.Learner }) {
 		return nil
 	}
-	if slices.ContainsFunc(h.groups(), func(g group) bool { return g.number == number && slices.Contains(g.conf.Voters, to.Replica) }) {
+	if slices.ContainsFunc(a.groups.local(), func(g group) bool { return g.number == number && slices.Contains(g.conf.Voters, to.Replica) }) {
 		return nil
 	}
 	var voters []string
@@ -116,8 +117,8 @@ func (h *Host) checkVoter(number uint32, to meta.Member) error {
 }
 
 // AddShard creates a shard and places it on the nodes with the fewest replicas.
-func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
-	m, err := h.openedMeta()
+func (a *admin) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return meta.Shard{}, err
 	}
@@ -126,24 +127,8 @@ func (h *Host) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
 	for _, o := range m.Shards() {
 		s.Number = max(s.Number, o.Number+1)
 	}
-	if s, err = h.placeNewShard(s, m.Members()); err != nil {
+	if s, err = a.roster.placeNewShard(s, m.Members()); err != nil {
 		return meta.Shard{}, err
 	}
-	return s, m.PutShard(ctx, s, h.o.Limits.Shards)
-}
-
-// placeNewShard places a new shard. It fails if the shard would have no reachable quorum.
-func (h *Host) placeNewShard(s meta.Shard, members []meta.Member) (meta.Shard, error) {
-	s, missing := initialPlacement(s, members, h.meta.Shards(), h.isReachable)
-	switch {
-	case len(s.Replicas) == 0:
-		return s, errs.New(errs.Unavailable, "no node is available for a new shard: all are draining or have not registered yet; retry")
-	case len(missing) > 0:
-		names := make([]string, len(missing))
-		for i, id := range missing {
-			names[i] = h.name(id)
-		}
-		return s, errs.New(errs.Unavailable, "a majority of the new shard's replicas would be on unreachable nodes (%s); start them first, or use fewer replicas", strings.Join(names, ", "))
-	}
-	return s, nil
+	return s, m.PutShard(ctx, s, a.o.Limits.Shards)
 }

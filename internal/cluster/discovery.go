@@ -6,42 +6,40 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // bootstrapByDiscovery bootstraps a cluster once Forming.Join has discovered enough nodes, or joins an existing
 // cluster.
-func (h *Host) bootstrapByDiscovery(ctx context.Context) error {
+func (b *bootstrapper) bootstrapByDiscovery(ctx context.Context) error {
 	for {
-		reason, err := h.discoveryRound(ctx)
-		if err != nil || h.identity().Cluster != "" {
+		reason, err := b.discoveryRound(ctx)
+		if err != nil || b.roster.Identity().Cluster != "" {
 			return err
 		}
-		h.setWaitReason(reason)
-		select {
-		case <-ctx.Done():
+		b.setWaitReason(reason)
+		if retry.Sleep(ctx, probeRetryInterval) != nil {
 			return errs.New(errs.Unavailable, "%s (%w)", reason, ctx.Err())
-		case <-time.After(probeRetryInterval):
 		}
 	}
 }
 
 // discoveryRound probes every discovered node once. The new nodes with the lowest replica IDs become the founders, but
 // only after all nodes report the same choice, so that a node discovered late cannot bootstrap a second cluster.
-func (h *Host) discoveryRound(ctx context.Context) (reason string, err error) {
-	addrs, err := h.o.Forming.Join(ctx)
+func (b *bootstrapper) discoveryRound(ctx context.Context) (reason string, err error) {
+	addrs, err := b.o.Forming.Join(ctx)
 	if err != nil {
 		return fmt.Sprintf("discovering other nodes: %v", err), nil
 	}
-	present, silent, err := h.probeAll(ctx, addrs)
-	if err != nil || h.identity().Cluster != "" {
+	present, silent, err := b.probeAll(ctx, addrs)
+	if err != nil || b.roster.Identity().Cluster != "" {
 		return "", err
 	}
-	enough := h.o.Forming.Count
+	enough := b.o.Forming.Count
 	if len(present) < enough || len(present) == 1 && len(silent) > 0 {
-		h.choose(nil)
+		b.prober.choose(nil)
 		return fmt.Sprintf("found %d of the %d nodes required to bootstrap the cluster; waiting for %s", len(present), enough, cmp.Or(strings.Join(silent, ", "), "others")), nil
 	}
 	founding := make([]Founder, enough)
@@ -49,11 +47,11 @@ func (h *Host) discoveryRound(ctx context.Context) (reason string, err error) {
 		founding[i] = present[i].Founder
 	}
 	chosen := founderIDs(founding)
-	h.choose(chosen)
-	if slices.ContainsFunc(present, func(p candidate) bool { return p.Replica != h.id.Replica && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, h.id.Replica) {
+	b.prober.choose(chosen)
+	if slices.ContainsFunc(present, func(p candidate) bool { return p.Replica != b.roster.self && !slices.Equal(p.chosen, chosen) }) || !slices.Contains(chosen, b.roster.self) {
 		return "waiting for all nodes to agree on the initial members", nil
 	}
-	return "", h.adopt(deriveClusterID(founding), founding)
+	return "", b.adopt(deriveClusterID(founding), founding)
 }
 
 // candidate is a new node and the founders that it has chosen.
@@ -64,18 +62,18 @@ type candidate struct {
 
 // probeAll returns the new nodes, including this one, sorted by replica ID. If it finds an existing cluster, it assigns
 // the data directory to that cluster instead.
-func (h *Host) probeAll(ctx context.Context, addrs []string) (present []candidate, silent []string, err error) {
-	present = []candidate{{Founder: h.selfAsFounder()}}
+func (b *bootstrapper) probeAll(ctx context.Context, addrs []string) (present []candidate, silent []string, err error) {
+	present = []candidate{{Founder: b.roster.selfAsFounder()}}
 	for _, addr := range addrs {
-		if addr == h.o.Self.Peer {
+		if addr == b.o.Self.Peer {
 			continue
 		}
-		p, err := h.probe(ctx, addr)
+		p, err := b.prober.probe(ctx, addr)
 		switch {
 		case err != nil:
 			silent = append(silent, addr)
 		case p.Cluster != "":
-			return nil, nil, h.adoptOrJoin(ctx, &p)
+			return nil, nil, b.adoptOrJoin(ctx, &p)
 		// A known node, possibly this one, at another address.
 		case slices.ContainsFunc(present, func(a candidate) bool { return a.Replica == p.Replica }):
 		case slices.ContainsFunc(present, func(a candidate) bool { return a.Node == p.Node }):
@@ -90,16 +88,9 @@ func (h *Host) probeAll(ctx context.Context, addrs []string) (present []candidat
 
 // adoptOrJoin assigns the data directory to the cluster that another node has already bootstrapped, with or without
 // this node as a founder.
-func (h *Host) adoptOrJoin(ctx context.Context, p *probeInfo) error {
-	if slices.Contains(founderIDs(p.Founders), h.id.Replica) {
-		return h.adopt(p.Cluster, p.Founders)
+func (b *bootstrapper) adoptOrJoin(ctx context.Context, p *probeInfo) error {
+	if slices.Contains(founderIDs(p.Founders), b.roster.self) {
+		return b.adopt(p.Cluster, p.Founders)
 	}
-	return h.join(ctx, h.o.Forming.Join)
-}
-
-// choose records this node's choice of founders, which probes report.
-func (h *Host) choose(with []uint64) {
-	h.mu.Lock()
-	h.chosen = with
-	h.mu.Unlock()
+	return b.join(ctx, b.o.Forming.Join)
 }

@@ -8,49 +8,46 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/replica"
 )
-
-// silenceTimeout is how long a node may go without a health report before it counts as down. Nodes report once a
-// second.
-const silenceTimeout = 3 * time.Second
 
 // Owner returns the node that runs an entity. It uses rendezvous hashing over the handler processes that serve the kind
 // on live nodes, so when a process or node joins or leaves, only the entities that it gains or loses move. If there are
 // no handlers, the owner is this node, since one may still attach. Nodes may disagree briefly; correctness relies on
 // the conditions of each commit, not on ownership.
-func (h *Host) Owner(kind, key string) (local bool, node uint64) {
+func (t *healthTracker) Owner(kind, key string) (local bool, node uint64) {
 	best, maxWeight := uint64(0), uint64(0)
-	for _, s := range (*h.serving.Load())[kind].at {
+	for _, s := range (*t.serving.Load())[kind].at {
 		for n := range s.processes {
 			if weight := rendezvousWeight(s.node, n, kind, key); best == 0 || weight > maxWeight {
 				best, maxWeight = s.node, weight
 			}
 		}
 	}
-	return best == 0 || best == h.id.Replica, best
+	return best == 0 || best == t.roster.self, best
 }
 
 // Service returns the service that serves a kind, and the node on which it has done so the longest. The service is
 // empty if none is known.
-func (h *Host) Service(kind string) (service string, node uint64) {
-	k := (*h.serving.Load())[kind]
+func (t *healthTracker) Service(kind string) (service string, node uint64) {
+	k := (*t.serving.Load())[kind]
 	return k.service, k.holder
 }
 
 // AllowsNewLife reports whether a kind's handlers allow deleted entities to be recreated.
-func (h *Host) AllowsNewLife(kind string) bool { return (*h.serving.Load())[kind].allowsRecreate }
+func (t *healthTracker) AllowsNewLife(kind string) bool {
+	return (*t.serving.Load())[kind].allowsRecreate
+}
 
 // Writes returns the type and version of the states that a kind's handlers write, using the newest version if they
 // differ. The type is empty if no handler is known.
-func (h *Host) Writes(kind string) (state string, version uint32) {
-	k := (*h.serving.Load())[kind]
+func (t *healthTracker) Writes(kind string) (state string, version uint32) {
+	k := (*t.serving.Load())[kind]
 	return k.state, k.version
 }
 
 // Reads returns the state versions that every handler of a kind can load, across all builds, or nil if the kind is not
 // served.
-func (h *Host) Reads(kind string) *event.States { return (*h.serving.Load())[kind].reads }
+func (t *healthTracker) Reads(kind string) *event.States { return (*t.serving.Load())[kind].reads }
 
 // kindInfo describes the handlers of an entity kind. Only the service that has served the kind the longest counts. Two
 // services can start at the same time on nodes that have not yet exchanged health reports.
@@ -80,45 +77,8 @@ func rendezvousWeight(id uint64, process int, kind, key string) uint64 {
 	return d.Sum64()
 }
 
-// digestReports recomputes the shard leaders and the handlers of each kind from the nodes' health reports. Every append
-// and command reads the results.
-func (h *Host) digestReports() {
-	h.reportsMu.Lock()
-	defer h.reportsMu.Unlock()
-	nodes := h.Nodes()
-	leaders, serving := remoteLeaders(nodes), h.handlersByKind(nodes)
-	h.leaders.Store(&leaders)
-	h.serving.Store(&serving)
-	for _, n := range nodes {
-		at := n.HeardAt
-		if n.Self {
-			at = h.o.Clock.Now()
-		}
-		for _, s := range n.Health.Shards {
-			if s.Role == replica.Leader.String() && len(s.Replicas) > 0 && s.Term >= h.leaderReports[s.Shard].Term {
-				h.leaderReports[s.Shard] = leaderReport{s, at}
-			}
-		}
-	}
-	m, err := h.openedMeta()
-	if err != nil {
-		return
-	}
-	for _, s := range m.Shards() {
-		if p, known := h.placements[s.Number]; !known || !slices.Equal(p.replicas, s.Replicas) {
-			h.placements[s.Number] = placementRecord{s.Replicas, h.o.Clock.Now()}
-		}
-	}
-}
-
-// placementRecord is a shard's desired replica set and the time at which this node first saw it.
-type placementRecord struct {
-	replicas []uint64
-	at       time.Time
-}
-
 // handlersByKind returns the nodes that have handlers for each kind.
-func (h *Host) handlersByKind(nodes []Node) map[string]kindInfo {
+func handlersByKind(nodes []Node) map[string]kindInfo {
 	serving := map[string]kindInfo{}
 	for _, n := range nodes {
 		for _, s := range n.Health.Serving {

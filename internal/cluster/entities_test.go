@@ -38,12 +38,12 @@ func TestCommonReadableStates(t *testing.T) {
 		{[]Node{node(1, older), node(2, newer)}, []uint32{3}},
 		{[]Node{node(1, newer), node(2, apart)}, nil},
 	} {
-		serving := (&Host{}).handlersByKind(c.nodes)
+		serving := handlersByKind(c.nodes)
 		if got := serving["order"].reads; got == nil || got.Type != "order" || !slices.Equal(got.Versions, c.want) {
 			t.Errorf("readable states = %+v, want %v", got, c.want)
 		}
 	}
-	if got := (&Host{}).handlersByKind(nil)["order"].reads; got != nil {
+	if got := handlersByKind(nil)["order"].reads; got != nil {
 		t.Errorf("readable states without handlers = %+v, want nil", got)
 	}
 }

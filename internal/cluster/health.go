@@ -2,11 +2,9 @@ package cluster
 
 import (
 	"encoding/json"
-	"fmt"
 	"runtime"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
@@ -76,6 +74,11 @@ type ShardHealth struct {
 	Replicas []ReplicaHealth `json:"replicas,omitempty"`
 }
 
+// markStopped marks a replica that is out of service until its node restarts, and clears its stale Raft state.
+func (s *ShardHealth) markStopped(reason string) {
+	s.Role, s.Leader, s.Replicas, s.Stopped = replica.Follower.String(), "", nil, reason
+}
+
 // ReplicaHealth is the state of a replica, as reported by its group's leader.
 type ReplicaHealth struct {
 	Node    string `json:"node"`
@@ -87,129 +90,17 @@ type ReplicaHealth struct {
 	Behind bool `json:"behind,omitempty"`
 }
 
-// Node is a cluster member with its latest health report.
-type Node struct {
-	Member meta.Member
-	Health Health
-	// Self is set for this node. For other nodes, HeardAt is when the latest report arrived, or zero if none has.
-	Self    bool
-	HeardAt time.Time
-	// Silent is set if the node is unreachable or has not reported recently.
-	Silent bool
-	Link   Link
-}
-
-// Troubles returns a node's problems. It ignores the last report of a silent node, which is stale.
-func (n *Node) Troubles() []string {
-	switch {
-	case !n.Silent:
-		return n.Health.Reasons
-	case n.Link.Reason != "":
-		return []string{fmt.Sprintf("unreachable at %s: %s", n.Link.Addr, n.Link.Reason)}
-	case n.Link.Connected:
-		return []string{fmt.Sprintf("accepts connections at %s but sends no heartbeats: it cannot reach this node, or rejects it; check its log and /ready", n.Link.Addr)}
-	}
-	return nil
-}
-
-// Link describes the connection to another node.
-type Link struct {
-	Connected bool
-	// Addr is the address being dialed. Reason explains why it is unreachable and suggests a remedy.
-	Addr, Reason string
-	// RoundTrip is the shortest recent round-trip time. ClockOffset is how far the peer's clock is ahead of this
-	// node's.
-	RoundTrip, ClockOffset time.Duration
-}
-
-// health returns the parts of this node's health report that the host knows.
-func (h *Host) health() Health {
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, Pace: h.diskLatency()}
-	if _, err := h.openedMeta(); err != nil {
-		return out
-	}
-	for _, g := range h.groups() {
-		s := ShardHealth{
-			Shard: g.number, Role: g.status.Role.String(), Term: g.status.Term, Leader: h.name(g.status.Leader), Last: g.status.Last, Applied: g.status.Applied,
-			Changing: len(g.conf.VotersOutgoing) > 0,
-		}
-		if local := h.Local(g.number); local != nil && g.number != metaGroup {
-			s.Offset = local.Status().LastOffset
-		}
-		for _, m := range g.Members {
-			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.name(m.ID), Learner: m.Learner, Active: h.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.recentIndex(g.number)})
-		}
-		if ok, reason := h.meta.Ready(); !ok && g.number == metaGroup {
-			s.markStopped(reason)
-		}
-		out.Shards = append(out.Shards, s)
-	}
-	for number, local := range h.locals() {
-		if st := local.Status(); st.Stopped != nil {
-			s := ShardHealth{Shard: number, Term: st.Term, Last: st.Last, Applied: st.Applied, Offset: st.LastOffset}
-			s.markStopped(st.Stopped.Error())
-			out.Shards = append(out.Shards, s)
-		}
-	}
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	for number, closed := range h.stopped {
-		s := ShardHealth{Shard: number}
-		s.markStopped(closed.reason.Error())
-		out.Shards = append(out.Shards, s)
-	}
-	return out
-}
-
-// markStopped marks a replica that is out of service until its node restarts, and clears its stale Raft state.
-func (s *ShardHealth) markStopped(reason string) {
-	s.Role, s.Leader, s.Replicas, s.Stopped = replica.Follower.String(), "", nil, reason
-}
-
-// replicaKey identifies one replica of one group.
-type replicaKey struct {
-	group   uint32
-	replica uint64
-}
-
-// activeGrace is how long a replica still counts as active after it was last seen. Raft clears the active flag at the
-// end of every election timeout and sets it again on the next response, so a check in between would see all replicas as
-// lost.
-const activeGrace = 6 * reconcileInterval
-
-func (h *Host) recordActive(g *group) {
-	now := h.o.Clock.Now()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, m := range g.Members {
-		if m.Active {
-			h.active[replicaKey{g.number, m.ID}] = now
-		}
-	}
-}
-
-func (h *Host) isActive(number uint32, m replica.Member) bool {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return m.Active || h.o.Clock.Now().Sub(h.active[replicaKey{number, m.ID}]) < activeGrace
-}
-
 // Health returns this node's encoded health report. The caller supplies the fields that the host does not know in base,
 // such as readiness, disk space and start time.
 func (h *Host) Health(base Health) []byte {
-	own := h.health()
+	own := h.collectHealth()
 	own.Ready, own.Reasons, own.Disk, own.Started, own.Serving, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Serving, base.Load
-	own.Stopping = h.stopping.Load()
+	own.Stopping = h.life.stopping.Load()
 	// On a single node, these are already among the readiness reasons.
-	if _, err := h.openedMeta(); err == nil && !h.Alone() {
-		own.Reasons = append(own.Reasons, h.groupProblems()...)
+	if _, err := h.roster.openedMeta(); err == nil && !h.roster.Alone() {
+		own.Reasons = append(own.Reasons, h.replicaSet.groupProblems()...)
 	}
-	h.mu.Lock()
-	h.ownHealth = own
-	h.mu.Unlock()
-	h.digestReports()
+	h.healthTracker.recordOwn(own)
 	b, err := json.Marshal(own)
 	if err != nil {
 		return nil
@@ -217,54 +108,41 @@ func (h *Host) Health(base Health) []byte {
 	return b
 }
 
-// Heard records a health report received from a peer.
-func (h *Host) Heard(replica uint64, body []byte, at time.Time) {
-	var got Health
-	if json.Unmarshal(body, &got) != nil {
-		return
+// collectHealth returns the parts of this node's health report that the host knows.
+func (h *Host) collectHealth() Health {
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, Pace: h.replicaSet.diskLatency()}
+	if _, err := h.roster.openedMeta(); err != nil {
+		return out
 	}
-	h.mu.Lock()
-	h.peerReports[replica] = peerReport{got, at, h.peerReports[replica].link}
-	h.mu.Unlock()
-	h.digestReports()
-}
-
-// Linked records the state of the connection to a peer.
-func (h *Host) Linked(replica uint64, link Link) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	was := h.peerReports[replica]
-	was.link = link
-	h.peerReports[replica] = was
-}
-
-type peerReport struct {
-	health Health
-	at     time.Time
-	link   Link
-}
-
-// Nodes returns the cluster's members with their latest health reports.
-func (h *Host) Nodes() []Node {
-	m, err := h.openedMeta()
-	if err != nil {
-		return nil
+	for _, g := range h.groupTracker.local() {
+		s := ShardHealth{
+			Shard: g.number, Role: g.status.Role.String(), Term: g.status.Term, Leader: h.roster.name(g.status.Leader), Last: g.status.Last, Applied: g.status.Applied,
+			Changing: len(g.conf.VotersOutgoing) > 0,
+		}
+		if local := h.replicaSet.Local(g.number); local != nil && g.number != metaGroup {
+			s.Offset = local.Status().LastOffset
+		}
+		for _, m := range g.Members {
+			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.roster.name(m.ID), Learner: m.Learner, Active: h.groupTracker.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.groupTracker.recentIndex(g.number)})
+		}
+		if ok, reason := h.roster.meta.Ready(); !ok && g.number == metaGroup {
+			s.markStopped(reason)
+		}
+		out.Shards = append(out.Shards, s)
 	}
-	members, now := m.Members(), h.o.Clock.Now()
-	nodes := make([]Node, len(members))
-	h.mu.RLock()
-	for i, o := range members {
-		nodes[i] = Node{Member: o, Self: o.Replica == h.id.Replica}
-		if nodes[i].Self {
-			nodes[i].Health = h.ownHealth
-		} else if got, ok := h.peerReports[o.Replica]; ok {
-			nodes[i].Health, nodes[i].HeardAt, nodes[i].Link = got.health, got.at, got.link
+	for number, local := range h.replicaSet.locals() {
+		if st := local.Status(); st.Stopped != nil {
+			s := ShardHealth{Shard: number, Term: st.Term, Last: st.Last, Applied: st.Applied, Offset: st.LastOffset}
+			s.markStopped(st.Stopped.Error())
+			out.Shards = append(out.Shards, s)
 		}
 	}
-	h.mu.RUnlock()
-	for i := range nodes {
-		n := &nodes[i]
-		n.Silent = !n.Self && (now.Sub(n.HeardAt) > silenceTimeout || !h.o.Transport.Connected(n.Member.Replica))
+	for number, closed := range h.replicaSet.openFailures() {
+		s := ShardHealth{Shard: number}
+		s.markStopped(closed.reason.Error())
+		out.Shards = append(out.Shards, s)
 	}
-	return nodes
+	return out
 }

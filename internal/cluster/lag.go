@@ -7,43 +7,6 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// Listener receives notifications from a host. Any field may be nil, and no callback may block. Group 0 is the meta
-// group.
-type Listener struct {
-	// Elected reports by how many terms a local group has advanced; each term is one election. It is called once with 0
-	// when a group is first seen.
-	Elected func(group uint32, terms uint64)
-	// Repaired reports that a corrupt segment was replaced with another replica's copy. Damaged reports corruption that
-	// the scrubber found and could not repair.
-	Repaired, Damaged func(shard uint32)
-	// Poisoned reports a failed write or sync of the meta group's log. Shards have their own listeners.
-	Poisoned func(error)
-}
-
-func (l *Listener) elected(group uint32, terms uint64) {
-	if l != nil && l.Elected != nil {
-		l.Elected(group, terms)
-	}
-}
-
-func (l *Listener) repaired(shard uint32) {
-	if l != nil && l.Repaired != nil {
-		l.Repaired(shard)
-	}
-}
-
-func (l *Listener) damaged(shard uint32) {
-	if l != nil && l.Damaged != nil {
-		l.Damaged(shard)
-	}
-}
-
-func (l *Listener) poisoned(err error) {
-	if l != nil && l.Poisoned != nil {
-		l.Poisoned(err)
-	}
-}
-
 const (
 	// A leader samples its last log index every sampleInterval and keeps up to maxSamples samples, to compute how long
 	// ago a replica was fully caught up.
@@ -64,41 +27,41 @@ type groupStats struct {
 }
 
 // sampleGroup records a group's term and, if this node leads it, its last log index.
-func (h *Host) sampleGroup(g *group) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	t := h.stats[g.number]
+func (gt *groupTracker) sampleGroup(g *group) {
+	gt.mu.Lock()
+	defer gt.mu.Unlock()
+	t := gt.stats[g.number]
 	if t == nil {
 		t = &groupStats{term: g.status.Term}
-		h.stats[g.number] = t
-		h.o.Listener.elected(g.number, 0)
+		gt.stats[g.number] = t
+		gt.o.Listener.elected(g.number, 0)
 	}
 	if g.status.Term > t.term {
-		h.o.Listener.elected(g.number, g.status.Term-t.term)
+		gt.o.Listener.elected(g.number, g.status.Term-t.term)
 		t.term = g.status.Term
 	}
 	if !g.leads() {
 		t.samples = nil
 		return
 	}
-	now := h.o.Clock.Now()
+	now := gt.o.Clock.Now()
 	if n := len(t.samples); n == 0 || now.Sub(t.samples[n-1].at) >= sampleInterval {
 		t.samples = append(t.samples[max(0, n+1-maxSamples):], logSample{now, g.status.Last})
 	}
 }
 
-func (h *Host) catchUpIndex(number uint32, commit uint64) uint64 {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return h.stats[number].catchUpIndex(h.o.Clock.Now(), commit)
+func (gt *groupTracker) catchUpIndex(number uint32, commit uint64) uint64 {
+	gt.mu.RLock()
+	defer gt.mu.RUnlock()
+	return gt.stats[number].catchUpIndex(gt.o.Clock.Now(), commit)
 }
 
 // recentIndex returns the last index, committed or not, that the local leader had a second or two ago. It returns 0 if
 // this node was not the leader then.
-func (h *Host) recentIndex(number uint32) uint64 {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return h.stats[number].recentIndex(h.o.Clock.Now())
+func (gt *groupTracker) recentIndex(number uint32) uint64 {
+	gt.mu.RLock()
+	defer gt.mu.RUnlock()
+	return gt.stats[number].recentIndex(gt.o.Clock.Now())
 }
 
 func (t *groupStats) recentIndex(now time.Time) uint64 {
@@ -134,32 +97,32 @@ type Lag struct {
 }
 
 // Lags returns the lag of the other replicas of every locally led group.
-func (h *Host) Lags() (all []Lag) {
-	if _, err := h.openedMeta(); err != nil {
+func (gt *groupTracker) Lags() (all []Lag) {
+	if _, err := gt.roster.openedMeta(); err != nil {
 		return nil
 	}
-	for _, g := range h.groups() {
+	for _, g := range gt.local() {
 		for _, m := range g.Members {
-			if m.ID != h.id.Replica && h.Name(m.ID) != "" { // skip removed nodes
-				all = append(all, h.lag(&g, m))
+			if m.ID != gt.roster.self && gt.roster.Name(m.ID) != "" { // skip removed nodes
+				all = append(all, gt.lag(&g, m))
 			}
 		}
 	}
 	return all
 }
 
-func (h *Host) lag(g *group, m replica.Member) Lag {
-	l := Lag{Group: g.number, Node: h.Name(m.ID)}
+func (gt *groupTracker) lag(g *group, m replica.Member) Lag {
+	l := Lag{Group: g.number, Node: gt.roster.Name(m.ID)}
 	if m.Match >= g.status.Last {
 		return l
 	}
 	l.Entries = g.status.Last - m.Match
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if t := h.stats[g.number]; t != nil {
+	gt.mu.RLock()
+	defer gt.mu.RUnlock()
+	if t := gt.stats[g.number]; t != nil {
 		i, _ := slices.BinarySearchFunc(t.samples, m.Match+1, func(k logSample, want uint64) int { return int(int64(k.last - want)) })
 		if i < len(t.samples) {
-			l.Time = h.o.Clock.Now().Sub(t.samples[i].at)
+			l.Time = gt.o.Clock.Now().Sub(t.samples[i].at)
 		}
 	}
 	return l

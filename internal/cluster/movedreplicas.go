@@ -20,43 +20,43 @@ const moveGracePeriod = 30 * time.Second
 // not enough that a replica has applied its own removal: the others may not know yet that the removal is committed, and
 // may still need its vote. The directory retains the replica's Raft hard state in case the replica returns; see
 // deleteMovedLogs.
-func (h *Host) closeShards() {
-	for number := range h.locals() {
-		sh, known := h.meta.Shard(number)
-		if !known || h.isClaimed(number) || slices.Contains(sh.Replicas, h.id.Replica) || !h.droppedByLeader(number) {
+func (rm *replicaManager) closeShards() {
+	for number := range rm.replicas.locals() {
+		sh, known := rm.roster.meta.Shard(number)
+		if !known || rm.replicas.isClaimed(number) || slices.Contains(sh.Replicas, rm.roster.self) || !rm.droppedByLeader(number) {
 			continue
 		}
-		h.o.Logger.Info("shard replica moved to another node", "shard", number)
-		if err := h.closeReplica(number); err != nil {
-			h.o.Logger.Error("failed to close shard", "shard", number, "error", err)
+		rm.o.Logger.Info("shard replica moved to another node", "shard", number)
+		if err := rm.replicas.closeReplica(number); err != nil {
+			rm.o.Logger.Error("failed to close shard", "shard", number, "error", err)
 		}
 	}
 }
 
 // stillInGroup reports whether a closed replica that is no longer placed on this node still counts as a member of its
 // group.
-func (h *Host) stillInGroup(number uint32) bool {
-	if h.dropped[number] || !slices.Contains(h.identity().Groups, number) {
+func (rm *replicaManager) stillInGroup(number uint32) bool {
+	if rm.dropped[number] || !slices.Contains(rm.roster.Identity().Groups, number) {
 		return false
 	}
-	o := h.o.Shard(number)
+	o := rm.o.Shard(number)
 	conf, err := replica.ReadConf(o.FS, o.Dir)
 	if err != nil {
 		return false
 	}
-	counts, dismissed := conf.Counts(h.id.Replica), h.droppedByLeader(number)
-	if _, led := h.reportedReplicas(number); !led && !counts { // The remaining replicas may not know of the removal yet.
-		return h.o.Clock.Now().Sub(h.openedAt) > 2*silenceTimeout
+	counts, dismissed := conf.Counts(rm.roster.self), rm.droppedByLeader(number)
+	if _, led := rm.health.reportedReplicas(number); !led && !counts { // The remaining replicas may not know of the removal yet.
+		return rm.o.Clock.Now().Sub(rm.life.openedAt) > 2*silenceTimeout
 	}
-	h.dropped[number] = dismissed && !counts
+	rm.dropped[number] = dismissed && !counts
 	return !dismissed
 }
 
 // droppedByLeader reports whether the group's leader no longer lists the local replica. The replica itself may have
 // missed its removal, and receives no further messages.
-func (h *Host) droppedByLeader(number uint32) bool {
-	rs, known := h.reportedReplicas(number)
-	return known && !slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == h.o.Self.Node })
+func (rm *replicaManager) droppedByLeader(number uint32) bool {
+	rs, known := rm.health.reportedReplicas(number)
+	return known && !slices.ContainsFunc(rs, func(r ReplicaHealth) bool { return r.Node == rm.o.Self.Node })
 }
 
 // movedShard tracks a shard whose local replica has moved elsewhere and whose desired replicas are all in place.
@@ -66,33 +66,33 @@ type movedShard struct {
 }
 
 // deleteMovedLogs deletes the logs of replicas that have moved elsewhere, to reclaim disk space.
-func (h *Host) deleteMovedLogs() {
-	for _, number := range h.identity().Groups {
-		f, waits := h.movedShards[number]
-		oldest, newest, complete := h.remoteProgress(number)
+func (rm *replicaManager) deleteMovedLogs() {
+	for _, number := range rm.roster.Identity().Groups {
+		f, waits := rm.movedShards[number]
+		oldest, newest, complete := rm.remoteProgress(number)
 		switch {
 		case !complete:
-			delete(h.movedShards, number)
+			delete(rm.movedShards, number)
 		case !waits:
-			h.movedShards[number] = movedShard{h.o.Clock.Now(), newest}
-		case !f.since.IsZero() && oldest >= f.upTo && h.o.Clock.Now().Sub(f.since) > moveGracePeriod && h.claim(number):
-			h.movedShards[number] = movedShard{} // delete only once, unless the replica returns
-			h.running.Go(func() { h.deleteLog(number) })
+			rm.movedShards[number] = movedShard{rm.o.Clock.Now(), newest}
+		case !f.since.IsZero() && oldest >= f.upTo && rm.o.Clock.Now().Sub(f.since) > moveGracePeriod && rm.replicas.claim(number):
+			rm.movedShards[number] = movedShard{} // delete only once, unless the replica returns
+			rm.life.running.Go(func() { rm.deleteLog(number) })
 		}
 	}
 }
 
 // remoteProgress returns the lowest and highest last index among a shard's replicas. The result is complete if these
 // are exactly the desired replicas, all are active, and none is local.
-func (h *Host) remoteProgress(number uint32) (oldest, newest uint64, complete bool) {
-	s, known := h.meta.Shard(number)
-	rs, led := h.reportedReplicas(number)
-	if !known || !led || h.Local(number) != nil || len(rs) != len(s.Replicas) {
+func (rm *replicaManager) remoteProgress(number uint32) (oldest, newest uint64, complete bool) {
+	s, known := rm.roster.meta.Shard(number)
+	rs, led := rm.health.reportedReplicas(number)
+	if !known || !led || rm.replicas.Local(number) != nil || len(rs) != len(s.Replicas) {
 		return 0, 0, false
 	}
 	oldest = math.MaxUint64
 	for _, r := range rs {
-		if r.Node == h.o.Self.Node || !r.Active || !slices.ContainsFunc(s.Replicas, func(id uint64) bool { return h.name(id) == r.Node }) {
+		if r.Node == rm.o.Self.Node || !r.Active || !slices.ContainsFunc(s.Replicas, func(id uint64) bool { return rm.roster.name(id) == r.Node }) {
 			return 0, 0, false
 		}
 		oldest, newest = min(oldest, r.Match), max(newest, r.Match)
@@ -100,12 +100,12 @@ func (h *Host) remoteProgress(number uint32) (oldest, newest uint64, complete bo
 	return oldest, newest, true
 }
 
-func (h *Host) deleteLog(number uint32) {
-	defer h.unclaim(number)
-	gone, err := shard.Leave(h.shardOptions(number))
+func (rm *replicaManager) deleteLog(number uint32) {
+	defer rm.replicas.unclaim(number)
+	gone, err := shard.Leave(rm.shardOptions(number))
 	if err != nil {
-		h.o.Logger.Warn("failed to delete the directory of a moved shard; retrying at the next start", "shard", number, "error", err)
+		rm.o.Logger.Warn("failed to delete the directory of a moved shard; retrying at the next start", "shard", number, "error", err)
 	} else if gone {
-		h.o.Logger.Info("deleted the directory of a moved shard", "shard", number)
+		rm.o.Logger.Info("deleted the directory of a moved shard", "shard", number)
 	}
 }

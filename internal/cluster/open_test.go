@@ -64,18 +64,18 @@ func TestRepairRunsInBackground(t *testing.T) {
 	if err := h.meta.PutShard(t.Context(), meta.Shard{Number: 1, Initial: []uint64{1, 2}, Replicas: []uint64{1, 2}, Factor: 2}, 0); err != nil {
 		t.Fatal(err)
 	}
-	h.openShards()
+	h.manager.openShards()
 	if !h.isClaimed(1) || h.Stopped(1) != nil {
 		t.Fatalf("openShards waited for the repair: %v", h.Stopped(1))
 	}
 	<-net.asked
-	if _, err := h.handleSurvivorInfo(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
+	if _, err := h.rescuer.handleSurvivorInfo(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("survivor query during the repair returned %v, want unavailable", err)
 	}
 	close(net.response)
-	h.running.Wait()
+	h.life.running.Wait()
 	if errs.CodeOf(h.Stopped(1)) != errs.Corrupt || h.isClaimed(1) {
 		t.Errorf("after the failed repair, the stop reason is %v, want corrupt", h.Stopped(1))
 	}
-	h.stop()
+	h.life.stop()
 }

@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/meta"
 )
@@ -70,27 +69,6 @@ func replicaCounts(shards []meta.Shard) map[uint64]int {
 		}
 	}
 	return load
-}
-
-// founderWaitTimeout is how long the first shard waits for founders to register, which is how their zones become known.
-const founderWaitTimeout = 3 * time.Second
-
-// founderMembers returns the nodes that can hold the first shard, and whether all of them have registered.
-func (h *Host) founderMembers() (members []meta.Member, registered bool) {
-	ids := founderIDs(h.identity().Founders)
-	if len(ids) == 0 || h.o.Recovered != nil { // The directory predates clustering, or is the only survivor.
-		return []meta.Member{h.o.Self}, true
-	}
-	registered = true
-	for _, id := range ids {
-		m, known := h.meta.Member(id)
-		if _, gone := h.meta.Gone(id); gone {
-			continue
-		}
-		m.Replica, registered = id, registered && known
-		members = append(members, m)
-	}
-	return members, registered
 }
 
 // initialPlacement places a new shard on reachable nodes, and uses unreachable ones only if there are too few. If a

@@ -12,6 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
+// nodeRemover removes nodes from the cluster, after checking that every group keeps its quorum. Removals run on the
+// meta group's leader, one at a time.
+type nodeRemover struct {
+	o        *Options
+	roster   *roster
+	health   *healthTracker
+	rpc      *peerRPC
+	replicas *replicaSet
+	groups   *groupTracker
+
+	removing chan struct{} // semaphore that serializes removals
+}
+
 type removeRequest struct {
 	Node string `json:"node"`
 	// AcceptLoss allows a shard that has no quorum without the node to lose events that exist only on lost nodes.
@@ -21,38 +34,38 @@ type removeRequest struct {
 // Remove permanently removes a node, running or not, or cancels the addition of a node that has not joined yet. It
 // fails if a group would lose its quorum. With acceptLoss, that check applies only to the meta group, and shards
 // continue from their surviving replicas.
-func (h *Host) Remove(ctx context.Context, node string, acceptLoss bool) error {
-	return h.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})
+func (nr *nodeRemover) Remove(ctx context.Context, node string, acceptLoss bool) error {
+	return nr.rpc.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})
 }
 
-func (h *Host) handleRemove(ctx context.Context, body []byte) (any, error) {
+func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, error) {
 	n, err := decode[removeRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.openedMeta()
+	m, err := nr.roster.openedMeta()
 	if err != nil {
 		return nil, err
 	}
 	select { // Serialize removals. Otherwise each of two concurrent checks would count on the other node.
-	case h.removing <- struct{}{}:
-		defer func() { <-h.removing }()
+	case nr.removing <- struct{}{}:
+		defer func() { <-nr.removing }()
 	case <-ctx.Done():
 		return nil, errs.New(errs.Busy, "another node removal is in progress; retry later")
 	}
-	member, ok := h.member(n.Node)
+	member, ok := nr.roster.member(n.Node)
 	if _, expected := m.IsExpected(n.Node); expected && !ok {
 		return struct{}{}, m.RemoveMember(ctx, n.Node, 0, nil)
 	}
-	founder, absent := h.absent(n.Node)
+	founder, absent := nr.roster.absentFounder(n.Node)
 	if absent && !ok {
 		member = meta.Member{Node: n.Node, Replica: founder.Replica}
 	} else if !ok {
 		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", n.Node).With("node", n.Node)
 	}
-	check := h.checkRemoval
+	check := nr.checkRemoval
 	if n.AcceptLoss {
-		check = h.checkLossyRemoval
+		check = nr.checkLossyRemoval
 	}
 	places := map[uint32][]uint64{}
 	for _, s := range m.Shards() {
@@ -66,46 +79,28 @@ func (h *Host) handleRemove(ctx context.Context, body []byte) (any, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.LeaderTimeout)
 	defer cancel()
 	if !ok {
-		return struct{}{}, h.removeAbsentFounder(ctx, founder, places, checked...)
+		return struct{}{}, nr.roster.removeAbsentFounder(ctx, founder, places, checked...)
 	}
 	return struct{}{}, m.RemoveMember(ctx, n.Node, member.Replica, places, checked...)
-}
-
-func (h *Host) absent(node string) (Founder, bool) {
-	absent := h.Absent()
-	i := slices.IndexFunc(absent, func(f Founder) bool { return f.Node == node })
-	if i < 0 {
-		return Founder{}, false
-	}
-	return absent[i], true
-}
-
-// removeAbsentFounder removes a founder that never registered. Only members can be removed, so it registers the founder
-// first.
-func (h *Host) removeAbsentFounder(ctx context.Context, f Founder, places map[uint32][]uint64, checked ...uint32) error {
-	if err := h.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: h.meta.Feature()}); err != nil {
-		return err
-	}
-	return h.meta.RemoveMember(ctx, f.Node, f.Replica, places, checked...)
 }
 
 // checkRemoval rejects a removal that would leave a group without a quorum. A removed node stops participating at once,
 // so the others must form a quorum of the configuration that still includes it. It returns the groups that passed the
 // check.
-func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
-	if len(h.meta.Members()) == 1 {
+func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
+	if len(nr.roster.meta.Members()) == 1 {
 		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
 	}
-	began, groups := h.o.Clock.Now(), h.groupsWith(member)
-	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return h.checkGroup(ctx, number, member) })
-	if err == nil && h.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
+	began, groups := nr.o.Clock.Now(), nr.groupsWith(member)
+	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return nr.checkGroup(ctx, number, member) })
+	if err == nil && nr.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
 		err = errs.New(errs.Busy, "checking the Raft groups of node %s took too long, and their membership may have changed; retry", member.Node).With("node", member.Node)
 	}
 	if err == nil {
 		return groups, nil
 	}
 	_ = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
-		_, _ = h.requestRemovalLock(ctx, number, 0) // release the removal locks early
+		_, _ = nr.requestRemovalLock(ctx, number, 0) // release the removal locks early
 		return nil
 	})
 	return nil, err
@@ -113,22 +108,22 @@ func (h *Host) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, 
 
 // checkLossyRemoval is like checkRemoval, but for a permanently lost node: a shard that has no quorum without the node
 // continues from its surviving replicas. It fails while the node is reachable, because data loss is then avoidable.
-func (h *Host) checkLossyRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
-	if h.isReachable(member.Replica) {
+func (nr *nodeRemover) checkLossyRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
+	if nr.roster.isReachable(member.Replica) {
 		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss, or stop the node first if its disk was lost", member.Node).With("node", member.Node)
 	}
-	if err := h.checkGroup(ctx, metaGroup, member); err != nil {
+	if err := nr.checkGroup(ctx, metaGroup, member); err != nil {
 		return nil, err
 	}
-	groups := h.groupsWith(member)
+	groups := nr.groupsWith(member)
 	// The first entry is the meta group.
 	return groups, forEachGroup(ctx, groups[1:], func(ctx context.Context, number uint32) error {
-		err := h.checkGroup(ctx, number, member)
+		err := nr.checkGroup(ctx, number, member)
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Conflict {
 			return err
 		}
-		h.o.Logger.Warn("removing a node that the shard needs for quorum; continuing from the surviving replicas, which may lose events", "shard", number, "node", member.Node)
-		return h.meta.RescueShard(ctx, number, true, 0)
+		nr.o.Logger.Warn("removing a node that the shard needs for quorum; continuing from the surviving replicas, which may lose events", "shard", number, "node", member.Node)
+		return nr.roster.meta.RescueShard(ctx, number, true, 0)
 	})
 }
 
@@ -151,8 +146,8 @@ func forEachGroup(ctx context.Context, groups []uint32, fn func(context.Context,
 	return err
 }
 
-func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member) error {
-	ms, err := h.lockForRemoval(ctx, number, member.Replica)
+func (nr *nodeRemover) checkGroup(ctx context.Context, number uint32, member meta.Member) error {
+	ms, err := nr.lockForRemoval(ctx, number, member.Replica)
 	switch {
 	case errs.CodeOf(err) == errs.NoLeader:
 		return errs.New(errs.Conflict, "%s has no leader, which is required to remove its replica on node %s. %s", groupName(number), member.Node, quorumLossHint(number)).
@@ -164,7 +159,7 @@ func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member
 	case isOnlyReplica(ms, member.Replica):
 		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
-	case !h.quorumWithout(ctx, number, ms, member.Replica):
+	case !nr.quorumWithout(ctx, number, ms, member.Replica):
 		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	}
@@ -174,19 +169,9 @@ func (h *Host) checkGroup(ctx context.Context, number uint32, member meta.Member
 // groupsWith returns the groups that include a node's replica, or are about to. A group from which the replica has
 // moved may still count it, and may currently have no leader; the last leader's report is used then. Recently placed
 // shards are always included, because their reports may be out of date.
-func (h *Host) groupsWith(member meta.Member) []uint32 {
-	h.digestReports()
-	h.reportsMu.Lock()
-	defer h.reportsMu.Unlock()
-	numbers := []uint32{metaGroup}
-	for _, s := range h.meta.Shards() {
-		recent := h.o.Clock.Now().Sub(h.placements[s.Number].at) < 2*silenceTimeout
-		if slices.Contains(s.Replicas, member.Replica) || recent ||
-			slices.ContainsFunc(h.leaderReports[s.Number].Replicas, func(r ReplicaHealth) bool { return r.Node == member.Node }) {
-			numbers = append(numbers, s.Number)
-		}
-	}
-	for _, g := range h.groups() {
+func (nr *nodeRemover) groupsWith(member meta.Member) []uint32 {
+	numbers := append([]uint32{metaGroup}, nr.health.shardsWith(member)...)
+	for _, g := range nr.groups.local() {
 		if g.conf.Counts(member.Replica) && !slices.Contains(numbers, g.number) {
 			numbers = append(numbers, g.number)
 		}
@@ -194,19 +179,38 @@ func (h *Host) groupsWith(member meta.Member) []uint32 {
 	return numbers
 }
 
-// leaderReport is a leader's report on its group, with the time at which it arrived.
-type leaderReport struct {
-	ShardHealth
-	at time.Time
+// lockForRemoval takes a group's removal lock. It retries briefly until the group has a leader and a stable membership.
+func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
+	for timeout := time.After(silenceTimeout); ; {
+		ms, err = nr.requestRemovalLock(ctx, number, id)
+		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Busy {
+			return ms, err
+		}
+		select {
+		case <-timeout:
+			return nil, err
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(reconcileInterval / 2):
+		}
+	}
 }
 
-// reportedReplicas returns a group's replicas as reported by its newest leader, and whether that report is recent.
-func (h *Host) reportedReplicas(number uint32) (rs []ReplicaHealth, known bool) {
-	h.digestReports()
-	h.reportsMu.Lock()
-	defer h.reportsMu.Unlock()
-	w := h.leaderReports[number]
-	return w.Replicas, len(w.Replicas) > 0 && h.o.Clock.Now().Sub(w.at) <= silenceTimeout
+func (nr *nodeRemover) requestRemovalLock(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
+	leader := nr.roster.self // removals run only on the meta group's leader
+	if number != metaGroup {
+		leader = nr.replicas.Leader(number)
+	}
+	if leader == 0 {
+		return nil, errs.New(errs.NoLeader, "%s has no known leader", groupName(number))
+	}
+	s, _ := nr.roster.meta.Shard(number)
+	err = nr.rpc.callWithTimeout(ctx, callTimeout, leader, methodRemovalLock, removalLockRequest{number, id, s.Replicas}, &ms)
+	// The request changes no stored state, so it is safe to retry.
+	if code := errs.CodeOf(err); leader != nr.roster.self && (code == errs.Unavailable || code == errs.UnknownOutcome) {
+		err = errs.New(errs.NoLeader, "the leader of %s is unreachable: %w", groupName(number), err)
+	}
+	return ms, err
 }
 
 // isOnlyReplica reports whether id is the group's only replica.
@@ -214,30 +218,26 @@ func isOnlyReplica(ms []replica.Member, id uint64) bool { return len(ms) == 1 &&
 
 // quorumWithout reports whether a group has a quorum if the given voter stops participating but remains in the
 // configuration. Voters on nodes that were removed earlier do not participate either.
-func (h *Host) quorumWithout(ctx context.Context, group uint32, ms []replica.Member, id uint64) bool {
+func (nr *nodeRemover) quorumWithout(ctx context.Context, group uint32, ms []replica.Member, id uint64) bool {
 	voters, active := 0, 0
 	for _, m := range ms {
 		if m.Learner {
 			continue
 		}
-		if voters++; m.ID != id && h.probeReplica(ctx, m.ID, group) {
+		if voters++; m.ID != id && nr.probeReplica(ctx, m.ID, group) {
 			active++
 		}
 	}
 	return active > voters/2
 }
 
-func (h *Host) isReachable(id uint64) bool {
-	return id == h.id.Replica || id != 0 && h.o.Transport.Connected(id)
-}
-
-// inContact reports whether a node is reachable and sends health reports. A node that has removed this one stops
-// sending them, although the connection stays up.
-func (h *Host) inContact(id uint64) bool {
-	h.mu.RLock()
-	at := h.peerReports[id].at
-	h.mu.RUnlock()
-	return h.isReachable(id) && (id == h.id.Replica || h.o.Clock.Now().Sub(at) <= silenceTimeout)
+// probeReplica asks a node whether its replica of a group is running and has lost no entries. The node's last health
+// report may be too old for this.
+func (nr *nodeRemover) probeReplica(ctx context.Context, id uint64, group uint32) bool {
+	if _, member := nr.roster.meta.Member(id); !member || !nr.roster.isReachable(id) {
+		return false
+	}
+	return nr.rpc.callWithTimeout(ctx, callTimeout/2, id, methodProbeReplica, shardRequest{group}, nil) == nil
 }
 
 // quorumLossHint returns the remedy for a group that has permanently lost its quorum.
@@ -246,11 +246,4 @@ func quorumLossHint(number uint32) string {
 		return "If a majority of nodes is permanently lost, see gesta recover"
 	}
 	return "If a majority of its nodes is permanently lost, remove them with --accept-data-loss"
-}
-
-func groupName(number uint32) string {
-	if number == metaGroup {
-		return "the meta group"
-	}
-	return fmt.Sprintf("shard %d", number)
 }

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -19,20 +18,66 @@ const (
 	digestsTimeout = 10 * time.Second
 )
 
-// scrubPeers connects a shard's scrubber to the other replicas.
-type scrubPeers struct{ h *Host }
+const (
+	// catchUpRateBusy limits this node's segment fetches, in bytes per second across all shards, while clients are
+	// appending anywhere in the cluster. It leaves most of the CPU and of a typical disk to appends and heartbeats. On
+	// a slower disk, at most two chunks are queued ahead of them; see vfs.Push.
+	catchUpRateBusy = 128 << 20
+	// catchUpRateIdle is the limit while the cluster is idle. It leaves heartbeats enough CPU and bandwidth on a fast
+	// network.
+	catchUpRateIdle = 1 << 30
+	// idleAppendRate is the number of appends per second up to which the cluster counts as idle. It covers the server's
+	// own writes and an occasional client.
+	idleAppendRate = 50
+)
+
+// catchUpRate returns the rate limit for segment fetches, based on the load that the nodes last reported.
+func catchUpRate(nodes []Node) int64 {
+	appends := 0.0
+	for _, n := range nodes {
+		appends += n.Health.Load.Appends
+	}
+	if appends > idleAppendRate {
+		return catchUpRateBusy
+	}
+	return catchUpRateIdle
+}
+
+// repairer copies segments from other replicas, to replace corrupt ones or to let a lagging replica catch up. It owns
+// the rate limits that all local shards share, and does not change after New.
+type repairer struct {
+	o      *Options
+	life   *lifecycle
+	roster *roster
+	rpc    *peerRPC
+
+	catchUpLimiter shard.Pace // limits segment fetches; see catchUpRate
+	scrubLimiter   shard.Pace // limits the scrubbers' reads
+}
+
+// peerSource fetches segments from another replica.
+type peerSource struct {
+	t     Transport
+	to    uint64
+	group uint32
+}
+
+// Fetch streams a file, starting at the given byte offset.
+func (s peerSource) Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error {
+	return s.t.Fetch(ctx, s.to, s.group, file, from, take)
+}
 
 // Source returns a source that fetches from the given replica.
-func (r scrubPeers) Source(number uint32, replica uint64) shard.Source {
-	return peerSource{r.h.o.Transport, replica, number}
+func (r *repairer) Source(number uint32, replica uint64) shard.Source {
+	return peerSource{r.o.Transport, replica, number}
 }
 
 // Digests returns the sealed segments of every replica that responds.
-func (r scrubPeers) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
+func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
-	for _, id := range r.h.OthersOf(number) {
+	for _, id := range r.roster.OthersOf(number) {
 		var pieces []shard.Piece
-		if err := r.h.callWithTimeout(ctx, digestsTimeout, id, methodDigests, shardRequest{number}, &pieces); err != nil {
+		if err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodDigests, shardRequest{number}, &pieces); err != nil {
 			last = err
 			continue
 		}
@@ -46,11 +91,11 @@ func (r scrubPeers) Digests(ctx context.Context, number uint32) (map[uint64][]sh
 
 // Offers returns a manifest of all sealed segments from every replica that responds. Nodes of earlier releases do not
 // support this RPC.
-func (r scrubPeers) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
+func (r *repairer) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
-	for _, id := range r.h.OthersOf(number) {
+	for _, id := range r.roster.OthersOf(number) {
 		var b []byte
-		err := r.h.callWithTimeout(ctx, digestsTimeout, id, methodOffer, shardRequest{number}, &b)
+		err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodOffer, shardRequest{number}, &b)
 		if err == nil {
 			all[id], err = shard.DecodeManifest(b)
 		}
@@ -65,73 +110,46 @@ func (r scrubPeers) Offers(ctx context.Context, number uint32) (map[uint64]shard
 	return all, nil
 }
 
-type shardRequest struct {
-	Shard uint32 `json:"shard"`
-}
-
-func (h *Host) handleDigests(_ context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err != nil {
-		return nil, err
-	}
-	s := h.Local(q.Shard)
-	if s == nil {
-		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", h.o.Self.Node, q.Shard)
-	}
-	pieces := []shard.Piece{}
-	for _, seg := range s.Segments() {
-		if seg.Sealed {
-			pieces = append(pieces, shard.Piece{First: seg.First, Last: seg.Last, Bytes: seg.Bytes, Generation: seg.Generation, Digest: seg.Digest})
+// fetchSegments downloads the segments in a manifest into a shard's directory, preferring the manifest's sender.
+func (r *repairer) fetchSegments(o *shard.Options, number uint32, m shard.Manifest) error {
+	sources := []shard.Source{peerSource{r.o.Transport, m.Sender, number}}
+	for _, id := range r.roster.OthersOf(number) {
+		if id != m.Sender {
+			sources = append(sources, peerSource{r.o.Transport, id, number})
 		}
 	}
-	return pieces, nil
+	return shard.Fetch(r.life.ctx, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: r.catchUpLimiter})
 }
 
-func (h *Host) handleOffer(_ context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err != nil {
-		return nil, err
-	}
-	s := h.Local(q.Shard)
-	if s == nil {
-		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", h.o.Self.Node, q.Shard)
-	}
-	m, err := s.Offer()
-	if err != nil {
-		return nil, err
-	}
-	return m.Encode(), nil
-}
-
-func (h *Host) scrubOptions(o *shard.Options) shard.ScrubOptions {
+func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 	s := shard.ScrubOptions{
-		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: h.scrubLimiter, CatchUp: h.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,
+		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: r.scrubLimiter, CatchUp: r.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,
 		Repaired: func(first uint64) {
 			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
-			h.o.Listener.repaired(o.Number)
+			r.o.Listener.repaired(o.Number)
 		},
 		Damaged: func(err error) {
 			o.Logger.Error("cannot repair a corrupt segment", "error", err)
-			h.o.Listener.damaged(o.Number)
+			r.o.Listener.damaged(o.Number)
 		},
 	}
-	if len(h.OthersOf(o.Number)) > 0 {
-		s.Peers = scrubPeers{h}
+	if len(r.roster.OthersOf(o.Number)) > 0 {
+		s.Peers = r
 	}
 	return s
 }
 
 // isRepairable reports whether other replicas might be able to repair a replica that failed to open with this error.
-func (h *Host) isRepairable(number uint32, cause error) bool {
-	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(h.OthersOf(number)) > 0
+func (r *repairer) isRepairable(number uint32, cause error) bool {
+	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(r.roster.OthersOf(number)) > 0
 }
 
 // repair restores a corrupt shard from other replicas and tries to open it again.
-func (h *Host) repair(o shard.Options, cause error) (*shard.Shard, error) {
-	if !h.isRepairable(o.Number, cause) {
+func (r *repairer) repair(o shard.Options, cause error) (*shard.Shard, error) {
+	if !r.isRepairable(o.Number, cause) {
 		return nil, cause
 	}
-	n, err := shard.Repair(h.context, o.Config, h.scrubOptions(&o), cause)
+	n, err := shard.Repair(r.life.ctx, o.Config, r.scrubOptions(&o), cause)
 	if err != nil {
 		return nil, fmt.Errorf("%w; repair from other replicas failed: %w", cause, err)
 	}
@@ -141,77 +159,7 @@ func (h *Host) repair(o shard.Options, cause error) (*shard.Shard, error) {
 	o.Logger.Warn("restored missing or corrupt segments from other replicas", "segments", n)
 	s, err := shard.Open(o)
 	if err != nil {
-		return h.repair(o, err) // each open detects one corrupt segment
+		return r.repair(o, err) // each open detects one corrupt segment
 	}
 	return s, nil
-}
-
-// hostedShard is an open replica with the function that stops its scrubber.
-type hostedShard struct {
-	*shard.Shard
-	stop context.CancelFunc
-}
-
-func (h *Host) shardOptions(number uint32) shard.Options {
-	sh, _ := h.meta.Shard(number)
-	o := h.o.Shard(number)
-	o.Voters, o.Hold = h.initialVoters(number, sh.Initial), func() error { return h.recordGroup(number) }
-	o.Send, o.Salvage = h.sender(number), true // a sole replica never salvages
-	h.updateLineage(sh)
-	o.Lineage = h.lineage(number)
-	o.Used, o.Use = h.meta.Used, h.useTopics
-	o.Node = h.name
-	o.Turns = h.turns
-	o.Offered = func(m shard.Manifest) { h.onSnapshotOffer(number, m) }
-	return o
-}
-
-// startReplica opens a replica, repairing it if necessary and allowed, and starts its scrubber.
-func (h *Host) startReplica(number uint32, allowRepair bool) error {
-	o := h.shardOptions(number)
-	// The shard may hit corruption before the scrubber exists. The scrubber's first pass finds it again.
-	var scrubber atomic.Pointer[shard.Scrubber]
-	if l := o.Listener; l != nil {
-		listener := *l
-		listener.Damaged = func(err error) {
-			if l.Damaged != nil {
-				l.Damaged(err)
-			}
-			if s := scrubber.Load(); s != nil {
-				s.Suspect(err)
-			}
-		}
-		o.Listener = &listener
-	}
-	s, err := shard.Open(o)
-	if err != nil && allowRepair {
-		s, err = h.repair(o, err)
-	}
-	if err != nil {
-		return err
-	}
-	if sh, _ := h.meta.Shard(number); sh.Lost && sh.Survivor == h.id.Replica {
-		s.Refuse("rescue", errRescueInProgress(sh))
-	}
-	ctx, stop := context.WithCancel(h.context)
-	scrubs := shard.NewScrubber(h.scrubOptions(&o), s)
-	scrubber.Store(scrubs)
-	h.running.Go(func() { scrubs.Run(ctx) })
-	h.mu.Lock()
-	h.shards[number] = &hostedShard{s, stop}
-	h.mu.Unlock()
-	return nil
-}
-
-// closeReplica closes a replica. Appends and reads go to other nodes while it is closed.
-func (h *Host) closeReplica(number uint32) error {
-	h.mu.Lock()
-	s := h.shards[number]
-	delete(h.shards, number)
-	h.mu.Unlock()
-	if s == nil {
-		return nil
-	}
-	s.stop()
-	return s.Close()
 }

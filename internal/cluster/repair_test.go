@@ -13,12 +13,12 @@ import (
 // The scrub rate limit applies to the whole node, however many shards it has.
 func TestShardsShareTheScrubbersBudget(t *testing.T) {
 	h := New(Options{Transport: Alone{}})
-	defer h.stop()
+	defer h.life.stop()
 	h.meta = openMeta(t, 1)
 	pace := func(number uint32, bytes int, timeout time.Duration) error {
 		soon, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
-		s := h.scrubOptions(&shard.Options{Config: shard.Config{Number: number}})
+		s := h.repairer.scrubOptions(&shard.Options{Config: shard.Config{Number: number}})
 		return s.Pace(soon, bytes)
 	}
 	if err := pace(1, scrubRate/8, testkit.Timeout); err != nil {

@@ -2,7 +2,10 @@ package cluster
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -15,6 +18,19 @@ import (
 // then finds the best surviving replica, which continues alone under a new history. Every member must first respond or
 // be removed, so that no better replica is overlooked. Messages from removed nodes are rejected, so the old group can
 // never run alongside the new one.
+
+// rescuer restores shards that have permanently lost their quorum. On the meta group's leader it chooses the surviving
+// replica, and on that replica's node it restarts the shard.
+type rescuer struct {
+	o        *Options
+	life     *lifecycle
+	roster   *roster
+	rpc      *peerRPC
+	replicas *replicaSet
+	manager  *replicaManager
+
+	loggedAt time.Time // when a blocked rescue was last logged; used only by the reconciler's goroutine
+}
 
 // rescueTimeout limits how long a surviving replica may take to continue alone, which needs an election and a metadata
 // change.
@@ -37,24 +53,24 @@ func (r *survivorInfo) isNewerThan(o *survivorInfo) bool {
 	return r.Held && (!o.Held || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
 }
 
-func (h *Host) handleSurvivorInfo(ctx context.Context, body []byte) (any, error) {
+func (re *rescuer) handleSurvivorInfo(ctx context.Context, body []byte) (any, error) {
 	q, err := decode[shardRequest](body)
 	if err != nil {
 		return nil, err
 	}
-	s := h.Local(q.Shard)
-	if s == nil && h.isClaimed(q.Shard) {
-		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, h.o.Self.Node)
+	s := re.replicas.Local(q.Shard)
+	if s == nil && re.replicas.isClaimed(q.Shard) {
+		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, re.o.Self.Node)
 	}
 	if s == nil {
-		return survivorInfo{}, h.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
+		return survivorInfo{}, re.replicas.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
 	}
 	term, last, err := s.Newest()
 	leader := s.Leader()
-	_, gone := h.meta.Gone(leader)
+	_, gone := re.roster.meta.Gone(leader)
 	conf := s.Status().Conf
 	// A leader does not notice at once that it has lost its quorum.
-	orphaned := h.quorumRemoved(conf.Voters) || h.quorumRemoved(conf.VotersOutgoing)
+	orphaned := re.roster.quorumRemoved(conf.Voters) || re.roster.quorumRemoved(conf.VotersOutgoing)
 	led := leader != 0 && !gone && !orphaned && hasConfirmedLeader(ctx, s)
 	return survivorInfo{Held: true, Led: led, Orphaned: orphaned, Term: term, Last: last}, err
 }
@@ -67,53 +83,42 @@ func hasConfirmedLeader(ctx context.Context, s *shard.Shard) bool {
 	return s.Barrier(ctx) == nil
 }
 
-// quorumRemoved reports whether the voters that have not been removed from the cluster are too few for a majority.
-func (h *Host) quorumRemoved(voters []uint64) bool {
-	left := 0
-	for _, id := range voters {
-		if _, gone := h.meta.Gone(id); !gone {
-			left++
-		}
-	}
-	return len(voters) > 0 && left <= len(voters)/2
-}
-
 // rescue chooses the surviving replica for every shard whose data loss was accepted.
-func (h *Host) rescue(ctx context.Context) error {
-	for _, s := range h.meta.Shards() {
-		if _, gone := h.meta.Gone(s.Survivor); !s.Lost || s.Survivor != 0 && !gone {
+func (re *rescuer) rescue(ctx context.Context) error {
+	for _, s := range re.roster.meta.Shards() {
+		if _, gone := re.roster.meta.Gone(s.Survivor); !s.Lost || s.Survivor != 0 && !gone {
 			continue
 		}
-		if err := h.rescueShard(ctx, s.Number); err != nil {
+		if err := re.rescueShard(ctx, s.Number); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *Host) rescueShard(ctx context.Context, number uint32) error {
-	node, best, err := h.bestSurvivor(ctx, number)
+func (re *rescuer) rescueShard(ctx context.Context, number uint32) error {
+	node, best, err := re.bestSurvivor(ctx, number)
 	switch {
 	case err != nil:
-		if now := h.o.Clock.Now(); now.Sub(h.rescueLoggedAt) > waitLogInterval {
-			h.rescueLoggedAt = now
-			h.o.Logger.Warn("cannot recover shard until every node reports its replica; start the unreachable node, or remove it too", "shard", number, "error", err)
+		if now := re.o.Clock.Now(); now.Sub(re.loggedAt) > waitLogInterval {
+			re.loggedAt = now
+			re.o.Logger.Warn("cannot recover shard until every node reports its replica; start the unreachable node, or remove it too", "shard", number, "error", err)
 		}
 		return nil
 	case best.Led:
-		return h.meta.RescueShard(ctx, number, false, 0)
+		return re.roster.meta.RescueShard(ctx, number, false, 0)
 	case best.Orphaned:
-		return h.meta.RescueShard(ctx, number, true, node)
+		return re.roster.meta.RescueShard(ctx, number, true, node)
 	}
 	return nil // Either an election is still possible, or no replica survived and an empty one is being created.
 }
 
 // bestSurvivor asks every member about its replica of a shard. It returns the most up-to-date replica, or one that has
 // a leader.
-func (h *Host) bestSurvivor(ctx context.Context, number uint32) (node uint64, best survivorInfo, err error) {
-	for _, m := range h.meta.Members() {
+func (re *rescuer) bestSurvivor(ctx context.Context, number uint32) (node uint64, best survivorInfo, err error) {
+	for _, m := range re.roster.meta.Members() {
 		var r survivorInfo
-		if err := h.callWithTimeout(ctx, callTimeout/2, m.Replica, methodSurvivorInfo, shardRequest{number}, &r); err != nil {
+		if err := re.rpc.callWithTimeout(ctx, callTimeout/2, m.Replica, methodSurvivorInfo, shardRequest{number}, &r); err != nil {
 			return 0, best, fmt.Errorf("node %s: %w", m.Node, err)
 		}
 		if r.Led {
@@ -128,39 +133,74 @@ func (h *Host) bestSurvivor(ctx context.Context, number uint32) (node uint64, be
 
 // recoverAsSurvivor recovers the shards for which this node was chosen as the survivor. The steps are repeated after a
 // crash.
-func (h *Host) recoverAsSurvivor() error {
-	for _, s := range h.meta.Shards() {
-		if !s.Lost || s.Survivor != h.id.Replica || h.isClaimed(s.Number) {
+func (re *rescuer) recoverAsSurvivor() error {
+	for _, s := range re.roster.meta.Shards() {
+		if !s.Lost || s.Survivor != re.roster.self || re.replicas.isClaimed(s.Number) {
 			continue
 		}
-		if err := h.recoverShardAlone(s); err != nil {
+		if err := re.recoverShardAlone(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *Host) recoverShardAlone(s meta.Shard) error {
-	if err := h.closeReplica(s.Number); err != nil {
-		h.o.Logger.Warn("failed to close shard", "shard", s.Number, "error", err)
+func (re *rescuer) recoverShardAlone(s meta.Shard) error {
+	if err := re.replicas.closeReplica(s.Number); err != nil {
+		re.o.Logger.Warn("failed to close shard", "shard", s.Number, "error", err)
 	}
-	o := h.o.Shard(s.Number)
+	o := re.o.Shard(s.Number)
 	if err := shard.Recover(o.Config, o.FS, o.Dir); err != nil {
 		return err
 	}
-	if err := h.openShard(s); err != nil {
+	if err := re.manager.openShard(s); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(h.context, rescueTimeout)
+	ctx, cancel := context.WithTimeout(re.life.ctx, rescueTimeout)
 	defer cancel()
-	if err := h.fork(ctx, s); err != nil {
+	if err := re.fork(ctx, s); err != nil {
 		return err
 	}
-	h.Local(s.Number).Refuse("rescue", nil)
+	re.replicas.Local(s.Number).Refuse("rescue", nil)
 	return nil
 }
 
 // errRescueInProgress returns the error with which a surviving replica rejects appends until it has a new history.
 func errRescueInProgress(s meta.Shard) *errs.Error {
 	return errs.New(errs.NoLeader, "shard %d is recovering from its surviving replica; nothing was written, retry", s.Number)
+}
+
+// fork starts a new history for a shard after its last event.
+func (re *rescuer) fork(ctx context.Context, s meta.Shard) error {
+	local := re.replicas.Local(s.Number)
+	if err := re.replicas.Stopped(s.Number); local == nil && err != nil {
+		return err
+	}
+	if local == nil {
+		re.o.Logger.Error("no local replica of shard; recreating it empty. Its events are lost unless another node's data directory is recovered instead", "shard", s.Number)
+		return re.roster.meta.RescueShard(ctx, s.Number, true, 0)
+	}
+	if err := local.Barrier(ctx); err != nil {
+		return err
+	}
+	st := local.Status()
+	next := s
+	next.Replicas, next.Leader, next.History = []uint64{re.roster.self}, 0, newHistory()
+	next.Forks = append(slices.Clone(s.Forks), meta.Fork{History: st.History, Offset: st.LastOffset})
+	if err := re.roster.meta.PutShard(ctx, next, 0); err != nil {
+		return err
+	}
+	re.replicas.updateLineage(next)
+	re.o.Logger.Warn("shard started a new history; older positions beyond this offset are rejected", "shard", s.Number, "offset", st.LastOffset)
+	return nil
+}
+
+// newHistory returns a random ID for a new history, which is comparable to a PostgreSQL timeline. It never returns 0,
+// which means that the ID is unset.
+func newHistory() uint64 {
+	var b [8]byte
+	for binary.LittleEndian.Uint64(b[:]) == 0 {
+		_, _ = rand.Read(b[:]) // never fails; it crashes the program instead
+	}
+	return binary.LittleEndian.Uint64(b[:])
 }

@@ -13,27 +13,27 @@ const maxClockSkew = time.Second
 
 // LowDisk reports that this node's disk is nearly full or, if the error is nil, that it has space again. The node
 // transfers its leadership. Shards that no other node can lead reject appends with the error.
-func (h *Host) LowDisk(reason *errs.Error) {
-	h.lowDisk.Store(reason)
-	h.wake()
+func (lm *leaderManager) LowDisk(reason *errs.Error) {
+	lm.lowDisk.Store(reason)
+	lm.life.wake()
 }
 
 // stepDownReason returns the reason why this node should not lead any group, or "" if there is none.
-func (h *Host) stepDownReason() string {
-	self, _ := h.meta.Member(h.id.Replica)
-	nodes := h.Nodes()
+func (lm *leaderManager) stepDownReason() string {
+	self, _ := lm.roster.meta.Member(lm.roster.self)
+	nodes := lm.health.Nodes()
 	switch {
 	case self.Draining:
 		return "the node is draining"
-	case self.Stopping || h.stopping.Load():
+	case self.Stopping || lm.life.stopping.Load():
 		return "the node is stopping"
-	case h.meta.Stopped() != nil: // a topic's first event needs the meta group
+	case lm.roster.meta.Stopped() != nil: // a topic's first event needs the meta group
 		return "the meta group has stopped on this node"
-	case h.lowDisk.Load() != nil:
+	case lm.lowDisk.Load() != nil:
 		return "the disk is nearly full"
 	case slices.ContainsFunc(nodes, func(n Node) bool { return n.Self && isClockSkewed(&n, nodes) }):
 		return "the clock differs from most nodes by more than one second"
-	case isSlowDisk(h.diskLatency()):
+	case isSlowDisk(lm.replicas.diskLatency()):
 		return reasonSlowDisk
 	}
 	return ""
@@ -49,16 +49,6 @@ const reasonSlowDisk = "the disk is slower than another node's"
 const minDiskSpeedup = 4
 
 func isSlowDisk(pace time.Duration) bool { return pace > slowDiskLatency }
-
-// diskLatency returns the write latency of this node's slowest shard.
-func (h *Host) diskLatency() (slowest time.Duration) {
-	for _, s := range h.locals() {
-		if st := s.Status(); st.Stopped == nil {
-			slowest = max(slowest, st.Pace)
-		}
-	}
-	return slowest
-}
 
 // isClockSkewed reports whether a majority of members disagree with a node's clock. That majority must agree among
 // itself: if all clocks differ, none is known to be right, and leadership would move forever.
@@ -92,12 +82,12 @@ func clocksDiffer(a, b *Node) bool {
 }
 
 // refuseAppends makes a local shard reject appends while the disk is nearly full and no other node can lead it.
-func (h *Host) refuseAppends(g *group, successor uint64) {
-	s := h.Local(g.number)
+func (lm *leaderManager) refuseAppends(g *group, successor uint64) {
+	s := lm.replicas.Local(g.number)
 	if s == nil || g.number == metaGroup {
 		return
 	}
-	reason := h.lowDisk.Load()
+	reason := lm.lowDisk.Load()
 	if reason != nil && g.leads() && successor != 0 {
 		return // leadership is about to move to the successor
 	}
@@ -116,8 +106,8 @@ func (n *Node) isMetaStopped() bool {
 
 // unfitLeaders returns the replicas that should not receive leadership now. If must is set, this node has to step down
 // regardless of disk speed, so the speed of the other disks is ignored.
-func (h *Host) unfitLeaders(must bool) map[uint64]bool {
-	ids, nodes, own := map[uint64]bool{}, h.Nodes(), h.diskLatency()
+func (lm *leaderManager) unfitLeaders(must bool) map[uint64]bool {
+	ids, nodes, own := map[uint64]bool{}, lm.health.Nodes(), lm.replicas.diskLatency()
 	for _, n := range nodes {
 		slower := isSlowDisk(n.Health.Pace) || isSlowDisk(own) && n.Health.Pace > own/minDiskSpeedup
 		ids[n.Member.Replica] = !n.Member.Leads() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !must || isClockSkewed(&n, nodes))

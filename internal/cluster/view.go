@@ -25,27 +25,27 @@ type GroupView struct {
 }
 
 // Groups returns this node's view of every group, with the meta group first.
-func (h *Host) Groups() []GroupView {
-	m, err := h.openedMeta()
+func (t *healthTracker) Groups() []GroupView {
+	m, err := t.roster.openedMeta()
 	if err != nil {
 		return nil
 	}
-	nodes := h.Nodes()
+	nodes := t.Nodes()
 	var members []string
 	for _, n := range nodes {
 		members = append(members, n.Member.Node)
 	}
 	views := []GroupView{viewOf(metaGroup, nodes, members, maxMetaVoters)}
 	for _, s := range m.Shards() {
-		views = append(views, h.viewShard(s, nodes))
+		views = append(views, t.viewShard(s, nodes))
 	}
 	return views
 }
 
-func (h *Host) viewShard(s meta.Shard, nodes []Node) GroupView {
+func (t *healthTracker) viewShard(s meta.Shard, nodes []Node) GroupView {
 	wanted := make([]string, len(s.Replicas))
 	for i, id := range s.Replicas {
-		wanted[i] = h.Name(id)
+		wanted[i] = t.roster.Name(id)
 	}
 	return viewOf(s.Number, nodes, wanted, len(wanted))
 }

@@ -11,8 +11,8 @@ import (
 // ReplicateShard changes a shard's replication factor. Like MoveShard, it only writes the desired placement: new
 // replicas catch up before they vote, and old ones are removed once the others have a quorum without them. If there are
 // too few nodes, the remaining replicas are placed as nodes join.
-func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (meta.Shard, error) {
-	m, err := h.openedMeta()
+func (a *admin) ReplicateShard(ctx context.Context, number uint32, factor int) (meta.Shard, error) {
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return meta.Shard{}, err
 	}
@@ -27,7 +27,7 @@ func (h *Host) ReplicateShard(ctx context.Context, number uint32, factor int) (m
 		return s, nil
 	}
 	next := s
-	if err := retryBriefly(ctx, func() (err error) { next, err = h.withFactor(s, factor); return err }); err != nil {
+	if err := retryBriefly(ctx, func() (err error) { next, err = a.withFactor(s, factor); return err }); err != nil {
 		return s, err
 	}
 	return next, m.ReplicateShard(ctx, next, s.Replicas)
@@ -43,9 +43,9 @@ func refreshMeta(ctx context.Context, m *meta.Meta) error {
 
 // withFactor returns the shard with the given number of replicas, or as many as there are nodes for. It fails while the
 // placement cannot change.
-func (h *Host) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
-	nodes := h.Nodes()
-	v := h.viewShard(s, nodes)
+func (a *admin) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
+	nodes := a.health.Nodes()
+	v := a.health.viewShard(s, nodes)
 	check := v.checkChangeable
 	// Allow growth even if an earlier shrink is stuck waiting for a lost node that was meant to stay.
 	if factor > s.Factor {
@@ -58,10 +58,10 @@ func (h *Host) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
 		i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Replica == id })
 		return i < 0 || nodes[i].Silent || slices.Contains(v.Lost, nodes[i].Member.Node)
 	}
-	leader, _ := h.member(v.Leader)
-	members, shards := h.meta.Members(), h.meta.Shards()
+	leader, _ := a.roster.member(v.Leader)
+	members, shards := a.roster.meta.Members(), a.roster.meta.Shards()
 	s.Factor = factor
-	s.Replicas = place(s, members, shards, h.isRemoved, h.isReachable)
+	s.Replicas = place(s, members, shards, a.roster.isRemoved, a.roster.isReachable)
 	if len(s.Replicas) <= factor {
 		return s, nil
 	}
@@ -70,8 +70,8 @@ func (h *Host) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
 		s.Leader, s.Pinned = 0, false
 	}
 	if lost := slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return !silent(id) }); 2*len(lost) >= len(s.Replicas) {
-		return s, errs.New(errs.Conflict, "shard %d would have no reachable quorum (node %s is unreachable); start the unreachable nodes first, or undrain others", s.Number, h.Name(lost[0])).
-			With("node", h.Name(lost[0]))
+		return s, errs.New(errs.Conflict, "shard %d would have no reachable quorum (node %s is unreachable); start the unreachable nodes first, or undrain others", s.Number, a.roster.Name(lost[0])).
+			With("node", a.roster.Name(lost[0]))
 	}
 	return s, nil
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -17,20 +18,30 @@ const (
 	useRetryInterval = time.Second
 )
 
-// useTopics marks topics as used before their first events are written to a locally led shard; see meta.UseTopics. An
+// topicMarker records in the meta group that a topic is about to receive its first event. All local shards share it, so
+// that they all back off after a failure.
+type topicMarker struct {
+	o      *Options
+	life   *lifecycle
+	roster *roster
+
+	failedAt atomic.Int64 // when marking last failed, in Unix nanoseconds, or 0
+}
+
+// use marks topics as used before their first events are written to a locally led shard; see meta.UseTopics. An
 // error means that nothing was written. Its code is no_leader if the meta group does not respond.
-func (h *Host) useTopics(names []string) error {
-	if failed := h.useFailedAt.Load(); failed != 0 && h.o.Clock.Now().UnixNano()-failed < int64(useRetryInterval) {
+func (tm *topicMarker) use(names []string) error {
+	if failed := tm.failedAt.Load(); failed != 0 && tm.o.Clock.Now().UnixNano()-failed < int64(useRetryInterval) {
 		return errNotMarked(errs.New(errs.Unavailable, "the previous request to the meta group failed; the next one is sent within %s", useRetryInterval))
 	}
 	slices.Sort(names)
-	ctx, cancel := context.WithTimeout(h.context, useTimeout)
+	ctx, cancel := context.WithTimeout(tm.life.ctx, useTimeout)
 	defer cancel()
-	err := h.meta.UseTopics(ctx, slices.Compact(names))
+	err := tm.roster.meta.UseTopics(ctx, slices.Compact(names))
 	if err == nil || errs.CodeOf(err) == errs.Unavailable && errs.As(err).Details["topic"] != "" {
 		return err
 	}
-	h.useFailedAt.Store(h.o.Clock.Now().UnixNano())
+	tm.failedAt.Store(tm.o.Clock.Now().UnixNano())
 	return errNotMarked(err)
 }
 

@@ -12,8 +12,8 @@ import (
 // MoveShard moves a shard's replica from one node to another. It only writes the desired placement. As when a node is
 // replaced, the new replica catches up and becomes a voter before the old one is removed, so the number of voters never
 // drops.
-func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) error {
-	m, err := h.openedMeta()
+func (a *admin) MoveShard(ctx context.Context, number uint32, from, to string) error {
+	m, err := a.roster.openedMeta()
 	if err != nil {
 		return err
 	}
@@ -21,11 +21,11 @@ func (h *Host) MoveShard(ctx context.Context, number uint32, from, to string) er
 	if !ok {
 		return errs.New(errs.NotFound, "shard %d not found", number).With("field", "shard")
 	}
-	next, err := h.withReplicaMoved(s, from, to)
+	next, err := a.withReplicaMoved(s, from, to)
 	if err != nil {
 		return err
 	}
-	if err := retryBriefly(ctx, func() error { return h.checkMove(s, from, to) }); err != nil {
+	if err := retryBriefly(ctx, func() error { return a.checkMove(s, from, to) }); err != nil {
 		return err
 	}
 	return m.PlaceShard(ctx, next, s.Replicas)
@@ -51,10 +51,10 @@ func retryBriefly(ctx context.Context, check func() error) error {
 }
 
 // withReplicaMoved returns the shard with its replica on node from replaced by one on node to.
-func (h *Host) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, error) {
+func (a *admin) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, error) {
 	var ends [2]meta.Member
 	for i, name := range []string{from, to} {
-		m, ok := h.member(name)
+		m, ok := a.roster.member(name)
 		if !ok {
 			return s, errs.New(errs.NotFound, "node %s not found in the cluster", name).With("node", name)
 		}
@@ -79,13 +79,13 @@ func (h *Host) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, erro
 
 // checkMove rejects a move that is unsafe in the shard's current state. It uses health reports that can be a few
 // seconds old; Raft still prevents data loss if they are stale.
-func (h *Host) checkMove(s meta.Shard, from, to string) error {
-	nodes := h.Nodes()
+func (a *admin) checkMove(s meta.Shard, from, to string) error {
+	nodes := a.health.Nodes()
 	i := slices.IndexFunc(nodes, func(n Node) bool { return n.Member.Node == to })
 	if i < 0 || nodes[i].Silent {
 		return errs.New(errs.Conflict, "node %s is unreachable; start it first", to).With("node", to)
 	}
-	v := h.viewShard(s, nodes)
+	v := a.health.viewShard(s, nodes)
 	if err := v.checkChangeable(); err != nil {
 		return err
 	}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// leaderManager decides when a locally led group should get another leader, and which one. It transfers leadership to
+// the preferred leader, and away from this node while the node is unfit to lead (see stepDownReason).
+type leaderManager struct {
+	o        *Options
+	life     *lifecycle
+	roster   *roster
+	health   *healthTracker
+	replicas *replicaSet
+
+	leads   map[uint32]leadership      // by group; used only by the reconciler's goroutine
+	lowDisk atomic.Pointer[errs.Error] // set while the disk is nearly full
+}
+
+// minLeadTime is how long a leader waits before it hands leadership back to the preferred leader. The health report
+// that shows why that replica lost leadership may be a second late, and the delay keeps leadership from following a
+// flapping node.
+const minLeadTime = 2 * time.Second
+
+// leadership records when this node became a group's leader.
+type leadership struct {
+	term  uint64
+	since time.Time
+}
+
+// ledFor returns how long this node has led a group in the current term. Only run may call it.
+func (lm *leaderManager) ledFor(g *group) time.Duration {
+	now := lm.o.Clock.Now()
+	if lm.leads[g.number].term != g.status.Term {
+		lm.leads[g.number] = leadership{g.status.Term, now}
+	}
+	return now.Sub(lm.leads[g.number].since)
+}
+
+// transferLeadership hands a locally led group to its preferred leader, or to any eligible voter if this node should
+// step down.
+func (lm *leaderManager) transferLeadership(g *group) {
+	reason, led := lm.stepDownReason(), lm.ledFor(g)
+	preferred := uint64(0)
+	if s, ok := lm.roster.meta.Shard(g.number); ok && g.number != metaGroup && (led > minLeadTime || reason != "") {
+		preferred = s.Leader
+	}
+	next := g.Leader(preferred, lm.unfitLeaders(reason != "" && reason != reasonSlowDisk), reason != "")
+	if next == 0 || !lm.prepareTransfer(g) {
+		return
+	}
+	if next != preferred {
+		lm.o.Logger.Warn("transferring leadership", "group", g.number, "to", lm.roster.name(next), "reason", reason)
+	}
+	_ = g.control.Transfer(next)
+}
+
+// prepareTransfer stops the work that runs on a group's local leader, and reports whether leadership can be transferred
+// now. If not, the next reconciliation retries.
+func (lm *leaderManager) prepareTransfer(g *group) bool {
+	return g.number == metaGroup || lm.o.Yield == nil || lm.o.Yield(g.number)
+}
+
+// successor returns the best voter that is fit to take over, or 0 if this node is not the leader or there is no such
+// voter.
+func (lm *leaderManager) successor(g *group) uint64 {
+	if !g.leads() {
+		return 0
+	}
+	return g.Successor(lm.unfitLeaders(true))
+}

@@ -1,0 +1,38 @@
+package cluster
+
+// Listener receives notifications from a host. Any field may be nil, and no callback may block. Group 0 is the meta
+// group.
+type Listener struct {
+	// Elected reports by how many terms a local group has advanced; each term is one election. It is called once with 0
+	// when a group is first seen.
+	Elected func(group uint32, terms uint64)
+	// Repaired reports that a corrupt segment was replaced with another replica's copy. Damaged reports corruption that
+	// the scrubber found and could not repair.
+	Repaired, Damaged func(shard uint32)
+	// Poisoned reports a failed write or sync of the meta group's log. Shards have their own listeners.
+	Poisoned func(error)
+}
+
+func (l *Listener) elected(group uint32, terms uint64) {
+	if l != nil && l.Elected != nil {
+		l.Elected(group, terms)
+	}
+}
+
+func (l *Listener) repaired(shard uint32) {
+	if l != nil && l.Repaired != nil {
+		l.Repaired(shard)
+	}
+}
+
+func (l *Listener) damaged(shard uint32) {
+	if l != nil && l.Damaged != nil {
+		l.Damaged(shard)
+	}
+}
+
+func (l *Listener) poisoned(err error) {
+	if l != nil && l.Poisoned != nil {
+		l.Poisoned(err)
+	}
+}

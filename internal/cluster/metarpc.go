@@ -1,0 +1,130 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/retry"
+)
+
+// proposeResponse identifies the log entry that holds a proposed change.
+type proposeResponse struct {
+	Index uint64 `json:"index"`
+}
+
+func (c *peerRPC) handlePropose(ctx context.Context, body []byte) (any, error) {
+	m, err := c.roster.openedMeta()
+	if err != nil {
+		return nil, err
+	}
+	index, err := m.Propose(ctx, body)
+	return proposeResponse{index}, err
+}
+
+// proposeAt forwards a meta command to the given leader. If leader is 0, it looks the leader up.
+func (c *peerRPC) proposeAt(ctx context.Context, leader uint64, payload []byte) (uint64, error) {
+	var p proposeResponse
+	var err error
+	if leader == 0 {
+		leader, err = c.metaLeader()
+	}
+	if err == nil {
+		err = c.call(ctx, leader, methodPropose, json.RawMessage(payload), &p)
+	}
+	return p.Index, err
+}
+
+// metaLeader returns the meta group's leader. If the local replica has stopped, it uses the other nodes' health
+// reports.
+func (c *peerRPC) metaLeader() (uint64, error) {
+	leader, reason := c.roster.meta.Status().Leader, c.roster.meta.Stopped()
+	if reason != nil && c.roster.Alone() {
+		return 0, errs.New(errs.Unavailable, "meta group has stopped; nothing was changed, restart the node (%w)", reason)
+	}
+	if reason != nil {
+		leader = c.health.remoteLeader(metaGroup)
+	}
+	if leader == 0 {
+		return 0, errs.New(errs.NoLeader, "cluster has no leader; retry. If this persists, start the stopped nodes, or see gesta recover if they are permanently lost")
+	}
+	return leader, nil
+}
+
+// fetchMetaState fetches the meta group's state from its leader, for use while the local replica is stopped.
+func (c *peerRPC) fetchMetaState(ctx context.Context) ([]byte, error) {
+	leader, err := c.metaLeader()
+	if err != nil {
+		return nil, err
+	}
+	var state json.RawMessage
+	err = c.callWithTimeout(ctx, callTimeout, leader, methodMetaState, struct{}{}, &state)
+	return state, err
+}
+
+func (c *peerRPC) handleMetaState(ctx context.Context, _ []byte) (any, error) {
+	m, err := c.roster.openedMeta()
+	if err != nil {
+		return nil, err
+	}
+	state, err := m.Lend(ctx)
+	return json.RawMessage(state), err
+}
+
+// retryAtLeader sends an RPC to the meta group's leader, which may be this node. It waits for a leader as long as a
+// meta proposal would.
+func (c *peerRPC) retryAtLeader(ctx context.Context, method string, request any) error {
+	for began, outcomeUnknown := time.Now(), false; ; {
+		err := c.callLeader(ctx, method, request)
+		switch errs.CodeOf(err) {
+		case errs.NoLeader:
+			if !outcomeUnknown && time.Since(began) > meta.LeaderTimeout {
+				return err
+			}
+		case errs.UnknownOutcome: // the request is safe to repeat
+			outcomeUnknown = true
+		case errs.NotFound:
+			if outcomeUnknown {
+				return nil // an earlier attempt succeeded
+			}
+			return err
+		case "":
+			return nil
+		default:
+			if outcomeUnknown {
+				return errOutcomeUnknown(err)
+			}
+			return err
+		}
+		if retry.Sleep(ctx, reconcileInterval) != nil {
+			if outcomeUnknown {
+				return errOutcomeUnknown(err)
+			}
+			return err
+		}
+	}
+}
+
+// errOutcomeUnknown returns the error for a change whose last attempt was rejected after an earlier attempt went
+// unanswered.
+func errOutcomeUnknown(err error) error {
+	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
+}
+
+func (c *peerRPC) callLeader(ctx context.Context, method string, request any) error {
+	if _, err := c.roster.openedMeta(); err != nil {
+		return err
+	}
+	leader, err := c.metaLeader()
+	if err != nil {
+		return err
+	}
+	err = c.call(ctx, leader, method, request, nil)
+	// The leader is down or stopping, so another will be elected.
+	if leader != c.roster.self && errs.CodeOf(err) == errs.Unavailable {
+		err = errs.New(errs.NoLeader, "cluster leader is unreachable; retry (%w)", err)
+	}
+	return err
+}
