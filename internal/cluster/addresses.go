@@ -20,7 +20,8 @@ type addressBook struct {
 	selfReported map[uint64]string // by replica ID; addresses that nodes reported for themselves
 }
 
-// recordAddrs records the addresses that a node reported for itself and for other members.
+// recordAddrs records the addresses that the sender of a probe or probe response reported for itself and for other
+// members.
 func (b *addressBook) recordAddrs(p *probeInfo) {
 	for id, addr := range p.Members {
 		b.learnAddr(id, addr)
@@ -93,6 +94,8 @@ func (b *addressBook) addrMismatch(replica uint64) bool {
 	return member && ok && reported != m.Peer
 }
 
+// isUnresolved reports whether another node's address has to be discovered, because it is unknown or differs from the
+// registered one. It returns false for removed nodes.
 func (b *addressBook) isUnresolved(id uint64) bool {
 	_, known := b.Addr(id)
 	_, gone := b.roster.meta.Gone(id)

@@ -19,6 +19,7 @@ type admin struct {
 	groups *groupTracker
 }
 
+// transferRequest asks the meta group's leader to transfer that group's leadership to Node. Shard is always 0.
 type transferRequest struct {
 	Shard uint32 `json:"shard"`
 	Node  string `json:"node"`
@@ -39,7 +40,7 @@ func (a *admin) TransferShard(ctx context.Context, number uint32, node string) e
 	if err != nil {
 		return err
 	}
-	to, ok := a.roster.member(node)
+	to, ok := a.roster.memberNamed(node)
 	if !ok {
 		return errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
@@ -60,6 +61,7 @@ func (a *admin) TransferShard(ctx context.Context, number uint32, node string) e
 	return m.PlaceShard(ctx, s, s.Replicas)
 }
 
+// handleTransfer serves methodTransfer on the meta group's leader: it starts to transfer that group's leadership.
 func (a *admin) handleTransfer(ctx context.Context, body []byte) (any, error) {
 	t, err := decode[transferRequest](body)
 	if err != nil {
@@ -69,7 +71,7 @@ func (a *admin) handleTransfer(ctx context.Context, body []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	to, ok := a.roster.member(t.Node)
+	to, ok := a.roster.memberNamed(t.Node)
 	if !ok {
 		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
 	}
@@ -116,7 +118,7 @@ func (a *admin) checkVoter(number uint32, to meta.Member) error {
 		With("node", to.Node)
 }
 
-// AddShard creates a shard and places it on the nodes with the fewest replicas.
+// AddShard creates a shard with the given replication factor and places it on the nodes with the fewest replicas.
 func (a *admin) AddShard(ctx context.Context, factor int) (meta.Shard, error) {
 	m, err := a.roster.openedMeta()
 	if err != nil {

@@ -54,11 +54,11 @@ func (b *bootstrapper) bootstrapOrJoin(ctx context.Context) error {
 
 // adopt durably assigns the data directory to a cluster.
 func (b *bootstrapper) adopt(cluster string, founders []Founder) error {
-	closed := b.o.Closed && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == b.roster.self })
-	if err := b.o.Keep(cluster, founders, closed); err != nil {
+	enforced := b.o.Closed && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == b.roster.self })
+	if err := b.o.Keep(cluster, founders, enforced); err != nil {
 		return fmt.Errorf("save cluster ID: %w", err)
 	}
-	b.roster.setCluster(cluster, founders, closed)
+	b.roster.setCluster(cluster, founders, enforced)
 	b.mu.Lock()
 	b.wait.reason = ""
 	b.mu.Unlock()

@@ -9,8 +9,9 @@ type installResult struct {
 	OK      bool   `json:"ok"`
 }
 
-// onSnapshotOffer starts catching up from segments when the local replica is too far behind for log replication. An
-// offer that arrives while the shard's directory is claimed is dropped; the leader repeats it.
+// onSnapshotOffer starts catching up when the leader offers a snapshot, which it does if the local replica is too far
+// behind for log replication. An offer that arrives while the shard's directory is claimed (see replicaSet.claim) is
+// dropped; the leader repeats it.
 func (rm *replicaManager) onSnapshotOffer(number uint32, m shard.Manifest) {
 	if !rm.replicas.claim(number) {
 		return
@@ -29,7 +30,7 @@ func (rm *replicaManager) onSnapshotOffer(number uint32, m shard.Manifest) {
 // replica.
 func (rm *replicaManager) catchUp(number uint32, m shard.Manifest) error {
 	o := rm.shardOptions(number)
-	rm.o.Logger.Info("replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", rm.roster.name(m.Sender))
+	rm.o.Logger.Info("replica is far behind; fetching segments", "shard", number, "segments", len(m.Segments), "from", rm.roster.displayName(m.Sender))
 	if err := rm.repairer.fetchSegments(&o, number, m); err != nil {
 		return err
 	}
@@ -47,6 +48,8 @@ func (rm *replicaManager) catchUp(number uint32, m shard.Manifest) error {
 	return err
 }
 
+// reportInstalled sends the result of a catch-up to the leader that offered the snapshot. A failure is only logged,
+// because the leader repeats its offer.
 func (rm *replicaManager) reportInstalled(leader uint64, in installResult) {
 	if err := rm.rpc.callWithTimeout(rm.life.ctx, callTimeout, leader, methodInstalled, in, nil); err != nil {
 		rm.o.Logger.Debug("failed to report installed segments to the leader; it will offer them again", "error", err)

@@ -101,7 +101,7 @@ func (r *roster) placeNewShard(s meta.Shard, members []meta.Member) (meta.Shard,
 	case len(missing) > 0:
 		names := make([]string, len(missing))
 		for i, id := range missing {
-			names[i] = r.name(id)
+			names[i] = r.displayName(id)
 		}
 		return s, errs.New(errs.Unavailable, "a majority of the new shard's replicas would be on unreachable nodes (%s); start them first, or use fewer replicas", strings.Join(names, ", "))
 	}

@@ -37,12 +37,12 @@ func (b *bootstrapper) discoveryRound(ctx context.Context) (reason string, err e
 	if err != nil || b.roster.Identity().Cluster != "" {
 		return "", err
 	}
-	enough := b.o.Forming.Count
-	if len(present) < enough || len(present) == 1 && len(silent) > 0 {
+	required := b.o.Forming.Count
+	if len(present) < required || len(present) == 1 && len(silent) > 0 {
 		b.prober.choose(nil)
-		return fmt.Sprintf("found %d of the %d nodes required to bootstrap the cluster; waiting for %s", len(present), enough, cmp.Or(strings.Join(silent, ", "), "others")), nil
+		return fmt.Sprintf("found %d of the %d nodes required to bootstrap the cluster; waiting for %s", len(present), required, cmp.Or(strings.Join(silent, ", "), "others")), nil
 	}
-	founding := make([]Founder, enough)
+	founding := make([]Founder, required)
 	for i := range founding {
 		founding[i] = present[i].Founder
 	}

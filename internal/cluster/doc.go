@@ -7,8 +7,27 @@
 // group's configuration, and a node opens the replicas assigned to it. An administrative call only writes the desired
 // state, so a crash before the change completes loses nothing.
 //
-// Start with [Host] in host.go and the loop in reconcile.go. placement.go and membership.go hold the pure decision
-// functions.
+// Start with [Host] in host.go, which lists the components, and the loop in reconcile.go. placement.go and
+// membership.go hold the pure decision functions.
+//
+// # Terms
+//
+//   - A group is a Raft group. Group 0 is the meta group, which stores the cluster's metadata and has a replica on
+//     every node. Every other group is the shard with that number.
+//   - A replica ID is the random ID of a node's data directory. The node uses it in every group, so it also identifies
+//     the node. A member is a node that has registered its name and address in the meta group.
+//   - A shard's placement is its desired set of replicas and its preferred leader. A leader is pinned if an operator
+//     chose it. A draining node leads no group and receives no new replicas.
+//   - Every node sends a [Health] report to all others once a second. A node is reachable if the transport is connected
+//     to it, in contact if its reports also arrive, and silent otherwise.
+//   - A replica that is too far behind for log replication catches up by fetching the sealed segments that the leader
+//     offers in a manifest, which serves as the Raft snapshot. The scrubber rereads sealed segments in the background
+//     and repairs corrupt ones from other replicas.
+//   - An entity kind is served by handlers: application processes that attach to a node and decide its commands.
+//   - The feature level is the cluster-wide version that enables features once every member supports them.
+//   - A rescue restarts one shard that has permanently lost its quorum from its best surviving replica. A forced
+//     recovery (gesta recover) turns one data directory into a cluster of its own. Both can lose events, so the shard
+//     forks: it starts a new history, comparable to a PostgreSQL timeline, and rejects positions from the lost part.
 //
 // # Bootstrap
 //

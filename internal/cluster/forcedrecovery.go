@@ -2,9 +2,9 @@ package cluster
 
 import "context"
 
-// completeRecovery completes a forced recovery after the data directory has been opened. Every shard gets a new history, so that
-// positions beyond this directory's data are rejected permanently, and all other nodes are removed, so that none can
-// return with the old state. The node serves nothing until then. The steps are repeated after a crash.
+// completeRecovery completes a forced recovery after the data directory has been opened. Every shard gets a new
+// history, so that positions beyond this directory's data are rejected permanently, and all other nodes are removed, so
+// that none can return with the old state. The node serves nothing until then. The steps are repeated after a crash.
 func (h *Host) completeRecovery(ctx context.Context) error {
 	if len(h.roster.meta.Shards()) == 0 {
 		if err := h.reconciler.createFirstShard(ctx); err != nil {

@@ -22,12 +22,15 @@ type group struct {
 type groupControl interface {
 	ChangeConf(...replica.ConfChange) error
 	Transfer(to uint64) error
-	// Settled returns the members, or an error while a membership change is in progress.
+	// Settled returns the group's replicas, provided that no configuration change is in progress. Otherwise it returns
+	// an error.
 	Settled() ([]replica.Member, error)
 }
 
+// leads reports whether the local replica is the group's leader.
 func (g *group) leads() bool { return g.status.Role == replica.Leader }
 
+// groupName returns "the meta group" or "shard N", for use in messages.
 func groupName(number uint32) string {
 	if number == metaGroup {
 		return "the meta group"
@@ -52,7 +55,7 @@ type groupTracker struct {
 func (gt *groupTracker) local() []group {
 	m := gt.roster.meta.Status()
 	gs := []group{gt.view(metaGroup, m.Status, m.Commit, m.Members, m.Conf, gt.roster.meta)}
-	for number, s := range gt.replicas.locals() {
+	for number, s := range gt.replicas.openReplicas() {
 		st := s.Status()
 		if st.Stopped == nil {
 			gs = append(gs, gt.view(number, st.Status, st.Committed, st.Members, st.Conf, s))
@@ -62,6 +65,7 @@ func (gt *groupTracker) local() []group {
 	return gs
 }
 
+// view builds the view of a group from its local replica's status and commit index.
 func (gt *groupTracker) view(number uint32, st replica.Status, committed uint64, members []replica.Member, conf replica.Conf, c groupControl) group {
 	return group{Group: Group{Self: gt.roster.self, Due: gt.catchUpIndex(number, committed), Members: members}, number: number, status: st, conf: conf, control: c}
 }
@@ -71,7 +75,7 @@ func (gt *groupTracker) OtherVoters() (nodes []string) {
 	for _, g := range gt.local() {
 		for _, id := range g.conf.Voters {
 			if id != gt.roster.self {
-				nodes = append(nodes, gt.roster.name(id))
+				nodes = append(nodes, gt.roster.displayName(id))
 			}
 		}
 	}
@@ -90,6 +94,7 @@ type replicaKey struct {
 // lost.
 const activeGrace = 6 * reconcileInterval
 
+// recordActive records the current time for every replica that has recently responded to the local leader.
 func (gt *groupTracker) recordActive(g *group) {
 	now := gt.o.Clock.Now()
 	gt.mu.Lock()
@@ -101,6 +106,7 @@ func (gt *groupTracker) recordActive(g *group) {
 	}
 }
 
+// isActive reports whether a replica of a locally led group has responded to the leader within activeGrace.
 func (gt *groupTracker) isActive(number uint32, m replica.Member) bool {
 	gt.mu.RLock()
 	defer gt.mu.RUnlock()

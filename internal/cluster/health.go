@@ -55,7 +55,7 @@ type Load struct {
 // Disk describes the volume of a node's data directory, in bytes.
 type Disk struct {
 	Free  uint64 `json:"free_bytes"`
-	Floor uint64 `json:"floor_bytes"`
+	Floor uint64 `json:"floor_bytes"` // the free space below which the disk counts as nearly full
 }
 
 // ShardHealth is the state of one replica, as reported by its own node.
@@ -118,21 +118,21 @@ func (h *Host) collectHealth() Health {
 	}
 	for _, g := range h.groupTracker.local() {
 		s := ShardHealth{
-			Shard: g.number, Role: g.status.Role.String(), Term: g.status.Term, Leader: h.roster.name(g.status.Leader), Last: g.status.Last, Applied: g.status.Applied,
+			Shard: g.number, Role: g.status.Role.String(), Term: g.status.Term, Leader: h.roster.displayName(g.status.Leader), Last: g.status.Last, Applied: g.status.Applied,
 			Changing: len(g.conf.VotersOutgoing) > 0,
 		}
 		if local := h.replicaSet.Local(g.number); local != nil && g.number != metaGroup {
 			s.Offset = local.Status().LastOffset
 		}
 		for _, m := range g.Members {
-			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.roster.name(m.ID), Learner: m.Learner, Active: h.groupTracker.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.groupTracker.recentIndex(g.number)})
+			s.Replicas = append(s.Replicas, ReplicaHealth{Node: h.roster.displayName(m.ID), Learner: m.Learner, Active: h.groupTracker.isActive(g.number, m), Match: m.Match, Behind: m.Match < h.groupTracker.recentIndex(g.number)})
 		}
 		if ok, reason := h.roster.meta.Ready(); !ok && g.number == metaGroup {
 			s.markStopped(reason)
 		}
 		out.Shards = append(out.Shards, s)
 	}
-	for number, local := range h.replicaSet.locals() {
+	for number, local := range h.replicaSet.openReplicas() {
 		if st := local.Status(); st.Stopped != nil {
 			s := ShardHealth{Shard: number, Term: st.Term, Last: st.Last, Applied: st.Applied, Offset: st.LastOffset}
 			s.markStopped(st.Stopped.Error())

@@ -38,6 +38,8 @@ type healthTracker struct {
 	leaderSeenAt atomic.Pointer[time.Time] // the last contact with the meta group's leader
 }
 
+// peerReport is another node's latest health report, the time at which it arrived, and the state of the connection to
+// that node.
 type peerReport struct {
 	health Health
 	at     time.Time
@@ -99,7 +101,7 @@ func (t *healthTracker) recordOwn(own Health) {
 	t.digestReports()
 }
 
-// Heard records a health report received from a peer.
+// Heard records the encoded health report that a peer sent at the given time. It ignores a malformed report.
 func (t *healthTracker) Heard(replica uint64, body []byte, at time.Time) {
 	var got Health
 	if json.Unmarshal(body, &got) != nil {
@@ -165,8 +167,8 @@ func (t *healthTracker) silentPeers() (ids []uint64) {
 	return ids
 }
 
-// digestReports recomputes the shard leaders and the handlers of each kind from the nodes' health reports. Every append
-// and command reads the results.
+// digestReports recomputes everything that is derived from the nodes' health reports: each group's leader and latest
+// leader report, and the handlers of each entity kind. It also notes when a shard's desired placement changes.
 func (t *healthTracker) digestReports() {
 	t.reportsMu.Lock()
 	defer t.reportsMu.Unlock()
@@ -256,8 +258,8 @@ func (t *healthTracker) IsolatedFor() time.Duration {
 	if at == nil || t.inContact(t.roster.meta.Status().Leader) {
 		return 0
 	}
-	if apart := t.o.Clock.Now().Sub(*at); apart > silenceTimeout {
-		return apart
+	if elapsed := t.o.Clock.Now().Sub(*at); elapsed > silenceTimeout {
+		return elapsed
 	}
 	return 0
 }

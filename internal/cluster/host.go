@@ -53,19 +53,18 @@ func New(o Options) *Host {
 	h.life = lifecycle{wakeCh: make(chan struct{}, 1)}
 	h.roster = roster{o: &h.o, self: o.Identity.Replica, id: o.Identity}
 	h.addressBook = addressBook{
-		roster:     &h.roster,
-		knownAddrs: map[uint64]string{}, selfReported: map[uint64]string{},
+		roster: &h.roster, knownAddrs: map[uint64]string{}, selfReported: map[uint64]string{},
 	}
 	h.healthTracker = healthTracker{
-		o: &h.o, roster: &h.roster,
-		peerReports: map[uint64]peerReport{},
-		placements:  map[uint32]placementRecord{}, leaderReports: map[uint32]leaderReport{},
+		o: &h.o, roster: &h.roster, peerReports: map[uint64]peerReport{},
+		placements: map[uint32]placementRecord{}, leaderReports: map[uint32]leaderReport{},
 	}
 	h.peerRPC = peerRPC{o: &h.o, roster: &h.roster, health: &h.healthTracker}
 	h.prober = prober{o: &h.o, life: &h.life, roster: &h.roster, addrs: &h.addressBook, rpc: &h.peerRPC}
 	h.bootstrapper = bootstrapper{
 		o: &h.o, life: &h.life, roster: &h.roster, addrs: &h.addressBook, rpc: &h.peerRPC, prober: &h.prober,
 	}
+
 	h.replicaSet = replicaSet{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker,
 		shards: map[uint32]*hostedShard{}, stopped: map[uint32]openFailure{},
@@ -86,6 +85,7 @@ func New(o Options) *Host {
 		topics: topicMarker{o: &h.o, life: &h.life, roster: &h.roster}, turns: replica.NewTurns(),
 		dropped: map[uint32]bool{}, movedShards: map[uint32]movedShard{},
 	}
+
 	h.leaderManager = leaderManager{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, replicas: &h.replicaSet,
 		leads: map[uint32]leadership{},
@@ -99,13 +99,11 @@ func New(o Options) *Host {
 	}
 	h.nodeRemover = nodeRemover{
 		o: &h.o, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC, replicas: &h.replicaSet,
-		groups:   &h.groupTracker,
-		removing: make(chan struct{}, 1),
+		groups: &h.groupTracker, removing: make(chan struct{}, 1),
 	}
 	h.readiness = readiness{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, replicas: &h.replicaSet,
-		groups:  &h.groupTracker,
-		startup: startupProgress{behind: map[uint32]bool{}},
+		groups: &h.groupTracker, startup: startupProgress{behind: map[uint32]bool{}},
 	}
 	h.admin = admin{o: &h.o, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC, groups: &h.groupTracker}
 	h.reconciler = reconciler{
@@ -154,9 +152,13 @@ func (h *Host) Open(ctx context.Context) error {
 	h.life.openedAt = h.o.Clock.Now()
 	var err error
 	h.roster.meta, err = meta.Open(meta.Options{
-		FS: h.o.FS, Dir: h.o.Dir("meta"), Replica: id.Replica, Voters: h.roster.initialVoters(metaGroup, voters), Topics: h.o.Limits.Topics, Clock: h.o.Clock,
-		Logger: h.o.Logger.With("group", "meta"), Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, Borrow: h.peerRPC.fetchMetaState, Poisoned: h.o.Listener.poisoned, Changed: h.life.wake,
-		Hold: func() error { return h.roster.recordGroup(metaGroup) }, Complete: func() bool { return len(h.roster.Absent()) == 0 }, Closed: id.Closed,
+		FS: h.o.FS, Dir: h.o.Dir("meta"), Clock: h.o.Clock, Logger: h.o.Logger.With("group", "meta"),
+		Replica: id.Replica, Voters: h.roster.initialVoters(metaGroup, voters),
+		Topics: h.o.Limits.Topics, Closed: id.Closed,
+		Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, Borrow: h.peerRPC.fetchMetaState,
+		Poisoned: h.o.Listener.poisoned, Changed: h.life.wake,
+		Hold:     func() error { return h.roster.recordGroup(metaGroup) },
+		Complete: func() bool { return len(h.roster.Absent()) == 0 },
 	})
 	if err != nil {
 		return err
@@ -191,7 +193,7 @@ func (h *Host) Close() error {
 	h.once.Do(func() {
 		h.life.stop()
 		h.life.running.Wait()
-		for number, s := range h.replicaSet.locals() {
+		for number, s := range h.replicaSet.openReplicas() {
 			if e := s.Close(); e != nil {
 				err = errors.Join(err, fmt.Errorf("close shard %d: %w", number, e))
 			}

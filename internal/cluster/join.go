@@ -19,6 +19,7 @@ type joinRequest struct {
 	Wait bool `json:"wait,omitempty"`
 }
 
+// joinResponse admits a node. It holds the cluster's ID, its founders, and the members' addresses by replica ID.
 type joinResponse struct {
 	Cluster  string            `json:"cluster"`
 	Founders []Founder         `json:"founders"`
@@ -48,6 +49,8 @@ func isPermanent(err error) bool {
 	return false
 }
 
+// joinRound asks each seed address once to admit this node. If one does, it assigns the data directory to that cluster
+// and returns true, with any error from saving the identity. Otherwise it returns the last failure.
 func (b *bootstrapper) joinRound(ctx context.Context, seeds func(context.Context) ([]string, error)) (done bool, reason error) {
 	addrs, err := seeds(ctx)
 	if err != nil {
@@ -73,6 +76,8 @@ func (b *bootstrapper) joinRound(ctx context.Context, seeds func(context.Context
 	return false, reason
 }
 
+// handleJoin serves methodJoin: it validates the node and registers it in the meta group. Existing members also send
+// this request, to find out whether they were removed.
 func (b *bootstrapper) handleJoin(ctx context.Context, body []byte) (any, error) {
 	j, err := decode[joinRequest](body)
 	if err != nil {
@@ -105,6 +110,7 @@ func (b *bootstrapper) handleJoin(ctx context.Context, body []byte) (any, error)
 	return joinResponse{Cluster: p.Cluster, Founders: p.Founders, Members: p.Members}, nil
 }
 
+// errForeignCluster returns the error for a node whose data directory belongs to cluster theirs instead of ours.
 func errForeignCluster(node, theirs, ours string) *errs.Error {
 	return errs.New(errs.Invalid, "node %s belongs to cluster %s, not %s; to move a node to another cluster, start it with an empty data directory", node, theirs, ours)
 }
@@ -115,15 +121,15 @@ func (b *bootstrapper) checkJoin(m *meta.Meta, j *joinRequest) error {
 	o := &j.Member
 	_, known := m.Member(o.Replica)
 	_, gone := m.Gone(o.Replica)
-	if _, taken := b.roster.member(o.Node); known || gone || taken {
+	if _, taken := b.roster.memberNamed(o.Node); known || gone || taken {
 		return nil
 	}
 	e, expected := m.IsExpected(o.Node)
-	switch who := m.At(o.Peer); {
+	switch occupant := m.At(o.Peer); {
 	case expected && e.Peer != o.Peer:
 		return errs.New(errs.Invalid, "node %s was added with address %s but advertises %s; start it with --peer-advertise %s, or add it again with the correct address", o.Node, e.Peer, o.Peer, e.Peer).With("field", "peer_advertise")
-	case who != "" && who != o.Node:
-		return errs.New(errs.Exists, "address %s is already used by node %s; start node %s with a different --peer-advertise, or remove the existing node first (gesta cluster remove %s)", o.Peer, who, o.Node, who).With("node", who)
+	case occupant != "" && occupant != o.Node:
+		return errs.New(errs.Exists, "address %s is already used by node %s; start node %s with a different --peer-advertise, or remove the existing node first (gesta cluster remove %s)", o.Peer, occupant, o.Node, occupant).With("node", occupant)
 	case j.Wait && !expected:
 		return errs.New(errs.Unavailable, "node %s is waiting to be added; run: gesta cluster add %s=%s", o.Node, o.Node, o.Peer).With("node", o.Node)
 	}
@@ -139,8 +145,9 @@ func (b *bootstrapper) checkFoundersRegistered() error {
 	return nil
 }
 
-// Expect allows a node to join later under the given name and address. The node need not be running yet, but if the
-// address answers, it must be that node, and its data directory must not belong to another cluster.
+// Expect implements gesta cluster add: it allows a node to join later under the given name and address. The node need
+// not be running yet, but if the address answers, it must be that node, and its data directory must not belong to
+// another cluster.
 func (b *bootstrapper) Expect(ctx context.Context, node, addr string) error {
 	m, err := b.roster.openedMeta()
 	if err != nil {

@@ -50,6 +50,8 @@ func (gt *groupTracker) sampleGroup(g *group) {
 	}
 }
 
+// catchUpIndex returns the index that a replica of the group must reach to count as caught up, given the current commit
+// index; see groupStats.catchUpIndex.
 func (gt *groupTracker) catchUpIndex(number uint32, commit uint64) uint64 {
 	gt.mu.RLock()
 	defer gt.mu.RUnlock()
@@ -64,6 +66,8 @@ func (gt *groupTracker) recentIndex(number uint32) uint64 {
 	return gt.stats[number].recentIndex(gt.o.Clock.Now())
 }
 
+// recentIndex returns the last index in the newest sample that is at least sampleInterval old, or 0 if there is none. t
+// may be nil.
 func (t *groupStats) recentIndex(now time.Time) uint64 {
 	if t == nil {
 		return 0
@@ -111,6 +115,7 @@ func (gt *groupTracker) Lags() (all []Lag) {
 	return all
 }
 
+// lag returns how far replica m is behind the local leader of g.
 func (gt *groupTracker) lag(g *group, m replica.Member) Lag {
 	l := Lag{Group: g.number, Node: gt.roster.Name(m.ID)}
 	if m.Match >= g.status.Last {

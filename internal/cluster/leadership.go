@@ -53,7 +53,7 @@ func (lm *leaderManager) transferLeadership(g *group) {
 		return
 	}
 	if next != preferred {
-		lm.o.Logger.Warn("transferring leadership", "group", g.number, "to", lm.roster.name(next), "reason", reason)
+		lm.o.Logger.Warn("transferring leadership", "group", g.number, "to", lm.roster.displayName(next), "reason", reason)
 	}
 	_ = g.control.Transfer(next)
 }

@@ -20,6 +20,7 @@ type lifecycle struct {
 	stopping   atomic.Bool // set by Host.Drain
 }
 
+// wake requests a reconciliation before the next periodic one. It never blocks.
 func (l *lifecycle) wake() {
 	select {
 	case l.wakeCh <- struct{}{}:
@@ -27,6 +28,8 @@ func (l *lifecycle) wake() {
 	}
 }
 
+// proposeContext returns the context for one change to the meta group. It ends after proposeTimeout or when the host
+// closes.
 func (l *lifecycle) proposeContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(l.ctx, proposeTimeout)
 }

@@ -13,24 +13,28 @@ type Listener struct {
 	Poisoned func(error)
 }
 
+// elected calls Elected if it is set. l may be nil.
 func (l *Listener) elected(group uint32, terms uint64) {
 	if l != nil && l.Elected != nil {
 		l.Elected(group, terms)
 	}
 }
 
+// repaired calls Repaired if it is set. l may be nil.
 func (l *Listener) repaired(shard uint32) {
 	if l != nil && l.Repaired != nil {
 		l.Repaired(shard)
 	}
 }
 
+// damaged calls Damaged if it is set. l may be nil.
 func (l *Listener) damaged(shard uint32) {
 	if l != nil && l.Damaged != nil {
 		l.Damaged(shard)
 	}
 }
 
+// poisoned calls Poisoned if it is set. l may be nil.
 func (l *Listener) poisoned(err error) {
 	if l != nil && l.Poisoned != nil {
 		l.Poisoned(err)

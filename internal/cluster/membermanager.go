@@ -42,10 +42,11 @@ func (mm *memberManager) reconcileMembers(g *group) error {
 	return g.control.ChangeConf(step.Changes...)
 }
 
+// logChanges logs the configuration changes that are about to be proposed, one line per type of change.
 func (mm *memberManager) logChanges(g *group, changes []replica.ConfChange) {
 	names := map[replica.Change][]string{}
 	for _, c := range changes {
-		names[c.Change] = append(names[c.Change], mm.roster.name(c.ID))
+		names[c.Change] = append(names[c.Change], mm.roster.displayName(c.ID))
 	}
 	for _, entry := range []struct {
 		change replica.Change

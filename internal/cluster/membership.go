@@ -27,7 +27,8 @@ func (g *Group) isCaughtUp(m replica.Member) bool {
 	return m.Active && !m.Snapshot && m.Match > 0 && m.Match >= g.Due
 }
 
-// Next returns the next step toward the wanted replicas, of which at most maxVoters vote.
+// Next returns the next step from the group's current membership toward the wanted replicas, of which at most maxVoters
+// vote. New replicas are added as learners, promoted once they have caught up, and only then are old ones removed.
 func (g *Group) Next(wanted []uint64, maxVoters int) Step {
 	if len(wanted) == 0 || len(g.Members) == 0 {
 		return Step{}
@@ -48,28 +49,29 @@ func (g *Group) Next(wanted []uint64, maxVoters int) Step {
 
 // shrink removes several voters in one step, for example when the replication factor is reduced. An intermediate group
 // of two voters would lose its quorum if either failed, even the departing one. A remaining voter must lead first, and
-// a majority of the remaining voters must be caught up. Until then, no voter is removed.
+// a majority of the remaining voters must be caught up. Until then, no voter is removed. The result shrinks reports
+// whether such a removal is pending, even if the step is empty.
 func (g *Group) shrink(wanted []uint64, maxVoters int) (step Step, shrinks bool) {
-	out, going := []replica.ConfChange(nil), map[uint64]bool{}
-	stay, follow := 0, 0
+	out, departing := []replica.ConfChange(nil), map[uint64]bool{}
+	remaining, caughtUp := 0, 0
 	for _, m := range g.Members {
 		switch {
 		case m.Learner:
 		case !slices.Contains(wanted, m.ID):
-			out, going[m.ID] = append(out, replica.ConfChange{Change: replica.Remove, ID: m.ID}), true
+			out, departing[m.ID] = append(out, replica.ConfChange{Change: replica.Remove, ID: m.ID}), true
 		default:
-			if stay++; g.isCaughtUp(m) {
-				follow++
+			if remaining++; g.isCaughtUp(m) {
+				caughtUp++
 			}
 		}
 	}
 	switch {
-	case len(out) < 2 || stay < voterCount(len(wanted), maxVoters):
+	case len(out) < 2 || remaining < voterCount(len(wanted), maxVoters):
 		return Step{}, false
-	case follow <= stay/2:
+	case caughtUp <= remaining/2:
 		return Step{}, true
-	case going[g.Self]:
-		return Step{Transfer: g.Successor(going)}, true
+	case departing[g.Self]:
+		return Step{Transfer: g.Successor(departing)}, true
 	}
 	return Step{Changes: out}, true
 }
@@ -191,6 +193,7 @@ func (g *Group) Leader(preferred uint64, unfit map[uint64]bool, stepDown bool) u
 	return 0
 }
 
+// canLead reports whether m can take over leadership: it is another voter, is caught up, and is not listed in unfit.
 func (g *Group) canLead(m replica.Member, unfit map[uint64]bool) bool {
 	return m.ID != g.Self && !m.Learner && !unfit[m.ID] && g.isCaughtUp(m)
 }

@@ -15,6 +15,7 @@ type proposeResponse struct {
 	Index uint64 `json:"index"`
 }
 
+// handlePropose serves methodPropose: it proposes a meta command that a follower forwarded to this node.
 func (c *peerRPC) handlePropose(ctx context.Context, body []byte) (any, error) {
 	m, err := c.roster.openedMeta()
 	if err != nil {
@@ -24,7 +25,8 @@ func (c *peerRPC) handlePropose(ctx context.Context, body []byte) (any, error) {
 	return proposeResponse{index}, err
 }
 
-// proposeAt forwards a meta command to the given leader. If leader is 0, it looks the leader up.
+// proposeAt forwards a meta command to the given leader and returns the index of its log entry. If leader is 0, it
+// looks the leader up.
 func (c *peerRPC) proposeAt(ctx context.Context, leader uint64, payload []byte) (uint64, error) {
 	var p proposeResponse
 	var err error
@@ -64,6 +66,7 @@ func (c *peerRPC) fetchMetaState(ctx context.Context) ([]byte, error) {
 	return state, err
 }
 
+// handleMetaState serves methodMetaState: it returns the meta group's state to a node whose own replica has stopped.
 func (c *peerRPC) handleMetaState(ctx context.Context, _ []byte) (any, error) {
 	m, err := c.roster.openedMeta()
 	if err != nil {
@@ -113,6 +116,8 @@ func errOutcomeUnknown(err error) error {
 	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
 }
 
+// callLeader sends an RPC to the meta group's leader once and discards the response. An unreachable leader results in
+// errs.NoLeader.
 func (c *peerRPC) callLeader(ctx context.Context, method string, request any) error {
 	if _, err := c.roster.openedMeta(); err != nil {
 		return err

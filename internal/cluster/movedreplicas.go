@@ -21,7 +21,7 @@ const moveGracePeriod = 30 * time.Second
 // may still need its vote. The directory retains the replica's Raft hard state in case the replica returns; see
 // deleteMovedLogs.
 func (rm *replicaManager) closeShards() {
-	for number := range rm.replicas.locals() {
+	for number := range rm.replicas.openReplicas() {
 		sh, known := rm.roster.meta.Shard(number)
 		if !known || rm.replicas.isClaimed(number) || slices.Contains(sh.Replicas, rm.roster.self) || !rm.droppedByLeader(number) {
 			continue
@@ -44,12 +44,12 @@ func (rm *replicaManager) stillInGroup(number uint32) bool {
 	if err != nil {
 		return false
 	}
-	counts, dismissed := conf.Counts(rm.roster.self), rm.droppedByLeader(number)
+	counts, removed := conf.Counts(rm.roster.self), rm.droppedByLeader(number)
 	if _, led := rm.health.reportedReplicas(number); !led && !counts { // The remaining replicas may not know of the removal yet.
 		return rm.o.Clock.Now().Sub(rm.life.openedAt) > 2*silenceTimeout
 	}
-	rm.dropped[number] = dismissed && !counts
-	return !dismissed
+	rm.dropped[number] = removed && !counts
+	return !removed
 }
 
 // droppedByLeader reports whether the group's leader no longer lists the local replica. The replica itself may have
@@ -92,7 +92,7 @@ func (rm *replicaManager) remoteProgress(number uint32) (oldest, newest uint64, 
 	}
 	oldest = math.MaxUint64
 	for _, r := range rs {
-		if r.Node == rm.o.Self.Node || !r.Active || !slices.ContainsFunc(s.Replicas, func(id uint64) bool { return rm.roster.name(id) == r.Node }) {
+		if r.Node == rm.o.Self.Node || !r.Active || !slices.ContainsFunc(s.Replicas, func(id uint64) bool { return rm.roster.displayName(id) == r.Node }) {
 			return 0, 0, false
 		}
 		oldest, newest = min(oldest, r.Match), max(newest, r.Match)
@@ -100,6 +100,7 @@ func (rm *replicaManager) remoteProgress(number uint32) (oldest, newest uint64, 
 	return oldest, newest, true
 }
 
+// deleteLog deletes the log of a replica that has moved elsewhere, and releases the caller's claim on its directory.
 func (rm *replicaManager) deleteLog(number uint32) {
 	defer rm.replicas.unclaim(number)
 	gone, err := shard.Leave(rm.shardOptions(number))

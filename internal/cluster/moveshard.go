@@ -54,24 +54,24 @@ func retryBriefly(ctx context.Context, check func() error) error {
 func (a *admin) withReplicaMoved(s meta.Shard, from, to string) (meta.Shard, error) {
 	var ends [2]meta.Member
 	for i, name := range []string{from, to} {
-		m, ok := a.roster.member(name)
+		m, ok := a.roster.memberNamed(name)
 		if !ok {
 			return s, errs.New(errs.NotFound, "node %s not found in the cluster", name).With("node", name)
 		}
 		ends[i] = m
 	}
-	was, now := ends[0], ends[1]
+	source, target := ends[0], ends[1]
 	switch {
-	case !slices.Contains(s.Replicas, was.Replica):
+	case !slices.Contains(s.Replicas, source.Replica):
 		return s, errs.New(errs.Invalid, "node %s has no replica of shard %d", from, s.Number).With("field", "from_node_id")
-	case slices.Contains(s.Replicas, now.Replica):
+	case slices.Contains(s.Replicas, target.Replica):
 		return s, errs.New(errs.Invalid, "node %s already has a replica of shard %d", to, s.Number).With("field", "to_node_id")
-	case !now.Leads():
+	case !target.Leads():
 		return s, errs.New(errs.Conflict, "node %s is draining or stopping and cannot receive a replica; undrain it first (gesta cluster undrain %s)", to, to).With("node", to)
 	}
-	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == was.Replica }), now.Replica)
+	s.Replicas = append(slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == source.Replica }), target.Replica)
 	slices.Sort(s.Replicas)
-	if s.Leader == was.Replica {
+	if s.Leader == source.Replica {
 		s.Leader = 0
 	}
 	return s, nil

@@ -23,7 +23,7 @@ type Transport interface {
 	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
 	CallAddr(ctx context.Context, addr, method string, body []byte) ([]byte, error)
 	// Fetch streams a group's file in chunks, from an offset to the end. It stops if the callback returns an error.
-	Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error
+	Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, onChunk func([]byte) error) error
 	// SetCluster sets this node's cluster ID once it is known. SetPeers sets the other members.
 	SetCluster(id string)
 	SetPeers(replicas []uint64)
@@ -83,7 +83,8 @@ func founderIDs(fs []Founder) []uint64 {
 
 // Options configures a Host.
 type Options struct {
-	FS  vfs.FS
+	FS vfs.FS
+	// Dir returns a path within the data directory.
 	Dir func(parts ...string) string
 	// Self describes this node to the others. Its Feature is the highest level that this node supports.
 	Self     meta.Member
@@ -131,24 +132,27 @@ const Feature = meta.Feature
 // Alone is the Transport of a node that has no peers.
 type Alone struct{}
 
-func errAlone() error {
+// errNoPeerListener returns the error for an attempt to contact a peer from a node that has no peer listener.
+func errNoPeerListener() error {
 	return errs.New(errs.Unavailable, "this node has no peer listener; start it with --peer-listen")
 }
 
 // Send drops all messages.
 func (Alone) Send(uint32, []*pb.Message) {}
 
-// Call always fails.
-func (Alone) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, errAlone() }
+// Call always fails, because there is no peer to call.
+func (Alone) Call(context.Context, uint64, string, []byte) ([]byte, error) {
+	return nil, errNoPeerListener()
+}
 
-// CallAddr always fails.
+// CallAddr always fails, because the node has no peer listener.
 func (Alone) CallAddr(context.Context, string, string, []byte) ([]byte, error) {
-	return nil, errAlone()
+	return nil, errNoPeerListener()
 }
 
 // Fetch always fails, because there is no peer to fetch from.
 func (Alone) Fetch(context.Context, uint64, uint32, string, int64, func([]byte) error) error {
-	return errAlone()
+	return errNoPeerListener()
 }
 
 // Connected always returns false.

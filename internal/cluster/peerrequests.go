@@ -104,6 +104,7 @@ func (rs *replicaSet) OpenFile(number uint32, name string) (*File, error) {
 	return nil, errs.New(errs.NotFound, "shard %d has no sealed segment %s on node %s", number, name, rs.o.Self.Node)
 }
 
+// handleInstalled serves methodInstalled: it passes the result of a follower's catch-up to the local leader.
 func (rs *replicaSet) handleInstalled(_ context.Context, body []byte) (any, error) {
 	in, err := decode[installResult](body)
 	if s := rs.Local(in.Shard); err == nil && s != nil {
@@ -112,6 +113,8 @@ func (rs *replicaSet) handleInstalled(_ context.Context, body []byte) (any, erro
 	return struct{}{}, err
 }
 
+// handleDigests serves methodDigests: it lists the local replica's sealed segments with their hashes, for a peer's
+// scrubber to compare.
 func (rs *replicaSet) handleDigests(_ context.Context, body []byte) (any, error) {
 	q, err := decode[shardRequest](body)
 	if err != nil {
@@ -130,6 +133,8 @@ func (rs *replicaSet) handleDigests(_ context.Context, body []byte) (any, error)
 	return pieces, nil
 }
 
+// handleOffer serves methodOffer: it returns a manifest of the local replica's sealed segments, from which a peer can
+// repair its own.
 func (rs *replicaSet) handleOffer(_ context.Context, body []byte) (any, error) {
 	q, err := decode[shardRequest](body)
 	if err != nil {
@@ -146,6 +151,7 @@ func (rs *replicaSet) handleOffer(_ context.Context, body []byte) (any, error) {
 	return m.Encode(), nil
 }
 
+// handleProbeReplica serves methodProbeReplica. It succeeds only if the local replica of the group is intact.
 func (rs *replicaSet) handleProbeReplica(_ context.Context, body []byte) (any, error) {
 	q, err := decode[shardRequest](body)
 	if err == nil && !rs.hasIntactReplica(q.Shard) {
@@ -154,9 +160,9 @@ func (rs *replicaSet) handleProbeReplica(_ context.Context, body []byte) (any, e
 	return struct{}{}, err
 }
 
-// hasIntactReplica reports whether this node runs a replica of the group that cannot have lost acknowledged entries
-// (see replica.Doubt). A replica that may have lost some could need the very node that is being removed to recover
-// them.
+// hasIntactReplica reports whether this node runs a replica of the group that still has every entry that it
+// acknowledged. A replica that may have lost the end of its log, for example to corruption, could need the very node
+// that is being removed to get those entries back.
 func (rs *replicaSet) hasIntactReplica(group uint32) bool {
 	if group == metaGroup {
 		m, err := rs.roster.openedMeta()

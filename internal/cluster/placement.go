@@ -12,8 +12,8 @@ import (
 // place chooses the nodes for a shard's replicas. Existing replicas stay unless their node was removed. Missing ones go
 // to eligible nodes that are not draining, preferring zones without a replica of the shard and then nodes with few
 // replicas.
-func place(s meta.Shard, members []meta.Member, shards []meta.Shard, gone, eligible func(uint64) bool) []uint64 {
-	kept := slices.DeleteFunc(slices.Clone(s.Replicas), gone)
+func place(s meta.Shard, members []meta.Member, shards []meta.Shard, removed, eligible func(uint64) bool) []uint64 {
+	kept := slices.DeleteFunc(slices.Clone(s.Replicas), removed)
 	for len(kept) < s.Factor {
 		best, ok := bestNodeForReplica(kept, members, shards, eligible)
 		if !ok {
@@ -127,7 +127,7 @@ func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64
 		}
 	}
 	for _, s := range shards {
-		best, ok := leastLoadedLeader(s, able, led)
+		best, ok := replicaLeadingFewest(s, able, led)
 		was, settled := chosen[s.Number]
 		switch {
 		case !ok:
@@ -143,7 +143,9 @@ func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64
 	return chosen
 }
 
-func leastLoadedLeader(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
+// replicaLeadingFewest returns the shard's replica whose node leads the fewest shards according to led, among the nodes
+// that are able to lead. It returns false if there is none.
+func replicaLeadingFewest(s meta.Shard, able map[uint64]bool, led map[uint64]int) (best uint64, ok bool) {
 	for _, r := range s.Replicas {
 		if able[r] && (!ok || led[r] < led[best] || led[r] == led[best] && r < best) {
 			best, ok = r, true

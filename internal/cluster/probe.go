@@ -47,6 +47,7 @@ func (pr *prober) choose(with []uint64) {
 	pr.mu.Unlock()
 }
 
+// probe exchanges a probeInfo with the node at addr, records the addresses that it reports, and returns its response.
 func (pr *prober) probe(ctx context.Context, addr string) (p probeInfo, err error) {
 	err = pr.rpc.callAddr(ctx, addr, methodProbe, pr.probeInfo(), &p)
 	if err == nil {
@@ -56,6 +57,7 @@ func (pr *prober) probe(ctx context.Context, addr string) (p probeInfo, err erro
 	return p, err
 }
 
+// handleProbe serves methodProbe: it records the caller's addresses and returns this node's description.
 func (pr *prober) handleProbe(_ context.Context, body []byte) (any, error) {
 	p, err := decode[probeInfo](body)
 	if err == nil {
@@ -87,7 +89,8 @@ func (pr *prober) probeInfo() probeInfo {
 	return p
 }
 
-// discoverPeers asks every known node for the members' addresses, including nodes that it learns of along the way.
+// discoverPeers asks every known node for the members' addresses, including nodes that it learns of along the way. It
+// then pauses, which limits how often the reconciler can start it.
 func (pr *prober) discoverPeers() {
 	var addrs []string
 	for _, s := range pr.o.Forming.Initial {

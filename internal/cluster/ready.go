@@ -37,7 +37,7 @@ type startupProgress struct {
 // trackStartup waits in the background until every local replica has caught up once. The node is not ready until then,
 // so that a rolling restart does not stop the next node while appends depend on entries that this one lacks.
 func (rd *readiness) trackStartup() {
-	numbers := append(slices.Collect(maps.Keys(rd.replicas.locals())), metaGroup)
+	numbers := append(slices.Collect(maps.Keys(rd.replicas.openReplicas())), metaGroup)
 	if _, founded := rd.roster.meta.Shard(firstShard); !founded {
 		numbers = append(numbers, firstShard) // not created yet
 	}
@@ -49,6 +49,8 @@ func (rd *readiness) trackStartup() {
 	}
 }
 
+// trackCatchUp waits until a group's local replica has caught up, or no longer needs to, and records that in the
+// startup progress.
 func (rd *readiness) trackCatchUp(number uint32) {
 	done, caught := rd.waitCaughtUp(number)
 	for !done {
@@ -65,8 +67,9 @@ func (rd *readiness) trackCatchUp(number uint32) {
 	}
 }
 
-// waitCaughtUp waits until a group's local replica has every entry that was committed at the time of the call. It does
-// not wait for a replica that has moved, has stopped or is not a voter, because no append depends on it.
+// waitCaughtUp waits until a group's local replica has every entry that was committed at the time of the call, and then
+// returns true for both results. It does not wait for a replica that has moved, has stopped or is not a voter, because
+// no append depends on it; only done is true then. If done is false, the caller should retry.
 func (rd *readiness) waitCaughtUp(number uint32) (done, caught bool) {
 	if number == metaGroup {
 		caught = rd.roster.meta.Refresh(rd.life.ctx) == nil
@@ -118,7 +121,7 @@ func (rd *readiness) Ready() (bool, []string) {
 // one, so clients should go there.
 func (rd *readiness) secededReasons() (reason []string) {
 	for _, id := range rd.roster.others() {
-		if node := rd.roster.name(id); rd.o.Transport.Seceded(id) {
+		if node := rd.roster.displayName(id); rd.o.Transport.Seceded(id) {
 			reason = append(reason, fmt.Sprintf("node %s was split into a new cluster by gesta recover. Stop this node and join it to that cluster with an empty data directory; to keep this cluster instead, stop node %s and remove it here (gesta cluster remove %s)", node, node, node))
 		}
 	}
@@ -188,11 +191,11 @@ func (rd *readiness) isIsolated() bool {
 	if slices.ContainsFunc(leaders, rd.health.inContact) {
 		return false
 	}
-	others, near := rd.roster.others(), 1
+	others, inContact := rd.roster.others(), 1
 	for _, id := range others {
 		if rd.health.inContact(id) {
-			near++
+			inContact++
 		}
 	}
-	return 2*near <= len(others)+1
+	return 2*inContact <= len(others)+1
 }

@@ -87,6 +87,7 @@ func (r *reconciler) run() {
 	}
 }
 
+// reconcile runs every reconciliation step once. A step that fails is retried in the next round.
 func (r *reconciler) reconcile() {
 	r.addrs.learnSalvagedAddrs()
 	r.o.Transport.SetPeers(r.peers())
@@ -160,6 +161,8 @@ func (r *reconciler) refresh() error {
 // register writes this node's current description to the meta group.
 func (r *reconciler) register() error { return r.registerWithin(r.life.ctx) }
 
+// registerWithin writes this node's description to the meta group if it has changed and there is a leader. If the node
+// turns out to have been removed, it reports that instead.
 func (r *reconciler) registerWithin(ctx context.Context) error {
 	was, known := r.roster.meta.Member(r.roster.self)
 	now := r.o.Self
@@ -177,6 +180,7 @@ func (r *reconciler) registerWithin(ctx context.Context) error {
 	return r.roster.meta.PutMember(ctx, now)
 }
 
+// notifyRemoved calls Options.Removed, which shuts this node down.
 func (r *reconciler) notifyRemoved(node string) {
 	if r.o.Removed != nil {
 		r.o.Removed(errs.New(errs.Unavailable, "node %s was removed from the cluster and is shutting down; it can rejoin as a new node with an empty data directory", node))

@@ -26,12 +26,15 @@ type removalLockRequest struct {
 	Wanted []uint64 `json:"wanted,omitempty"`
 }
 
-// removalLock identifies a replica that a group may lose at any moment.
+// removalLock freezes a group's membership while the removal of replica id is pending. It was taken at the given time,
+// and ends with the removal or after removalLockTimeout.
 type removalLock struct {
 	id uint64
 	at time.Time
 }
 
+// handleRemovalLock serves methodRemovalLock on a group's leader: it freezes the group's membership and returns the
+// members, or releases the lock. It fails with errs.Busy while the membership is changing.
 func (mm *memberManager) handleRemovalLock(_ context.Context, body []byte) (any, error) {
 	q, err := decode[removalLockRequest](body)
 	if err != nil {

@@ -25,6 +25,7 @@ type nodeRemover struct {
 	removing chan struct{} // semaphore that serializes removals
 }
 
+// removeRequest asks the meta group's leader to remove a node from the cluster.
 type removeRequest struct {
 	Node string `json:"node"`
 	// AcceptLoss allows a shard that has no quorum without the node to lose events that exist only on lost nodes.
@@ -38,6 +39,8 @@ func (nr *nodeRemover) Remove(ctx context.Context, node string, acceptLoss bool)
 	return nr.rpc.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})
 }
 
+// handleRemove serves methodRemove on the meta group's leader: it checks that the removal is safe and records it in the
+// meta group.
 func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, error) {
 	n, err := decode[removeRequest](body)
 	if err != nil {
@@ -53,7 +56,7 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	case <-ctx.Done():
 		return nil, errs.New(errs.Busy, "another node removal is in progress; retry later")
 	}
-	member, ok := nr.roster.member(n.Node)
+	member, ok := nr.roster.memberNamed(n.Node)
 	if _, expected := m.IsExpected(n.Node); expected && !ok {
 		return struct{}{}, m.RemoveMember(ctx, n.Node, 0, nil)
 	}
@@ -67,9 +70,9 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	if n.AcceptLoss {
 		check = nr.checkLossyRemoval
 	}
-	places := map[uint32][]uint64{}
+	placements := map[uint32][]uint64{}
 	for _, s := range m.Shards() {
-		places[s.Number] = s.Replicas
+		placements[s.Number] = s.Replicas
 	}
 	checked, err := check(ctx, member)
 	if err != nil {
@@ -79,9 +82,9 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.LeaderTimeout)
 	defer cancel()
 	if !ok {
-		return struct{}{}, nr.roster.removeAbsentFounder(ctx, founder, places, checked...)
+		return struct{}{}, nr.roster.removeAbsentFounder(ctx, founder, placements, checked...)
 	}
-	return struct{}{}, m.RemoveMember(ctx, n.Node, member.Replica, places, checked...)
+	return struct{}{}, m.RemoveMember(ctx, n.Node, member.Replica, placements, checked...)
 }
 
 // checkRemoval rejects a removal that would leave a group without a quorum. A removed node stops participating at once,
@@ -146,6 +149,8 @@ func forEachGroup(ctx context.Context, groups []uint32, fn func(context.Context,
 	return err
 }
 
+// checkGroup takes a group's removal lock, and returns an error if the group has no leader or cannot do without the
+// member's replica.
 func (nr *nodeRemover) checkGroup(ctx context.Context, number uint32, member meta.Member) error {
 	ms, err := nr.lockForRemoval(ctx, number, member.Replica)
 	switch {
@@ -179,7 +184,8 @@ func (nr *nodeRemover) groupsWith(member meta.Member) []uint32 {
 	return numbers
 }
 
-// lockForRemoval takes a group's removal lock. It retries briefly until the group has a leader and a stable membership.
+// lockForRemoval freezes a group's membership for the removal of replica id (see removallock.go) and returns the
+// members. It retries briefly until the group has a leader and a stable membership.
 func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
 	for timeout := time.After(silenceTimeout); ; {
 		ms, err = nr.requestRemovalLock(ctx, number, id)
@@ -196,6 +202,8 @@ func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uin
 	}
 }
 
+// requestRemovalLock asks a group's leader once to freeze the membership for the removal of replica id, and returns the
+// members. An id of 0 releases the lock.
 func (nr *nodeRemover) requestRemovalLock(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
 	leader := nr.roster.self // removals run only on the meta group's leader
 	if number != metaGroup {

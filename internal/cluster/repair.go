@@ -63,16 +63,17 @@ type peerSource struct {
 }
 
 // Fetch streams a file, starting at the given byte offset.
-func (s peerSource) Fetch(ctx context.Context, file string, from int64, take func([]byte) error) error {
-	return s.t.Fetch(ctx, s.to, s.group, file, from, take)
+func (s peerSource) Fetch(ctx context.Context, file string, from int64, onChunk func([]byte) error) error {
+	return s.t.Fetch(ctx, s.to, s.group, file, from, onChunk)
 }
 
-// Source returns a source that fetches from the given replica.
+// Source returns a source that fetches a shard's segments from the given replica.
 func (r *repairer) Source(number uint32, replica uint64) shard.Source {
 	return peerSource{r.o.Transport, replica, number}
 }
 
-// Digests returns the sealed segments of every replica that responds.
+// Digests lists a shard's sealed segments with their hashes, for every other replica that responds. It fails only if
+// none does.
 func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
 	for _, id := range r.roster.OthersOf(number) {
@@ -121,6 +122,7 @@ func (r *repairer) fetchSegments(o *shard.Options, number uint32, m shard.Manife
 	return shard.Fetch(r.life.ctx, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Pace: r.catchUpLimiter})
 }
 
+// scrubOptions returns the options for scrubbing or repairing a shard. Peers is nil if the shard has no other replica.
 func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 	s := shard.ScrubOptions{
 		FS: o.FS, Dir: o.Dir, Number: o.Number, Pace: r.scrubLimiter, CatchUp: r.catchUpLimiter, Every: scrubInterval, Logger: o.Logger,

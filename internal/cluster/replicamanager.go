@@ -76,6 +76,7 @@ func (rm *replicaManager) recordOpenResult(s meta.Shard, err error) error {
 	return err
 }
 
+// shardOptions completes Options.Shard with the initial voters and the callbacks that connect a replica to the cluster.
 func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	sh, _ := rm.roster.meta.Shard(number)
 	o := rm.o.Shard(number)
@@ -83,8 +84,8 @@ func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	o.Send, o.Salvage = rm.rpc.sender(number), true // a sole replica never salvages
 	rm.replicas.updateLineage(sh)
 	o.Lineage = rm.replicas.lineage(number)
-	o.Used, o.Use = rm.roster.meta.Used, rm.topics.use
-	o.Node = rm.roster.name
+	o.Used, o.Use = rm.roster.meta.Used, rm.topics.markUsed
+	o.Node = rm.roster.displayName
 	o.Turns = rm.turns
 	o.Offered = func(m shard.Manifest) { rm.onSnapshotOffer(number, m) }
 	return o

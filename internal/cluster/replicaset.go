@@ -55,7 +55,8 @@ func (rs *replicaSet) Local(number uint32) *shard.Shard {
 	return nil
 }
 
-func (rs *replicaSet) locals() map[uint32]*shard.Shard {
+// openReplicas returns a copy of the table of open replicas, by shard.
+func (rs *replicaSet) openReplicas() map[uint32]*shard.Shard {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
 	all := make(map[uint32]*shard.Shard, len(rs.shards))
@@ -85,6 +86,7 @@ func (rs *replicaSet) closeReplica(number uint32) error {
 	return s.Close()
 }
 
+// mayOpen reports whether to try opening a replica now: it has not failed to open within openRetryInterval.
 func (rs *replicaSet) mayOpen(number uint32) bool {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
@@ -92,6 +94,8 @@ func (rs *replicaSet) mayOpen(number uint32) bool {
 	return !ok || rs.o.Clock.Now().Sub(s.at) > openRetryInterval
 }
 
+// recordStopped records why a replica failed to open, and logs the reason if it has changed. A nil reason clears the
+// record.
 func (rs *replicaSet) recordStopped(number uint32, reason error) {
 	rs.mu.Lock()
 	was := rs.stopped[number].reason
@@ -160,8 +164,8 @@ func (rs *replicaSet) Serving(ctx context.Context, number uint32) error {
 	return rs.Local(number).Barrier(ctx)
 }
 
-// claim takes exclusive use of a shard's directory for an operation that changes it as a whole. It returns false if the
-// directory is already claimed or the host is closing.
+// claim takes exclusive use of a shard's directory for a background operation that changes it as a whole: a repair, a
+// catch-up or a deletion. It returns false if the directory is already claimed or the host is closing.
 func (rs *replicaSet) claim(number uint32) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -172,12 +176,14 @@ func (rs *replicaSet) claim(number uint32) bool {
 	return true
 }
 
+// unclaim releases a shard's directory after a successful claim.
 func (rs *replicaSet) unclaim(number uint32) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(rs.claimed, number)
 }
 
+// isClaimed reports whether a repair, a catch-up or a deletion is using a shard's directory; see claim.
 func (rs *replicaSet) isClaimed(number uint32) bool {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
@@ -193,7 +199,8 @@ func (rs *replicaSet) updateLineage(s meta.Shard) {
 	rs.lineage(s.Number).Set(s.History, forks)
 }
 
-// lineage returns a shard's lineage, which lives as long as the host.
+// lineage returns the object through which a shard's replica learns its history and forks. It outlives the replica, so
+// that updates reach a reopened one.
 func (rs *replicaSet) lineage(number uint32) *shard.Lineage {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -228,7 +235,7 @@ func (rs *replicaSet) leaderOf(number uint32) (leader uint64, open bool) {
 
 // diskLatency returns the write latency of this node's slowest shard.
 func (rs *replicaSet) diskLatency() (slowest time.Duration) {
-	for _, s := range rs.locals() {
+	for _, s := range rs.openReplicas() {
 		if st := s.Status(); st.Stopped == nil {
 			slowest = max(slowest, st.Pace)
 		}
@@ -241,7 +248,7 @@ func (rs *replicaSet) groupProblems() (reason []string) {
 	if err := rs.roster.meta.Stopped(); err != nil {
 		reason = append(reason, fmt.Sprintf("meta group stopped: %v", err))
 	}
-	for _, s := range rs.locals() {
+	for _, s := range rs.openReplicas() {
 		_, reasons := s.Ready()
 		reason = append(reason, reasons...)
 	}

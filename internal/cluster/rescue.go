@@ -38,13 +38,15 @@ const rescueTimeout = 10 * time.Second
 
 // survivorInfo describes a node's replica of a leaderless shard.
 type survivorInfo struct {
+	// Held is set if the node has a replica of the shard. Otherwise the other fields are zero.
 	Held bool `json:"held"`
 	// Led is set if the shard has a leader after all.
 	Led bool `json:"led"`
 	// Orphaned is set if too many of the replica's voters were removed from the cluster for it ever to have a leader.
-	Orphaned bool   `json:"orphaned"`
-	Term     uint64 `json:"term"`
-	Last     uint64 `json:"last"`
+	Orphaned bool `json:"orphaned"`
+	// Term and Last are the term and index of the replica's last log entry.
+	Term uint64 `json:"term"`
+	Last uint64 `json:"last"`
 }
 
 // isNewerThan reports whether r's log is more up to date than o's, by Raft's election rule. If so, r has every entry
@@ -53,6 +55,8 @@ func (r *survivorInfo) isNewerThan(o *survivorInfo) bool {
 	return r.Held && (!o.Held || r.Term > o.Term || r.Term == o.Term && r.Last > o.Last)
 }
 
+// handleSurvivorInfo serves methodSurvivorInfo: it describes the local replica of a shard that is being rescued. It
+// fails if a replica exists but cannot be inspected now, so that the best survivor is never overlooked.
 func (re *rescuer) handleSurvivorInfo(ctx context.Context, body []byte) (any, error) {
 	q, err := decode[shardRequest](body)
 	if err != nil {
@@ -96,6 +100,8 @@ func (re *rescuer) rescue(ctx context.Context) error {
 	return nil
 }
 
+// rescueShard records the best surviving replica of a shard in the meta group, or cancels the rescue if the shard has a
+// leader after all. It does nothing until every member has responded.
 func (re *rescuer) rescueShard(ctx context.Context, number uint32) error {
 	node, best, err := re.bestSurvivor(ctx, number)
 	switch {
@@ -145,6 +151,8 @@ func (re *rescuer) recoverAsSurvivor() error {
 	return nil
 }
 
+// recoverShardAlone reopens the local replica as the shard's only voter, starts a new history, and then accepts appends
+// again.
 func (re *rescuer) recoverShardAlone(s meta.Shard) error {
 	if err := re.replicas.closeReplica(s.Number); err != nil {
 		re.o.Logger.Warn("failed to close shard", "shard", s.Number, "error", err)
@@ -170,7 +178,8 @@ func errRescueInProgress(s meta.Shard) *errs.Error {
 	return errs.New(errs.NoLeader, "shard %d is recovering from its surviving replica; nothing was written, retry", s.Number)
 }
 
-// fork starts a new history for a shard after its last event.
+// fork starts a new history for a shard after the last event of the local replica, which becomes its only one. If there
+// is no local replica, it has the shard recreated empty.
 func (re *rescuer) fork(ctx context.Context, s meta.Shard) error {
 	local := re.replicas.Local(s.Number)
 	if err := re.replicas.Stopped(s.Number); local == nil && err != nil {

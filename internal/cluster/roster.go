@@ -42,8 +42,8 @@ func (r *roster) setCluster(cluster string, founders []Founder, enforced bool) {
 // selfAsFounder returns this node as a Founder.
 func (r *roster) selfAsFounder() Founder { return Founder{r.self, r.o.Self.Node, r.o.Self.Peer} }
 
-// initialVoters returns a group's initial voters if this node has never had a replica of it, and nil otherwise. See
-// package replica.
+// initialVoters returns voters if this node has never had a replica of the group, and nil otherwise. A replica that is
+// opened without initial voters never starts as a new one, which would be unsafe if its directory had been lost.
 func (r *roster) initialVoters(group uint32, voters []uint64) []uint64 {
 	if slices.Contains(r.Identity().Groups, group) {
 		return nil
@@ -115,7 +115,8 @@ func (r *roster) Alone() bool {
 	return false
 }
 
-func (r *roster) member(node string) (meta.Member, bool) {
+// memberNamed returns the registered member with the given node name, and whether there is one.
+func (r *roster) memberNamed(node string) (meta.Member, bool) {
 	for _, m := range r.meta.Members() {
 		if m.Node == node {
 			return m, true
@@ -124,6 +125,8 @@ func (r *roster) member(node string) (meta.Member, bool) {
 	return meta.Member{}, false
 }
 
+// others returns the replica IDs of all other nodes: the registered members, the founders that have not registered yet,
+// and the members listed in state that was salvaged from a corrupt meta group.
 func (r *roster) others() (ids []uint64) {
 	for _, m := range r.meta.Members() {
 		if m.Replica != r.self {
@@ -149,6 +152,7 @@ func (r *roster) OthersOf(number uint32) []uint64 {
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == r.self })
 }
 
+// isRemoved reports whether the node with this replica ID was removed from the cluster.
 func (r *roster) isRemoved(id uint64) bool {
 	_, gone := r.meta.Gone(id)
 	return gone
@@ -165,6 +169,8 @@ func (r *roster) quorumRemoved(voters []uint64) bool {
 	return len(voters) > 0 && left <= len(voters)/2
 }
 
+// isReachable reports whether id is this node or a node to which the transport is connected. See also
+// healthTracker.inContact.
 func (r *roster) isReachable(id uint64) bool {
 	return id == r.self || id != 0 && r.o.Transport.Connected(id)
 }
@@ -180,7 +186,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 	if name, gone := m.Gone(replica); gone {
 		return errs.New(errs.Unavailable, "node %s was removed from the cluster; use another node. It can rejoin as a new node with an empty data directory", name).With("node", name)
 	}
-	if was, ok := r.member(node); ok && was.Replica != replica {
+	if was, ok := r.memberNamed(node); ok && was.Replica != replica {
 		return errs.New(errs.Unavailable, "node %s already exists with a different data directory; remove it first (gesta cluster remove %s), or use a different --node-id", node, node).With("node", node)
 	}
 	return nil
@@ -197,6 +203,7 @@ func (r *roster) Absent() (absent []Founder) {
 	return absent
 }
 
+// absentFounder returns the founder with the given name, if it has neither registered nor been removed.
 func (r *roster) absentFounder(node string) (Founder, bool) {
 	absent := r.Absent()
 	i := slices.IndexFunc(absent, func(f Founder) bool { return f.Node == node })
@@ -207,15 +214,18 @@ func (r *roster) absentFounder(node string) (Founder, bool) {
 }
 
 // removeAbsentFounder removes a founder that never registered. Only members can be removed, so it registers the founder
-// first.
-func (r *roster) removeAbsentFounder(ctx context.Context, f Founder, places map[uint32][]uint64, checked ...uint32) error {
+// first. The quorum check covered the groups in checked, with the given shard placements; see
+// meta.Meta.RemoveMember.
+func (r *roster) removeAbsentFounder(ctx context.Context, f Founder, placements map[uint32][]uint64, checked ...uint32) error {
 	if err := r.meta.PutMember(ctx, meta.Member{Node: f.Node, Replica: f.Replica, Peer: f.Peer, Feature: r.meta.Feature()}); err != nil {
 		return err
 	}
-	return r.meta.RemoveMember(ctx, f.Node, f.Replica, places, checked...)
+	return r.meta.RemoveMember(ctx, f.Node, f.Replica, placements, checked...)
 }
 
-func (r *roster) name(id uint64) string {
+// displayName returns a node's name for messages and health reports. Unlike Name, it also covers removed nodes and
+// unregistered founders. It returns "" only for id 0.
+func (r *roster) displayName(id uint64) string {
 	if n := r.Name(id); n != "" || id == 0 {
 		return n
 	}

@@ -30,6 +30,7 @@ const (
 // callTimeout limits one RPC to a node.
 const callTimeout = 2 * time.Second
 
+// shardRequest is the request of the RPCs whose only argument is a group number.
 type shardRequest struct {
 	Shard uint32 `json:"shard"`
 }
@@ -85,6 +86,8 @@ func (c *peerRPC) callWithTimeout(ctx context.Context, limit time.Duration, to u
 	return c.call(ctx, to, method, request, response)
 }
 
+// callAddr sends an RPC to the node at an address, which need not be a member, and decodes the reply into response. It
+// gives up after callTimeout.
 func (c *peerRPC) callAddr(ctx context.Context, addr, method string, request, response any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -99,6 +102,7 @@ func (c *peerRPC) callAddr(ctx context.Context, addr, method string, request, re
 	return json.Unmarshal(got, response)
 }
 
+// decode parses the JSON request of an RPC. A malformed request results in errs.Invalid.
 func decode[T any](body []byte) (v T, err error) {
 	if err := json.Unmarshal(body, &v); err != nil {
 		return v, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
@@ -106,6 +110,7 @@ func decode[T any](body []byte) (v T, err error) {
 	return v, nil
 }
 
+// sender returns the function through which a group's local replica sends Raft messages.
 func (c *peerRPC) sender(group uint32) func([]*pb.Message) {
 	return func(ms []*pb.Message) { c.o.Transport.Send(group, ms) }
 }

@@ -43,12 +43,14 @@ func (lm *leaderManager) stepDownReason() string {
 // leader's disk, so a slow leader delays all clients, whereas a slow follower delays none.
 const slowDiskLatency = 250 * time.Millisecond
 
+// reasonSlowDisk is the only reason to step down that applies just if another node has a faster disk.
 const reasonSlowDisk = "the disk is slower than another node's"
 
 // minDiskSpeedup is how many times faster another disk must be to justify a leadership transfer.
 const minDiskSpeedup = 4
 
-func isSlowDisk(pace time.Duration) bool { return pace > slowDiskLatency }
+// isSlowDisk reports whether a disk's write latency is too high for a leader.
+func isSlowDisk(latency time.Duration) bool { return latency > slowDiskLatency }
 
 // isClockSkewed reports whether a majority of members disagree with a node's clock. That majority must agree among
 // itself: if all clocks differ, none is known to be right, and leadership would move forever.
@@ -81,7 +83,8 @@ func clocksDiffer(a, b *Node) bool {
 	return (a.Link.ClockOffset-b.Link.ClockOffset).Abs()-(a.Link.RoundTrip+b.Link.RoundTrip)/2 > maxClockSkew
 }
 
-// refuseAppends makes a local shard reject appends while the disk is nearly full and no other node can lead it.
+// refuseAppends makes a local shard reject appends while the disk is nearly full, unless this node is about to transfer
+// its leadership to successor. It accepts them again once there is space.
 func (lm *leaderManager) refuseAppends(g *group, successor uint64) {
 	s := lm.replicas.Local(g.number)
 	if s == nil || g.number == metaGroup {
@@ -104,13 +107,13 @@ func (n *Node) isMetaStopped() bool {
 	return slices.ContainsFunc(n.Health.Shards, func(s ShardHealth) bool { return s.Shard == metaGroup && s.Stopped != "" })
 }
 
-// unfitLeaders returns the replicas that should not receive leadership now. If must is set, this node has to step down
-// regardless of disk speed, so the speed of the other disks is ignored.
-func (lm *leaderManager) unfitLeaders(must bool) map[uint64]bool {
+// unfitLeaders returns the replicas that should not receive leadership now. If mustStepDown is set, this node has to
+// step down regardless of disk speed, so the speed of the other disks is ignored.
+func (lm *leaderManager) unfitLeaders(mustStepDown bool) map[uint64]bool {
 	ids, nodes, own := map[uint64]bool{}, lm.health.Nodes(), lm.replicas.diskLatency()
 	for _, n := range nodes {
 		slower := isSlowDisk(n.Health.Pace) || isSlowDisk(own) && n.Health.Pace > own/minDiskSpeedup
-		ids[n.Member.Replica] = !n.Member.Leads() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !must || isClockSkewed(&n, nodes))
+		ids[n.Member.Replica] = !n.Member.Leads() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !mustStepDown || isClockSkewed(&n, nodes))
 	}
 	return ids
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Owner returns the node that runs an entity. It uses rendezvous hashing over the handler processes that serve the kind
-// on live nodes, so when a process or node joins or leaves, only the entities that it gains or loses move. If there are
-// no handlers, the owner is this node, since one may still attach. Nodes may disagree briefly; correctness relies on
-// the conditions of each commit, not on ownership.
+// Owner returns the replica ID of the node that runs an entity, and whether that is this node. It uses rendezvous
+// hashing over the handler processes that serve the kind on live nodes, so when a process or node joins or leaves, only
+// the entities that it gains or loses move. If there are no handlers, it returns true and 0, since one may still attach
+// here. Nodes may disagree briefly; correctness relies on the conditions of each commit, not on ownership.
 func (t *healthTracker) Owner(kind, key string) (local bool, node uint64) {
 	best, maxWeight := uint64(0), uint64(0)
-	for _, s := range (*t.serving.Load())[kind].at {
+	for _, s := range (*t.serving.Load())[kind].nodes {
 		for n := range s.processes {
 			if weight := rendezvousWeight(s.node, n, kind, key); best == 0 || weight > maxWeight {
 				best, maxWeight = s.node, weight
@@ -30,7 +30,7 @@ func (t *healthTracker) Owner(kind, key string) (local bool, node uint64) {
 // empty if none is known.
 func (t *healthTracker) Service(kind string) (service string, node uint64) {
 	k := (*t.serving.Load())[kind]
-	return k.service, k.holder
+	return k.service, k.firstNode
 }
 
 // AllowsNewLife reports whether a kind's handlers allow deleted entities to be recreated.
@@ -53,13 +53,13 @@ func (t *healthTracker) Reads(kind string) *event.States { return (*t.serving.Lo
 // services can start at the same time on nodes that have not yet exchanged health reports.
 type kindInfo struct {
 	service        string
-	holder         uint64
-	since          time.Time
+	firstNode      uint64    // the node on which the service has served the kind the longest
+	since          time.Time // when it started there
 	allowsRecreate bool
 	state          string // state type and its newest version
 	version        uint32
-	reads          *event.States
-	at             []handlerNode // sorted by node
+	reads          *event.States // the state versions that every handler can load
+	nodes          []handlerNode // sorted by node
 }
 
 // handlerNode is a node with the number of handler processes that are attached to it for one entity kind.
@@ -68,6 +68,8 @@ type handlerNode struct {
 	processes int
 }
 
+// rendezvousWeight returns the score of one handler process, on the node with the given replica ID, for an entity. The
+// process with the highest score runs the entity.
 func rendezvousWeight(id uint64, process int, kind, key string) uint64 {
 	var d xxhash.Digest
 	d.ResetWithSeed(id + uint64(process)<<32)
@@ -77,17 +79,17 @@ func rendezvousWeight(id uint64, process int, kind, key string) uint64 {
 	return d.Sum64()
 }
 
-// handlersByKind returns the nodes that have handlers for each kind.
+// handlersByKind merges the handlers in the health reports of all live nodes into one description per entity kind.
 func handlersByKind(nodes []Node) map[string]kindInfo {
 	serving := map[string]kindInfo{}
 	for _, n := range nodes {
 		for _, s := range n.Health.Serving {
 			k, known := serving[s.Kind]
-			if n.Silent || known && !earlier(s.Since, n.Member.Replica, k.since, k.holder) {
+			if n.Silent || known && !servedLonger(s.Since, n.Member.Replica, k.since, k.firstNode) {
 				continue
 			}
 			serving[s.Kind] = kindInfo{
-				service: s.Service, holder: n.Member.Replica, since: s.Since, allowsRecreate: s.NewLife,
+				service: s.Service, firstNode: n.Member.Replica, since: s.Since, allowsRecreate: s.NewLife,
 				state: s.State, version: s.Version,
 			}
 		}
@@ -100,7 +102,7 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 			}
 			k.reads = s.intersectReads(k.reads)
 			if s.Processes > 0 && !n.Health.Stopping {
-				k.at = append(k.at, handlerNode{n.Member.Replica, min(s.Processes, maxProcesses)})
+				k.nodes = append(k.nodes, handlerNode{n.Member.Replica, min(s.Processes, maxProcesses)})
 				if s.Version > k.version {
 					k.state, k.version = s.State, s.Version
 				}
@@ -109,7 +111,7 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 		}
 	}
 	for _, k := range serving {
-		slices.SortFunc(k.at, func(a, b handlerNode) int { return cmp.Compare(a.node, b.node) })
+		slices.SortFunc(k.nodes, func(a, b handlerNode) int { return cmp.Compare(a.node, b.node) })
 	}
 	return serving
 }
@@ -130,6 +132,8 @@ func (s *Serving) intersectReads(states *event.States) *event.States {
 // maxProcesses limits the processes counted per node, and with it the hashing done for each command.
 const maxProcesses = 64
 
-func earlier(a time.Time, at uint64, b time.Time, bt uint64) bool {
-	return cmp.Or(a.Compare(b), cmp.Compare(at, bt)) < 0
+// servedLonger reports whether nodeA started to serve a kind before nodeB, given their start times. The lower replica
+// ID breaks a tie.
+func servedLonger(sinceA time.Time, nodeA uint64, sinceB time.Time, nodeB uint64) bool {
+	return cmp.Or(sinceA.Compare(sinceB), cmp.Compare(nodeA, nodeB)) < 0
 }

@@ -42,6 +42,7 @@ func (t *healthTracker) Groups() []GroupView {
 	return views
 }
 
+// viewShard returns the state of a shard according to the nodes' health reports, compared with its desired placement.
 func (t *healthTracker) viewShard(s meta.Shard, nodes []Node) GroupView {
 	wanted := make([]string, len(s.Replicas))
 	for i, id := range s.Replicas {
@@ -58,6 +59,7 @@ func (v *GroupView) checkChangeable() error {
 	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes", v.Number)
 }
 
+// checkQuorum returns an error if the shard cannot commit now.
 func (v *GroupView) checkQuorum() error {
 	if v.Tolerates < 0 {
 		return errs.New(errs.Conflict, "a majority of the replicas of shard %d is unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
