@@ -40,8 +40,8 @@ func loadChart(t *testing.T) *chart.Chart {
 	return c
 }
 
-// valuesOf reads ci/NAME-values.yaml.
-func valuesOf(t *testing.T, name string) map[string]any {
+// loadValues reads ci/NAME-values.yaml.
+func loadValues(t *testing.T, name string) map[string]any {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(chartDir, "ci", name+"-values.yaml"))
 	if err != nil {
@@ -59,16 +59,16 @@ func parseValues(t *testing.T, text string) map[string]any {
 	return values
 }
 
-// every runs check with each values file in ci/.
-func every(t *testing.T, check func(t *testing.T, values map[string]any)) {
+// forEachValuesFile runs check with each values file in ci/.
+func forEachValuesFile(t *testing.T, check func(t *testing.T, values map[string]any)) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(chartDir, "ci", "*-values.yaml"))
 	if err != nil || len(files) == 0 {
-		t.Fatalf("no values to try: %v", err)
+		t.Fatalf("no values files found: %v", err)
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), "-values.yaml")
-		t.Run(name, func(t *testing.T) { check(t, valuesOf(t, name)) })
+		t.Run(name, func(t *testing.T) { check(t, loadValues(t, name)) })
 	}
 }
 
@@ -99,24 +99,24 @@ func renderObjects(t *testing.T, values map[string]any) (objects, map[string]str
 			continue
 		}
 		for _, one := range documents(text) {
-			var is struct {
+			var header struct {
 				Kind     string
 				Metadata struct{ Name, Namespace string }
 			}
-			if err := yaml.Unmarshal([]byte(one), &is); err != nil {
+			if err := yaml.Unmarshal([]byte(one), &header); err != nil {
 				t.Fatalf("%s: %v\n%s", name, err, one)
 			}
-			if is.Metadata.Namespace != "prod" || found[is.Kind+" "+is.Metadata.Name] != nil {
-				t.Errorf("%s: %s %s is not in the release's namespace, or is there twice", name, is.Kind, is.Metadata.Name)
+			if header.Metadata.Namespace != "prod" || found[header.Kind+" "+header.Metadata.Name] != nil {
+				t.Errorf("%s: %s %s is not in the release's namespace, or is defined twice", name, header.Kind, header.Metadata.Name)
 			}
-			if is.Kind == "ServiceMonitor" {
+			if header.Kind == "ServiceMonitor" {
 				continue // a custom resource, whose types belong to its operator
 			}
 			object, _, err := strict.Decode([]byte(one), nil, nil)
 			if err != nil {
-				t.Fatalf("%s: Kubernetes refuses it: %v\n%s", name, err, one)
+				t.Fatalf("%s: invalid Kubernetes object: %v\n%s", name, err, one)
 			}
-			found[is.Kind+" "+is.Metadata.Name] = object
+			found[header.Kind+" "+header.Metadata.Name] = object
 		}
 	}
 	return found, files
@@ -135,13 +135,13 @@ func get[T runtime.Object](t *testing.T, all objects, name string) T {
 	t.Helper()
 	object, ok := all[name].(T)
 	if !ok {
-		t.Fatalf("the chart makes no %s", name)
+		t.Fatalf("the chart does not render %s", name)
 	}
 	return object
 }
 
 func TestLint(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		for _, m := range lint.RunAll(chartDir, values, "prod").Messages {
 			if m.Severity > support.InfoSev { // the only informational message is about the missing icon
 				t.Error(m)
@@ -152,17 +152,17 @@ func TestLint(t *testing.T) {
 
 // TestRender checks that every rendered object decodes strictly into its Kubernetes type.
 func TestRender(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
 		if len(all) < 5 {
-			t.Errorf("only %d objects", len(all))
+			t.Errorf("rendered %d objects, want at least 5", len(all))
 		}
 	})
 }
 
-// TestRefused checks that invalid values are rejected with a message that gives the remedy.
-func TestRefused(t *testing.T) {
-	for values, says := range map[string]string{
+// TestInvalidValuesAreRejected checks that invalid values are rejected with a message that gives the remedy.
+func TestInvalidValuesAreRejected(t *testing.T) {
+	for values, want := range map[string]string{
 		"{}":                                       "insecure=true",
 		"insecure: true\nreplcas: 3":               "replcas",
 		"insecure: true\nreplicas: many":           "replicas",
@@ -170,8 +170,8 @@ func TestRefused(t *testing.T) {
 		"insecure: true\ndiscovery: consul":        "discovery",
 		"insecure: true\npersistence: {size: big}": "size",
 	} {
-		if _, err := render(t, parseValues(t, values)); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%q: %v; want a refusal that says %q", values, err, says)
+		if _, err := render(t, parseValues(t, values)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v; want an error that contains %q", values, err, want)
 		}
 	}
 }
@@ -188,11 +188,11 @@ func TestSchemaIsComplete(t *testing.T) {
 	delete(schema.Properties, "global")
 	for name := range c.Values {
 		if schema.Properties[name] == nil {
-			t.Errorf("values.schema.json knows no %s", name)
+			t.Errorf("values.schema.json does not define %s", name)
 		}
 		delete(schema.Properties, name)
 	}
 	for name := range schema.Properties {
-		t.Errorf("values.yaml has no %s", name)
+		t.Errorf("values.yaml does not set %s", name)
 	}
 }

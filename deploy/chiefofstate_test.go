@@ -31,13 +31,13 @@ func manifest(t *testing.T, name string) (objects, string) {
 	for _, one := range documents(string(text)) {
 		object, kind, err := strict.Decode([]byte(one), nil, nil)
 		if err != nil {
-			t.Fatalf("%s: Kubernetes refuses it: %v\n%s", name, err, one)
+			t.Fatalf("%s: invalid Kubernetes object: %v\n%s", name, err, one)
 		}
-		called, err := meta.NewAccessor().Name(object)
+		objectName, err := meta.NewAccessor().Name(object)
 		if err != nil {
 			t.Fatal(err)
 		}
-		found[kind.Kind+" "+called] = object
+		found[kind.Kind+" "+objectName] = object
 	}
 	return found, string(text)
 }
@@ -51,38 +51,38 @@ func TestChiefOfState(t *testing.T) {
 		container := pod.Spec.Containers[0]
 		env := environment(container)
 		if *set.Spec.Replicas != nodes || env["COS_REPLICA_COUNT"] != number(int64(nodes)) || set.Spec.PodManagementPolicy != apps.ParallelPodManagement {
-			t.Errorf("%s: %d pods, of which %s found the cluster", name, *set.Spec.Replicas, env["COS_REPLICA_COUNT"])
+			t.Errorf("%s: got %d replicas and COS_REPLICA_COUNT=%s; they must match and start in parallel", name, *set.Spec.Replicas, env["COS_REPLICA_COUNT"])
 		}
 		if pod.Labels["app"] != env["COS_KUBERNETES_APP_LABEL"] || env["POD_IP"] != "{status.podIP}" {
-			t.Errorf("%s: the pods do not find each other: %v", name, env)
+			t.Errorf("%s: peer discovery is misconfigured: %v", name, env)
 		}
 		if len(set.Spec.VolumeClaimTemplates) != 1 || container.VolumeMounts[0].Name != set.Spec.VolumeClaimTemplates[0].Name || container.VolumeMounts[0].MountPath != "/data" {
-			t.Errorf("%s: the data has no volume", name)
+			t.Errorf("%s: /data is not on a persistent volume", name)
 		}
 		for _, service := range []string{"chief-of-state", set.Spec.ServiceName} {
 			if s := get[*core.Service](t, all, "Service "+service); !labels.SelectorFromSet(s.Spec.Selector).Matches(labels.Set(pod.Labels)) {
-				t.Errorf("%s: the service %s chooses %v", name, service, s.Spec.Selector)
+				t.Errorf("%s: selector of service %s does not match the pods: %v", name, service, s.Spec.Selector)
 			}
 		}
 		if role := get[*rbac.Role](t, all, "Role chief-of-state"); !slices.Contains(role.Rules[0].Verbs, "list") || pod.Spec.ServiceAccountName == "" {
-			t.Errorf("%s: the pods may not ask for each other", name)
+			t.Errorf("%s: the pods lack permission to list pods", name)
 		}
 		if _, budget := all["PodDisruptionBudget chief-of-state"].(*policy.PodDisruptionBudget); budget != (nodes > 1) {
-			t.Errorf("%s: a disruption budget: %v", name, budget)
+			t.Errorf("%s: has a PodDisruptionBudget = %v; only the multi-node manifest should", name, budget)
 		}
-		if user := only[*instructions.UserCommand](t, allStages(t)[1]).User; !strings.HasPrefix(user, number(*pod.Spec.SecurityContext.RunAsUser)+":") {
+		if user := onlyInstruction[*instructions.UserCommand](t, allStages(t)[1]).User; !strings.HasPrefix(user, number(*pod.Spec.SecurityContext.RunAsUser)+":") {
 			t.Errorf("%s: the image runs as %s", name, user)
 		}
 	}
 }
 
-// TestChiefOfStateAlike checks that the one-node and three-node manifests differ only in their clustering settings.
-func TestChiefOfStateAlike(t *testing.T) {
+// TestChiefOfStateManifestsMatch checks that the one-node and three-node manifests differ only in their clustering settings.
+func TestChiefOfStateManifestsMatch(t *testing.T) {
 	_, one := manifest(t, "one")
 	_, three := manifest(t, "three")
 	for line := range strings.Lines(one) {
 		if !strings.Contains(three, line) && !regexp.MustCompile(`^# A single-node|replicas: 1|value: "1"`).MatchString(strings.TrimSpace(line)) {
-			t.Errorf("only one node has %s", line)
+			t.Errorf("line is missing from the three-node manifest: %s", line)
 		}
 	}
 }

@@ -53,10 +53,10 @@ func TestTags(t *testing.T) {
 			t.Errorf("%s: %s", tag, c.Image)
 		}
 		if pod := get[*core.Pod](t, all, "Pod "+name+"-status"); pod.Spec.Containers[0].Image != "gesta:"+want {
-			t.Errorf("%s: the test has another image", tag)
+			t.Errorf("%s: the test pod uses a different image", tag)
 		}
 	}
 	if _, err := render(t, parseValues(t, "insecure: true\nimage: {tag: 1.10}")); err == nil {
-		t.Error("1.10 has become 1.1")
+		t.Error("the unquoted tag 1.10 was accepted, although YAML parses it as 1.1")
 	}
 }

@@ -42,7 +42,7 @@ func setting(s types.ServiceConfig, name string) string {
 func TestComposeMembers(t *testing.T) {
 	p := project(t)
 	if len(p.Services) != 3 {
-		t.Fatalf("%d nodes", len(p.Services))
+		t.Fatalf("got %d services, want 3", len(p.Services))
 	}
 	var members []string
 	for _, name := range p.ServiceNames() {
@@ -60,9 +60,9 @@ func TestComposeMembers(t *testing.T) {
 	}
 }
 
-// TestComposeApart checks that no two nodes share a host port or a volume. Ports must be published on loopback only,
+// TestComposeIsolation checks that no two nodes share a host port or a volume. Ports must be published on loopback only,
 // because traffic is not encrypted.
-func TestComposeApart(t *testing.T) {
+func TestComposeIsolation(t *testing.T) {
 	p := project(t)
 	ports, volumes := map[string]string{}, map[string]string{}
 	for name, s := range p.Services {
@@ -71,13 +71,13 @@ func TestComposeApart(t *testing.T) {
 		}
 		for _, port := range s.Ports {
 			if other := ports[port.Published]; other != "" || port.HostIP != "127.0.0.1" || port.Target != 7070 && port.Target != 7080 {
-				t.Errorf("%s publishes %d as %s, as does %q", name, port.Target, net.JoinHostPort(port.HostIP, port.Published), other)
+				t.Errorf("%s publishes port %d as %s; want a client port on a unique loopback address (also used by %q)", name, port.Target, net.JoinHostPort(port.HostIP, port.Published), other)
 			}
 			ports[port.Published] = name
 		}
 		for _, v := range s.Volumes {
 			if other := volumes[v.Source]; other != "" || v.Type != types.VolumeTypeVolume || v.Target != "/data" {
-				t.Errorf("%s mounts %s at %s, as does %q", name, v.Source, v.Target, other)
+				t.Errorf("%s mounts %s at %s; want its own volume at /data (also used by %q)", name, v.Source, v.Target, other)
 			}
 			if _, declared := p.Volumes[v.Source]; !declared {
 				t.Errorf("%s mounts %s, which is not declared", name, v.Source)
@@ -87,17 +87,17 @@ func TestComposeApart(t *testing.T) {
 	}
 }
 
-// TestComposeAlike checks that every node runs with minimal privileges and has enough time to drain.
-func TestComposeAlike(t *testing.T) {
+// TestComposeHardening checks that every node runs with minimal privileges and has enough time to drain.
+func TestComposeHardening(t *testing.T) {
 	for name, s := range project(t).Services {
 		if !s.ReadOnly || !slices.Equal(s.CapDrop, []string{"ALL"}) || !slices.Contains(s.SecurityOpt, "no-new-privileges:true") {
-			t.Errorf("%s may do more than it needs", name)
+			t.Errorf("%s has unnecessary privileges", name)
 		}
 		if s.StopGracePeriod == nil || time.Duration(*s.StopGracePeriod) < 20*time.Second {
-			t.Errorf("%s is killed after %v, while it drains", name, s.StopGracePeriod)
+			t.Errorf("%s has a stop grace period of %v, too short to drain", name, s.StopGracePeriod)
 		}
 		if _, err := os.Stat(s.Build.Context + "/" + s.Build.Dockerfile); err != nil || s.Command[0] != "serve" {
-			t.Errorf("%s runs %v of %s: %v", name, s.Command, s.Build.Dockerfile, err)
+			t.Errorf("%s: unexpected command %v or missing Dockerfile %s: %v", name, s.Command, s.Build.Dockerfile, err)
 		}
 	}
 }

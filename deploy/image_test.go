@@ -23,12 +23,12 @@ const dockerfile = "docker/Dockerfile"
 func stages(t *testing.T) (build, image instructions.Stage) {
 	t.Helper()
 	all := allStages(t)
-	return all[0], above(all[1], all[len(all)-1])
+	return all[0], mergeStages(all[1], all[len(all)-1])
 }
 
-// above returns stage merged with its base stage, below.
-func above(below, stage instructions.Stage) instructions.Stage {
-	stage.BaseName, stage.Commands = below.BaseName, append(slices.Clone(below.Commands), stage.Commands...)
+// mergeStages returns stage merged with its base stage.
+func mergeStages(base, stage instructions.Stage) instructions.Stage {
+	stage.BaseName, stage.Commands = base.BaseName, append(slices.Clone(base.Commands), stage.Commands...)
 	return stage
 }
 
@@ -52,14 +52,14 @@ func allStages(t *testing.T) []instructions.Stage {
 	}
 	for _, s := range all[2:] {
 		if s.BaseName != all[1].Name {
-			t.Errorf("the stage %q is made of %q", s.Name, s.BaseName)
+			t.Errorf("stage %q has unexpected base %q", s.Name, s.BaseName)
 		}
 	}
 	return all
 }
 
-// only returns the stage's single instruction of type T.
-func only[T instructions.Command](t *testing.T, s instructions.Stage) T {
+// onlyInstruction returns the stage's single instruction of type T.
+func onlyInstruction[T instructions.Command](t *testing.T, s instructions.Stage) T {
 	t.Helper()
 	var found []T
 	for _, c := range s.Commands {
@@ -68,7 +68,7 @@ func only[T instructions.Command](t *testing.T, s instructions.Stage) T {
 		}
 	}
 	if len(found) != 1 {
-		t.Fatalf("%d instructions of the kind %T", len(found), *new(T))
+		t.Fatalf("got %d instructions of type %T, want 1", len(found), *new(T))
 	}
 	return found[0]
 }
@@ -77,28 +77,28 @@ func only[T instructions.Command](t *testing.T, s instructions.Stage) T {
 func TestImage(t *testing.T) {
 	build, image := stages(t)
 	if image.BaseName != "scratch" || !regexp.MustCompile(`^golang:[0-9.]+$`).MatchString(build.BaseName) {
-		t.Errorf("made by %s on %s", build.BaseName, image.BaseName)
+		t.Errorf("build stage uses %s and final stage %s; want golang and scratch", build.BaseName, image.BaseName)
 	}
-	if user := only[*instructions.UserCommand](t, image).User; !regexp.MustCompile(`^[1-9][0-9]+:[1-9][0-9]+$`).MatchString(user) {
-		t.Errorf("runs as %q; a number that is not 0 is needed", user)
+	if user := onlyInstruction[*instructions.UserCommand](t, image).User; !regexp.MustCompile(`^[1-9][0-9]+:[1-9][0-9]+$`).MatchString(user) {
+		t.Errorf("runs as %q; want a numeric non-root user and group", user)
 	}
-	if v := only[*instructions.VolumeCommand](t, image).Volumes; !slices.Equal(v, []string{"/data"}) {
+	if v := onlyInstruction[*instructions.VolumeCommand](t, image).Volumes; !slices.Equal(v, []string{"/data"}) {
 		t.Errorf("the volumes are %v", v)
 	}
-	entry, start := only[*instructions.EntrypointCommand](t, image), only[*instructions.CmdCommand](t, image)
+	entry, start := onlyInstruction[*instructions.EntrypointCommand](t, image), onlyInstruction[*instructions.CmdCommand](t, image)
 	if !slices.Equal(entry.CmdLine, []string{"/gesta"}) || entry.PrependShell || !slices.Equal(start.CmdLine, []string{"serve"}) || start.PrependShell {
 		t.Errorf("runs %v %v", entry.CmdLine, start.CmdLine)
 	}
-	if health := only[*instructions.HealthCheckCommand](t, image).Health; !slices.Equal(health.Test[:3], []string{"CMD", "/gesta", "status"}) {
-		t.Errorf("its health is asked by %v", health.Test)
+	if health := onlyInstruction[*instructions.HealthCheckCommand](t, image).Health; !slices.Equal(health.Test[:3], []string{"CMD", "/gesta", "status"}) {
+		t.Errorf("unexpected health check %v", health.Test)
 	}
-	if env := variables(image); env["GESTA_DATA"] != "/data" || env["GESTA_INSECURE"] != "" {
+	if env := stageEnv(image); env["GESTA_DATA"] != "/data" || env["GESTA_INSECURE"] != "" {
 		t.Errorf("the environment is %v", env)
 	}
 }
 
-// variables returns the environment variables that a stage sets.
-func variables(s instructions.Stage) map[string]string {
+// stageEnv returns the environment variables that a stage sets.
+func stageEnv(s instructions.Stage) map[string]string {
 	env := map[string]string{}
 	for _, c := range s.Commands {
 		if one, ok := c.(*instructions.EnvCommand); ok {
@@ -110,22 +110,22 @@ func variables(s instructions.Stage) map[string]string {
 	return env
 }
 
-// TestImagesInThePlaceOfOthers checks that the compatibility images differ from the main image only in their command,
+// TestCompatibilityImages checks that the compatibility images differ from the main image only in their command,
 // and expose only the original product's ports. The Chief of State image takes its log format from LOG_STYLE.
-func TestImagesInThePlaceOfOthers(t *testing.T) {
+func TestCompatibilityImages(t *testing.T) {
 	all := allStages(t)
-	folders := map[string]string{"chief-of-state": "/data", "goethe": "/var/lib/goethe/data", "bkes": "/data"}
-	if len(all) != 3+len(folders) || all[len(all)-1].Name != "" {
+	dataDirs := map[string]string{"chief-of-state": "/data", "goethe": "/var/lib/goethe/data", "bkes": "/data"}
+	if len(all) != 3+len(dataDirs) || all[len(all)-1].Name != "" {
 		t.Errorf("there are %d stages, and the last one is %q", len(all), all[len(all)-1].Name)
 	}
 	for _, s := range all[2 : len(all)-1] {
-		image := above(all[1], s)
-		entry := only[*instructions.EntrypointCommand](t, image)
+		image := mergeStages(all[1], s)
+		entry := onlyInstruction[*instructions.EntrypointCommand](t, image)
 		if !slices.Equal(entry.CmdLine, []string{"/gesta", "as", s.Name}) || entry.PrependShell {
 			t.Errorf("%s runs %v", s.Name, entry.CmdLine)
 		}
-		env := variables(image)
-		if env["GESTA_DATA"] != folders[s.Name] || env["GESTA_LOG_FORMAT"] != "" || env["GESTA_GRPC"] != "127.0.0.1:7070" || env["GESTA_HTTP"] != "127.0.0.1:7080" {
+		env := stageEnv(image)
+		if env["GESTA_DATA"] != dataDirs[s.Name] || env["GESTA_LOG_FORMAT"] != "" || env["GESTA_GRPC"] != "127.0.0.1:7070" || env["GESTA_HTTP"] != "127.0.0.1:7080" {
 			t.Errorf("the environment of %s is %v", s.Name, env)
 		}
 	}
@@ -134,16 +134,16 @@ func TestImagesInThePlaceOfOthers(t *testing.T) {
 // TestSameUserAndPorts checks that the chart, the Compose file and the image agree on the user and the ports.
 func TestSameUserAndPorts(t *testing.T) {
 	_, image := stages(t)
-	all, _ := renderObjects(t, valuesOf(t, "insecure"))
+	all, _ := renderObjects(t, loadValues(t, "insecure"))
 	set, container := node(t, all)
-	if user, _, _ := strings.Cut(only[*instructions.UserCommand](t, image).User, ":"); user != number(*set.Spec.Template.Spec.SecurityContext.RunAsUser) {
+	if user, _, _ := strings.Cut(onlyInstruction[*instructions.UserCommand](t, image).User, ":"); user != number(*set.Spec.Template.Spec.SecurityContext.RunAsUser) {
 		t.Errorf("the image runs as %s, the chart as %d", user, *set.Spec.Template.Spec.SecurityContext.RunAsUser)
 	}
 	var ports []string
 	for _, p := range container.Ports {
 		ports = append(ports, number(int64(p.ContainerPort)))
 	}
-	if exposed := only[*instructions.ExposeCommand](t, image).Ports; !slices.Equal(exposed, ports) {
+	if exposed := onlyInstruction[*instructions.ExposeCommand](t, image).Ports; !slices.Equal(exposed, ports) {
 		t.Errorf("the image exposes %v, the chart %v", exposed, ports)
 	}
 }
@@ -215,15 +215,15 @@ func TestContext(t *testing.T) {
 			continue
 		}
 		if sent++; excluded(t, ignored, name) {
-			t.Errorf("%s is needed by the build, but left out", name)
+			t.Errorf("%s is needed by the build, but excluded from the context", name)
 		}
 	}
 	if sent < 100 {
-		t.Errorf("the binary is made of %d files", sent)
+		t.Errorf("found only %d source files for the binary", sent)
 	}
 	for _, name := range []string{"docs/README.md", ".git/HEAD", "bin/gesta", "gesta-data/node.yaml", "internal/cli/run_test.go", "deploy/go.mod"} {
 		if !excluded(t, ignored, name) {
-			t.Errorf("%s is sent to the build", name)
+			t.Errorf("%s should be excluded from the build context", name)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func node(t *testing.T, all objects) (*apps.StatefulSet, core.Container) {
 	t.Helper()
 	set := get[*apps.StatefulSet](t, all, "StatefulSet "+name)
 	if len(set.Spec.Template.Spec.Containers) != 1 {
-		t.Fatal("a pod has one container")
+		t.Fatal("want exactly one container per pod")
 	}
 	return set, set.Spec.Template.Spec.Containers[0]
 }
@@ -41,14 +41,14 @@ func environment(c core.Container) map[string]string {
 	return env
 }
 
-// TestMembersAreThePods checks that the initial members have their pods' names and the addresses that the headless
+// TestInitialMembersMatchPods checks that the initial members have their pods' names and the addresses that the headless
 // service publishes.
-func TestMembersAreThePods(t *testing.T) {
-	all, _ := renderObjects(t, valuesOf(t, "tls"))
+func TestInitialMembersMatchPods(t *testing.T) {
+	all, _ := renderObjects(t, loadValues(t, "tls"))
 	set, container := node(t, all)
 	peers := get[*core.Service](t, all, "Service "+set.Spec.ServiceName)
 	if peers.Spec.ClusterIP != core.ClusterIPNone || !peers.Spec.PublishNotReadyAddresses {
-		t.Error("the service of the nodes is not headless, or hides those that are not ready")
+		t.Error("the peer service must be headless and publish pods that are not ready")
 	}
 	domain := set.Spec.ServiceName + ".prod.svc.cluster.local"
 	env := environment(container)
@@ -69,56 +69,56 @@ func TestMembersAreThePods(t *testing.T) {
 		}
 	}
 	if !slices.ContainsFunc(peers.Spec.Ports, func(p core.ServicePort) bool { return p.Name == "gesta-peer" && p.Port == 7090 }) {
-		t.Error("the headless service has no port gesta-peer, after which its SRV records would be called")
+		t.Error("the headless service has no port gesta-peer, which names its SRV records")
 	}
 	if len(members) != 3 || int(*set.Spec.Replicas) != 3 || set.Spec.PodManagementPolicy != apps.ParallelPodManagement {
-		t.Error("the founders do not start together")
+		t.Error("the three initial members must start in parallel")
 	}
 }
 
 // TestAdminToken checks that the pod spec is unchanged unless an admin token Secret is named, so that an upgrade
 // restarts no pod. This also applies to values that predate the setting.
 func TestAdminToken(t *testing.T) {
-	values := valuesOf(t, "tls")
+	values := loadValues(t, "tls")
 	all, _ := renderObjects(t, values)
 	before, container := node(t, all)
 	if _, set := environment(container)["GESTA_ADMIN_TOKEN_FILE"]; set {
-		t.Error("the nodes look for a token that nobody has given")
+		t.Error("GESTA_ADMIN_TOKEN_FILE is set without adminTokenSecret")
 	}
 	values["adminTokenSecret"] = nil
 	all, _ = renderObjects(t, values)
 	if same, _ := node(t, all); !reflect.DeepEqual(before.Spec, same.Spec) {
-		t.Error("values of before change the pods")
+		t.Error("values without adminTokenSecret change the pod spec")
 	}
 	values["adminTokenSecret"] = "gesta-admin"
 	all, _ = renderObjects(t, values)
 	set, container := node(t, all)
 	if file := environment(container)["GESTA_ADMIN_TOKEN_FILE"]; file != "/etc/gesta-admin/token" {
-		t.Errorf("the nodes look for the token in %q", file)
+		t.Errorf("unexpected GESTA_ADMIN_TOKEN_FILE %q", file)
 	}
 	mounted := slices.ContainsFunc(container.VolumeMounts, func(m core.VolumeMount) bool { return m.Name == "admin" && m.MountPath == "/etc/gesta-admin" })
 	if !mounted || !slices.ContainsFunc(set.Spec.Template.Spec.Volumes, func(v core.Volume) bool { return v.Name == "admin" && v.Secret.SecretName == "gesta-admin" }) {
-		t.Error("the admin's token is not mounted")
+		t.Error("the admin token is not mounted")
 	}
 }
 
-// TestEveryPodIsNamed checks that the member list includes pods added later, and that scaling down keeps pods that
+// TestMemberListIncludesEveryPod checks that the member list includes pods added later, and that scaling down keeps pods that
 // are still members.
-func TestEveryPodIsNamed(t *testing.T) {
+func TestMemberListIncludesEveryPod(t *testing.T) {
 	for replicas, want := range map[int]int{1: 3, 3: 3, 5: 5} {
-		values := valuesOf(t, "insecure")
+		values := loadValues(t, "insecure")
 		values["replicas"] = replicas
 		all, _ := renderObjects(t, values)
 		_, container := node(t, all)
 		if got := strings.Count(environment(container)["GESTA_INITIAL_MEMBERS"], "="); got != want {
-			t.Errorf("%d pods: %d are named; want %d", replicas, got, want)
+			t.Errorf("%d replicas: got %d initial members, want %d", replicas, got, want)
 		}
 	}
 }
 
 // TestLaterPodsJoin checks that additional pods join instead of bootstrapping, and that scaling restarts no pod.
 func TestLaterPodsJoin(t *testing.T) {
-	more := valuesOf(t, "insecure")
+	more := loadValues(t, "insecure")
 	more["discovery"] = "srv"
 	three, _ := renderObjects(t, more)
 	more["replicas"] = 5
@@ -126,7 +126,7 @@ func TestLaterPodsJoin(t *testing.T) {
 	_, before := node(t, three)
 	_, after := node(t, five)
 	if env := environment(before); env["GESTA_INITIAL_MEMBERS"] != "" || !maps.Equal(env, environment(after)) {
-		t.Error("a pod that joins is told whom to found with, or two more pods change the environment of the others")
+		t.Error("with discovery, GESTA_INITIAL_MEMBERS must be unset and scaling must not change the environment")
 	}
 }
 
@@ -136,23 +136,23 @@ func TestDiscovery(t *testing.T) {
 		"dns":        "dns:orders-gesta-peers.prod.svc.cluster.local:7090",
 		"kubernetes": "kubernetes:app.kubernetes.io/name=gesta,app.kubernetes.io/instance=orders,app.kubernetes.io/component=node,port=peer",
 	} {
-		values := valuesOf(t, "insecure")
+		values := loadValues(t, "insecure")
 		values["discovery"] = kind
 		all, _ := renderObjects(t, values)
 		set, container := node(t, all)
 		if got := environment(container)["GESTA_DISCOVER"]; got != want {
 			t.Errorf("%s: %s", kind, got)
 		}
-		asks := kind == "kubernetes"
-		if _, role := all["Role "+name]; role != asks || *set.Spec.Template.Spec.AutomountServiceAccountToken != asks {
-			t.Errorf("%s: a role: %v, and the token is mounted: %v", kind, role, *set.Spec.Template.Spec.AutomountServiceAccountToken)
+		usesAPI := kind == "kubernetes"
+		if _, role := all["Role "+name]; role != usesAPI || *set.Spec.Template.Spec.AutomountServiceAccountToken != usesAPI {
+			t.Errorf("%s: has role = %v, mounts token = %v; only Kubernetes discovery needs them", kind, role, *set.Spec.Template.Spec.AutomountServiceAccountToken)
 		}
 	}
 }
 
 // TestRole checks that the role grants only the permissions that discovery needs, and only to the nodes.
 func TestRole(t *testing.T) {
-	all, _ := renderObjects(t, valuesOf(t, "everything"))
+	all, _ := renderObjects(t, loadValues(t, "everything"))
 	role, binding := get[*rbac.Role](t, all, "Role "+name), get[*rbac.RoleBinding](t, all, "RoleBinding "+name)
 	set, _ := node(t, all)
 	if len(role.Rules) != 1 || !slices.Equal(role.Rules[0].Resources, []string{"pods"}) || !slices.Equal(role.Rules[0].Verbs, []string{"list"}) {
@@ -165,29 +165,29 @@ func TestRole(t *testing.T) {
 
 // TestSelectors checks that every selector matches the StatefulSet's pods and no others.
 func TestSelectors(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
 		set, _ := node(t, all)
 		pod := set.Spec.Template.Labels
 		test := get[*core.Pod](t, all, "Pod "+name+"-status").Labels
-		chosen := map[string]map[string]string{"StatefulSet": set.Spec.Selector.MatchLabels}
+		selected := map[string]map[string]string{"StatefulSet": set.Spec.Selector.MatchLabels}
 		for what, o := range all {
 			switch o := o.(type) {
 			case *core.Service:
-				chosen[what] = o.Spec.Selector
+				selected[what] = o.Spec.Selector
 			case *policy.PodDisruptionBudget:
-				chosen[what] = o.Spec.Selector.MatchLabels
+				selected[what] = o.Spec.Selector.MatchLabels
 			case *networking.NetworkPolicy:
-				chosen[what] = o.Spec.PodSelector.MatchLabels
+				selected[what] = o.Spec.PodSelector.MatchLabels
 			}
 		}
 		for i, spread := range set.Spec.Template.Spec.TopologySpreadConstraints {
-			chosen["spread "+string(rune('0'+i))] = spread.LabelSelector.MatchLabels
+			selected["spread "+string(rune('0'+i))] = spread.LabelSelector.MatchLabels
 		}
-		for what, selector := range chosen {
+		for what, selector := range selected {
 			s := labels.SelectorFromSet(selector)
 			if len(selector) == 0 || !s.Matches(labels.Set(pod)) || s.Matches(labels.Set(test)) {
-				t.Errorf("%s chooses %v", what, selector)
+				t.Errorf("selector of %s must match only the node pods: %v", what, selector)
 			}
 		}
 	})
@@ -195,7 +195,7 @@ func TestSelectors(t *testing.T) {
 
 // TestPorts checks that every port referenced by name exists.
 func TestPorts(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
 		_, container := node(t, all)
 		ports := map[string]bool{}
@@ -228,29 +228,29 @@ func TestPorts(t *testing.T) {
 	})
 }
 
-// TestTimeToStop checks that the grace period allows a pod to leave its services, drain and shut down.
-func TestTimeToStop(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+// TestTerminationGracePeriod checks that the grace period allows a pod to leave its services, drain and shut down.
+func TestTerminationGracePeriod(t *testing.T) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
 		set, container := node(t, all)
-		var leave int64
+		var preStop int64
 		if container.Lifecycle != nil {
-			leave = container.Lifecycle.PreStop.Sleep.Seconds
+			preStop = container.Lifecycle.PreStop.Sleep.Seconds
 		}
 		drain := map[string]int64{"15s": 15, "30s": 30}[environment(container)["GESTA_DRAIN_TIMEOUT"]]
-		if drain == 0 || *set.Spec.Template.Spec.TerminationGracePeriodSeconds < leave+drain+5 {
-			t.Errorf("%d s to leave, %d s to drain, but killed after %d s", leave, drain, *set.Spec.Template.Spec.TerminationGracePeriodSeconds)
+		if drain == 0 || *set.Spec.Template.Spec.TerminationGracePeriodSeconds < preStop+drain+5 {
+			t.Errorf("preStop takes %d s and draining %d s, but the grace period is %d s", preStop, drain, *set.Spec.Template.Spec.TerminationGracePeriodSeconds)
 		}
 	})
 }
 
 func TestProbes(t *testing.T) {
 	for file, scheme := range map[string]core.URIScheme{"tls": core.URISchemeHTTPS, "insecure": ""} {
-		all, _ := renderObjects(t, valuesOf(t, file))
+		all, _ := renderObjects(t, loadValues(t, file))
 		_, c := node(t, all)
 		for path, probe := range map[string]*core.Probe{"/health": c.LivenessProbe, "/ready": c.ReadinessProbe} {
 			if probe.HTTPGet.Path != path || probe.HTTPGet.Scheme != scheme {
-				t.Errorf("%s: asks %s by %q", file, probe.HTTPGet.Path, probe.HTTPGet.Scheme)
+				t.Errorf("%s: unexpected probe path %s or scheme %q", file, probe.HTTPGet.Path, probe.HTTPGet.Scheme)
 			}
 		}
 	}
@@ -258,7 +258,7 @@ func TestProbes(t *testing.T) {
 
 // TestRestricted checks that pods meet the restricted Pod Security Standard and have a read-only root file system.
 func TestRestricted(t *testing.T) {
-	every(t, func(t *testing.T, values map[string]any) {
+	forEachValuesFile(t, func(t *testing.T, values map[string]any) {
 		all, _ := renderObjects(t, values)
 		set, _ := node(t, all)
 		for _, spec := range []core.PodSpec{set.Spec.Template.Spec, get[*core.Pod](t, all, "Pod "+name+"-status").Spec} {
@@ -271,7 +271,7 @@ func TestRestricted(t *testing.T) {
 			}
 			for _, v := range spec.Containers[0].VolumeMounts {
 				if !v.ReadOnly && v.MountPath != "/data" {
-					t.Errorf("%s can be written", v.MountPath)
+					t.Errorf("%s is mounted writable", v.MountPath)
 				}
 			}
 		}
@@ -279,35 +279,35 @@ func TestRestricted(t *testing.T) {
 }
 
 func TestDisruption(t *testing.T) {
-	all, _ := renderObjects(t, valuesOf(t, "insecure"))
+	all, _ := renderObjects(t, loadValues(t, "insecure"))
 	if b := get[*policy.PodDisruptionBudget](t, all, "PodDisruptionBudget "+name); b.Spec.MaxUnavailable.IntValue() != 1 {
-		t.Errorf("%v may be missing", b.Spec.MaxUnavailable)
+		t.Errorf("maxUnavailable = %v, want 1", b.Spec.MaxUnavailable)
 	}
-	all, _ = renderObjects(t, valuesOf(t, "small"))
+	all, _ = renderObjects(t, loadValues(t, "small"))
 	if all["PodDisruptionBudget "+name] != nil || all["NetworkPolicy "+name] != nil || all["ServiceAccount "+name] != nil {
-		t.Error("what was switched off is made")
+		t.Error("the chart rendered an object that is disabled")
 	}
 }
 
 // TestNetworkPolicy checks that only the allowed clients can connect, and that they cannot reach the peer port.
 func TestNetworkPolicy(t *testing.T) {
-	all, _ := renderObjects(t, valuesOf(t, "everything"))
+	all, _ := renderObjects(t, loadValues(t, "everything"))
 	p := get[*networking.NetworkPolicy](t, all, "NetworkPolicy "+name)
 	if len(p.Spec.Ingress) != 2 || len(p.Spec.Ingress[1].From) != 1 || p.Spec.Ingress[1].From[0].NamespaceSelector == nil {
-		t.Fatalf("lets in %v", p.Spec.Ingress)
+		t.Fatalf("unexpected ingress rules: %v", p.Spec.Ingress)
 	}
 	for _, rule := range p.Spec.Ingress {
 		peer := slices.ContainsFunc(rule.Ports, func(p networking.NetworkPolicyPort) bool { return p.Port.String() == "peer" })
 		nodes := rule.From[0].PodSelector != nil && len(rule.From[0].PodSelector.MatchLabels) > 0
 		if len(rule.From) == 0 || peer != nodes {
-			t.Errorf("lets in %v", rule)
+			t.Errorf("unexpected ingress rules: %v", rule)
 		}
 	}
 }
 
 // TestSettingsFile checks that the configuration file contains the given settings as valid YAML.
 func TestSettingsFile(t *testing.T) {
-	all, _ := renderObjects(t, valuesOf(t, "everything"))
+	all, _ := renderObjects(t, loadValues(t, "everything"))
 	var file map[string]map[string]any
 	if err := yaml.UnmarshalStrict([]byte(get[*core.ConfigMap](t, all, "ConfigMap "+name).Data["gesta.yaml"]), &file); err != nil {
 		t.Fatal(err)
@@ -315,16 +315,16 @@ func TestSettingsFile(t *testing.T) {
 	if file["log"]["level"] != "debug" || file["limits"]["event_bytes"] != "2MiB" {
 		t.Errorf("the file is %v", file)
 	}
-	before, _ := renderObjects(t, valuesOf(t, "insecure"))
+	before, _ := renderObjects(t, loadValues(t, "insecure"))
 	a, _ := node(t, all)
 	b, _ := node(t, before)
 	if a.Spec.Template.Annotations["checksum/settings"] == b.Spec.Template.Annotations["checksum/settings"] {
-		t.Error("other settings do not restart the pods")
+		t.Error("the settings checksum did not change, so the pods would not restart")
 	}
 }
 
 func TestServiceMonitor(t *testing.T) {
-	_, files := renderObjects(t, valuesOf(t, "everything"))
+	_, files := renderObjects(t, loadValues(t, "everything"))
 	var monitor struct {
 		Metadata struct{ Labels map[string]string }
 		Spec     struct {
@@ -339,11 +339,11 @@ func TestServiceMonitor(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(files["gesta/templates/servicemonitor.yaml"]), &monitor); err != nil {
 		t.Fatal(err)
 	}
-	all, _ := renderObjects(t, valuesOf(t, "everything"))
-	chosen, job := 0, ""
+	all, _ := renderObjects(t, loadValues(t, "everything"))
+	selected, job := 0, ""
 	for _, o := range all {
 		if s, ok := o.(*core.Service); ok && labels.SelectorFromSet(monitor.Spec.Selector.MatchLabels).Matches(labels.Set(s.Labels)) {
-			chosen++
+			selected++
 			job = s.Labels[monitor.Spec.JobLabel]
 		}
 	}
@@ -353,52 +353,52 @@ func TestServiceMonitor(t *testing.T) {
 	}
 	for _, m := range regexp.MustCompile(`job="([^"]*)"`).FindAllStringSubmatch(string(alerts), -1) {
 		if m[1] != job {
-			t.Errorf("an alert is about the job %s, and the operator calls it %q", m[1], job)
+			t.Errorf("an alert selects job %s, but the ServiceMonitor labels it %q", m[1], job)
 		}
 	}
-	if chosen != 1 || monitor.Metadata.Labels["release"] != "prometheus" || len(monitor.Spec.Endpoints) != 1 || monitor.Spec.Endpoints[0].Scheme != "https" {
-		t.Errorf("%d services are scraped, by %v", chosen, monitor.Spec)
+	if selected != 1 || monitor.Metadata.Labels["release"] != "prometheus" || len(monitor.Spec.Endpoints) != 1 || monitor.Spec.Endpoints[0].Scheme != "https" {
+		t.Errorf("the ServiceMonitor selects %d services, want 1: %v", selected, monitor.Spec)
 	}
-	if _, files = renderObjects(t, valuesOf(t, "tls")); strings.Contains(files["gesta/templates/servicemonitor.yaml"], "kind") {
-		t.Error("there is one without being asked for")
+	if _, files = renderObjects(t, loadValues(t, "tls")); strings.Contains(files["gesta/templates/servicemonitor.yaml"], "kind") {
+		t.Error("the chart rendered a ServiceMonitor although it is disabled")
 	}
 }
 
 // TestNotes checks that the post-install notes refer to objects that exist.
 func TestNotes(t *testing.T) {
-	_, files := renderObjects(t, valuesOf(t, "insecure"))
+	_, files := renderObjects(t, loadValues(t, "insecure"))
 	notes := files["gesta/templates/NOTES.txt"]
-	for _, says := range []string{"statefulset/" + name, name + ".prod.svc:7070", "WARNING: TLS is disabled"} {
-		if !strings.Contains(notes, says) {
-			t.Errorf("the notes do not say %q:\n%s", says, notes)
+	for _, want := range []string{"statefulset/" + name, name + ".prod.svc:7070", "WARNING: TLS is disabled"} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("the notes do not contain %q:\n%s", want, notes)
 		}
 	}
 	if regexp.MustCompile(`\n\n\n`).MatchString(notes) {
-		t.Errorf("the notes have holes:\n%s", notes)
+		t.Errorf("the notes have consecutive blank lines:\n%s", notes)
 	}
 }
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// TestBeginClosed checks that initial_access: closed reaches the configuration file, and that the notes explain how to
+// TestInitialAccessClosed checks that initial_access: closed reaches the configuration file, and that the notes explain how to
 // get a token.
-func TestBeginClosed(t *testing.T) {
+func TestInitialAccessClosed(t *testing.T) {
 	all, files := renderObjects(t, parseValues(t, "tls: {secretName: a}\nsettings: {initial_access: closed}"))
 	if text := get[*core.ConfigMap](t, all, "ConfigMap "+name).Data["gesta.yaml"]; !strings.Contains(text, "initial_access: closed") {
 		t.Error(text)
 	}
 	if !strings.Contains(files["gesta/templates/NOTES.txt"], "tokens create ops") {
-		t.Error("nobody is told how to make the first admin")
+		t.Error("the notes do not explain how to create the first admin token")
 	}
-	_, today := renderObjects(t, parseValues(t, "tls: {secretName: a}"))
-	if strings.Contains(today["gesta/templates/NOTES.txt"], "closed") || strings.Contains(today["gesta/templates/configmap.yaml"], "access") {
-		t.Error("the values of today begin a closed cluster")
+	_, defaults := renderObjects(t, parseValues(t, "tls: {secretName: a}"))
+	if strings.Contains(defaults["gesta/templates/NOTES.txt"], "closed") || strings.Contains(defaults["gesta/templates/configmap.yaml"], "access") {
+		t.Error("access control is enforced by default")
 	}
 }
 
-// TestReachTLS checks the migration from plaintext to TLS: pods have certificates and accept both, and no environment
+// TestMigrationToTLS checks the migration from plaintext to TLS: pods have certificates and accept both, and no environment
 // variable overrides the configuration file.
-func TestReachTLS(t *testing.T) {
+func TestMigrationToTLS(t *testing.T) {
 	all, _ := renderObjects(t, parseValues(t, "insecure: true\ntls: {secretName: a}\nsettings: {insecure: true, tls: {mode: prefer}}"))
 	_, c := node(t, all)
 	env := environment(c)

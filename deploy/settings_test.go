@@ -27,15 +27,15 @@ func TestSettingsExist(t *testing.T) {
 		t.Skip("the product has no settings of clusters, so those of the chart and of the compose file cannot be looked for")
 	}
 	used := 0
-	for _, place := range []string{"chief-of-state", "compose", "docker", "helm"} {
-		err := filepath.WalkDir(place, func(path string, d fs.DirEntry, err error) error {
+	for _, dir := range []string{"chief-of-state", "compose", "docker", "helm"} {
+		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return err
 			}
 			text, err := os.ReadFile(path)
 			for _, m := range regexp.MustCompile(`\b(GESTA_[A-Z_]+)\b|--([a-z-]+)=\S`).FindAllStringSubmatch(string(text), -1) {
-				if used++; !known[m[1]] && !known[m[2]] && !others[m[1]+m[2]] {
-					t.Errorf("%s: the product has no setting %s%s", path, m[1], m[2])
+				if used++; !known[m[1]] && !known[m[2]] && !notSettings[m[1]+m[2]] {
+					t.Errorf("%s: unknown setting %s%s", path, m[1], m[2])
 				}
 			}
 			return err
@@ -45,12 +45,12 @@ func TestSettingsExist(t *testing.T) {
 		}
 	}
 	if used < 20 {
-		t.Errorf("only %d settings were looked for", used)
+		t.Errorf("only %d settings were checked", used)
 	}
 }
 
-// others lists names that look like server settings but are not.
-var others = map[string]bool{
+// notSettings lists names that look like server settings but are not.
+var notSettings = map[string]bool{
 	"GESTA_VERSION": true,               // Compose variable
 	"platform":      true, "from": true, // Dockerfile flags
 	"chown": true, "chmod": true, "interval": true, "timeout": true, "start-period": true, "retries": true,

@@ -22,7 +22,7 @@ type comparison struct {
 	progress io.Writer
 }
 
-// run gives each path its initial rounds, and spends the remaining time on unsettled paths, suspects first.
+// run measures the initial rounds of each path, and spends the remaining time on unsettled paths, suspects first.
 func (c *comparison) run(paths []path) []*result {
 	var results []*result
 	for i := range paths {

@@ -44,20 +44,20 @@ func serve(t *testing.T) string {
 			return "http://" + line.HTTP
 		}
 	}
-	t.Fatal("the node is not ready")
+	t.Fatal("the node exited before it was ready")
 	return ""
 }
 
 // TestOpenAPI checks that a node's OpenAPI document is valid and that its responses conform to it.
 func TestOpenAPI(t *testing.T) {
-	at := serve(t)
+	baseURL := serve(t)
 	client := &http.Client{Timeout: time.Minute}
-	answer, err := client.Get(at + "/openapi.json")
+	response, err := client.Get(baseURL + "/openapi.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := io.ReadAll(answer.Body)
-	_ = answer.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	_ = response.Body.Close()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,13 +65,13 @@ func TestOpenAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v, faults := validator.NewValidator(document)
-	if len(faults) > 0 {
-		t.Fatal(faults)
+	v, errs := validator.NewValidator(document)
+	if len(errs) > 0 {
+		t.Fatal(errs)
 	}
-	_, wrong := v.ValidateDocument()
-	for _, w := range wrong {
-		t.Errorf("the document: %s: %s %v", w.Message, w.Reason, w.SchemaValidationErrors)
+	_, violations := v.ValidateDocument()
+	for _, w := range violations {
+		t.Errorf("invalid document: %s: %s %v", w.Message, w.Reason, w.SchemaValidationErrors)
 	}
 	uniqueOperations(t, text)
 	for _, call := range []struct{ method, path, body string }{
@@ -87,22 +87,22 @@ func TestOpenAPI(t *testing.T) {
 		{"GET", "/ready", ""},
 		{"GET", "/version", ""},
 	} {
-		request, err := http.NewRequestWithContext(t.Context(), call.method, at+call.path, strings.NewReader(call.body))
+		request, err := http.NewRequestWithContext(t.Context(), call.method, baseURL+call.path, strings.NewReader(call.body))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if call.body != "" {
 			request.Header.Set("Content-Type", "application/json")
 		}
-		answer, err := client.Do(request.Clone(t.Context()))
+		response, err := client.Do(request.Clone(t.Context()))
 		if err != nil {
 			t.Fatal(err)
 		}
 		request.Body = io.NopCloser(strings.NewReader(call.body))
-		_, wrong := v.ValidateHttpRequestResponse(request, answer)
-		_ = answer.Body.Close()
-		for _, w := range wrong {
-			t.Errorf("%s %s answers %d: %s: %s %v", call.method, call.path, answer.StatusCode, w.Message, w.Reason, w.SchemaValidationErrors)
+		_, violations := v.ValidateHttpRequestResponse(request, response)
+		_ = response.Body.Close()
+		for _, w := range violations {
+			t.Errorf("%s %s returned %d: %s: %s %v", call.method, call.path, response.StatusCode, w.Message, w.Reason, w.SchemaValidationErrors)
 		}
 	}
 }
@@ -116,20 +116,20 @@ func uniqueOperations(t *testing.T, text []byte) {
 	if err := json.Unmarshal(text, &document); err != nil {
 		t.Fatal(err)
 	}
-	called := map[string]string{}
+	operations := map[string]string{}
 	for path, item := range document.Paths {
 		for method, raw := range item {
 			var operation struct{ OperationID string }
 			if json.Unmarshal(raw, &operation) != nil || operation.OperationID == "" { // path-level parameters
 				continue
 			}
-			if other := called[operation.OperationID]; other != "" {
-				t.Errorf("%s %s and %s are both called %s", method, path, other, operation.OperationID)
+			if other := operations[operation.OperationID]; other != "" {
+				t.Errorf("%s %s and %s have the same operation ID %s", method, path, other, operation.OperationID)
 			}
-			called[operation.OperationID] = method + " " + path
+			operations[operation.OperationID] = method + " " + path
 		}
 	}
-	if len(called) < 40 {
-		t.Errorf("only %d calls have names", len(called))
+	if len(operations) < 40 {
+		t.Errorf("only %d operations have an ID", len(operations))
 	}
 }

@@ -18,17 +18,17 @@ import (
 // archive packs a platform's binary with the contents of r.pages, as a zip file for Windows and a tar.gz file
 // otherwise.
 func (r *release) archive(p platform) error {
-	folder := fmt.Sprintf("gesta-%s-%s-%s/", r.version, p.os, p.arch)
-	pack, suffix := tarred, ".tar.gz"
+	prefix := fmt.Sprintf("gesta-%s-%s-%s/", r.version, p.os, p.arch)
+	pack, suffix := writeTarGz, ".tar.gz"
 	if p.os == "windows" {
-		pack, suffix = zipped, ".zip"
+		pack, suffix = writeZip, ".zip"
 	}
 	f, err := os.Create(r.file("-" + p.os + "-" + p.arch + suffix))
 	if err != nil {
 		return err
 	}
 	err = pack(f, r.at, func(add adder) error {
-		if err := add(folder+"gesta"+p.exe(), r.binary(p), 0o755); err != nil {
+		if err := add(prefix+"gesta"+p.exe(), r.binary(p), 0o755); err != nil {
 			return err
 		}
 		return filepath.WalkDir(r.pages, func(path string, d fs.DirEntry, err error) error {
@@ -36,7 +36,7 @@ func (r *release) archive(p platform) error {
 			if err != nil || d.IsDir() || strings.HasPrefix(name, "gesta") {
 				return err
 			}
-			return add(folder+filepath.ToSlash(name), path, 0o644)
+			return add(prefix+filepath.ToSlash(name), path, 0o644)
 		})
 	})
 	return errors.Join(err, f.Close())
@@ -45,9 +45,9 @@ func (r *release) archive(p platform) error {
 // adder adds a file to an archive under the given name.
 type adder func(name, file string, mode fs.FileMode) error
 
-func tarred(to io.Writer, at time.Time, files func(adder) error) error {
-	squeezed := gzip.NewWriter(to)
-	archive := tar.NewWriter(squeezed)
+func writeTarGz(to io.Writer, at time.Time, files func(adder) error) error {
+	compressed := gzip.NewWriter(to)
+	archive := tar.NewWriter(compressed)
 	err := files(func(name, file string, mode fs.FileMode) error {
 		from, err := os.Open(file)
 		if err != nil {
@@ -64,10 +64,10 @@ func tarred(to io.Writer, at time.Time, files func(adder) error) error {
 		_, err = io.Copy(archive, from)
 		return err
 	})
-	return errors.Join(err, archive.Close(), squeezed.Close())
+	return errors.Join(err, archive.Close(), compressed.Close())
 }
 
-func zipped(to io.Writer, at time.Time, files func(adder) error) error {
+func writeZip(to io.Writer, at time.Time, files func(adder) error) error {
 	archive := zip.NewWriter(to)
 	err := files(func(name, file string, mode fs.FileMode) error {
 		from, err := os.Open(file)

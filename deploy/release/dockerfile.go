@@ -14,12 +14,12 @@ import (
 
 // stage describes the Dockerfile's final stage: the files in the image and its runtime configuration.
 type stage struct {
-	copies []copied
+	copies []copyInstruction
 	config v1.Config
 }
 
-// copied is a COPY instruction from the build stage.
-type copied struct {
+// copyInstruction is a COPY instruction from the build stage.
+type copyInstruction struct {
 	from, to    string
 	mode        int64
 	user, group int
@@ -40,42 +40,42 @@ func readStage(file, version string) (*stage, error) {
 		return nil, err
 	}
 	lex := shell.NewLex(parsed.EscapeToken)
-	words := func(word string) (string, error) {
+	expand := func(word string) (string, error) {
 		text, _, err := lex.ProcessWord(word, shell.EnvsFromSlice([]string{"VERSION=" + version}))
 		return text, err
 	}
 	s := &stage{}
-	return s, s.add(all, len(all)-1, words)
+	return s, s.add(all, len(all)-1, expand)
 }
 
 // add applies the instructions of stage i, after those of its base stage.
-func (s *stage) add(all []instructions.Stage, i int, words instructions.SingleWordExpander) error {
-	if below, ok := instructions.HasStage(all, all[i].BaseName); ok {
-		if err := s.add(all, below, words); err != nil {
+func (s *stage) add(all []instructions.Stage, i int, expand instructions.SingleWordExpander) error {
+	if base, ok := instructions.HasStage(all, all[i].BaseName); ok {
+		if err := s.add(all, base, expand); err != nil {
 			return err
 		}
 	}
 	for _, c := range all[i].Commands {
 		if e, ok := c.(instructions.SupportsSingleWordExpansion); ok {
-			if err := e.Expand(words); err != nil {
+			if err := e.Expand(expand); err != nil {
 				return err
 			}
 		}
-		if err := s.take(c); err != nil {
+		if err := s.apply(c); err != nil {
 			return fmt.Errorf("%s: %w", c.Name(), err)
 		}
 	}
 	return nil
 }
 
-func (s *stage) take(c instructions.Command) error {
+func (s *stage) apply(c instructions.Command) error {
 	switch c := c.(type) {
 	case *instructions.ArgCommand:
 	case *instructions.CopyCommand:
 		return s.copy(c)
 	case *instructions.LabelCommand:
 		for _, l := range c.Labels {
-			s.config.Labels = with(s.config.Labels, l.Key, l.Value)
+			s.config.Labels = setKey(s.config.Labels, l.Key, l.Value)
 		}
 	case *instructions.EnvCommand:
 		for _, e := range c.Env {
@@ -85,11 +85,11 @@ func (s *stage) take(c instructions.Command) error {
 		s.config.User = c.User
 	case *instructions.VolumeCommand:
 		for _, v := range c.Volumes {
-			s.config.Volumes = with(s.config.Volumes, v, struct{}{})
+			s.config.Volumes = setKey(s.config.Volumes, v, struct{}{})
 		}
 	case *instructions.ExposeCommand:
 		for _, port := range c.Ports {
-			s.config.ExposedPorts = with(s.config.ExposedPorts, port+"/tcp", struct{}{})
+			s.config.ExposedPorts = setKey(s.config.ExposedPorts, port+"/tcp", struct{}{})
 		}
 	case *instructions.HealthCheckCommand:
 		h := c.Health
@@ -110,7 +110,7 @@ func (s *stage) copy(c *instructions.CopyCommand) error {
 	if len(c.SourcePaths) != 1 || c.From == "" {
 		return errors.New("expected exactly one file from the build stage")
 	}
-	one := copied{from: c.SourcePaths[0], to: c.DestPath, mode: 0o644}
+	one := copyInstruction{from: c.SourcePaths[0], to: c.DestPath, mode: 0o644}
 	var err error
 	if one.user, one.group, err = owner(c.Chown); err == nil && c.Chmod != "" {
 		one.mode, err = strconv.ParseInt(c.Chmod, 8, 64)
@@ -119,7 +119,7 @@ func (s *stage) copy(c *instructions.CopyCommand) error {
 	return err
 }
 
-func with[V any](m map[string]V, key string, value V) map[string]V {
+func setKey[V any](m map[string]V, key string, value V) map[string]V {
 	if m == nil {
 		m = map[string]V{}
 	}

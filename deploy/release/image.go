@@ -54,7 +54,7 @@ func (r *release) image(p platform) (v1.Image, error) {
 }
 
 // layer returns the image layer for one COPY instruction.
-func (r *release) layer(p platform, c copied) (v1.Layer, error) {
+func (r *release) layer(p platform, c copyInstruction) (v1.Layer, error) {
 	var b bytes.Buffer
 	archive := tar.NewWriter(&b)
 	head := tar.Header{Name: strings.TrimPrefix(c.to, "/"), Mode: c.mode, Uid: c.user, Gid: c.group, ModTime: r.at}
@@ -67,7 +67,7 @@ func (r *release) layer(p platform, c copied) (v1.Layer, error) {
 	case "/out/data":
 		head.Typeflag, head.Name = tar.TypeDir, head.Name+"/"
 	case "/etc/ssl/certs/ca-certificates.crt":
-		text = authorities()
+		text = rootCertificates()
 	default:
 		err = fmt.Errorf("Dockerfile copies unknown file %s", c.from)
 	}
@@ -86,8 +86,8 @@ func (r *release) layer(p platform, c copied) (v1.Layer, error) {
 	return tarball.LayerFromOpener(open, tarball.WithCompressedCaching, tarball.WithMediaType(types.OCILayer))
 }
 
-// authorities returns the root certificates that Mozilla trusts without constraints, in PEM format.
-func authorities() []byte {
+// rootCertificates returns the root certificates that Mozilla trusts without constraints, in PEM format.
+func rootCertificates() []byte {
 	var b bytes.Buffer
 	for root := range bundle.Roots() {
 		if root.Constraint == nil {
@@ -97,9 +97,9 @@ func authorities() []byte {
 	return b.Bytes()
 }
 
-var noTag = regexp.MustCompile(`[^A-Za-z0-9_.-]`)
+var invalidTagChars = regexp.MustCompile(`[^A-Za-z0-9_.-]`)
 
-func (r *release) tag() string { return noTag.ReplaceAllString(r.version, "_") }
+func (r *release) tag() string { return invalidTagChars.ReplaceAllString(r.version, "_") }
 
 // saveImage writes the image in the OCI layout, with the manifest that older versions of Docker require.
 func (r *release) saveImage(p platform) error {

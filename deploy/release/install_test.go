@@ -18,17 +18,17 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// needs skips the test if a program is missing. In CI it fails instead, because tools/servers installs the programs.
-func needs(t *testing.T, programs ...string) {
+// requirePrograms skips the test if a program is missing. In CI it fails instead, because tools/servers installs the programs.
+func requirePrograms(t *testing.T, programs ...string) {
 	t.Helper()
 	why := ""
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			why = "there is no " + name + " here"
+			why = name + " is not installed"
 		}
 	}
 	if os.Geteuid() != 0 {
-		why = "only root can install"
+		why = "installing packages requires root"
 	}
 	switch {
 	case why != "" && os.Getenv("CI") != "":
@@ -38,11 +38,11 @@ func needs(t *testing.T, programs ...string) {
 	}
 }
 
-// onACopy runs a script as root on a throwaway copy of this machine, with its own network and process namespaces. The
+// runInSandbox runs a script as root on a throwaway copy of this machine, with its own network and process namespaces. The
 // named file is available as /mnt/NAME.
-func onACopy(t *testing.T, name, script string) string {
+func runInSandbox(t *testing.T, name, script string) string {
 	t.Helper()
-	needs(t, "unshare", "ip", "mount", "chroot")
+	requirePrograms(t, "unshare", "ip", "mount", "chroot")
 	dir := t.TempDir()
 	const begin = `
 mount -t tmpfs tmpfs "$1"
@@ -64,8 +64,8 @@ exec chroot "$1/root" /bin/bash -euc "$3"`
 	return string(out)
 }
 
-// serves is a script that starts the node with the systemd unit's command, uses it and stops it, without systemd.
-const serves = `
+// serveScript is a script that starts the node with the systemd unit's command, uses it and stops it, without systemd.
+const serveScript = `
 start=$(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/gesta.service)
 install -d -o nobody /var/lib/gesta
 setpriv --reuid=nobody --clear-groups $start &
@@ -76,25 +76,25 @@ kill $!
 wait $!
 `
 
-// pagesAndCompletions is a script that checks the files that every installation method provides.
-const pagesAndCompletions = `
+// docsScript is a script that checks the files that every installation method provides.
+const docsScript = `
 test "$(command -v gesta)" = /usr/bin/gesta
 man gesta-append | grep -q 'gesta append'
 bash -c 'source /usr/share/bash-completion/completions/gesta; COMP_WORDS=(gesta topics d); COMP_CWORD=2; _gesta; test "${COMPREPLY[*]}" = "describe delete"'
 `
 
-func served(t *testing.T, out string) {
+func checkServed(t *testing.T, out string) {
 	t.Helper()
 	if !strings.Contains(out, `"type":"OrderPlaced"`) || !strings.Contains(out, `"total":120`) {
-		t.Errorf("the node did not serve:\n%s", out)
+		t.Errorf("the output does not contain the appended event:\n%s", out)
 	}
 }
 
 func TestDebianPackage(t *testing.T) {
-	needs(t, "dpkg", "man")
-	out := onACopy(t, file(t, "-linux-"+here.arch+".deb"), `
+	requirePrograms(t, "dpkg", "man")
+	out := runInSandbox(t, file(t, "-linux-"+host.arch+".deb"), `
 dpkg -i "$FILE"
-`+pagesAndCompletions+serves+`
+`+docsScript+serveScript+`
 echo GESTA_GRPC=127.0.0.1:7070 >>/etc/gesta/gesta.env
 dpkg -i "$FILE"
 grep -q ^GESTA_GRPC /etc/gesta/gesta.env
@@ -103,29 +103,29 @@ dpkg --purge gesta
 test ! -e /usr/bin/gesta
 test -e /var/lib/gesta/node.yaml
 `)
-	served(t, out)
+	checkServed(t, out)
 }
 
 func TestRPMPackage(t *testing.T) {
-	needs(t, "rpm", "man")
+	requirePrograms(t, "rpm", "man")
 	install := `rpm --dbpath /tmp/rpm --nodeps` // The host was not installed with rpm, so its RPM database is empty.
 	if _, err := os.Stat("/etc/debian_version"); err == nil {
 		install += " --force-debian"
 	}
-	out := onACopy(t, file(t, "-linux-"+here.arch+".rpm"), `
+	out := runInSandbox(t, file(t, "-linux-"+host.arch+".rpm"), `
 `+install+` -i "$FILE"
-`+pagesAndCompletions+serves+`
+`+docsScript+serveScript+`
 rpm --dbpath /tmp/rpm -q gesta
 `+install+` -e gesta
 test ! -e /usr/bin/gesta
 test -e /var/lib/gesta/node.yaml
 `)
-	served(t, out)
+	checkServed(t, out)
 }
 
 func TestArchive(t *testing.T) {
-	needs(t, "tar", "man")
-	out := onACopy(t, file(t, "-linux-"+here.arch+".tar.gz"), `
+	requirePrograms(t, "tar", "man")
+	out := runInSandbox(t, file(t, "-linux-"+host.arch+".tar.gz"), `
 tar xzf "$FILE"
 cd gesta-*
 MANPATH=$PWD/man man gesta-append | grep -q 'gesta append'
@@ -138,12 +138,12 @@ gesta read orders/o-1 -o json
 kill $!
 wait $!
 `)
-	served(t, out)
+	checkServed(t, out)
 }
 
 // TestImage unpacks the image and runs it as much like a container as is possible without a container engine.
 func TestImage(t *testing.T) {
-	img := loaded(t, file(t, "-image-"+here.arch+".tar"))
+	img := loadImage(t, file(t, "-image-"+host.arch+".tar"))
 	if err := validate.Image(img); err != nil {
 		t.Error(err)
 	}
@@ -152,13 +152,13 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := config.Config
-	if config.Architecture != here.arch || c.Labels["org.opencontainers.image.version"] != testVersion || c.Labels["org.opencontainers.image.title"] != "Gesta" {
-		t.Errorf("for %s, labelled %v", config.Architecture, c.Labels)
+	if config.Architecture != host.arch || c.Labels["org.opencontainers.image.version"] != testVersion || c.Labels["org.opencontainers.image.title"] != "Gesta" {
+		t.Errorf("unexpected architecture %s or labels %v", config.Architecture, c.Labels)
 	}
 	dir := t.TempDir()
 	unpack(t, mutate.Extract(img), dir)
 	within := "env -i GESTA_INSECURE=true " + strings.Join(c.Env, " ") + " /usr/sbin/chroot --userspec=" + c.User + " /mnt "
-	out := onACopy(t, filepath.Join(dir, "gesta"), `
+	out := runInSandbox(t, filepath.Join(dir, "gesta"), `
 `+within+strings.Join(append(c.Entrypoint, c.Cmd...), " ")+` &
 until `+within+strings.Join(c.Healthcheck.Test[1:], " ")+`; do kill -0 $!; done
 `+within+`/gesta append orders/o-1 OrderPlaced '{"total":120}'
@@ -166,10 +166,10 @@ until `+within+strings.Join(c.Healthcheck.Test[1:], " ")+`; do kill -0 $!; done
 kill -`+strings.TrimPrefix(c.StopSignal, "SIG")+` $!
 wait $!
 `)
-	served(t, out)
+	checkServed(t, out)
 }
 
-func loaded(t *testing.T, name string) v1.Image {
+func loadImage(t *testing.T, name string) v1.Image {
 	t.Helper()
 	f, err := os.Open(name)
 	if err != nil {

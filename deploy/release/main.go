@@ -68,11 +68,11 @@ func (r *release) make(names []string, repository string) (err error) {
 		}
 		all = append(all, platform{system, machine})
 	}
-	if err := r.describe(all); err != nil {
+	if err := r.buildContents(all); err != nil {
 		return err
 	}
 	for _, p := range all {
-		if err := r.offer(p); err != nil {
+		if err := r.buildInstallers(p); err != nil {
 			return fmt.Errorf("%s/%s: %w", p.os, p.arch, err)
 		}
 	}
@@ -84,8 +84,8 @@ func (r *release) make(names []string, repository string) (err error) {
 	return r.checksums()
 }
 
-// offer builds the installable artifacts for one platform.
-func (r *release) offer(p platform) error {
+// buildInstallers builds the installable artifacts for one platform.
+func (r *release) buildInstallers(p platform) error {
 	if err := r.archive(p); err != nil || p.os != "linux" {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 //go:embed files
-var own embed.FS
+var packageFiles embed.FS
 
 // pack builds a distribution package. The kind is "deb" or "rpm".
 func (r *release) pack(p platform, kind string) error {
@@ -56,32 +56,32 @@ func (r *release) pack(p platform, kind string) error {
 	return errors.Join(packager.Package(info, f), f.Close())
 }
 
-var released = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+)(?:-(.+))?$`)
+var releaseTag = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+)(?:-(.+))?$`)
 
 // packageVersion converts a version so that package managers order it correctly: v1.2.0-rc1 sorts before v1.2.0, and an
 // untagged build before every release.
 func packageVersion(version string) string {
-	mended := func(s string) string { return strings.ReplaceAll(s, "-", ".") }
-	switch parts := released.FindStringSubmatch(version); {
+	dotted := func(s string) string { return strings.ReplaceAll(s, "-", ".") }
+	switch parts := releaseTag.FindStringSubmatch(version); {
 	case parts == nil:
-		return "0~" + mended(version)
+		return "0~" + dotted(version)
 	case parts[2] == "":
 		return parts[1]
 	case regexp.MustCompile(`^[0-9]+-g[0-9a-f]+`).MatchString(parts[2]): // commits after a release
-		return parts[1] + "+" + mended(parts[2])
+		return parts[1] + "+" + dotted(parts[2])
 	default:
-		return parts[1] + "~" + mended(parts[2])
+		return parts[1] + "~" + dotted(parts[2])
 	}
 }
 
 // contents returns the files of a package. Generated files are written to the directory work.
 func (r *release) contents(p platform, kind, work string) (files.Contents, error) {
-	names, err := own.ReadDir("files")
+	names, err := packageFiles.ReadDir("files")
 	if err != nil {
 		return nil, err
 	}
 	for _, f := range names {
-		text, err := own.ReadFile("files/" + f.Name())
+		text, err := packageFiles.ReadFile("files/" + f.Name())
 		if err := errors.Join(err, os.WriteFile(filepath.Join(work, f.Name()), text, 0o755)); err != nil {
 			return nil, err
 		}
@@ -95,41 +95,41 @@ func (r *release) contents(p platform, kind, work string) (files.Contents, error
 		return nil, err
 	}
 	zsh := "/usr/share/zsh/site-functions/_gesta"
-	licence := "/usr/share/licenses/gesta/LICENSE"
+	license := "/usr/share/licenses/gesta/LICENSE"
 	if kind == "deb" {
-		zsh, licence = "/usr/share/zsh/vendor-completions/_gesta", "/usr/share/doc/gesta/copyright"
+		zsh, license = "/usr/share/zsh/vendor-completions/_gesta", "/usr/share/doc/gesta/copyright"
 	}
 	all := files.Contents{
-		place(r.binary(p), "/usr/bin/gesta", 0o755),
-		place(filepath.Join(work, "gesta.service"), "/usr/lib/systemd/system/gesta.service", 0o644),
-		place(filepath.Join(r.pages, "completions/gesta"), "/usr/share/bash-completion/completions/gesta", 0o644),
-		place(filepath.Join(r.pages, "completions/gesta.fish"), "/usr/share/fish/vendor_completions.d/gesta.fish", 0o644),
-		place(filepath.Join(r.pages, "completions/_gesta"), zsh, 0o644),
-		place(filepath.Join(r.pages, "LICENSE"), licence, 0o644),
-		place(filepath.Join(r.pages, "LICENSES-OF-PARTS"), "/usr/share/doc/gesta/LICENSES-OF-PARTS", 0o644),
+		packageFile(r.binary(p), "/usr/bin/gesta", 0o755),
+		packageFile(filepath.Join(work, "gesta.service"), "/usr/lib/systemd/system/gesta.service", 0o644),
+		packageFile(filepath.Join(r.pages, "completions/gesta"), "/usr/share/bash-completion/completions/gesta", 0o644),
+		packageFile(filepath.Join(r.pages, "completions/gesta.fish"), "/usr/share/fish/vendor_completions.d/gesta.fish", 0o644),
+		packageFile(filepath.Join(r.pages, "completions/_gesta"), zsh, 0o644),
+		packageFile(filepath.Join(r.pages, "LICENSE"), license, 0o644),
+		packageFile(filepath.Join(r.pages, "LICENSES-OF-PARTS"), "/usr/share/doc/gesta/LICENSES-OF-PARTS", 0o644),
 	}
-	settings := place(filepath.Join(work, "gesta.env"), "/etc/gesta/gesta.env", 0o600) // it may hold secrets; systemd reads it as root
+	settings := packageFile(filepath.Join(work, "gesta.env"), "/etc/gesta/gesta.env", 0o600) // it may hold secrets; systemd reads it as root
 	settings.Type = files.TypeConfigNoReplace
 	pages, err := r.manualPages(work)
 	return append(append(all, settings), pages...), err
 }
 
-func place(from, to string, mode os.FileMode) *files.Content {
+func packageFile(from, to string, mode os.FileMode) *files.Content {
 	return &files.Content{Source: from, Destination: to, FileInfo: &files.ContentFileInfo{Mode: mode, Owner: "root", Group: "root"}}
 }
 
 // manualPages compresses the man pages, as distributions expect.
 func (r *release) manualPages(work string) (files.Contents, error) {
-	names, err := os.ReadDir(filepath.Join(r.pages, manual))
+	names, err := os.ReadDir(filepath.Join(r.pages, manDir))
 	var all files.Contents
 	for _, f := range names {
-		text, readErr := os.ReadFile(filepath.Join(r.pages, manual, f.Name()))
+		text, readErr := os.ReadFile(filepath.Join(r.pages, manDir, f.Name()))
 		var b bytes.Buffer
-		squeezed, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
-		_, writeErr := squeezed.Write(text)
+		compressed, _ := gzip.NewWriterLevel(&b, gzip.BestCompression)
+		_, writeErr := compressed.Write(text)
 		to := filepath.Join(work, f.Name()+".gz")
-		err = errors.Join(err, readErr, writeErr, squeezed.Close(), os.WriteFile(to, b.Bytes(), 0o644))
-		all = append(all, place(to, "/usr/share/man/man1/"+f.Name()+".gz", 0o644))
+		err = errors.Join(err, readErr, writeErr, compressed.Close(), os.WriteFile(to, b.Bytes(), 0o644))
+		all = append(all, packageFile(to, "/usr/share/man/man1/"+f.Name()+".gz", 0o644))
 	}
 	return all, err
 }

@@ -19,32 +19,32 @@ import (
 
 const testVersion = "v0.9.0-rc1"
 
-var here = platform{runtime.GOOS, runtime.GOARCH}
+var host = platform{runtime.GOOS, runtime.GOARCH}
 
-var folder string // directory of the release that all tests install
+var releaseDir string // directory of the release that all tests install
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if folder != "" {
-		os.RemoveAll(folder)
+	if releaseDir != "" {
+		os.RemoveAll(releaseDir)
 	}
 	os.Exit(code)
 }
 
-// made builds the release for the host platform, once.
-var made = sync.OnceValues(func() (*release, error) {
+// buildRelease builds the release for the host platform, once.
+var buildRelease = sync.OnceValues(func() (*release, error) {
 	var err error
-	if folder, err = os.MkdirTemp("", "gesta-release-test-"); err != nil {
+	if releaseDir, err = os.MkdirTemp("", "gesta-release-test-"); err != nil {
 		return nil, err
 	}
-	r := &release{root: "../..", to: folder, version: testVersion, ldflags: "-s -w -X main.version=" + testVersion}
-	return r, r.make([]string{here.os + "/" + here.arch}, "")
+	r := &release{root: "../..", to: releaseDir, version: testVersion, ldflags: "-s -w -X main.version=" + testVersion}
+	return r, r.make([]string{host.os + "/" + host.arch}, "")
 })
 
 // file returns the path of a release file.
 func file(t *testing.T, suffix string) string {
 	t.Helper()
-	r, err := made()
+	r, err := buildRelease()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,12 +97,12 @@ func TestPush(t *testing.T) {
 		}
 	}
 	if _, err := remote.Image(tag, remote.WithPlatform(v1.Platform{OS: "windows", Architecture: "amd64"})); err == nil {
-		t.Error("there is an image for Windows")
+		t.Error("an image was pushed for Windows")
 	}
 }
 
-// TestParts checks that the bill of materials lists the binary's modules, each with a license.
-func TestParts(t *testing.T) {
+// TestBillOfMaterials checks that the bill of materials lists the binary's modules, each with a license.
+func TestBillOfMaterials(t *testing.T) {
 	f, err := os.Open(file(t, ".cdx.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestParts(t *testing.T) {
 	for _, c := range *bom.Components {
 		found[c.Name] = true
 		if c.Licenses == nil || len(*c.Licenses) == 0 || c.Version == "" {
-			t.Errorf("%s %s has no licence or no version", c.Name, c.Version)
+			t.Errorf("%s %s has no license or no version", c.Name, c.Version)
 		}
 	}
 	for _, name := range []string{"std", "google.golang.org/grpc", "go.etcd.io/raft/v3", "github.com/cockroachdb/pebble/v2"} {
@@ -128,7 +128,7 @@ func TestParts(t *testing.T) {
 
 // TestChecksums checks that every release file has a correct checksum.
 func TestChecksums(t *testing.T) {
-	r, err := made()
+	r, err := buildRelease()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,17 +147,17 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
-// TestUnknownLicence checks that a module with a missing or unknown license fails the release.
-func TestUnknownLicence(t *testing.T) {
-	p := part{Path: "example.com/x", Dir: t.TempDir()}
-	if err := p.readLicence(); err == nil || !strings.Contains(err.Error(), "example.com/x") {
-		t.Errorf("without a licence: %v", err)
+// TestUnknownLicense checks that a module with a missing or unknown license fails the release.
+func TestUnknownLicense(t *testing.T) {
+	p := dependency{Path: "example.com/x", Dir: t.TempDir()}
+	if err := p.readLicense(); err == nil || !strings.Contains(err.Error(), "example.com/x") {
+		t.Errorf("missing license: got %v, want an error that names the module", err)
 	}
-	text := []byte("All rights reserved. Nobody may use this.")
+	text := []byte("All rights reserved. Redistribution is prohibited.")
 	if err := os.WriteFile(filepath.Join(p.Dir, "LICENSE"), text, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.readLicence(); err == nil {
-		t.Error("with one that nobody knows there is no error")
+	if err := p.readLicense(); err == nil {
+		t.Error("an unrecognized license was accepted")
 	}
 }

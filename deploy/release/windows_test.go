@@ -23,7 +23,7 @@ type windows struct {
 
 func startWindows(t *testing.T) *windows {
 	t.Helper()
-	needs(t, "wine", "wineserver", "x86_64-w64-mingw32-gcc")
+	requirePrograms(t, "wine", "wineserver", "x86_64-w64-mingw32-gcc")
 	w := &windows{t: t, dir: t.TempDir()}
 	// Stop the processes of this prefix only.
 	t.Cleanup(func() { _ = w.command("wineserver", "--kill", "--wait").Run() })
@@ -44,11 +44,11 @@ func (w *windows) command(name string, args ...string) *exec.Cmd {
 
 func (w *windows) run(cmd *exec.Cmd) string {
 	w.t.Helper()
-	var told strings.Builder
-	cmd.Stderr = &told
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		w.t.Fatalf("%v: %v\n%s%s", cmd.Args, err, out, told.String())
+		w.t.Fatalf("%v: %v\n%s%s", cmd.Args, err, out, stderr.String())
 	}
 	return string(out)
 }
@@ -101,7 +101,7 @@ func (w *windows) serve() (node *exec.Cmd, addr string) {
 			return node, line.GRPC
 		}
 	}
-	w.t.Fatalf("the node does not serve:\n%s", all.String())
+	w.t.Fatalf("the node exited before it was ready:\n%s", all.String())
 	return nil, ""
 }
 
@@ -125,5 +125,5 @@ func TestWindows(t *testing.T) {
 	_ = node.Wait() // it was killed
 	_, addr = w.serve()
 	w.run(w.command("wine", w.program, "append", "orders/o-1", "OrderPaid", "--expect", "1", "--addr", addr))
-	served(t, w.run(w.command("wine", w.program, "read", "orders/o-1", "-o", "json", "--addr", addr)))
+	checkServed(t, w.run(w.command("wine", w.program, "read", "orders/o-1", "-o", "json", "--addr", addr)))
 }

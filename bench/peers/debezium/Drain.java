@@ -5,7 +5,7 @@ import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 
-/** Takes a number of changes from Debezium's embedded engine, and prints how many seconds passed from the first to the last. */
+/** Consumes a number of changes from Debezium's embedded engine and prints the seconds between the first and the last. */
 public class Drain {
   private static long seen;
   private static long first;

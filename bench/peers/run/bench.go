@@ -19,7 +19,7 @@ import (
 // bench is the state of a benchmark run.
 type bench struct {
 	config
-	figures report.Figures
+	results report.Results
 	data    string // data directory, removed at the end
 	round   int
 	kinds   []peer.Kind
@@ -30,7 +30,7 @@ type bench struct {
 // parts returns the parts that can be run independently, in execution order.
 func parts() []part {
 	return []part{
-		{single, (*bench).single}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entity},
+		{single, (*bench).single}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entityCommands},
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
@@ -46,7 +46,7 @@ type part struct {
 	run  func(*bench, context.Context) error
 }
 
-func names() []string {
+func partNames() []string {
 	var all []string
 	for _, p := range parts() {
 		all = append(all, p.name)
@@ -70,7 +70,7 @@ func execute(ctx context.Context, c config) error {
 		}
 		b.failed = errors.Join(b.failed, err)
 	}
-	fmt.Print(b.figures.Targets())
+	fmt.Print(b.results.Targets())
 	return b.failed
 }
 
@@ -89,52 +89,52 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s: %w; this file stores the results of parts that are not rerun; remove it to start over", filepath.Join(b.out, "benchmarks.json"), err)
 	}
-	b.figures = *old
+	b.results = *old
 	b.version, err = gesta.Version(ctx, b.binary)
 	return err
 }
 
 // single measures a single node over several rounds.
 func (b *bench) single(ctx context.Context) error {
-	old := b.figures
-	b.figures = report.Figures{Sections: old.Sections}
+	old := b.results
+	b.results = report.Results{Sections: old.Sections}
 	if b.peers {
 		b.kinds = peer.Kinds()
 		b.installPostgres(ctx)
 	}
 	if err := b.describe(ctx); err != nil {
-		b.figures = old
+		b.results = old
 		return err
 	}
 	began := time.Now()
 	err := b.allRounds(ctx)
-	b.figures.Seconds = time.Since(began).Seconds()
-	if len(b.figures.Samples) == 0 {
-		b.figures = old
+	b.results.Seconds = time.Since(began).Seconds()
+	if len(b.results.Samples) == 0 {
+		b.results = old
 	} else if err != nil {
-		b.figures.Skipped = append(b.figures.Skipped, fmt.Sprintf("stopped in round %d: %v", min(b.round, b.rounds), err))
+		b.results.Skipped = append(b.results.Skipped, fmt.Sprintf("stopped in round %d: %v", min(b.round, b.rounds), err))
 	}
 	return err
 }
 
 func (b *bench) allRounds(ctx context.Context) error {
 	for b.round = 1; b.round <= b.rounds; b.round++ {
-		if err := b.once(ctx); err != nil {
+		if err := b.runRound(ctx); err != nil {
 			return err
 		}
 	}
 	return b.step(ctx, "stream loads", b.loads)
 }
 
-// once runs one round. Comparable workloads run back to back, with disk probes between them.
-func (b *bench) once(ctx context.Context) error {
+// runRound runs one round. Comparable workloads run back to back, with disk probes between them.
+func (b *bench) runRound(ctx context.Context) error {
 	for _, s := range []struct {
 		name string
 		work func(context.Context) error
 	}{
-		{"disk", b.probeDisk}, {"appends of 1 and 64 callers, and by HTTP", b.fewCallers}, {"peers", b.beside(64, report.Append64)},
-		{"disk", b.probeDisk}, {"appends of 256 callers and more", b.manyCallers}, {"peers", b.beside(256, report.Append256)},
-		{"disk", b.probeDisk}, {"batches and the whole shard", b.bulk}, {"disk", b.probeDisk},
+		{"disk", b.probeDisk}, {"appends with 1 and 64 callers, and over HTTP", b.fewCallers}, {"peers", b.measurePeers(64, report.Append64)},
+		{"disk", b.probeDisk}, {"appends with 256 or more callers", b.manyCallers}, {"peers", b.measurePeers(256, report.Append256)},
+		{"disk", b.probeDisk}, {"batched appends and a full scan", b.bulk}, {"disk", b.probeDisk},
 	} {
 		if err := b.step(ctx, s.name, s.work); err != nil {
 			return err
@@ -167,39 +167,39 @@ func (b *bench) probeDisk(ctx context.Context) error {
 	if err := json.Unmarshal(raw, &d); err != nil {
 		return err
 	}
-	b.figures.Disk = append(b.figures.Disk, d)
-	b.say("disk", "probe", fmt.Sprintf("%.0f fdatasync/s, %.0f MiB/s", d.Syncs, d.Fill))
+	b.results.Disk = append(b.results.Disk, d)
+	b.progress("disk", "probe", fmt.Sprintf("%.0f fdatasync/s, %.0f MiB/s", d.Syncs, d.Fill))
 	return nil
 }
 
 func (b *bench) add(s report.Sample) {
 	s.Round = b.round
-	b.figures.Samples = append(b.figures.Samples, s)
+	b.results.Samples = append(b.results.Samples, s)
 	text := fmt.Sprintf("%.0f/s, p50 %.2f ms, p99 %.2f ms", s.Rate, s.P50, s.P99)
 	if !s.Verified {
-		text += fmt.Sprintf("; NOT VERIFIED: acknowledged %d, stored %d", s.Acknowledged, s.Kept)
+		text += fmt.Sprintf("; NOT VERIFIED: acknowledged %d, stored %d", s.Acknowledged, s.Stored)
 	}
-	b.say(s.System, s.Work, text)
+	b.progress(s.System, s.Workload, text)
 }
 
-func (b *bench) say(system, work, text string) {
+func (b *bench) progress(system, work, text string) {
 	fmt.Fprintf(os.Stderr, "round %d/%d  %-17s %-18s %s\n", min(b.round, b.rounds), b.rounds, system, work, text)
 }
 
 // skip records, once, that a measurement is not possible on this machine.
-func (b *bench) skip(what string, err error) {
-	note := what + ": " + err.Error()
-	for _, known := range b.figures.Skipped {
+func (b *bench) skip(label string, err error) {
+	note := label + ": " + err.Error()
+	for _, known := range b.results.Skipped {
 		if known == note {
 			return
 		}
 	}
-	b.figures.Skipped = append(b.figures.Skipped, note)
-	b.say(what, "skipped", err.Error())
+	b.results.Skipped = append(b.results.Skipped, note)
+	b.progress(label, "skipped", err.Error())
 }
 
-// fresh creates an empty directory for one server. Calling done removes it.
-func (b *bench) fresh() (dir string, done func(), err error) {
+// tempDir creates an empty directory for one server. Calling done removes it.
+func (b *bench) tempDir() (dir string, done func(), err error) {
 	if dir, err = os.MkdirTemp(b.data, "server-"); err != nil {
 		return "", nil, err
 	}
@@ -218,15 +218,15 @@ func (b *bench) write() error {
 	if old == nil {
 		old = []byte("# Benchmarks\n")
 	}
-	raw, err := b.figures.Encode()
+	raw, err := b.results.Encode()
 	if err != nil {
 		return err
 	}
-	for suffix, text := range map[string]string{".md": b.figures.Page(string(old)), ".json": string(raw), ".svg": b.figures.Chart()} {
+	for suffix, text := range map[string]string{".md": b.results.Page(string(old)), ".json": string(raw), ".svg": b.results.Chart()} {
 		if err := os.WriteFile(name+suffix, []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintln(os.Stderr, "written:", name+".md, .json, .svg")
+	fmt.Fprintln(os.Stderr, "wrote", name+".md, .json, .svg")
 	return nil
 }

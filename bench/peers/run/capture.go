@@ -21,21 +21,21 @@ const captureRounds = 5
 func (b *bench) capture(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d rounds", b.captured, captureRounds)
 	return b.section(ctx, report.Capture, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "resync", "sources") {
+		if !gesta.Supports(ctx, b.binary, "resync", "sources") {
 			return fmt.Errorf("this version does not support sources")
 		}
-		return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
-			dir, done, err := b.fresh()
+		return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
+			dir, done, err := b.tempDir()
 			if err != nil {
 				return err
 			}
 			defer done()
-			db, err := peer.OpenItems(ctx, dir)
+			db, err := peer.OpenPostgresSource(ctx, dir)
 			if err != nil {
 				return err
 			}
 			defer db.Close()
-			c := &capturing{section: s, server: server, db: db, dir: dir}
+			c := &cdcBench{section: s, server: server, db: db, dir: dir}
 			if s.peers {
 				if c.debezium, err = peer.OpenDebezium(ctx, filepath.Join(b.tools, "debezium"), filepath.Join("bench", "peers", "debezium", "Drain.java")); err != nil {
 					s.skip(err.Error())
@@ -46,7 +46,7 @@ func (b *bench) capture(ctx context.Context) error {
 					return err
 				}
 			}
-			if err := s.try(ctx, "from commit to row", c.latency); err != nil {
+			if err := s.try(ctx, "table-to-table latency", c.latency); err != nil {
 				return err
 			}
 			return s.try(ctx, "a large transaction", c.large)
@@ -54,17 +54,17 @@ func (b *bench) capture(ctx context.Context) error {
 	})
 }
 
-// capturing is the state of a CDC benchmark against one database.
-type capturing struct {
+// cdcBench is the state of a CDC benchmark against one database.
+type cdcBench struct {
 	*section
 	server   *gesta.Server
-	db       *peer.Items
+	db       *peer.PostgresSource
 	dir      string
 	debezium *peer.Debezium // nil if Debezium is not measured
 }
 
 // round measures the initial snapshot and the change stream of a table, for Gesta and Debezium in turn.
-func (c *capturing) round(ctx context.Context, round int) error {
+func (c *cdcBench) round(ctx context.Context, round int) error {
 	table := fmt.Sprintf("items_%d", round)
 	if err := c.db.Table(ctx, table); err != nil {
 		return err
@@ -80,16 +80,16 @@ func (c *capturing) round(ctx context.Context, round int) error {
 		func() error { return c.source(ctx, table, round) },
 		func() error { return c.drain(ctx, round, "read debezium", table, state, c.captured) },
 	}
-	if err := inTurn(round, readings); err != nil {
+	if err := alternate(round, readings); err != nil {
 		return err
 	}
 	if _, err := c.server.Run(ctx, "sources", "pause", table); err != nil {
 		return err
 	}
-	if err := c.db.Transact(ctx, table, c.captured, 1); err != nil {
+	if err := c.db.CommitTransactions(ctx, table, c.captured, 1); err != nil {
 		return err
 	}
-	if err := c.db.Transact(ctx, table, c.captured/100, 100); err != nil {
+	if err := c.db.CommitTransactions(ctx, table, c.captured/100, 100); err != nil {
 		return err
 	}
 	streams := []func() error{
@@ -97,11 +97,11 @@ func (c *capturing) round(ctx context.Context, round int) error {
 			if _, err := c.server.Run(ctx, "sources", "resume", table); err != nil {
 				return err
 			}
-			return c.arrive(ctx, round, "stream", table, c.captured, 2*c.captured)
+			return c.measureIngestion(ctx, round, "stream", table, c.captured, 2*c.captured)
 		},
 		func() error { return c.drain(ctx, round, "stream debezium", table, state, 2*c.captured) },
 	}
-	if err := inTurn(round, streams); err != nil {
+	if err := alternate(round, streams); err != nil {
 		return err
 	}
 	if c.debezium != nil {
@@ -113,8 +113,8 @@ func (c *capturing) round(ctx context.Context, round int) error {
 	return err
 }
 
-// inTurn runs two functions, alternating their order between rounds.
-func inTurn(round int, both []func() error) error {
+// alternate runs two functions, alternating their order between rounds.
+func alternate(round int, both []func() error) error {
 	if round%2 == 1 {
 		slices.Reverse(both)
 	}
@@ -126,27 +126,27 @@ func inTurn(round int, both []func() error) error {
 	return nil
 }
 
-func (c *capturing) drain(ctx context.Context, round int, what, table, state string, changes int) error {
+func (c *cdcBench) drain(ctx context.Context, round int, label, table, state string, changes int) error {
 	if c.debezium == nil {
 		return nil
 	}
 	seconds, err := c.debezium.Drain(ctx, c.db.URL, table, state, changes)
 	if err == nil {
-		c.value(round+1, what, float64(changes)/seconds)
+		c.record(round+1, label, float64(changes)/seconds)
 	}
 	return err
 }
 
 // source creates a source and waits until its initial snapshot is complete.
-func (c *capturing) source(ctx context.Context, table string, round int) error {
+func (c *cdcBench) source(ctx context.Context, table string, round int) error {
 	if err := c.apply(ctx, fmt.Sprintf("kind: source\nname: %s\ntopic: %s\npostgres: {url: %q, tables: [public.%s]}\n", table, table, c.db.URL, table)); err != nil {
 		return err
 	}
-	return c.arrive(ctx, round, "read", table, 0, c.captured)
+	return c.measureIngestion(ctx, round, "read", table, 0, c.captured)
 }
 
-func (c *capturing) apply(ctx context.Context, text string) error {
-	file := filepath.Join(c.dir, "declared.yaml")
+func (c *cdcBench) apply(ctx context.Context, text string) error {
+	file := filepath.Join(c.dir, "resources.yaml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err
 	}
@@ -154,8 +154,9 @@ func (c *capturing) apply(ctx context.Context, text string) error {
 	return err
 }
 
-// arrive waits for more events in a topic that already has some, and records the rate between the first and the last.
-func (c *capturing) arrive(ctx context.Context, round int, what, topic string, has, more int) error {
+// measureIngestion waits until a topic with has events has received extra more, and records the rate between the
+// first and the last of them.
+func (c *cdcBench) measureIngestion(ctx context.Context, round int, label, topic string, has, extra int) error {
 	var first time.Time
 	for {
 		n, err := c.events(ctx, topic)
@@ -163,20 +164,20 @@ func (c *capturing) arrive(ctx context.Context, round int, what, topic string, h
 			return err
 		}
 		if n > has && first.IsZero() {
-			first, has, more = time.Now(), n, has+more-n
+			first, has, extra = time.Now(), n, has+extra-n
 		}
-		if n >= has+more {
-			c.value(round+1, what, float64(more)/time.Since(first).Seconds())
+		if n >= has+extra {
+			c.record(round+1, label, float64(extra)/time.Since(first).Seconds())
 			return nil
 		}
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if err := sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}
 }
 
 // events returns the number of events in a topic, or 0 if it does not exist yet.
-func (c *capturing) events(ctx context.Context, topic string) (int, error) {
+func (c *cdcBench) events(ctx context.Context, topic string) (int, error) {
 	text, err := c.server.Get(ctx, "/v1/topics/"+topic)
 	if err != nil {
 		return 0, err
@@ -185,10 +186,10 @@ func (c *capturing) events(ctx context.Context, topic string) (int, error) {
 	return t.Events, json.Unmarshal([]byte(text), &t)
 }
 
-const latencies = 300
+const latencySamples = 300
 
 // latency measures the time for single rows to travel through the log into another table.
-func (c *capturing) latency(ctx context.Context) error {
+func (c *cdcBench) latency(ctx context.Context) error {
 	if err := c.db.Table(ctx, "singles"); err != nil {
 		return err
 	}
@@ -210,7 +211,7 @@ to: {postgres: {url: %q, table: arrived, upsert: {id: data.key.id}, columns: {na
 		return err
 	}
 	var took []float64
-	for i := range latencies + 20 {
+	for i := range latencySamples + 20 {
 		began := time.Now()
 		if err := c.db.Fill(ctx, "singles", 1); err != nil {
 			return err
@@ -223,15 +224,15 @@ to: {postgres: {url: %q, table: arrived, upsert: {id: data.key.id}, columns: {na
 		}
 	}
 	slices.Sort(took)
-	c.value(1, "row p50", took[len(took)/2])
-	c.value(1, "row p99", took[len(took)*99/100])
+	c.record(1, "row p50", took[len(took)/2])
+	c.record(1, "row p99", took[len(took)*99/100])
 	return nil
 }
 
 // large measures the server's memory while it ingests one very large transaction.
-func (c *capturing) large(ctx context.Context) error {
+func (c *cdcBench) large(ctx context.Context) error {
 	rows := 5 * c.captured
-	idle := process.Anon(c.server.Pid())
+	idle := process.AnonRSS(c.server.Pid())
 	had, err := c.events(ctx, "singles")
 	if err != nil {
 		return err
@@ -245,21 +246,21 @@ func (c *capturing) large(ctx context.Context) error {
 	if err := c.db.Fill(ctx, "singles", rows); err != nil {
 		return err
 	}
-	most := idle
+	highest := idle
 	for {
 		n, err := c.events(ctx, "singles")
 		if err != nil {
 			return err
 		}
-		most = max(most, process.Anon(c.server.Pid()))
+		highest = max(highest, process.AnonRSS(c.server.Pid()))
 		if n >= had+rows {
 			break
 		}
-		if err := pause(ctx, 10*time.Millisecond); err != nil {
+		if err := sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}
-	c.value(1, "large", float64(rows))
-	c.value(1, "large memory", float64(most-idle)/mib)
+	c.record(1, "large", float64(rows))
+	c.record(1, "large memory", float64(highest-idle)/mib)
 	return nil
 }

@@ -14,8 +14,8 @@ func (b *bench) captureKafka(ctx context.Context) error {
 	records := 5 * b.captured // records are ingested faster than rows
 	settings := fmt.Sprintf("%d records, %d rounds", records, captureRounds)
 	return b.section(ctx, report.CaptureKafka, settings, func(ctx context.Context, s *section) error {
-		return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
-			dir, done, err := b.fresh()
+		return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
+			dir, done, err := b.tempDir()
 			if err != nil {
 				return err
 			}
@@ -29,7 +29,7 @@ func (b *bench) captureKafka(ctx context.Context) error {
 			if err := k.Fill(ctx, topic, records); err != nil {
 				return err
 			}
-			c := &capturing{section: s, server: server, dir: dir}
+			c := &cdcBench{section: s, server: server, dir: dir}
 			for round := range captureRounds {
 				if err := s.try(ctx, "records", func(ctx context.Context) error { return c.roundKafka(ctx, k, topic, records, round) }); err != nil {
 					return err
@@ -41,19 +41,19 @@ func (b *bench) captureKafka(ctx context.Context) error {
 }
 
 // roundKafka reads a topic with a source and with a plain client, in turn.
-func (c *capturing) roundKafka(ctx context.Context, k *peer.Kafka, topic string, records, round int) error {
+func (c *cdcBench) roundKafka(ctx context.Context, k *peer.Kafka, topic string, records, round int) error {
 	source := fmt.Sprintf("%s_%d", topic, round)
-	return inTurn(round, []func() error{
+	return alternate(round, []func() error{
 		func() error {
 			if err := c.apply(ctx, fmt.Sprintf("kind: source\nname: %[1]s\ntopic: %[1]s\nkafka: {brokers: [%[2]q], topic: %[3]s}\n", source, k.Addr, topic)); err != nil {
 				return err
 			}
-			return c.arrive(ctx, round, "records", source, 0, records)
+			return c.measureIngestion(ctx, round, "records", source, 0, records)
 		},
 		func() error {
 			rate, err := k.Drain(ctx, topic, records)
 			if err == nil {
-				c.value(round+1, "records bare", rate)
+				c.record(round+1, "records bare", rate)
 			}
 			return err
 		},

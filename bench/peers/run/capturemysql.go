@@ -14,20 +14,20 @@ import (
 func (b *bench) captureMySQL(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d rounds", b.captured, captureRounds)
 	return b.section(ctx, report.CaptureMySQL, settings, func(ctx context.Context, s *section) error {
-		return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
-			dir, done, err := b.fresh()
+		return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
+			dir, done, err := b.tempDir()
 			if err != nil {
 				return err
 			}
 			defer done()
-			c := &capturing{section: s, server: server, dir: dir}
+			c := &cdcBench{section: s, server: server, dir: dir}
 			if s.peers {
 				if c.debezium, err = peer.OpenDebezium(ctx, filepath.Join(b.tools, "debezium"), filepath.Join("bench", "peers", "debezium", "Drain.java")); err != nil {
 					s.skip(err.Error())
 				}
 			}
 			for _, kind := range []string{"mysql", "mariadb"} {
-				db, err := peer.OpenMySQLItems(ctx, dir, kind)
+				db, err := peer.OpenMySQLSource(ctx, dir, kind)
 				if err != nil {
 					s.skip(err.Error())
 					continue
@@ -47,34 +47,34 @@ func (b *bench) captureMySQL(ctx context.Context) error {
 }
 
 // roundMySQL measures the initial snapshot and the change stream of a table, for Gesta and Debezium in turn.
-func (c *capturing) roundMySQL(ctx context.Context, db *peer.MySQLItems, kind string, round int) error {
+func (c *cdcBench) roundMySQL(ctx context.Context, db *peer.MySQLSource, kind string, round int) error {
 	table := fmt.Sprintf("%s_%d", kind, round)
 	if err := db.Table(ctx, table); err != nil {
 		return err
 	}
-	if err := db.Transact(ctx, table, c.captured/100, 100); err != nil {
+	if err := db.CommitTransactions(ctx, table, c.captured/100, 100); err != nil {
 		return err
 	}
 	state := filepath.Join(c.dir, table)
-	drain := func(what string, changes int) func() error {
+	drain := func(label string, changes int) func() error {
 		return func() error {
 			if c.debezium == nil {
 				return nil
 			}
 			seconds, err := c.debezium.DrainMySQL(ctx, db.URL, kind, table, state, changes)
 			if err == nil {
-				c.value(round+1, kind+" "+what+" debezium", float64(changes)/seconds)
+				c.record(round+1, kind+" "+label+" debezium", float64(changes)/seconds)
 			}
 			return err
 		}
 	}
-	declared := fmt.Sprintf("kind: source\nname: %[1]s\ntopic: %[1]s\nmysql: {url: %[2]q, tables: [%[1]s]}\n", table, db.URL)
-	if err := inTurn(round, []func() error{
+	resources := fmt.Sprintf("kind: source\nname: %[1]s\ntopic: %[1]s\nmysql: {url: %[2]q, tables: [%[1]s]}\n", table, db.URL)
+	if err := alternate(round, []func() error{
 		func() error {
-			if err := c.apply(ctx, declared); err != nil {
+			if err := c.apply(ctx, resources); err != nil {
 				return err
 			}
-			return c.arrive(ctx, round, kind+" read", table, 0, c.captured)
+			return c.measureIngestion(ctx, round, kind+" read", table, 0, c.captured)
 		},
 		drain("read", c.captured),
 	}); err != nil {
@@ -83,18 +83,18 @@ func (c *capturing) roundMySQL(ctx context.Context, db *peer.MySQLItems, kind st
 	if _, err := c.server.Run(ctx, "sources", "pause", table); err != nil {
 		return err
 	}
-	if err := db.Transact(ctx, table, c.captured, 1); err != nil {
+	if err := db.CommitTransactions(ctx, table, c.captured, 1); err != nil {
 		return err
 	}
-	if err := db.Transact(ctx, table, c.captured/100, 100); err != nil {
+	if err := db.CommitTransactions(ctx, table, c.captured/100, 100); err != nil {
 		return err
 	}
-	if err := inTurn(round, []func() error{
+	if err := alternate(round, []func() error{
 		func() error {
 			if _, err := c.server.Run(ctx, "sources", "resume", table); err != nil {
 				return err
 			}
-			return c.arrive(ctx, round, kind+" stream", table, c.captured, 2*c.captured)
+			return c.measureIngestion(ctx, round, kind+" stream", table, c.captured, 2*c.captured)
 		},
 		drain("stream", 2*c.captured),
 	}); err != nil {

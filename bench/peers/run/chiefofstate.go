@@ -17,23 +17,23 @@ import (
 )
 
 const (
-	stateRounds = 5
-	stateTopic  = "chief-of-state" // holds the events of all entities
-	readSide    = "reads"
+	cosRounds = 5
+	cosTopic  = "chief-of-state" // holds the events of all entities
+	readSide  = "reads"
 )
 
 // chiefOfState measures a node in Chief of State mode, with an application's handlers and clients.
 func (b *bench) chiefOfState(ctx context.Context) error {
-	settings := fmt.Sprintf("%d rounds of %v after %v, %d events for the read side", stateRounds, b.measure, b.warmup, b.delivered)
+	settings := fmt.Sprintf("%d rounds of %v after a %v warm-up, %d events for the read side", cosRounds, b.measure, b.warmup, b.delivered)
 	return b.section(ctx, report.ChiefOfState, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "--probes", "as", stateTopic) {
+		if !gesta.Supports(ctx, b.binary, "--probes", "as", cosTopic) {
 			return fmt.Errorf("this version does not support gesta as chief-of-state")
 		}
-		for _, of := range []struct {
-			what string
-			work func(context.Context, *deployment) error
-		}{{"commands", s.stateCommands}, {"read sides", s.readSides}} {
-			if err := s.try(ctx, of.what, func(ctx context.Context) error { return b.deployed(ctx, of.work) }); err != nil {
+		for _, item := range []struct {
+			label string
+			work  func(context.Context, *deployment) error
+		}{{"commands", s.cosCommands}, {"read sides", s.readSides}} {
+			if err := s.try(ctx, item.label, func(ctx context.Context) error { return b.withDeployment(ctx, item.work) }); err != nil {
 				return err
 			}
 		}
@@ -43,26 +43,26 @@ func (b *bench) chiefOfState(ctx context.Context) error {
 
 // deployment is an application with a node, and the proxy that serves as the baseline.
 type deployment struct {
-	node        *gesta.Server
-	tool        string // the program that runs the handlers, the proxy and the callers
-	door, proxy string // command addresses of the node and of the proxy
-	answered    uint64 // commands that the node completed
+	node            *gesta.Server
+	tool            string // the program that runs the handlers, the proxy and the callers
+	nodeAddr, proxy string // command addresses of the node and of the proxy
+	succeeded       uint64 // commands that the node completed
 }
 
-// deployed runs work against a deployment with an empty log.
-func (b *bench) deployed(ctx context.Context, work func(context.Context, *deployment) error) error {
-	dir, done, err := b.fresh()
+// withDeployment runs work against a deployment with an empty log.
+func (b *bench) withDeployment(ctx context.Context, work func(context.Context, *deployment) error) error {
+	dir, done, err := b.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
 	d := &deployment{tool: filepath.Join(b.tools, "cosbench")}
-	handler, stop, err := d.part("handler")
+	handler, stop, err := d.startProcess("handler")
 	if err != nil {
 		return err
 	}
 	defer stop()
-	if d.proxy, stop, err = d.part("proxy", handler); err != nil {
+	if d.proxy, stop, err = d.startProcess("proxy", handler); err != nil {
 		return err
 	}
 	defer stop()
@@ -70,8 +70,8 @@ func (b *bench) deployed(ctx context.Context, work func(context.Context, *deploy
 	if err != nil {
 		return err
 	}
-	d.door = fmt.Sprintf("127.0.0.1:%d", port)
-	d.node, err = gesta.StartAs(ctx, b.binary, dir, []string{"as", "chief-of-state"}, variables(d.door, handler), "--probes", "127.0.0.1:0")
+	d.nodeAddr = fmt.Sprintf("127.0.0.1:%d", port)
+	d.node, err = gesta.StartAs(ctx, b.binary, dir, []string{"as", "chief-of-state"}, cosEnvironment(d.nodeAddr, handler), "--probes", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
@@ -79,19 +79,19 @@ func (b *bench) deployed(ctx context.Context, work func(context.Context, *deploy
 	return work(ctx, d)
 }
 
-// variables returns the node's environment. The read side starts paused.
-func variables(door, handler string) []string {
-	_, port, _ := net.SplitHostPort(door)
+// cosEnvironment returns the node's environment. The read side starts paused.
+func cosEnvironment(nodeAddr, handler string) []string {
+	_, port, _ := net.SplitHostPort(nodeAddr)
 	host, handlerPort, _ := net.SplitHostPort(handler)
-	const of = "COS_READ_SIDE_CONFIG__"
+	const prefix = "COS_READ_SIDE_CONFIG__"
 	return []string{
 		"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port, "COS_NUM_SHARDS=16", "COS_WRITE_SIDE_HOST=" + host, "COS_WRITE_SIDE_PORT=" + handlerPort,
-		"COS_READ_SIDE_ENABLED=true", of + "HOST__" + readSide + "=" + host, of + "PORT__" + readSide + "=" + handlerPort, of + "AUTO_START__" + readSide + "=false",
+		"COS_READ_SIDE_ENABLED=true", prefix + "HOST__" + readSide + "=" + host, prefix + "PORT__" + readSide + "=" + handlerPort, prefix + "AUTO_START__" + readSide + "=false",
 	}
 }
 
-// part starts one process of the application and returns its address once it is listening.
-func (d *deployment) part(args ...string) (addr string, stop func(), err error) {
+// startProcess starts one process of the application and returns its address once it is listening.
+func (d *deployment) startProcess(args ...string) (addr string, stop func(), err error) {
 	listens := make(chan string, 1)
 	p, err := process.Start(process.Spec{Path: d.tool, Args: append([]string{args[0], "127.0.0.1:0"}, args[1:]...), Line: func(line string) {
 		if at, ok := strings.CutPrefix(line, "listening at "); ok {
@@ -104,19 +104,19 @@ func (d *deployment) part(args ...string) (addr string, stop func(), err error) 
 	select {
 	case addr = <-listens:
 		return addr, p.Stop, nil
-	case <-p.Ended():
+	case <-p.Exited():
 		return "", nil, p.Failure()
 	}
 }
 
-// commanded is the output of cosbench commands.
-type commanded struct {
-	Rate     float64 `json:"commands_per_second"`
-	P99      float64 `json:"p99_ms"`
-	Answered uint64  `json:"answered"`
+// commandsOutput is the output of cosbench commands.
+type commandsOutput struct {
+	Rate      float64 `json:"commands_per_second"`
+	P99       float64 `json:"p99_ms"`
+	Succeeded uint64  `json:"answered"`
 }
 
-func (s *section) command(ctx context.Context, d *deployment, addr string, args ...string) (c commanded, err error) {
+func (s *section) command(ctx context.Context, d *deployment, addr string, args ...string) (c commandsOutput, err error) {
 	raw, err := exec.CommandContext(ctx, d.tool, append([]string{"commands", addr}, args...)...).Output()
 	if failed, ok := err.(*exec.ExitError); ok {
 		return c, fmt.Errorf("%w: %s", err, failed.Stderr)
@@ -128,53 +128,53 @@ func (s *section) command(ctx context.Context, d *deployment, addr string, args 
 	if err := json.Unmarshal(raw, &c); err != nil {
 		return c, err
 	}
-	if addr == d.door {
-		d.answered += c.Answered
+	if addr == d.nodeAddr {
+		d.succeeded += c.Succeeded
 	}
 	return c, nil
 }
 
-// stateCommands measures commands through the node and through the proxy, in turn.
-func (s *section) stateCommands(ctx context.Context, d *deployment) error {
-	for round := range stateRounds {
+// cosCommands measures commands through the node and through the proxy, in turn.
+func (s *section) cosCommands(ctx context.Context, d *deployment) error {
+	for round := range cosRounds {
 		for _, callers := range []int{64, 256} {
-			through := func(what, addr string) func() error {
+			through := func(label, addr string) func() error {
 				return func() error {
 					c, err := s.command(ctx, d, addr, "--callers", strconv.Itoa(callers), "--warmup", s.warmup.String(), "--duration", s.bench.measure.String())
 					if err != nil {
 						return err
 					}
-					s.value(round+1, fmt.Sprint(what, " ", callers), c.Rate)
-					s.value(round+1, fmt.Sprint(what, " ", callers, " p99"), c.P99)
+					s.record(round+1, fmt.Sprint(label, " ", callers), c.Rate)
+					s.record(round+1, fmt.Sprint(label, " ", callers, " p99"), c.P99)
 					return nil
 				}
 			}
-			if err := inTurn(round, []func() error{through("proxy", d.proxy), through("node", d.door)}); err != nil {
+			if err := alternate(round, []func() error{through("proxy", d.proxy), through("node", d.nodeAddr)}); err != nil {
 				return err
 			}
 		}
 	}
-	return d.kept(ctx)
+	return d.verifyEventCount(ctx)
 }
 
-// kept checks that the log has one event for each successful command.
-func (d *deployment) kept(ctx context.Context) error {
-	events, err := d.node.Events(ctx, stateTopic)
-	if err == nil && events != d.answered {
-		err = fmt.Errorf("%d commands succeeded, but the log has %d events", d.answered, events)
+// verifyEventCount checks that the log has one event for each successful command.
+func (d *deployment) verifyEventCount(ctx context.Context) error {
+	events, err := d.node.Events(ctx, cosTopic)
+	if err == nil && events != d.succeeded {
+		err = fmt.Errorf("%d commands succeeded, but the log has %d events", d.succeeded, events)
 	}
 	return err
 }
 
 // readSides measures the delivery of the whole log to a read side, once per round.
 func (s *section) readSides(ctx context.Context, d *deployment) error {
-	if _, err := s.command(ctx, d, d.door, "--callers", "256", "--count", strconv.Itoa(s.delivered)); err != nil {
+	if _, err := s.command(ctx, d, d.nodeAddr, "--callers", "256", "--count", strconv.Itoa(s.delivered)); err != nil {
 		return err
 	}
-	if err := d.kept(ctx); err != nil {
+	if err := d.verifyEventCount(ctx); err != nil {
 		return err
 	}
-	for round := range stateRounds {
+	for round := range cosRounds {
 		if round > 0 {
 			if _, err := d.node.Run(ctx, "subscriptions", "restart", readSide, "--from", "start", "--yes"); err != nil {
 				return err
@@ -186,7 +186,7 @@ func (s *section) readSides(ctx context.Context, d *deployment) error {
 				return err
 			}
 		}
-		s.value(round+1, "read side", float64(d.answered)/time.Since(began).Seconds())
+		s.record(round+1, "read side", float64(d.succeeded)/time.Since(began).Seconds())
 		if _, err := d.node.Run(ctx, "subscriptions", "pause", readSide); err != nil {
 			return err
 		}

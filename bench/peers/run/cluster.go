@@ -15,14 +15,14 @@ import (
 )
 
 func (b *bench) cluster(ctx context.Context) error {
-	settings := fmt.Sprintf("%d rounds of %v after %v, %d failovers, %d MiB caught up", b.rounds, b.measure, b.warmup, b.failovers, b.catchUp)
+	settings := fmt.Sprintf("%d rounds of %v after a %v warm-up, %d failovers, %d MiB to catch up", b.rounds, b.measure, b.warmup, b.failovers, b.catchUp)
 	return b.section(ctx, report.Cluster, settings, func(ctx context.Context, s *section) error {
 		for round := range b.rounds {
-			for _, of := range []struct {
-				what string
-				work func(context.Context, int) error
-			}{{"three nodes", s.threeNodes}, {"etcd with three nodes", s.threeEtcds}, {"one node", s.oneNode}} {
-				if err := s.try(ctx, of.what, func(ctx context.Context) error { return of.work(ctx, round+1) }); err != nil {
+			for _, item := range []struct {
+				label string
+				work  func(context.Context, int) error
+			}{{"three nodes", s.threeNodes}, {"etcd with three nodes", s.etcdCluster}, {"one node", s.oneNode}} {
+				if err := s.try(ctx, item.label, func(ctx context.Context) error { return item.work(ctx, round+1) }); err != nil {
 					return err
 				}
 			}
@@ -33,16 +33,16 @@ func (b *bench) cluster(ctx context.Context) error {
 		if err := s.try(ctx, "partitions", s.partitions); err != nil {
 			return err
 		}
-		if err := s.try(ctx, "catching up alone", s.catchesUpAlone); err != nil {
+		if err := s.try(ctx, "catch-up without appends", s.catchUpIdle); err != nil {
 			return err
 		}
-		return s.try(ctx, "catching up", s.catchesUp)
+		return s.try(ctx, "catch-up during appends", s.catchUpUnderLoad)
 	})
 }
 
-// clustered runs work against a new cluster with the given number of nodes.
-func (s *section) clustered(ctx context.Context, nodes int, work func(context.Context, *gesta.Cluster) error) error {
-	dir, done, err := s.fresh()
+// withCluster runs work against a new cluster with the given number of nodes.
+func (s *section) withCluster(ctx context.Context, nodes int, work func(context.Context, *gesta.Cluster) error) error {
+	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
 	}
@@ -55,8 +55,8 @@ func (s *section) clustered(ctx context.Context, nodes int, work func(context.Co
 	return work(ctx, c)
 }
 
-// appended is the output of gesta bench append.
-type appended struct {
+// appendOutput is the output of gesta bench append.
+type appendOutput struct {
 	Rate    float64 `json:"events_per_second"`
 	P99     float64 `json:"p99_ms"`
 	PauseMs float64 `json:"longest_pause_ms"`
@@ -64,8 +64,8 @@ type appended struct {
 	First   string  `json:"first_error"`
 }
 
-func (s *section) appends(ctx context.Context, addrs string, callers int, more ...string) (a appended, err error) {
-	err = s.ask(ctx, addrs, &a, append([]string{"append", "--concurrency", strconv.Itoa(callers), "--size", "256", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String()}, more...)...)
+func (s *section) appends(ctx context.Context, addrs string, callers int, extra ...string) (a appendOutput, err error) {
+	err = s.runBench(ctx, addrs, &a, append([]string{"append", "--concurrency", strconv.Itoa(callers), "--size", "256", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String()}, extra...)...)
 	if err == nil && a.Failed > 0 {
 		err = fmt.Errorf("%d appends failed; first error: %s", a.Failed, a.First)
 	}
@@ -73,36 +73,36 @@ func (s *section) appends(ctx context.Context, addrs string, callers int, more .
 }
 
 func (s *section) threeNodes(ctx context.Context, round int) error {
-	return s.clustered(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
+	return s.withCluster(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
 		for _, callers := range []int{64, 256} {
 			a, err := s.appends(ctx, c.Addrs(), callers)
 			if err != nil {
 				return err
 			}
-			s.value(round, fmt.Sprintf("gesta %d", callers), a.Rate)
-			s.value(round, fmt.Sprintf("gesta %d p99", callers), a.P99)
+			s.record(round, fmt.Sprintf("gesta %d", callers), a.Rate)
+			s.record(round, fmt.Sprintf("gesta %d p99", callers), a.P99)
 		}
 		return nil
 	})
 }
 
 func (s *section) oneNode(ctx context.Context, round int) error {
-	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
+	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 		a, err := s.appends(ctx, server.GRPC, 256)
 		if err != nil {
 			return err
 		}
-		s.value(round, "single 256", a.Rate)
+		s.record(round, "single 256", a.Rate)
 		return nil
 	})
 }
 
-// threeEtcds measures a three-member etcd cluster with 64 callers and then with all callers.
-func (s *section) threeEtcds(ctx context.Context, round int) error {
+// etcdCluster measures a three-member etcd cluster with 64 callers and then with all callers.
+func (s *section) etcdCluster(ctx context.Context, round int) error {
 	if !s.peers {
 		return nil
 	}
-	dir, done, err := s.fresh()
+	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
 	}
@@ -114,23 +114,23 @@ func (s *section) threeEtcds(ctx context.Context, round int) error {
 	defer p.Close()
 	callers, acknowledged := p.Callers(), uint64(0)
 	for _, n := range []int{64, 256} {
-		r, err := load.Drive(ctx, callers[:n], load.Time{Warmup: s.warmup, Duration: s.bench.measure})
+		r, err := load.Run(ctx, callers[:n], load.Time{Warmup: s.warmup, Duration: s.bench.measure})
 		if err != nil {
 			return err
 		}
 		acknowledged += r.Acknowledged
-		s.value(round, fmt.Sprintf("etcd %d", n), r.Rate)
+		s.record(round, fmt.Sprintf("etcd %d", n), r.Rate)
 	}
-	kept, err := p.Kept(ctx)
-	if err == nil && kept != acknowledged {
-		err = fmt.Errorf("etcd acknowledged %d writes but stored %d", acknowledged, kept)
+	stored, err := p.Stored(ctx)
+	if err == nil && stored != acknowledged {
+		err = fmt.Errorf("etcd acknowledged %d writes but stored %d", acknowledged, stored)
 	}
 	return err
 }
 
 // failover repeatedly kills the leader under load.
 func (s *section) failover(ctx context.Context) error {
-	return s.clustered(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
+	return s.withCluster(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
 		for round := range s.failovers {
 			if err := s.killLeader(ctx, c, round+1); err != nil {
 				return err
@@ -151,7 +151,7 @@ func (s *section) killLeader(ctx context.Context, c *gesta.Cluster, round int) e
 		return err
 	}
 	leader := 0
-	if err = pause(ctx, beforeKill); err == nil {
+	if err = sleep(ctx, beforeKill); err == nil {
 		leader, err = c.Leader(ctx)
 	}
 	if err != nil {
@@ -159,32 +159,32 @@ func (s *section) killLeader(ctx context.Context, c *gesta.Cluster, round int) e
 		return err
 	}
 	c.Nodes[leader].Kill()
-	s.tell("killed", fmt.Sprintf("n%d", leader+1))
-	var a appended
-	if err := s.take(load, &a); err != nil {
+	s.printProgress("killed", fmt.Sprintf("n%d", leader+1))
+	var a appendOutput
+	if err := s.decodeOutput(load, &a); err != nil {
 		return err
 	}
-	s.value(round, "failover", a.PauseMs/1000)
+	s.record(round, "failover", a.PauseMs/1000)
 	if a.Failed > 0 {
-		s.tell("failed appends", fmt.Sprintf("%d; first error: %s", a.Failed, a.First))
+		s.printProgress("failed appends", fmt.Sprintf("%d; first error: %s", a.Failed, a.First))
 	}
 	if err := c.Restart(ctx, leader); err != nil {
 		return err
 	}
-	return s.level(ctx, c)
+	return s.waitInSync(ctx, c)
 }
 
-// level waits until every node has caught up with the leader.
-func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
+// waitInSync waits until every node has caught up with the leader.
+func (s *section) waitInSync(ctx context.Context, c *gesta.Cluster) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, time.Minute, fmt.Errorf("the nodes did not catch up within a minute"))
 	defer cancel()
-	for pause(ctx, 100*time.Millisecond) == nil {
-		least, most := 1e18, 0.0
+	for sleep(ctx, 100*time.Millisecond) == nil {
+		lowest, highest := 1e18, 0.0
 		for _, n := range c.Nodes {
 			m, _ := n.Metrics(ctx) // a node that does not respond counts as behind
-			least, most = min(least, m["gesta_shard_last_offset"]), max(most, m["gesta_shard_last_offset"])
+			lowest, highest = min(lowest, m["gesta_shard_last_offset"]), max(highest, m["gesta_shard_last_offset"])
 		}
-		if least == most && most > 0 {
+		if lowest == highest && highest > 0 {
 			return nil
 		}
 	}
@@ -193,16 +193,16 @@ func (s *section) level(ctx context.Context, c *gesta.Cluster) error {
 
 // partitions compares a topic with eight partitions and a topic with one, in turn.
 func (s *section) partitions(ctx context.Context) error {
-	if !gesta.Has(ctx, s.binary, "--partitions", "topics", "create") {
+	if !gesta.Supports(ctx, s.binary, "--partitions", "topics", "create") {
 		s.skip("this version does not support partitioned topics")
 		return nil
 	}
-	return s.clustered(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
+	return s.withCluster(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
 		if err := s.idleShards(ctx, c, "idle cpu 1", "idle writes 1"); err != nil {
 			return err
 		}
 		for range 7 { // in addition to the cluster's initial shard
-			if _, err := c.Nodes[0].Do(ctx, "shards", "add"); err != nil {
+			if _, err := c.Nodes[0].RunJSON(ctx, "shards", "add"); err != nil {
 				return err
 			}
 		}
@@ -215,20 +215,20 @@ func (s *section) partitions(ctx context.Context) error {
 				if err != nil {
 					return err
 				}
-				s.value(round+1, "partitions "+n, a.Rate)
+				s.record(round+1, "partitions "+n, a.Rate)
 			}
 		}
 		return nil
 	})
 }
 
-// settle is the time allowed for new shards to open on all nodes, preallocate their first segments, and balance their
+// shardStartupDelay is the time allowed for new shards to open on all nodes, preallocate their first segments, and balance their
 // leaders.
-const settle = 12 * time.Second
+const shardStartupDelay = 12 * time.Second
 
 // idleShards measures the cost of idle shards, summed over all nodes, in each round.
 func (s *section) idleShards(ctx context.Context, c *gesta.Cluster, cpu, writes string) error {
-	if err := pause(ctx, settle); err != nil {
+	if err := sleep(ctx, shardStartupDelay); err != nil {
 		return err
 	}
 	m := meter{servers: c.Pids(), writes: func(ctx context.Context) (all gesta.Writes, err error) {
@@ -243,24 +243,24 @@ func (s *section) idleShards(ctx context.Context, c *gesta.Cluster, cpu, writes 
 	}}
 	for round := range s.rounds {
 		from := m.read(ctx)
-		if err := pause(ctx, s.idle); err != nil {
+		if err := sleep(ctx, s.idle); err != nil {
 			return err
 		}
-		u := between(from, m.read(ctx))
-		s.value(round+1, cpu, 100*u.ServerCores/float64(len(c.Nodes)))
-		s.value(round+1, writes, u.Writes)
+		u := usageBetween(from, m.read(ctx))
+		s.record(round+1, cpu, 100*u.ServerCores/float64(len(c.Nodes)))
+		s.record(round+1, writes, u.Writes)
 	}
 	return nil
 }
 
-// catchesUp measures a third node joining a two-node cluster with an existing log, under append load.
-func (s *section) catchesUp(ctx context.Context) error {
+// catchUpUnderLoad measures a third node joining a two-node cluster with an existing log, under append load.
+func (s *section) catchUpUnderLoad(ctx context.Context) error {
 	write, err := s.plainWrite()
 	if err != nil {
 		return err
 	}
-	s.value(1, "plain write", write)
-	return s.clustered(ctx, 2, func(ctx context.Context, c *gesta.Cluster) error {
+	s.record(1, "plain write", write)
+	return s.withCluster(ctx, 2, func(ctx context.Context, c *gesta.Cluster) error {
 		if err := s.fillLog(ctx, c); err != nil {
 			return err
 		}
@@ -269,20 +269,20 @@ func (s *section) catchesUp(ctx context.Context) error {
 			return err
 		}
 		defer load.Stop()
-		return s.joins(ctx, c)
+		return s.measureJoin(ctx, c)
 	})
 }
 
-// restBefore is the time without appends after which a cluster considers itself idle for catch-up purposes.
-const restBefore = 20 * time.Second
+// idleDelay is the time without appends after which a cluster considers itself idle for catch-up purposes.
+const idleDelay = 20 * time.Second
 
-// catchesUpAlone measures a third node joining an idle two-node cluster with an existing log.
-func (s *section) catchesUpAlone(ctx context.Context) error {
-	return s.clustered(ctx, 2, func(ctx context.Context, c *gesta.Cluster) error {
+// catchUpIdle measures a third node joining an idle two-node cluster with an existing log.
+func (s *section) catchUpIdle(ctx context.Context) error {
+	return s.withCluster(ctx, 2, func(ctx context.Context, c *gesta.Cluster) error {
 		if err := s.fillLog(ctx, c); err != nil {
 			return err
 		}
-		if err := pause(ctx, restBefore); err != nil {
+		if err := sleep(ctx, idleDelay); err != nil {
 			return err
 		}
 		leader, err := c.Leader(ctx)
@@ -293,7 +293,7 @@ func (s *section) catchesUpAlone(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.value(1, "catch-up alone", bytes/mib/took.Seconds())
+		s.record(1, "catch-up alone", bytes/mib/took.Seconds())
 		return nil
 	})
 }
@@ -324,39 +324,39 @@ func (s *section) plainWrite() (float64, error) {
 
 func (s *section) fillLog(ctx context.Context, c *gesta.Cluster) error {
 	for {
-		var a appended
-		if err := s.ask(ctx, c.Addrs(), &a, "append", "--batch", "1000", "--in-flight", "8", "--warmup", "0s", "--duration", "1s", "--no-verify"); err != nil {
+		var a appendOutput
+		if err := s.runBench(ctx, c.Addrs(), &a, "append", "--batch", "1000", "--in-flight", "8", "--warmup", "0s", "--duration", "1s", "--no-verify"); err != nil {
 			return err
 		}
 		m, err := c.Nodes[0].Metrics(ctx)
 		if err != nil || m["gesta_shard_log_bytes"] >= float64(s.catchUp*mib) {
 			return err
 		}
-		s.tell("filling", fmt.Sprintf("%.0f MiB", m["gesta_shard_log_bytes"]/mib))
+		s.printProgress("filling", fmt.Sprintf("%.0f MiB", m["gesta_shard_log_bytes"]/mib))
 	}
 }
 
-// joins measures the append rate before a node joins and while it catches up.
-func (s *section) joins(ctx context.Context, c *gesta.Cluster) error {
-	if err := pause(ctx, 2*s.warmup); err != nil {
+// measureJoin measures the append rate before a node joins and while it catches up.
+func (s *section) measureJoin(ctx context.Context, c *gesta.Cluster) error {
+	if err := sleep(ctx, 2*s.warmup); err != nil {
 		return err
 	}
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	before, err := s.paced(ctx, c.Nodes[leader], func() error { return pause(ctx, s.bench.measure) })
+	before, err := s.appendRateDuring(ctx, c.Nodes[leader], func() error { return sleep(ctx, s.bench.measure) })
 	if err != nil {
 		return err
 	}
-	meanwhile, bytes, took, err := s.join(ctx, c, c.Nodes[leader])
+	during, bytes, took, err := s.join(ctx, c, c.Nodes[leader])
 	if err != nil {
 		return err
 	}
-	s.value(1, "log caught up", bytes/mib)
-	s.value(1, "catch-up", bytes/mib/took.Seconds())
-	s.value(1, "appends before", before)
-	s.value(1, "appends meanwhile", meanwhile)
+	s.record(1, "log caught up", bytes/mib)
+	s.record(1, "catch-up", bytes/mib/took.Seconds())
+	s.record(1, "appends before", before)
+	s.record(1, "appends meanwhile", during)
 	return nil
 }
 
@@ -367,12 +367,12 @@ func (s *section) join(ctx context.Context, c *gesta.Cluster, leader *gesta.Serv
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	if _, err := s.until(ctx, node, "gesta_shard_log_bytes", func(context.Context) (float64, error) { return 1, nil }); err != nil {
+	if _, err := s.waitForMetric(ctx, node, "gesta_shard_log_bytes", func(context.Context) (float64, error) { return 1, nil }); err != nil {
 		return 0, 0, 0, err
 	}
 	began := time.Now()
-	appends, err = s.paced(ctx, leader, func() (err error) {
-		bytes, err = s.until(ctx, node, "gesta_shard_last_offset", func(ctx context.Context) (float64, error) {
+	appends, err = s.appendRateDuring(ctx, leader, func() (err error) {
+		bytes, err = s.waitForMetric(ctx, node, "gesta_shard_last_offset", func(ctx context.Context) (float64, error) {
 			m, err := leader.Metrics(ctx)
 			return m["gesta_shard_last_offset"], err
 		})
@@ -381,8 +381,8 @@ func (s *section) join(ctx context.Context, c *gesta.Cluster, leader *gesta.Serv
 	return appends, bytes, time.Since(began), err
 }
 
-// paced returns the number of events per second that a node received while work ran.
-func (s *section) paced(ctx context.Context, n *gesta.Server, work func() error) (float64, error) {
+// appendRateDuring returns the number of events per second that a node received while work ran.
+func (s *section) appendRateDuring(ctx context.Context, n *gesta.Server, work func() error) (float64, error) {
 	from, err := n.Metrics(ctx)
 	if err != nil {
 		return 0, err
@@ -395,15 +395,15 @@ func (s *section) paced(ctx context.Context, n *gesta.Server, work func() error)
 	return (to["gesta_shard_last_offset"] - from["gesta_shard_last_offset"]) / time.Since(began).Seconds(), err
 }
 
-// lookAgain is the polling interval for metrics. Each scrape costs a node a few milliseconds of CPU time.
-const lookAgain = 250 * time.Millisecond
+// metricsPollInterval is the polling interval for metrics. Each scrape costs a node a few milliseconds of CPU time.
+const metricsPollInterval = 250 * time.Millisecond
 
-// until waits for a node's metric to reach the current value of wanted, and returns the size of its log in bytes.
-func (s *section) until(ctx context.Context, n *gesta.Server, metric string, wanted func(context.Context) (float64, error)) (float64, error) {
+// waitForMetric waits for a node's metric to reach the current result of target, and returns the size of its log in bytes.
+func (s *section) waitForMetric(ctx context.Context, n *gesta.Server, metric string, target func(context.Context) (float64, error)) (float64, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*time.Minute, fmt.Errorf("the new node did not catch up within two minutes"))
 	defer cancel()
-	for pause(ctx, lookAgain) == nil {
-		want, err := wanted(ctx)
+	for sleep(ctx, metricsPollInterval) == nil {
+		want, err := target(ctx)
 		if err != nil {
 			return 0, err
 		}

@@ -19,18 +19,18 @@ import (
 func (b *bench) delivery(ctx context.Context) error {
 	settings := fmt.Sprintf("%d events, %d rounds", b.delivered, deliveryRounds)
 	return b.section(ctx, report.Delivery, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "--consumers", "bench", "consume") {
+		if !gesta.Supports(ctx, b.binary, "--consumers", "bench", "consume") {
 			return fmt.Errorf("this version does not support gesta bench consume")
 		}
-		for _, of := range []struct {
-			what string
-			work func(context.Context) error
+		for _, item := range []struct {
+			label string
+			work  func(context.Context) error
 		}{
 			{"tables in PostgreSQL", s.tables("postgres", peer.PostgresTable)}, {"tables in SQLite", s.tables("sqlite", peer.SQLiteTable)},
 			{"webhooks", s.webhooks}, {"consumers", s.consumers}, {"idle subscriptions", s.idleSubscriptions},
-			{"appends beside a busy table", s.besideTable},
+			{"appends during delivery to a table", s.appendsDuringDelivery},
 		} {
-			if err := s.try(ctx, of.what, of.work); err != nil {
+			if err := s.try(ctx, item.label, item.work); err != nil {
 				return err
 			}
 		}
@@ -54,9 +54,9 @@ func (b *bench) orders() []peer.Row {
 	return rows
 }
 
-// ordering runs work against a server that has the orders in its log.
-func (b *bench) ordering(ctx context.Context, rows []peer.Row, work func(context.Context, *gesta.Server, string) error) error {
-	dir, done, err := b.fresh()
+// withOrders runs work against a server that has the orders in its log.
+func (b *bench) withOrders(ctx context.Context, rows []peer.Row, work func(context.Context, *gesta.Server, string) error) error {
+	dir, done, err := b.tempDir()
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func writeOrders(name string, rows []peer.Row) error {
 func (s *section) tables(kind string, open func(context.Context, string) (peer.Table, error)) func(context.Context) error {
 	return func(ctx context.Context) error {
 		rows := s.orders()
-		return s.ordering(ctx, rows, func(ctx context.Context, server *gesta.Server, dir string) error {
+		return s.withOrders(ctx, rows, func(ctx context.Context, server *gesta.Server, dir string) error {
 			t, err := open(ctx, dir)
 			if err != nil {
 				return err
@@ -111,7 +111,7 @@ func (s *section) tables(kind string, open func(context.Context, string) (peer.T
 }
 
 func (s *section) tableRound(ctx context.Context, server *gesta.Server, t peer.Table, kind string, rows []peer.Row, round int) error {
-	bare := func() error {
+	direct := func() error {
 		if err := t.Clear(ctx); err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (s *section) tableRound(ctx context.Context, server *gesta.Server, t peer.T
 			return s.deliver(ctx, server, fmt.Sprintf("%s-%d", kind, round), tableTarget(t, kind, round))
 		})
 	}
-	first, second := bare, sink
+	first, second := direct, sink
 	if round%2 == 1 {
 		first, second = second, first
 	}
@@ -149,18 +149,18 @@ func tableTarget(t peer.Table, kind string, round int) string {
 }
 
 // timed runs work and records its rate in orders per second.
-func (s *section) timed(round int, what string, work func() error) error {
+func (s *section) timed(round int, label string, work func() error) error {
 	began := time.Now()
 	if err := work(); err != nil {
 		return err
 	}
-	s.value(round+1, what, float64(s.delivered)/time.Since(began).Seconds())
+	s.record(round+1, label, float64(s.delivered)/time.Since(began).Seconds())
 	return nil
 }
 
 // deliver creates a subscription, waits until it has delivered the whole log, and deletes it.
-func (s *section) deliver(ctx context.Context, server *gesta.Server, name, to string, more ...string) error {
-	if err := s.declare(ctx, server, name, "start", to, more...); err != nil {
+func (s *section) deliver(ctx context.Context, server *gesta.Server, name, to string, extra ...string) error {
+	if err := s.createSubscription(ctx, server, name, "start", to, extra...); err != nil {
 		return err
 	}
 	if _, err := server.Run(ctx, "subscriptions", "wait", name, "--timeout", "10m"); err != nil {
@@ -170,9 +170,9 @@ func (s *section) deliver(ctx context.Context, server *gesta.Server, name, to st
 	return err
 }
 
-func (s *section) declare(ctx context.Context, server *gesta.Server, name, from, to string, more ...string) error {
+func (s *section) createSubscription(ctx context.Context, server *gesta.Server, name, from, to string, extra ...string) error {
 	text := fmt.Sprintf("kind: subscription\nname: %s\ntopic: orders\nfrom: %s\nto: %s\n", name, from, to)
-	for _, line := range more {
+	for _, line := range extra {
 		text += line + "\n"
 	}
 	file := filepath.Join(s.data, "subscription.yaml")
@@ -186,31 +186,31 @@ func (s *section) declare(ctx context.Context, server *gesta.Server, name, from,
 // consumers compares a consumer group with JetStream consumers.
 func (s *section) consumers(ctx context.Context) error {
 	const consumers = 8
-	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
+	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 		for round := range deliveryRounds {
 			var c struct {
 				Rate float64 `json:"events_per_second"`
 				P99  float64 `json:"p99_ms"`
 			}
-			err := s.ask(ctx, server.GRPC, &c, "consume", "--consumers", strconv.Itoa(consumers), "--streams", strconv.Itoa(s.delivered/10))
+			err := s.runBench(ctx, server.GRPC, &c, "consume", "--consumers", strconv.Itoa(consumers), "--streams", strconv.Itoa(s.delivered/10))
 			if err != nil {
 				return err
 			}
-			s.value(round+1, "consumers", c.Rate)
-			s.value(round+1, "delivered p99", c.P99)
+			s.record(round+1, "consumers", c.Rate)
+			s.record(round+1, "delivered p99", c.P99)
 			if !s.peers {
 				continue
 			}
-			dir, done, err := s.fresh()
+			dir, done, err := s.tempDir()
 			if err != nil {
 				return err
 			}
-			rate, err := peer.Consumed(ctx, peer.Setup{Tools: s.tools, Dir: dir, Callers: consumers}, s.delivered)
+			rate, err := peer.JetStreamConsumeRate(ctx, peer.Setup{Tools: s.tools, Dir: dir, Callers: consumers}, s.delivered)
 			done()
 			if err != nil {
 				return err
 			}
-			s.value(round+1, "consumers jetstream", rate)
+			s.record(round+1, "consumers jetstream", rate)
 		}
 		return nil
 	})
@@ -220,39 +220,39 @@ func (s *section) consumers(ctx context.Context) error {
 const manySubscriptions = 1000
 
 func (s *section) idleSubscriptions(ctx context.Context) error {
-	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
+	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 		if _, err := server.Run(ctx, "topics", "create", "orders"); err != nil {
 			return err
 		}
-		if err := pause(ctx, s.idle); err != nil {
+		if err := sleep(ctx, s.idle); err != nil {
 			return err
 		}
 		before := process.RSS(server.Pid())
 		for from := 0; from < manySubscriptions; from += 250 {
-			if err := s.declareMany(ctx, server, from, from+250); err != nil {
+			if err := s.createSubscriptions(ctx, server, from, from+250); err != nil {
 				return err
 			}
 		}
-		if err := pause(ctx, 2*s.idle); err != nil { // let the initial checkpoints be written
+		if err := sleep(ctx, 2*s.idle); err != nil { // let the initial checkpoints be written
 			return err
 		}
 		writes, err := server.Writes(ctx)
 		if err != nil {
 			return err
 		}
-		used, began := process.Own(server.Pid()), time.Now()
-		if err := pause(ctx, 4*s.bench.measure); err != nil {
+		used, began := process.OwnCPU(server.Pid()), time.Now()
+		if err := sleep(ctx, 4*s.bench.measure); err != nil {
 			return err
 		}
-		s.value(1, "idle cpu", 100*(process.Own(server.Pid())-used).Seconds()/time.Since(began).Seconds())
-		s.value(1, "idle memory", float64(process.RSS(server.Pid())-before)/mib)
+		s.record(1, "idle cpu", 100*(process.OwnCPU(server.Pid())-used).Seconds()/time.Since(began).Seconds())
+		s.record(1, "idle memory", float64(process.RSS(server.Pid())-before)/mib)
 		after, err := server.Writes(ctx)
-		s.value(1, "idle writes", after.Count-writes.Count)
+		s.record(1, "idle writes", after.Count-writes.Count)
 		return err
 	})
 }
 
-func (s *section) declareMany(ctx context.Context, server *gesta.Server, from, to int) error {
+func (s *section) createSubscriptions(ctx context.Context, server *gesta.Server, from, to int) error {
 	file := filepath.Join(s.data, "subscriptions.yaml")
 	text := ""
 	for i := from; i < to; i++ {
@@ -265,16 +265,16 @@ func (s *section) declareMany(ctx context.Context, server *gesta.Server, from, t
 	return err
 }
 
-// besideTable measures appends alone, and then while a subscription writes to a table.
-func (s *section) besideTable(ctx context.Context) error {
-	return s.ordering(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, dir string) error {
+// appendsDuringDelivery measures appends alone, and then while a subscription writes to a table.
+func (s *section) appendsDuringDelivery(ctx context.Context) error {
+	return s.withOrders(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, dir string) error {
 		t, err := peer.PostgresTable(ctx, dir)
 		if err != nil {
 			return err
 		}
 		defer t.Close()
 		for round := range deliveryRounds {
-			if err := s.besideRound(ctx, server, t, round); err != nil {
+			if err := s.appendsDuringDeliveryRound(ctx, server, t, round); err != nil {
 				return err
 			}
 		}
@@ -282,14 +282,14 @@ func (s *section) besideTable(ctx context.Context) error {
 	})
 }
 
-func (s *section) besideRound(ctx context.Context, server *gesta.Server, t peer.Table, round int) error {
-	appends := func(what string) error {
+func (s *section) appendsDuringDeliveryRound(ctx context.Context, server *gesta.Server, t peer.Table, round int) error {
+	appends := func(label string) error {
 		var a struct {
 			Rate float64 `json:"events_per_second"`
 		}
-		err := s.ask(ctx, server.GRPC, &a, "append", "--concurrency", "64", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String(), "--no-verify")
+		err := s.runBench(ctx, server.GRPC, &a, "append", "--concurrency", "64", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String(), "--no-verify")
 		if err == nil {
-			s.value(round+1, what, a.Rate)
+			s.record(round+1, label, a.Rate)
 		}
 		return err
 	}
@@ -300,8 +300,8 @@ func (s *section) besideRound(ctx context.Context, server *gesta.Server, t peer.
 	if err := s.timed(round, "table alone", func() error { return s.deliver(ctx, server, name, tableTarget(t, "postgres", 2*round)) }); err != nil {
 		return err
 	}
-	name = fmt.Sprintf("beside-%d", round)
-	if err := s.declare(ctx, server, name, "start", tableTarget(t, "postgres", 2*round+1)); err != nil {
+	name = fmt.Sprintf("concurrent-%d", round)
+	if err := s.createSubscription(ctx, server, name, "start", tableTarget(t, "postgres", 2*round+1)); err != nil {
 		return err
 	}
 	began := time.Now()
@@ -313,7 +313,7 @@ func (s *section) besideRound(ctx context.Context, server *gesta.Server, t peer.
 	if err != nil {
 		return err
 	}
-	s.value(round+1, "table beside", m[fmt.Sprintf(`gesta_subscription_delivered_total{subscription="%s"}`, name)]/took)
+	s.record(round+1, "table beside", m[fmt.Sprintf(`gesta_subscription_delivered_total{subscription="%s"}`, name)]/took)
 	_, err = server.Run(ctx, "delete", "subscription", name)
 	return err
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// executed is the output of gesta bench execute.
-type executed struct {
+// executeOutput is the output of gesta bench execute.
+type executeOutput struct {
 	Commands float64 `json:"commands_per_second"`
 	Appends  float64 `json:"appends_per_second"`
 	P50      float64 `json:"p50_ms"`
@@ -22,26 +22,26 @@ type executed struct {
 	First    string  `json:"first_error"`
 }
 
-func (b *bench) entity(ctx context.Context) error {
-	settings := fmt.Sprintf("%d rounds of %v after %v, %d entities touched once", b.rounds, b.measure, b.warmup, b.entities)
+func (b *bench) entityCommands(ctx context.Context) error {
+	settings := fmt.Sprintf("%d rounds of %v after a %v warm-up, %d entities accessed once", b.rounds, b.measure, b.warmup, b.entities)
 	return b.section(ctx, report.Entities, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "execute", "bench") {
+		if !gesta.Supports(ctx, b.binary, "execute", "bench") {
 			return fmt.Errorf("this version does not support gesta bench execute")
 		}
-		for _, of := range []struct {
-			what string
-			work func(context.Context, *gesta.Server) error
-		}{{"commands", s.commands}, {"cold loads", s.coldLoads}, {"entities touched once", s.touched}} {
-			if err := s.try(ctx, of.what, func(ctx context.Context) error { return b.serving(ctx, of.work) }); err != nil {
+		for _, item := range []struct {
+			label string
+			work  func(context.Context, *gesta.Server) error
+		}{{"commands", s.commands}, {"cold loads", s.coldLoads}, {"entities accessed once", s.accessOnce}} {
+			if err := s.try(ctx, item.label, func(ctx context.Context) error { return b.withServer(ctx, item.work) }); err != nil {
 				return err
 			}
 		}
-		return s.try(ctx, "commands in process", s.inProcess)
+		return s.try(ctx, "commands with an embedded handler", s.inProcess)
 	})
 }
 
-func (s *section) execute(ctx context.Context, server *gesta.Server, args ...string) (e executed, err error) {
-	err = s.ask(ctx, server.GRPC, &e, append([]string{"execute"}, args...)...)
+func (s *section) execute(ctx context.Context, server *gesta.Server, args ...string) (e executeOutput, err error) {
+	err = s.runBench(ctx, server.GRPC, &e, append([]string{"execute"}, args...)...)
 	if err == nil && e.Failed > 0 {
 		err = fmt.Errorf("%d commands failed; first error: %s", e.Failed, e.First)
 	}
@@ -56,13 +56,13 @@ func (s *section) commands(ctx context.Context, server *gesta.Server) error {
 		if err != nil {
 			return err
 		}
-		s.value(round+1, "attach", e.Commands)
-		s.value(round+1, "attach p99", e.P99)
-		s.value(round+1, "appends", e.Appends)
+		s.record(round+1, "attach", e.Commands)
+		s.record(round+1, "attach p99", e.P99)
+		s.record(round+1, "appends", e.Appends)
 		if e, err = s.execute(ctx, server, append(took, "--concurrency", "64", "--entities", "1", "--no-appends")...); err != nil {
 			return err
 		}
-		s.value(round+1, "one entity", e.Commands)
+		s.record(round+1, "one entity", e.Commands)
 	}
 	return nil
 }
@@ -73,24 +73,24 @@ const noServer = "127.0.0.1:0"
 // inProcess runs the node, the handler and the callers in one process. As a baseline, it also measures plain appends to
 // that node over a connection.
 func (s *section) inProcess(ctx context.Context) error {
-	if !gesta.Has(ctx, s.bench.binary, "--in-process", "bench", "execute") {
+	if !gesta.Supports(ctx, s.bench.binary, "--in-process", "bench", "execute") {
 		return fmt.Errorf("this version does not support gesta bench execute --in-process")
 	}
-	dir, done, err := s.bench.fresh()
+	dir, done, err := s.bench.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
 	for round := range s.rounds {
-		var e executed
-		if err := s.ask(ctx, noServer, &e, "execute", "--in-process", filepath.Join(dir, "gesta"), "--warmup", (3 * s.warmup).String(), "--duration", s.bench.measure.String()); err != nil {
+		var e executeOutput
+		if err := s.runBench(ctx, noServer, &e, "execute", "--in-process", filepath.Join(dir, "gesta"), "--warmup", (3 * s.warmup).String(), "--duration", s.bench.measure.String()); err != nil {
 			return err
 		}
 		if e.Failed > 0 {
 			return fmt.Errorf("%d commands failed; first error: %s", e.Failed, e.First)
 		}
-		s.value(round+1, "in process", e.Commands)
-		s.value(round+1, "in process appends", e.Appends)
+		s.record(round+1, "in process", e.Commands)
+		s.record(round+1, "in process appends", e.Appends)
 	}
 	return nil
 }
@@ -100,19 +100,19 @@ func (s *section) coldLoads(ctx context.Context, server *gesta.Server) error {
 	if err != nil {
 		return err
 	}
-	s.value(1, "cold p50", e.P50)
-	s.value(1, "cold p99", e.P99)
+	s.record(1, "cold p50", e.P50)
+	s.record(1, "cold p99", e.P99)
 	return nil
 }
 
 // cacheBudget is the default size of the server's entity cache, in MiB.
 const cacheBudget = 256
 
-func (s *section) touched(ctx context.Context, server *gesta.Server) error {
+func (s *section) accessOnce(ctx context.Context, server *gesta.Server) error {
 	if _, err := s.execute(ctx, server, "--once", "--entities", strconv.Itoa(s.entities)); err != nil {
 		return err
 	}
-	s.value(1, "touched", float64(s.entities))
-	s.value(1, "touched over", max(0, float64(process.Anon(server.Pid()))/mib-cacheBudget))
-	return pause(ctx, time.Millisecond)
+	s.record(1, "touched", float64(s.entities))
+	s.record(1, "touched over", max(0, float64(process.AnonRSS(server.Pid()))/mib-cacheBudget))
+	return sleep(ctx, time.Millisecond)
 }

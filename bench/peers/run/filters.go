@@ -23,7 +23,7 @@ func (b *bench) filters(ctx context.Context) error {
 const filterRounds = 5
 
 func (s *section) filterReads(ctx context.Context) error {
-	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
+	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 		type read struct {
 			Seconds []float64
 		}
@@ -33,37 +33,37 @@ func (s *section) filterReads(ctx context.Context) error {
 			ByTag                 []float64 `json:"all_over_tag"`
 			PerByte               []float64 `json:"topic_per_byte"`
 		}
-		if err := s.ask(ctx, server.GRPC, &f, "filter", "--events", strconv.Itoa(s.filterEvents), "--rounds", strconv.Itoa(filterRounds)); err != nil {
+		if err := s.runBench(ctx, server.GRPC, &f, "filter", "--events", strconv.Itoa(s.filterEvents), "--rounds", strconv.Itoa(filterRounds)); err != nil {
 			return err
 		}
 		for i := range f.ByType {
-			s.value(i+1, "all", f.All.Seconds[i]*1000)
-			s.value(i+1, "type", f.Type.Seconds[i]*1000)
-			s.value(i+1, "type faster", f.ByType[i])
-			s.value(i+1, "tag", f.Tag.Seconds[i]*1000)
-			s.value(i+1, "tag faster", f.ByTag[i])
-			s.value(i+1, "topic", f.Topic.Seconds[i]*1000)
-			s.value(i+1, "topic cost", f.PerByte[i])
+			s.record(i+1, "all", f.All.Seconds[i]*1000)
+			s.record(i+1, "type", f.Type.Seconds[i]*1000)
+			s.record(i+1, "type faster", f.ByType[i])
+			s.record(i+1, "tag", f.Tag.Seconds[i]*1000)
+			s.record(i+1, "tag faster", f.ByTag[i])
+			s.record(i+1, "topic", f.Topic.Seconds[i]*1000)
+			s.record(i+1, "topic cost", f.PerByte[i])
 		}
 		return nil
 	})
 }
 
-// followers measures the cost of many idle following readers.
+// followers measures the cost of many idle readers that follow the log.
 func (s *section) followers(ctx context.Context) error {
-	return s.serving(ctx, func(ctx context.Context, server *gesta.Server) error {
+	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
 		var f struct {
 			Memory  float64 `json:"memory_mib"`
 			CPU     float64 `json:"cpu_percent"`
 			Deliver float64 `json:"deliver_ms"`
 		}
-		err := s.ask(ctx, server.GRPC, &f, "sse", "--http", server.HTTP, "--readers", "1000", "--duration", (2 * s.bench.measure).String())
+		err := s.runBench(ctx, server.GRPC, &f, "sse", "--http", server.HTTP, "--readers", "1000", "--duration", (2 * s.bench.measure).String())
 		if err != nil {
-			return errors.Join(err, gone(server))
+			return errors.Join(err, exitError(server))
 		}
-		s.value(1, "sse memory", f.Memory)
-		s.value(1, "sse cpu", f.CPU)
-		s.value(1, "sse deliver", f.Deliver)
+		s.record(1, "sse memory", f.Memory)
+		s.record(1, "sse cpu", f.CPU)
+		s.record(1, "sse deliver", f.Deliver)
 		return nil
 	})
 }

@@ -20,12 +20,12 @@ import (
 func (b *bench) growth(ctx context.Context) error {
 	settings := fmt.Sprintf("%d events to %d streams, 256 callers, fdatasync before the ack", b.growEvents, b.growStreams)
 	return b.section(ctx, report.Growth, settings, func(ctx context.Context, s *section) error {
-		dir, done, err := b.fresh()
+		dir, done, err := b.tempDir()
 		if err != nil {
 			return err
 		}
 		defer done()
-		g := &grown{section: s, dir: dir}
+		g := &growthBench{section: s, dir: dir}
 		if g.server, err = gesta.Start(ctx, b.binary, dir); err != nil {
 			return err
 		}
@@ -34,22 +34,22 @@ func (b *bench) growth(ctx context.Context) error {
 	})
 }
 
-// grown is the state of the log growth benchmark.
-type grown struct {
+// growthBench is the state of the log growth benchmark.
+type growthBench struct {
 	*section
 	dir    string
 	server *gesta.Server
 }
 
 // measure runs the growth benchmarks. After a failure it continues only if the server is still running.
-func (g *grown) measure(ctx context.Context) error {
+func (g *growthBench) measure(ctx context.Context) error {
 	if err := g.grow(ctx); err != nil {
 		return err
 	}
-	if err := g.try(ctx, "appends beside a small log", g.beside); err != nil {
+	if err := g.try(ctx, "appends compared with a small log", g.compareWithSmallLog); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{g.clean, g.killed, g.sizes, g.withoutIndex} {
+	for _, step := range []func(context.Context) error{g.restartClean, g.restartKilled, g.sizes, g.withoutIndex} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -57,81 +57,81 @@ func (g *grown) measure(ctx context.Context) error {
 	return nil
 }
 
-// growthFigures is the output of gesta bench grow.
-type growthFigures struct {
+// growOutput is the output of gesta bench grow.
+type growOutput struct {
 	Events uint64  `json:"events"`
 	Rate   float64 `json:"events_per_second"`
 	First  float64 `json:"first_per_second"`
 	Last   float64 `json:"last_per_second"`
 }
 
-func (g *grown) append(ctx context.Context, s *gesta.Server, events uint64, atMost time.Duration) (f growthFigures, err error) {
-	return f, g.ask(ctx, s.GRPC, &f, "grow", "--events", strconv.FormatUint(events, 10), "--streams", strconv.Itoa(g.growStreams), "--at-most", atMost.String())
+func (g *growthBench) append(ctx context.Context, s *gesta.Server, events uint64, maxDuration time.Duration) (f growOutput, err error) {
+	return f, g.runBench(ctx, s.GRPC, &f, "grow", "--events", strconv.FormatUint(events, 10), "--streams", strconv.Itoa(g.growStreams), "--at-most", maxDuration.String())
 }
 
-func (g *grown) grow(ctx context.Context) error {
+func (g *growthBench) grow(ctx context.Context) error {
 	stop := g.watch(ctx)
 	f, err := g.append(ctx, g.server, g.growEvents, g.growTime)
-	most := stop()
+	highest := stop()
 	if err != nil {
 		return err
 	}
 	if f.Events < g.growEvents {
 		g.skip(fmt.Sprintf("the growth benchmark stopped after %v, at %d of %d events", g.growTime, f.Events, g.growEvents))
 	}
-	g.value(1, "events", float64(f.Events))
-	g.value(1, "rate", f.Rate)
-	g.value(1, "first", f.First)
-	g.value(1, "last", f.Last)
-	g.value(1, "anon", float64(most)/mib)
+	g.record(1, "events", float64(f.Events))
+	g.record(1, "rate", f.Rate)
+	g.record(1, "first", f.First)
+	g.record(1, "last", f.Last)
+	g.record(1, "anon", float64(highest)/mib)
 	return nil
 }
 
 // watch samples the server's memory every second and prints progress every ten. The returned function stops sampling
 // and returns the peak.
-func (g *grown) watch(ctx context.Context) (stop func() int64) {
+func (g *growthBench) watch(ctx context.Context) (stop func() int64) {
 	ctx, cancel := context.WithCancel(ctx)
-	var most atomic.Int64
+	var highest atomic.Int64
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		for n := 1; pause(ctx, time.Second) == nil; n++ {
-			anon := process.Anon(g.server.Pid())
-			most.Store(max(most.Load(), anon))
+		for n := 1; sleep(ctx, time.Second) == nil; n++ {
+			anon := process.AnonRSS(g.server.Pid())
+			highest.Store(max(highest.Load(), anon))
 			if n%10 != 0 {
 				continue
 			}
 			m, _ := g.server.Metrics(ctx) // used only for progress output
-			g.tell("growing", fmt.Sprintf("%.0f events, RssAnon %.0f MiB", m["gesta_shard_last_offset"], float64(anon)/mib))
+			g.printProgress("growing", fmt.Sprintf("%.0f events, RssAnon %.0f MiB", m["gesta_shard_last_offset"], float64(anon)/mib))
 		}
 	}()
-	return func() int64 { cancel(); <-ended; return max(most.Load(), process.Anon(g.server.Pid())) }
+	return func() int64 { cancel(); <-ended; return max(highest.Load(), process.AnonRSS(g.server.Pid())) }
 }
 
-// beside measures appends to the large server and to a small one, in turn.
-func (g *grown) beside(ctx context.Context) error {
-	return g.serving(ctx, func(ctx context.Context, small *gesta.Server) error {
+// compareWithSmallLog measures appends to the large server and to a small one, in turn.
+func (g *growthBench) compareWithSmallLog(ctx context.Context) error {
+	return g.withServer(ctx, func(ctx context.Context, small *gesta.Server) error {
 		if _, err := g.append(ctx, small, min(100_000, g.growEvents), time.Minute); err != nil {
 			return err
 		}
 		for round := range g.rounds {
-			for _, of := range []struct {
-				what   string
+			for _, item := range []struct {
+				label  string
 				server *gesta.Server
 			}{{"small", small}, {"grown", g.server}} {
-				f, err := g.append(ctx, of.server, 1<<40, g.bench.measure)
+				f, err := g.append(ctx, item.server, 1<<40, g.bench.measure)
 				if err != nil {
 					return err
 				}
-				g.value(round+1, of.what, f.Rate)
+				g.record(round+1, item.label, f.Rate)
 			}
 		}
 		return nil
 	})
 }
 
-// clean measures startup after a clean shutdown.
-func (g *grown) clean(ctx context.Context) error {
+// restartClean measures startup after a clean shutdown.
+func (g *growthBench) restartClean(ctx context.Context) error {
 	for round := range g.rounds {
 		g.server.Stop()
 		if err := g.start(ctx, round+1, "ready clean"); err != nil {
@@ -141,14 +141,14 @@ func (g *grown) clean(ctx context.Context) error {
 	return nil
 }
 
-// killed measures startup after a crash under append load.
-func (g *grown) killed(ctx context.Context) error {
+// restartKilled measures startup after a crash under append load.
+func (g *growthBench) restartKilled(ctx context.Context) error {
 	for round := range g.rounds {
 		c, err := g.server.Bench(ctx, "grow", "--events", "1000000000", "--streams", strconv.Itoa(g.growStreams))
 		if err != nil {
 			return err
 		}
-		err = pause(ctx, 1500*time.Millisecond)
+		err = sleep(ctx, 1500*time.Millisecond)
 		g.server.Kill()
 		c.Stop()
 		if err != nil {
@@ -161,35 +161,35 @@ func (g *grown) killed(ctx context.Context) error {
 	return nil
 }
 
-func (g *grown) start(ctx context.Context, round int, what string) error {
+func (g *growthBench) start(ctx context.Context, round int, label string) error {
 	s, err := gesta.Start(ctx, g.binary, g.dir)
 	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("%s: %w", label, err)
 	}
 	g.server = s
-	g.value(round, what, s.Took.Seconds())
+	g.record(round, label, s.StartupTime.Seconds())
 	return nil
 }
 
 // sizes compares the size of the index with the size of the log.
-func (g *grown) sizes(ctx context.Context) error {
+func (g *growthBench) sizes(ctx context.Context) error {
 	m, err := g.server.Metrics(ctx)
 	if err != nil {
 		return err
 	}
-	index, err := onDisk(filepath.Join(g.dir, "gesta"), func(path string) bool {
+	index, err := diskUsage(filepath.Join(g.dir, "gesta"), func(path string) bool {
 		return strings.Contains(path, "/gesta/index/") || strings.HasSuffix(path, ".idx")
 	})
-	g.value(1, "log", m["gesta_shard_log_bytes"]/mib)
-	g.value(1, "index", float64(index)/mib)
+	g.record(1, "log", m["gesta_shard_log_bytes"]/mib)
+	g.record(1, "index", float64(index)/mib)
 	return err
 }
 
-// onDisk returns the total size of the selected files, counting hard links once.
-func onDisk(dir string, wanted func(string) bool) (total int64, err error) {
+// diskUsage returns the total size of the selected files, counting hard links once.
+func diskUsage(dir string, include func(string) bool) (total int64, err error) {
 	seen := map[uint64]bool{}
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !wanted(path) {
+		if err != nil || d.IsDir() || !include(path) {
 			return err
 		}
 		info, err := d.Info()
@@ -209,7 +209,7 @@ func onDisk(dir string, wanted func(string) bool) (total int64, err error) {
 
 // withoutIndex measures startup after the index is deleted: first only the index directory, and then also the
 // per-segment tables, which forces every segment to be read.
-func (g *grown) withoutIndex(ctx context.Context) error {
+func (g *growthBench) withoutIndex(ctx context.Context) error {
 	tables := func() error {
 		all, err := filepath.Glob(filepath.Join(g.dir, "gesta", "shards", "*", "*.idx"))
 		for _, path := range all {
@@ -219,22 +219,22 @@ func (g *grown) withoutIndex(ctx context.Context) error {
 		}
 		return err
 	}
-	for _, of := range []struct {
-		what   string
+	for _, item := range []struct {
+		label  string
 		remove func() error
 	}{{"ready no index", func() error { return nil }}, {"ready no tables", tables}} {
 		g.server.Stop()
 		if err := os.RemoveAll(filepath.Join(g.dir, "gesta", "index")); err != nil {
 			return err
 		}
-		if err := of.remove(); err != nil {
+		if err := item.remove(); err != nil {
 			return err
 		}
-		if err := g.start(ctx, 1, of.what); err != nil {
+		if err := g.start(ctx, 1, item.label); err != nil {
 			return err
 		}
 	}
-	g.value(1, "progress lines", float64(g.server.Loading))
-	g.value(1, "anon ready", float64(process.Anon(g.server.Pid()))/mib)
+	g.record(1, "progress lines", float64(g.server.ProgressLines))
+	g.record(1, "anon ready", float64(process.AnonRSS(g.server.Pid()))/mib)
 	return nil
 }

@@ -75,7 +75,7 @@ func parse(args []string) (config, error) {
 	set.StringVar(&c.tools, "tools", "bin/bench", "`directory` that contains the other databases' server binaries")
 	set.StringVar(&c.dir, "dir", "bin/bench", "data `directory`, on the disk to measure")
 	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and .svg; a quick run writes to bin/bench")
-	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(names(), ", ")+"; other parts keep their previous results")
+	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(partNames(), ", ")+"; other parts keep their previous results")
 	set.IntVar(&c.rounds, "rounds", 3, "number of rounds")
 	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "warm-up time before each measurement")
 	set.DurationVar(&c.measure, "measure", 2500*time.Millisecond, "duration of each measurement")
@@ -108,8 +108,8 @@ func parse(args []string) (config, error) {
 		return c, errors.New("the number of rounds and the amounts to measure must be positive")
 	}
 	for name := range strings.SplitSeq(c.only, ",") {
-		if c.only != "" && !slices.Contains(names(), name) {
-			return c, fmt.Errorf("unknown part %q; valid parts: %s", name, strings.Join(names(), ", "))
+		if c.only != "" && !slices.Contains(partNames(), name) {
+			return c, fmt.Errorf("unknown part %q; valid parts: %s", name, strings.Join(partNames(), ", "))
 		}
 	}
 	return c, c.absolute()

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// beside measures every peer with the given number of callers. A peer that cannot run is skipped, with a note on the
+// measurePeers measures every peer with the given number of callers. A peer that cannot run is skipped, with a note on the
 // page.
-func (b *bench) beside(callers int, work string) func(context.Context) error {
+func (b *bench) measurePeers(callers int, work string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, k := range b.kinds {
 			s, err := b.peer(ctx, k, callers)
@@ -24,7 +24,7 @@ func (b *bench) beside(callers int, work string) func(context.Context) error {
 				b.skip(fmt.Sprintf("%s with %d callers", k.Title, callers), err)
 				continue
 			}
-			s.System, s.Work = k.Name, work
+			s.System, s.Workload = k.Name, work
 			b.add(s)
 		}
 		return nil
@@ -32,7 +32,7 @@ func (b *bench) beside(callers int, work string) func(context.Context) error {
 }
 
 func (b *bench) peer(ctx context.Context, k peer.Kind, callers int) (s report.Sample, err error) {
-	dir, done, err := b.fresh()
+	dir, done, err := b.tempDir()
 	if err != nil {
 		return s, err
 	}
@@ -45,13 +45,13 @@ func (b *bench) peer(ctx context.Context, k peer.Kind, callers int) (s report.Sa
 	if s, err = b.drive(ctx, p.Callers(), meter{servers: p.Pids()}); err != nil {
 		return s, err
 	}
-	s.Kept, err = p.Kept(ctx)
-	s.Verified = s.Kept == s.Acknowledged
+	s.Stored, err = p.Stored(ctx)
+	s.Verified = s.Stored == s.Acknowledged
 	return s, err
 }
 
-// noCluster is the configuration file that prevents Debian's packages from starting their own server.
-const noCluster = "/etc/postgresql-common/createcluster.conf"
+// createClusterConf is the configuration file that prevents Debian's packages from starting their own server.
+const createClusterConf = "/etc/postgresql-common/createcluster.conf"
 
 // installPostgres installs PostgreSQL if it is missing and the user is root. Otherwise its benchmarks are skipped
 // later.
@@ -68,12 +68,12 @@ func (b *bench) installPostgres(ctx context.Context) {
 }
 
 func (b *bench) aptInstall(ctx context.Context) error {
-	b.say("postgres", "installing", "apt-get install postgresql-15")
-	if _, err := os.Stat(noCluster); os.IsNotExist(err) {
-		if err := os.MkdirAll(filepath.Dir(noCluster), 0o755); err != nil {
+	b.progress("postgres", "installing", "apt-get install postgresql-15")
+	if _, err := os.Stat(createClusterConf); os.IsNotExist(err) {
+		if err := os.MkdirAll(filepath.Dir(createClusterConf), 0o755); err != nil {
 			return err
 		}
-		if err := os.WriteFile(noCluster, []byte("create_main_cluster = false\n"), 0o644); err != nil {
+		if err := os.WriteFile(createClusterConf, []byte("create_main_cluster = false\n"), 0o644); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,7 @@ var smallSegments = []string{
 // restarts measures a log with many segments after kill -9. Performance must not depend on state built up since the
 // process started.
 func (b *bench) restarts(ctx context.Context) error {
-	r := &restarted{events: restartEvents, flags: smallSegments}
+	r := &restartBench{events: restartEvents, flags: smallSegments}
 	kind := "of 4 MiB, heads cache of 1 MiB"
 	switch {
 	case b.large:
@@ -40,7 +40,7 @@ func (b *bench) restarts(ctx context.Context) error {
 	}
 	settings := fmt.Sprintf("%d events, %d in each stream, segments %s; 256 callers", r.events, eventsEach, kind)
 	return b.section(ctx, report.Restart, settings, func(ctx context.Context, s *section) error {
-		dir, done, err := b.fresh()
+		dir, done, err := b.tempDir()
 		if err != nil {
 			return err
 		}
@@ -50,15 +50,15 @@ func (b *bench) restarts(ctx context.Context) error {
 	})
 }
 
-// restarted is the state of the restart benchmark.
-type restarted struct {
+// restartBench is the state of the restart benchmark.
+type restartBench struct {
 	*section
 	dir    string
 	events int
 	flags  []string
 }
 
-func (r *restarted) measure(ctx context.Context) error {
+func (r *restartBench) measure(ctx context.Context) error {
 	s, err := gesta.Start(ctx, r.binary, r.dir, r.flags...)
 	if err != nil {
 		return err
@@ -72,17 +72,18 @@ func (r *restarted) measure(ctx context.Context) error {
 		return err
 	}
 	defer s.Stop()
-	r.value(1, "ready", s.Took.Seconds())
-	if err := r.beside(ctx, s); err != nil {
+	r.record(1, "ready", s.StartupTime.Seconds())
+	if err := r.compareWithSmallLog(ctx, s); err != nil {
 		return err
 	}
-	r.value(1, "anon", float64(process.Anon(s.Pid()))/mib)
+	r.record(1, "anon", float64(process.AnonRSS(s.Pid()))/mib)
 	return r.load(ctx, s, "load p50")
 }
 
-// beside measures appends to the restarted server and to a small one with the same settings, in turn and in that order.
-func (r *restarted) beside(ctx context.Context, s *gesta.Server) error {
-	dir, done, err := r.fresh()
+// compareWithSmallLog measures appends to the restarted server and then to a small one with the same
+// settings, in each round.
+func (r *restartBench) compareWithSmallLog(ctx context.Context, s *gesta.Server) error {
+	dir, done, err := r.tempDir()
 	if err != nil {
 		return err
 	}
@@ -93,33 +94,33 @@ func (r *restarted) beside(ctx context.Context, s *gesta.Server) error {
 	}
 	defer small.Stop()
 	for round := range r.rounds {
-		for _, of := range []struct {
-			what   string
+		for _, item := range []struct {
+			label  string
 			server *gesta.Server
 		}{{"restarted", s}, {"small", small}} {
 			var f struct {
 				Rate float64 `json:"events_per_second"`
 			}
-			err := r.ask(ctx, of.server.GRPC, &f, "append", "--streams", strconv.Itoa(newStreams),
+			err := r.runBench(ctx, item.server.GRPC, &f, "append", "--streams", strconv.Itoa(newStreams),
 				"--warmup", r.warmup.String(), "--duration", r.bench.measure.String(), "--no-verify")
 			if err != nil {
 				return err
 			}
-			r.value(round+1, of.what, f.Rate)
+			r.record(round+1, item.label, f.Rate)
 		}
 	}
 	return nil
 }
 
 // load writes the streams if they do not exist, and measures loading some of them.
-func (r *restarted) load(ctx context.Context, s *gesta.Server, what string) error {
+func (r *restartBench) load(ctx context.Context, s *gesta.Server, label string) error {
 	var f struct {
 		P50 float64 `json:"p50_ms"`
 	}
-	err := r.ask(ctx, s.GRPC, &f, "load", "--streams", strconv.Itoa(r.events/eventsEach),
+	err := r.runBench(ctx, s.GRPC, &f, "load", "--streams", strconv.Itoa(r.events/eventsEach),
 		"--events", strconv.Itoa(eventsEach), "--duration", time.Second.String())
-	if err == nil && what != "" {
-		r.value(1, what, f.P50)
+	if err == nil && label != "" {
+		r.record(1, label, f.P50)
 	}
 	return err
 }

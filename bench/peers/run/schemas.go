@@ -16,17 +16,17 @@ const schemaRounds = 5
 
 // schemas measures the cost of schema validation.
 func (b *bench) schemas(ctx context.Context) error {
-	settings := fmt.Sprintf("%d rounds of %v after %v", schemaRounds, b.measure, b.warmup)
+	settings := fmt.Sprintf("%d rounds of %v after a %v warm-up", schemaRounds, b.measure, b.warmup)
 	return b.section(ctx, report.Schemas, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "--payload", "bench", "append") {
+		if !gesta.Supports(ctx, b.binary, "--payload", "bench", "append") {
 			return errors.New("this version does not support gesta bench append --payload")
 		}
-		return s.serving(ctx, s.heldAppends)
+		return s.withServer(ctx, s.measureSchemas)
 	})
 }
 
-// held defines the schemas that are enforced on the topics ending in "-enforced".
-const held = `kind: topic
+// enforcedSchemas defines the schemas that are enforced on the topics ending in "-enforced".
+const enforcedSchemas = `kind: topic
 name: bench-json-enforced
 ---
 kind: topic
@@ -81,26 +81,26 @@ func orderEvent() (asJSON, asProtobuf string) {
 	return `{"buyer":"Ann Example","total":12,"state":"open","at":"2026-01-15T10:11:12Z","items":[` + strings.Join(items, ",") + "]}", asProtobuf
 }
 
-func (s *section) heldAppends(ctx context.Context, server *gesta.Server) error {
-	dir, done, err := s.fresh()
+func (s *section) measureSchemas(ctx context.Context, server *gesta.Server) error {
+	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
 	asJSON, asProtobuf := orderEvent()
-	for name, text := range map[string]string{"held.yaml": held, "order.proto": orderProto, "json": asJSON, "protobuf": asProtobuf} {
+	for name, text := range map[string]string{"schemas.yaml": enforcedSchemas, "order.proto": orderProto, "json": asJSON, "protobuf": asProtobuf} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
-	if _, err := server.Run(ctx, "apply", filepath.Join(dir, "held.yaml"), "-o", "json"); err != nil {
+	if _, err := server.Run(ctx, "apply", filepath.Join(dir, "schemas.yaml"), "-o", "json"); err != nil {
 		return err
 	}
 	for round := range schemaRounds {
 		works := [][3]string{{"json", "json", ""}, {"json enforced", "json", "-enforced"}, {"json again", "json", ""}, {"protobuf", "protobuf", ""}, {"protobuf enforced", "protobuf", "-enforced"}}
 		for i := range works {
 			w := works[(i+round)%len(works)]
-			if err := s.heldAppend(ctx, server, round+1, w[0], "bench-"+w[1]+w[2], filepath.Join(dir, w[1])); err != nil {
+			if err := s.measureSchemaAppend(ctx, server, round+1, w[0], "bench-"+w[1]+w[2], filepath.Join(dir, w[1])); err != nil {
 				return err
 			}
 		}
@@ -108,19 +108,19 @@ func (s *section) heldAppends(ctx context.Context, server *gesta.Server) error {
 	return nil
 }
 
-func (s *section) heldAppend(ctx context.Context, server *gesta.Server, round int, what, topic, payload string) error {
+func (s *section) measureSchemaAppend(ctx context.Context, server *gesta.Server, round int, label, topic, payload string) error {
 	var r struct {
 		EventsPerSecond float64 `json:"events_per_second"`
 		Verified        bool
 		FirstError      string `json:"first_error"`
 	}
-	err := s.ask(ctx, server.GRPC, &r, "append", "--topic", topic, "--payload", payload, "--warmup", s.warmup.String(), "--duration", s.measure.String())
+	err := s.runBench(ctx, server.GRPC, &r, "append", "--topic", topic, "--payload", payload, "--warmup", s.warmup.String(), "--duration", s.measure.String())
 	if err != nil {
-		return errors.Join(err, gone(server))
+		return errors.Join(err, exitError(server))
 	}
 	if !r.Verified {
-		return fmt.Errorf("%s: not every acknowledged event is stored exactly once: %s", what, r.FirstError)
+		return fmt.Errorf("%s: not every acknowledged event is stored exactly once: %s", label, r.FirstError)
 	}
-	s.value(round, what, r.EventsPerSecond)
+	s.record(round, label, r.EventsPerSecond)
 	return nil
 }

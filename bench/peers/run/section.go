@@ -25,26 +25,26 @@ type section struct {
 // section runs work to fill a section, and stores its results even if they are incomplete.
 func (b *bench) section(ctx context.Context, name, settings string, work func(context.Context, *section) error) error {
 	s := &section{bench: b, Section: &report.Section{
-		Name: name, Began: time.Now().UTC().Truncate(time.Second), LoadBefore: loadAverage(), Version: strings.TrimPrefix(b.version, "gesta "),
+		Name: name, Started: time.Now().UTC().Truncate(time.Second), LoadBefore: loadAverage(), Version: strings.TrimPrefix(b.version, "gesta "),
 		Command: b.command(), Settings: settings, Quick: b.quick,
 	}}
 	began := time.Now()
-	s.note(ctx, "", work(ctx, s))
+	s.recordFailure(ctx, "", work(ctx, s))
 	s.Seconds = time.Since(began).Seconds()
-	b.figures.Put(s.Section)
+	b.results.Put(s.Section)
 	return s.failed
 }
 
 // try runs one measurement. A failure is recorded and the section continues. Only cancellation stops it.
-func (s *section) try(ctx context.Context, what string, work func(context.Context) error) error {
-	s.note(ctx, what+": ", work(ctx))
+func (s *section) try(ctx context.Context, label string, work func(context.Context) error) error {
+	s.recordFailure(ctx, label+": ", work(ctx))
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return nil
 }
 
-func (s *section) note(ctx context.Context, what string, err error) {
+func (s *section) recordFailure(ctx context.Context, label string, err error) {
 	if err == nil {
 		return
 	}
@@ -53,28 +53,28 @@ func (s *section) note(ctx context.Context, what string, err error) {
 		s.failed = context.Cause(ctx)
 		return
 	}
-	s.skip(what + err.Error())
-	s.failed = errors.Join(s.failed, fmt.Errorf("%s: %s%w", s.Name, what, err))
+	s.skip(label + err.Error())
+	s.failed = errors.Join(s.failed, fmt.Errorf("%s: %s%w", s.Name, label, err))
 }
 
 // skip records a skipped measurement.
 func (s *section) skip(why string) {
 	s.Skipped = append(s.Skipped, why)
-	s.tell("skipped", why)
+	s.printProgress("skipped", why)
 }
 
-// value records and prints a result.
-func (s *section) value(round int, what string, v float64) {
-	s.Add(round, what, v)
-	s.tell(what, fmt.Sprintf("%.4g", v))
+// record records and prints a result.
+func (s *section) record(round int, label string, v float64) {
+	s.Add(round, label, v)
+	s.printProgress(label, fmt.Sprintf("%.4g", v))
 }
 
-func (s *section) tell(what, text string) {
-	fmt.Fprintf(os.Stderr, "%-9s %-20s %s\n", s.Name, what, text)
+func (s *section) printProgress(label, text string) {
+	fmt.Fprintf(os.Stderr, "%-9s %-20s %s\n", s.Name, label, text)
 }
 
-// take waits for a gesta bench command, stores its output, and decodes it into result.
-func (s *section) take(c *gesta.Client, result any) error {
+// decodeOutput waits for a gesta bench command, stores its output, and decodes it into result.
+func (s *section) decodeOutput(c *gesta.Client, result any) error {
 	raw, err := c.Wait()
 	if err != nil {
 		return err
@@ -83,11 +83,11 @@ func (s *section) take(c *gesta.Client, result any) error {
 	return json.Unmarshal(raw, result)
 }
 
-// ask runs a gesta bench command against the given addresses.
-func (s *section) ask(ctx context.Context, addrs string, result any, args ...string) error {
+// runBench runs a gesta bench command against the given addresses.
+func (s *section) runBench(ctx context.Context, addrs string, result any, args ...string) error {
 	c, err := gesta.Bench(ctx, s.binary, addrs, args...)
 	if err != nil {
 		return err
 	}
-	return s.take(c, result)
+	return s.decodeOutput(c, result)
 }

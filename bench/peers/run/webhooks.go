@@ -14,38 +14,38 @@ import (
 )
 
 const (
-	webhookBatch  = 100
-	webhookFlight = 8 // concurrent requests
+	webhookBatch       = 100
+	webhookConcurrency = 8 // concurrent requests
 )
 
-// receiver is a webhook endpoint that can record the request bodies.
-type receiver struct {
+// webhookEndpoint is a webhook endpoint that can record the request bodies.
+type webhookEndpoint struct {
 	*http.Server
-	url    string
-	mu     sync.Mutex
-	keeps  bool
-	bodies [][]byte
+	url       string
+	mu        sync.Mutex
+	recording bool
+	bodies    [][]byte
 }
 
-func receive() (*receiver, error) {
+func startWebhookEndpoint() (*webhookEndpoint, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver{url: fmt.Sprintf("http://%s/", l.Addr())}
+	r := &webhookEndpoint{url: fmt.Sprintf("http://%s/", l.Addr())}
 	r.Server = &http.Server{Handler: http.HandlerFunc(r.serve)}
 	go r.Serve(l) // returns when Close is called
 	return r, nil
 }
 
-func (r *receiver) serve(w http.ResponseWriter, q *http.Request) {
+func (r *webhookEndpoint) serve(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	r.mu.Lock()
-	if r.keeps {
+	if r.recording {
 		r.bodies = append(r.bodies, body)
 	}
 	r.mu.Unlock()
@@ -54,21 +54,21 @@ func (r *receiver) serve(w http.ResponseWriter, q *http.Request) {
 
 // webhooks compares a webhook subscription with a plain client that posts the same bodies.
 func (s *section) webhooks(ctx context.Context) error {
-	return s.ordering(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, _ string) error {
-		r, err := receive()
+	return s.withOrders(ctx, s.orders(), func(ctx context.Context, server *gesta.Server, _ string) error {
+		r, err := startWebhookEndpoint()
 		if err != nil {
 			return err
 		}
 		defer r.Close()
 		target := fmt.Sprintf("{http: {url: %q, batch: %d}}", r.url, webhookBatch)
 		deliver := func(name string) error {
-			return s.deliver(ctx, server, name, target, fmt.Sprintf("concurrency: %d", webhookFlight))
+			return s.deliver(ctx, server, name, target, fmt.Sprintf("concurrency: %d", webhookConcurrency))
 		}
-		r.keeps = true
+		r.recording = true
 		if err := deliver("bodies"); err != nil {
 			return err
 		}
-		r.keeps = false
+		r.recording = false
 		for round := range deliveryRounds {
 			if err := s.timed(round, "webhook", func() error { return deliver(fmt.Sprintf("webhook-%d", round)) }); err != nil {
 				return err
@@ -83,11 +83,11 @@ func (s *section) webhooks(ctx context.Context) error {
 
 // post sends the bodies with a plain HTTP client, as a baseline.
 func post(ctx context.Context, url string, bodies [][]byte) error {
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: webhookFlight}}
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: webhookConcurrency}}
 	defer client.CloseIdleConnections()
 	var next atomic.Int64
-	failed := make(chan error, webhookFlight)
-	for range webhookFlight {
+	failed := make(chan error, webhookConcurrency)
+	for range webhookConcurrency {
 		go func() {
 			for i := int(next.Add(1)) - 1; i < len(bodies); i = int(next.Add(1)) - 1 {
 				if err := postOne(ctx, client, url, bodies[i]); err != nil {
@@ -98,7 +98,7 @@ func post(ctx context.Context, url string, bodies [][]byte) error {
 			failed <- nil
 		}()
 	}
-	for range webhookFlight {
+	for range webhookConcurrency {
 		if err := <-failed; err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster,
 	c := &Cluster{dir: dir}
 	var members []string
 	for i := range nodes {
-		if err := c.plan(binary); err != nil {
+		if err := c.addNode(binary); err != nil {
 			return nil, err
 		}
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.peers[i]))
@@ -45,12 +45,12 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int) (*Cluster,
 	return c, err
 }
 
-func (c *Cluster) plan(binary string) error {
+func (c *Cluster) addNode(binary string) error {
 	s := &Server{Binary: binary, command: []string{"serve"}}
 	var peer string
 	for _, addr := range []*string{&s.GRPC, &s.HTTP, &peer} {
 		var err error
-		if *addr, err = address(); err != nil {
+		if *addr, err = freeAddress(); err != nil {
 			return err
 		}
 	}
@@ -58,12 +58,12 @@ func (c *Cluster) plan(binary string) error {
 	return nil
 }
 
-func (c *Cluster) start(ctx context.Context, i int, more ...string) error {
+func (c *Cluster) start(ctx context.Context, i int, flags ...string) error {
 	dir := filepath.Join(c.dir, fmt.Sprintf("n%d", i+1))
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return c.Nodes[i].start(ctx, dir, append([]string{"--node-id", fmt.Sprintf("n%d", i+1), "--peer-listen", c.peers[i]}, more...))
+	return c.Nodes[i].start(ctx, dir, append([]string{"--node-id", fmt.Sprintf("n%d", i+1), "--peer-listen", c.peers[i]}, flags...))
 }
 
 // Restart restarts a node that has exited.
@@ -72,7 +72,7 @@ func (c *Cluster) Restart(ctx context.Context, i int) error { return c.start(ctx
 // Join starts an additional node that joins the cluster.
 func (c *Cluster) Join(ctx context.Context, binary string) (*Server, error) {
 	others := strings.Join(c.peers, ",")
-	if err := c.plan(binary); err != nil {
+	if err := c.addNode(binary); err != nil {
 		return nil, err
 	}
 	i := len(c.Nodes) - 1
@@ -99,7 +99,7 @@ func (c *Cluster) Pids() []int {
 
 // Leader waits until a node leads shard 1 and returns its index.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("the shard had no leader within %v", startTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("the shard had no leader within %v", startTimeout))
 	defer cancel()
 	for {
 		for i, n := range c.Nodes {

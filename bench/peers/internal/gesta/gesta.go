@@ -22,67 +22,67 @@ import (
 // Server is a `gesta serve` process that listens on loopback ports.
 type Server struct {
 	*process.Server
-	Binary     string
-	GRPC, HTTP string        // listen addresses
-	Took       time.Duration // time from process start until ready
-	Loading    int           // progress lines logged before it was ready
+	Binary        string
+	GRPC, HTTP    string        // listen addresses
+	StartupTime   time.Duration // time from process start until ready
+	ProgressLines int           // progress lines logged before it was ready
 
 	command, env []string // the server command and its environment
 }
 
-// startTime is how long a server may take to become ready.
-const startTime = 2 * time.Minute
+// startTimeout is how long a server may take to become ready.
+const startTimeout = 2 * time.Minute
 
 // Start starts a server whose data directory is dir/gesta.
-func Start(ctx context.Context, binary, dir string, more ...string) (*Server, error) {
-	return StartAs(ctx, binary, dir, []string{"serve"}, nil, more...)
+func Start(ctx context.Context, binary, dir string, flags ...string) (*Server, error) {
+	return StartAs(ctx, binary, dir, []string{"serve"}, nil, flags...)
 }
 
 // StartAs is like Start, with a different command and additional environment variables.
-func StartAs(ctx context.Context, binary, dir string, command, env []string, more ...string) (*Server, error) {
+func StartAs(ctx context.Context, binary, dir string, command, env []string, flags ...string) (*Server, error) {
 	s := &Server{Binary: binary, command: command, env: env}
 	for _, addr := range []*string{&s.GRPC, &s.HTTP} {
 		var err error
-		if *addr, err = address(); err != nil {
+		if *addr, err = freeAddress(); err != nil {
 			return nil, err
 		}
 	}
-	return s, s.start(ctx, dir, more)
+	return s, s.start(ctx, dir, flags)
 }
 
-// address returns a free loopback address.
-func address() (string, error) {
+// freeAddress returns a free loopback address.
+func freeAddress() (string, error) {
 	port, err := process.FreePort()
 	return fmt.Sprintf("127.0.0.1:%d", port), err
 }
 
-func (s *Server) start(ctx context.Context, dir string, more []string) (err error) {
+func (s *Server) start(ctx context.Context, dir string, flags []string) (err error) {
 	loading := make(chan struct{}, 1000)
 	began := time.Now()
-	s.Server, err = process.Start(process.Spec{Path: s.Binary, Dir: dir, Line: progress(loading), Env: s.env, Args: slices.Concat(s.command, []string{
+	s.Server, err = process.Start(process.Spec{Path: s.Binary, Dir: dir, Line: countProgress(loading), Env: s.env, Args: slices.Concat(s.command, []string{
 		"--data", filepath.Join(dir, "gesta"), "--grpc", s.GRPC, "--http", s.HTTP, "--log-format", "json", "--log-level", "info",
-	}, more)})
+	}, flags)})
 	if err != nil {
 		return err
 	}
-	err = s.ready(ctx)
-	s.Took, s.Loading = time.Since(began), len(loading)
+	err = s.waitReady(ctx)
+	s.StartupTime, s.ProgressLines = time.Since(began), len(loading)
 	if err != nil {
 		s.Stop()
 	}
 	return err
 }
 
-// ready polls until the server reports that it is ready.
-func (s *Server) ready(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, startTime, fmt.Errorf("gesta serve was not ready within %v", startTime))
+// waitReady polls until the server reports that it is ready.
+func (s *Server) waitReady(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("gesta serve was not ready within %v", startTimeout))
 	defer cancel()
 	for {
-		if s.answers(ctx, "/ready") {
+		if s.returnsOK(ctx, "/ready") {
 			return nil
 		}
 		select {
-		case <-s.Ended():
+		case <-s.Exited():
 			return s.Failure()
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -91,8 +91,8 @@ func (s *Server) ready(ctx context.Context) error {
 	}
 }
 
-// progress returns a function that counts the progress lines logged while the index loads.
-func progress(loading chan<- struct{}) func(string) {
+// countProgress returns a function that counts the progress lines logged while the index loads.
+func countProgress(loading chan<- struct{}) func(string) {
 	return func(line string) {
 		var l struct{ Msg string }
 		if json.Unmarshal([]byte(line), &l) != nil || l.Msg != "loading the index" {
@@ -115,8 +115,8 @@ func Bench(ctx context.Context, binary, addrs string, args ...string) (*Client, 
 	return run(ctx, binary, append(append([]string{"bench"}, args...), "--addr", addrs, "-o", "json"))
 }
 
-// Do runs a gesta command against the server and returns its JSON output.
-func (s *Server) Do(ctx context.Context, args ...string) (json.RawMessage, error) {
+// RunJSON runs a gesta command against the server and returns its JSON output.
+func (s *Server) RunJSON(ctx context.Context, args ...string) (json.RawMessage, error) {
 	c, err := run(ctx, s.Binary, append(args, "--addr", s.GRPC, "-o", "json"))
 	if err != nil {
 		return nil, err
@@ -133,8 +133,8 @@ func (s *Server) Run(ctx context.Context, args ...string) (json.RawMessage, erro
 	return c.Wait()
 }
 
-// Has reports whether the binary supports a command with the given flag.
-func Has(ctx context.Context, binary, flag string, command ...string) bool {
+// Supports reports whether the binary supports a command with the given flag.
+func Supports(ctx context.Context, binary, flag string, command ...string) bool {
 	out, err := exec.CommandContext(ctx, binary, append(command, "--help")...).Output()
 	return err == nil && strings.Contains(string(out), flag)
 }
@@ -148,14 +148,14 @@ func Disk(ctx context.Context, binary, dir string, d time.Duration) (json.RawMes
 	return c.Wait()
 }
 
-// Keep starts `gesta bench keep`, which runs its own node in dir.
-func Keep(ctx context.Context, binary, dir string, args ...string) (*Client, error) {
+// BenchKeep starts `gesta bench keep`, which runs its own node in dir.
+func BenchKeep(ctx context.Context, binary, dir string, args ...string) (*Client, error) {
 	return run(ctx, binary, append([]string{"bench", "keep", "--dir", dir, "-o", "json"}, args...))
 }
 
 // Events returns the number of events in a topic, according to `gesta topics describe`.
 func (s *Server) Events(ctx context.Context, topic string) (uint64, error) {
-	raw, err := s.Do(ctx, "topics", "describe", topic)
+	raw, err := s.RunJSON(ctx, "topics", "describe", topic)
 	if err != nil {
 		return 0, err
 	}
@@ -202,8 +202,8 @@ func (c *Client) Stop() {
 func (c *Client) Wait() (json.RawMessage, error) {
 	if err := c.cmd.Wait(); err != nil {
 		// Omit the directory, because the error may be published on the results page.
-		told := append([]string{filepath.Base(c.cmd.Path)}, c.cmd.Args[1:]...)
-		return nil, fmt.Errorf("%s: %w: %s", strings.Join(told, " "), err, strings.TrimSpace(c.err.String()))
+		command := append([]string{filepath.Base(c.cmd.Path)}, c.cmd.Args[1:]...)
+		return nil, fmt.Errorf("%s: %w: %s", strings.Join(command, " "), err, strings.TrimSpace(c.err.String()))
 	}
 	return json.RawMessage(bytes.TrimSpace(c.out.Bytes())), nil
 }
@@ -234,8 +234,8 @@ func (s *Server) Writes(ctx context.Context) (Writes, error) {
 	return Writes{m["gesta_log_write_seconds_count"], m["gesta_log_write_seconds_sum"]}, err
 }
 
-// answers reports whether a GET request for path returns status 200.
-func (s *Server) answers(ctx context.Context, path string) bool {
+// returnsOK reports whether a GET request for path returns status 200.
+func (s *Server) returnsOK(ctx context.Context, path string) bool {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.HTTP+path, nil)
 	if err != nil {
 		return false

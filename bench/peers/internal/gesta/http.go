@@ -93,7 +93,7 @@ func (p *poster) request(b []byte) []byte {
 	b = append(b, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 	b = strconv.AppendInt(b, int64(len(bodyHead)+eventBytes+len(bodyTail)), 10)
 	b = append(b, "\r\n\r\n"+bodyHead...)
-	b = append(b, words[p.n%len(words)]...)
+	b = append(b, payloads[p.n%len(payloads)]...)
 	return append(b, bodyTail...)
 }
 
@@ -103,8 +103,8 @@ const (
 	letters  = "abcdefghijklmnopqrstuvwxyz0123456789"
 )
 
-// words are JSON strings of 256 bytes, quotes included.
-var words = func() [64]string {
+// payloads are JSON strings of 256 bytes, quotes included.
+var payloads = func() [64]string {
 	var all [64]string
 	for i := range all {
 		b := make([]byte, 0, eventBytes)

@@ -27,18 +27,18 @@ type Result struct {
 	Acknowledged uint64  // total operations, including the warm-up
 }
 
-// Drive runs the callers until the time is up and their last operations are acknowledged. The first failure ends the
+// Run runs the callers until the time is up and their last operations are acknowledged. The first failure ends the
 // run.
-func Drive(ctx context.Context, callers []Caller, t Time) (Result, error) {
+func Run(ctx context.Context, callers []Caller, t Time) (Result, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s := span{began: time.Now().Add(t.Warmup)}
+	s := interval{began: time.Now().Add(t.Warmup)}
 	s.ends = s.began.Add(t.Duration)
-	logs := make([]log, len(callers))
+	stats := make([]callerStats, len(callers))
 	var wg sync.WaitGroup
 	for i, call := range callers {
 		wg.Go(func() {
-			if err := logs[i].repeat(ctx, call, s); err != nil {
+			if err := stats[i].repeat(ctx, call, s); err != nil {
 				cancel(err)
 			}
 		})
@@ -47,19 +47,19 @@ func Drive(ctx context.Context, callers []Caller, t Time) (Result, error) {
 	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	}
-	return sum(logs, t.Duration), nil
+	return sum(stats, t.Duration), nil
 }
 
-// span is the measured interval.
-type span struct{ began, ends time.Time }
+// interval is the measured interval.
+type interval struct{ began, ends time.Time }
 
-// log holds the results of one caller.
-type log struct {
+// callerStats holds the results of one caller.
+type callerStats struct {
 	acknowledged uint64
 	took         []time.Duration
 }
 
-func (l *log) repeat(ctx context.Context, call Caller, s span) error {
+func (l *callerStats) repeat(ctx context.Context, call Caller, s interval) error {
 	for {
 		started := time.Now()
 		if !started.Before(s.ends) {
@@ -68,18 +68,18 @@ func (l *log) repeat(ctx context.Context, call Caller, s span) error {
 		if err := call(ctx); err != nil {
 			return errors.Join(err, ctx.Err())
 		}
-		answered := time.Now()
+		finished := time.Now()
 		l.acknowledged++
-		if !started.Before(s.began) && answered.Before(s.ends) {
-			l.took = append(l.took, answered.Sub(started))
+		if !started.Before(s.began) && finished.Before(s.ends) {
+			l.took = append(l.took, finished.Sub(started))
 		}
 	}
 }
 
-func sum(logs []log, measured time.Duration) Result {
+func sum(stats []callerStats, measured time.Duration) Result {
 	var all []time.Duration
 	var r Result
-	for _, l := range logs {
+	for _, l := range stats {
 		all = append(all, l.took...)
 		r.Acknowledged += l.acknowledged
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-func TestDriveCountsEveryAcknowledgement(t *testing.T) {
+func TestRunCountsEveryAcknowledgement(t *testing.T) {
 	var calls atomic.Uint64
 	call := func(context.Context) error { calls.Add(1); return nil }
-	r, err := Drive(t.Context(), []Caller{call, call, call}, Time{Warmup: 10 * time.Millisecond, Duration: 20 * time.Millisecond})
+	r, err := Run(t.Context(), []Caller{call, call, call}, Time{Warmup: 10 * time.Millisecond, Duration: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,11 +23,11 @@ func TestDriveCountsEveryAcknowledgement(t *testing.T) {
 	}
 }
 
-func TestDriveEndsAtTheFirstFailure(t *testing.T) {
+func TestRunStopsAtFirstFailure(t *testing.T) {
 	broken := errors.New("broken")
 	waits := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 	fails := func(context.Context) error { return broken }
-	if _, err := Drive(t.Context(), []Caller{waits, fails}, Time{Duration: time.Hour}); !errors.Is(err, broken) {
+	if _, err := Run(t.Context(), []Caller{waits, fails}, Time{Duration: time.Hour}); !errors.Is(err, broken) {
 		t.Errorf("ended with %v", err)
 	}
 }

@@ -22,19 +22,19 @@ type etcd struct {
 
 const etcdPrefix = "events/"
 
-func openEtcd(ctx context.Context, s Setup) (Peer, error) { return openEtcds(ctx, s, 1) }
+func openEtcd(ctx context.Context, s Setup) (Peer, error) { return openEtcdMembers(ctx, s, 1) }
 
 // OpenEtcdCluster starts three members.
-func OpenEtcdCluster(ctx context.Context, s Setup) (Peer, error) { return openEtcds(ctx, s, 3) }
+func OpenEtcdCluster(ctx context.Context, s Setup) (Peer, error) { return openEtcdMembers(ctx, s, 3) }
 
-func openEtcds(ctx context.Context, s Setup, members int) (Peer, error) {
+func openEtcdMembers(ctx context.Context, s Setup, members int) (Peer, error) {
 	e := &etcd{n: s.Callers}
 	endpoints, err := e.start(s, members)
 	if err == nil {
 		e.client, err = clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 	}
 	if err == nil {
-		err = answer(ctx, e.servers[0], func(ctx context.Context) error { _, err := e.client.Get(ctx, etcdPrefix); return err })
+		err = waitReady(ctx, e.servers[0], func(ctx context.Context) error { _, err := e.client.Get(ctx, etcdPrefix); return err })
 	}
 	if err != nil {
 		e.Close()
@@ -47,7 +47,7 @@ func (e *etcd) start(s Setup, members int) (endpoints []string, err error) {
 	clients, peers, cluster := make([]string, members), make([]string, members), make([]string, members)
 	for i := range members {
 		for _, addr := range []*string{&clients[i], &peers[i]} {
-			if *addr, err = local(); err != nil {
+			if *addr, err = freeAddress(); err != nil {
 				return nil, err
 			}
 			*addr = "http://" + *addr
@@ -83,7 +83,7 @@ func (e *etcd) Callers() []load.Caller {
 	return callers
 }
 
-func (e *etcd) Kept(ctx context.Context) (uint64, error) {
+func (e *etcd) Stored(ctx context.Context) (uint64, error) {
 	r, err := e.client.Get(ctx, etcdPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil {
 		return 0, err

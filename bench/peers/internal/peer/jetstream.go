@@ -30,7 +30,7 @@ func openJetStreamAlways(ctx context.Context, s Setup) (Peer, error) {
 }
 
 func openNATS(ctx context.Context, s Setup, sync string) (Peer, error) {
-	addr, err := local()
+	addr, err := freeAddress()
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func openNATS(ctx context.Context, s Setup, sync string) (Peer, error) {
 		return nil, err
 	}
 	j := &jetStream{server: server, n: s.Callers}
-	if err := answer(ctx, server, func(ctx context.Context) error { return j.connect(ctx, "nats://"+addr) }); err != nil {
+	if err := waitReady(ctx, server, func(ctx context.Context) error { return j.connect(ctx, "nats://"+addr) }); err != nil {
 		j.Close()
 		return nil, err
 	}
@@ -78,13 +78,13 @@ func (j *jetStream) Callers() []load.Caller {
 			if err != nil {
 				return err
 			}
-			return acknowledged(ctx, future)
+			return waitAck(ctx, future)
 		}
 	}
 	return callers
 }
 
-func acknowledged(ctx context.Context, f jetstream.PubAckFuture) error {
+func waitAck(ctx context.Context, f jetstream.PubAckFuture) error {
 	select {
 	case <-f.Ok():
 		return nil
@@ -95,7 +95,7 @@ func acknowledged(ctx context.Context, f jetstream.PubAckFuture) error {
 	}
 }
 
-func (j *jetStream) Kept(ctx context.Context) (uint64, error) {
+func (j *jetStream) Stored(ctx context.Context) (uint64, error) {
 	s, err := j.js.Stream(ctx, natsStream)
 	if err != nil {
 		return 0, err

@@ -41,11 +41,11 @@ func OpenKafka(ctx context.Context, dir string) (*Kafka, error) {
 	if found, _ := filepath.Glob(filepath.Join(kafkaJars, "kafka_*.jar")); len(found) == 0 {
 		return nil, errors.New("cannot find Kafka; install it with tools/servers")
 	}
-	addr, err := local()
+	addr, err := freeAddress()
 	if err != nil {
 		return nil, err
 	}
-	controller, err := local()
+	controller, err := freeAddress()
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func OpenKafka(ctx context.Context, dir string) (*Kafka, error) {
 	if k.server, err = process.Start(process.Spec{Path: "java", Dir: dir, Args: append(program, "kafka.Kafka", settings)}); err != nil {
 		return nil, err
 	}
-	if err := answer(ctx, k.server, k.ping); err != nil {
+	if err := waitReady(ctx, k.server, k.ping); err != nil {
 		k.Close()
 		return nil, err
 	}

@@ -36,8 +36,8 @@ type Setup struct {
 type Peer interface {
 	// Callers returns one caller per goroutine. Each appends 256-byte events under its own keys.
 	Callers() []load.Caller
-	// Kept returns the number of events stored in the server.
-	Kept(ctx context.Context) (uint64, error)
+	// Stored returns the number of events stored in the server.
+	Stored(ctx context.Context) (uint64, error)
 	// Pids returns the process IDs of the servers.
 	Pids() []int
 	// Close closes the clients and stops the server.
@@ -72,20 +72,20 @@ func payloads() [][]byte {
 // streams is the number of streams written to, for peers that have streams.
 const streams = 100_000
 
-// startTime is how long a server may take to start responding.
-const startTime = 30 * time.Second
+// startTimeout is how long a server may take to start responding.
+const startTimeout = 30 * time.Second
 
-// answer calls ask until it succeeds, the server exits, or startTime elapses.
-func answer(ctx context.Context, s *process.Server, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, startTime)
+// waitReady calls ask until it succeeds, the server exits, or startTime elapses.
+func waitReady(ctx context.Context, s *process.Server, probe func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		err := ask(ctx)
+		err := probe(ctx)
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-s.Ended():
+		case <-s.Exited():
 			return s.Failure()
 		case <-ctx.Done():
 			return fmt.Errorf("the server is not responding: %w", errors.Join(err, context.Cause(ctx)))
@@ -94,8 +94,8 @@ func answer(ctx context.Context, s *process.Server, ask func(context.Context) er
 	}
 }
 
-// local returns a free loopback address.
-func local() (string, error) {
+// freeAddress returns a free loopback address.
+func freeAddress() (string, error) {
 	port, err := process.FreePort()
 	return fmt.Sprintf("127.0.0.1:%d", port), err
 }

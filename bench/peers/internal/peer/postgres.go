@@ -81,38 +81,38 @@ func openPostgres(ctx context.Context, s Setup) (Peer, error) {
 }
 
 // startPostgres starts a server on a new data directory. The settings in more are added to its configuration.
-func startPostgres(ctx context.Context, s Setup, more string) (server *process.Server, url string, err error) {
+func startPostgres(ctx context.Context, s Setup, extraSettings string) (server *process.Server, url string, err error) {
 	bin := PostgresBin()
 	if bin == "" {
 		return nil, "", fmt.Errorf("PostgreSQL is not installed: apt-get install postgresql-15")
 	}
-	as, err := ordinaryUser()
+	credentials, err := postgresCredentials()
 	if err != nil {
 		return nil, "", err
 	}
 	data := filepath.Join(s.Dir, "postgres")
-	if err := initdb(ctx, bin, data, as); err != nil {
+	if err := initdb(ctx, bin, data, credentials); err != nil {
 		return nil, "", err
 	}
-	addr, err := local()
+	addr, err := freeAddress()
 	if err != nil {
 		return nil, "", err
 	}
 	_, port, _ := net.SplitHostPort(addr)
-	config, err := writeFile(s.Dir, "postgresql.conf", fmt.Sprintf(pgSettings, port, s.Callers+10)+more)
+	config, err := writeFile(s.Dir, "postgresql.conf", fmt.Sprintf(pgSettings, port, s.Callers+10)+extraSettings)
 	if err != nil {
 		return nil, "", err
 	}
 	server, err = process.Start(process.Spec{
 		Path: filepath.Join(bin, "postgres"), Args: []string{"-D", data, "-c", "config_file=" + config},
-		Dir: s.Dir, User: as, Stop: syscall.SIGINT, // SIGTERM would wait for clients
+		Dir: s.Dir, User: credentials, Stop: syscall.SIGINT, // SIGTERM would wait for clients
 	})
 	return server, fmt.Sprintf("postgres://postgres@%s/postgres?sslmode=disable", addr), err
 }
 
-// ordinaryUser returns the credentials of the postgres account if the caller is root, and nil otherwise. PostgreSQL
+// postgresCredentials returns the credentials of the postgres account if the caller is root, and nil otherwise. PostgreSQL
 // refuses to run as root.
-func ordinaryUser() (*syscall.Credential, error) {
+func postgresCredentials() (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
 	}
@@ -128,17 +128,17 @@ func ordinaryUser() (*syscall.Credential, error) {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, err
 }
 
-func initdb(ctx context.Context, bin, data string, as *syscall.Credential) error {
+func initdb(ctx context.Context, bin, data string, credentials *syscall.Credential) error {
 	if err := os.Mkdir(data, 0o700); err != nil {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale")
 	cmd.Dir = filepath.Dir(data)
-	if as != nil {
-		if err := os.Chown(data, int(as.Uid), int(as.Gid)); err != nil {
+	if credentials != nil {
+		if err := os.Chown(data, int(credentials.Uid), int(credentials.Gid)); err != nil {
 			return err
 		}
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: as}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credentials}
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w: %s", err, strings.TrimSpace(string(out)))
@@ -147,7 +147,7 @@ func initdb(ctx context.Context, bin, data string, as *syscall.Credential) error
 }
 
 func (p *postgres) connect(ctx context.Context, callers int) error {
-	err := answer(ctx, p.server, func(ctx context.Context) error { return p.dial(ctx) })
+	err := waitReady(ctx, p.server, func(ctx context.Context) error { return p.dial(ctx) })
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (p *postgres) Callers() []load.Caller {
 	return callers
 }
 
-func (p *postgres) Kept(ctx context.Context) (n uint64, err error) {
+func (p *postgres) Stored(ctx context.Context) (n uint64, err error) {
 	err = p.conns[0].QueryRow(ctx, "select count(*) from events").Scan(&n)
 	return n, err
 }

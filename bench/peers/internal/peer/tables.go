@@ -35,7 +35,7 @@ const (
 	tableUpsert = " on conflict (id) do update set total = excluded.total, paid_at = excluded.paid_at"
 )
 
-type pgTableOf struct {
+type postgresTable struct {
 	server *process.Server
 	conn   *pgx.Conn
 	url    string
@@ -47,8 +47,8 @@ func PostgresTable(ctx context.Context, dir string) (Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &pgTableOf{server: server, url: url}
-	err = answer(ctx, server, func(ctx context.Context) (err error) {
+	t := &postgresTable{server: server, url: url}
+	err = waitReady(ctx, server, func(ctx context.Context) (err error) {
 		t.conn, err = pgx.Connect(ctx, url)
 		return err
 	})
@@ -62,15 +62,15 @@ func PostgresTable(ctx context.Context, dir string) (Table, error) {
 	return t, nil
 }
 
-func (t *pgTableOf) URL() string { return t.url }
+func (t *postgresTable) URL() string { return t.url }
 
-func (t *pgTableOf) Clear(ctx context.Context) error {
+func (t *postgresTable) Clear(ctx context.Context) error {
 	_, err := t.conn.Exec(ctx, "truncate bare")
 	return err
 }
 
 // Upsert sends one statement per row in a single batch.
-func (t *pgTableOf) Upsert(ctx context.Context, rows []Row) error {
+func (t *postgresTable) Upsert(ctx context.Context, rows []Row) error {
 	return pgx.BeginFunc(ctx, t.conn, func(tx pgx.Tx) error {
 		var all pgx.Batch
 		for _, r := range rows {
@@ -80,7 +80,7 @@ func (t *pgTableOf) Upsert(ctx context.Context, rows []Row) error {
 	})
 }
 
-func (t *pgTableOf) Close() {
+func (t *postgresTable) Close() {
 	if t.conn != nil {
 		t.conn.Close(context.Background())
 	}

@@ -28,11 +28,11 @@ type Spec struct {
 
 // Server is a running process.
 type Server struct {
-	spec  Spec
-	cmd   *exec.Cmd
-	lines *lines
-	ended chan struct{}
-	err   error
+	spec   Spec
+	cmd    *exec.Cmd
+	lines  *lines
+	exited chan struct{}
+	err    error
 }
 
 // Start starts a process. The caller must call Stop.
@@ -43,15 +43,15 @@ func Start(s Spec) (*Server, error) {
 	if s.User != nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.User}
 	}
-	out := &lines{each: s.Line}
+	out := &lines{onLine: s.Line}
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &Server{spec: s, cmd: cmd, lines: out, ended: make(chan struct{})}
+	p := &Server{spec: s, cmd: cmd, lines: out, exited: make(chan struct{})}
 	go func() {
 		p.err = cmd.Wait()
-		close(p.ended)
+		close(p.exited)
 	}()
 	return p, nil
 }
@@ -59,11 +59,11 @@ func Start(s Spec) (*Server, error) {
 // Pid returns the process ID.
 func (p *Server) Pid() int { return p.cmd.Process.Pid }
 
-// Ended returns a channel that is closed when the process exits for any reason.
-func (p *Server) Ended() <-chan struct{} { return p.ended }
+// Exited returns a channel that is closed when the process exits for any reason.
+func (p *Server) Exited() <-chan struct{} { return p.exited }
 
-// patience is how long a server may take to shut down before it is killed.
-const patience = 30 * time.Second
+// stopTimeout is how long a server may take to shut down before it is killed.
+const stopTimeout = 30 * time.Second
 
 // Stop sends the shutdown signal, and kills the process if it does not exit in time.
 func (p *Server) Stop() {
@@ -73,17 +73,17 @@ func (p *Server) Stop() {
 	}
 	p.cmd.Process.Signal(stop) // fails only if the process has exited
 	select {
-	case <-p.ended:
-	case <-time.After(patience):
+	case <-p.exited:
+	case <-time.After(stopTimeout):
 		p.cmd.Process.Kill()
-		<-p.ended
+		<-p.exited
 	}
 }
 
 // Kill terminates the process immediately, simulating a crash.
 func (p *Server) Kill() {
 	p.cmd.Process.Kill() // fails only if the process has exited
-	<-p.ended
+	<-p.exited
 }
 
 // Failure returns an error with the exit status and the last lines of output.
@@ -93,44 +93,44 @@ func (p *Server) Failure() error {
 
 // lines splits output into lines and keeps the last ones.
 type lines struct {
-	mu   sync.Mutex
-	part []byte
-	kept []string
-	each func(string)
+	mu      sync.Mutex
+	partial []byte
+	recent  []string
+	onLine  func(string)
 }
 
-const linesKept = 8
+const maxRecentLines = 8
 
 var _ io.Writer = (*lines)(nil)
 
 func (l *lines) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.part = append(l.part, b...)
+	l.partial = append(l.partial, b...)
 	for {
-		line, rest, ok := bytes.Cut(l.part, []byte("\n"))
+		line, rest, ok := bytes.Cut(l.partial, []byte("\n"))
 		if !ok {
 			return len(b), nil
 		}
-		l.keep(string(line))
-		l.part = slices.Clone(rest)
+		l.add(string(line))
+		l.partial = slices.Clone(rest)
 	}
 }
 
-func (l *lines) keep(line string) {
-	l.kept = append(l.kept, line)
-	if len(l.kept) > linesKept {
-		l.kept = l.kept[1:]
+func (l *lines) add(line string) {
+	l.recent = append(l.recent, line)
+	if len(l.recent) > maxRecentLines {
+		l.recent = l.recent[1:]
 	}
-	if l.each != nil {
-		l.each(line)
+	if l.onLine != nil {
+		l.onLine(line)
 	}
 }
 
 func (l *lines) last() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return strings.Join(l.kept, "\n")
+	return strings.Join(l.recent, "\n")
 }
 
 // FreePort returns a free loopback port.

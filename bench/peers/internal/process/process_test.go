@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-func TestStopEndsTheProcess(t *testing.T) {
-	said := make(chan string, 1)
-	p, err := Start(Spec{Path: "/bin/sh", Args: []string{"-c", "echo here; exec sleep 600"}, Line: func(s string) { said <- s }})
+func TestStopTerminatesProcess(t *testing.T) {
+	output := make(chan string, 1)
+	p, err := Start(Spec{Path: "/bin/sh", Args: []string{"-c", "echo here; exec sleep 600"}, Line: func(s string) { output <- s }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if line := <-said; line != "here" {
+	if line := <-output; line != "here" {
 		t.Errorf("said %q", line)
 	}
 	if RSS(p.Pid()) <= 0 {
@@ -21,7 +21,7 @@ func TestStopEndsTheProcess(t *testing.T) {
 	}
 	began := time.Now()
 	p.Stop()
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > stopTimeout/2 {
 		t.Errorf("ended after %v", took)
 	}
 	if err := p.Failure(); !strings.Contains(err.Error(), "here") {
@@ -40,14 +40,14 @@ func TestCPUGrowsWithWork(t *testing.T) {
 }
 
 func TestCPUCountsChildren(t *testing.T) {
-	worked := make(chan string, 1)
-	p, err := Start(Spec{Path: "/bin/sh", Args: []string{"-c", "(i=0; while [ $i -lt 30000 ]; do i=$((i+1)); done; echo worked; exec sleep 600) & trap 'kill $!' TERM; wait"}, Line: func(s string) { worked <- s }})
+	finished := make(chan string, 1)
+	p, err := Start(Spec{Path: "/bin/sh", Args: []string{"-c", "(i=0; while [ $i -lt 30000 ]; do i=$((i+1)); done; echo worked; exec sleep 600) & trap 'kill $!' TERM; wait"}, Line: func(s string) { finished <- s }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.Stop()
-	<-worked
-	if own, all := Own(p.Pid()), CPU(p.Pid()); all < own+5*time.Millisecond {
+	<-finished
+	if own, all := OwnCPU(p.Pid()), CPU(p.Pid()); all < own+5*time.Millisecond {
 		t.Errorf("%v itself, %v with its child, which counted to 30,000", own, all)
 	}
 }

@@ -18,14 +18,14 @@ const (
 )
 
 // Chart draws the append rates of all systems, with a bar for the median and a line from minimum to maximum.
-func (f *Figures) Chart() string {
-	c := chart{most: f.most()}
+func (f *Results) Chart() string {
+	c := chart{upper: f.maxRate()}
 	c.y = topSpace
-	for _, group := range []struct{ title, work string }{{"64 callers", Append64}, {"256 callers", Append256}} {
+	for _, group := range []struct{ title, workload string }{{"64 callers", Append64}, {"256 callers", Append256}} {
 		c.text(0, c.y, "group", group.title)
 		c.y += 12
 		for _, s := range f.Systems {
-			c.bar(s, statOf(f.rates(s.Name, group.work)))
+			c.drawBar(s, statOf(f.rates(s.Name, group.workload)))
 		}
 		c.y += groupGap
 	}
@@ -36,7 +36,7 @@ func (f *Figures) Chart() string {
 // clusters lists the systems that were measured with three nodes.
 var clusters = []System{{Name: Gesta, Title: "Gesta, 3 nodes", Syncs: true}, {Name: "etcd", Title: "etcd, 3 nodes", Syncs: true}}
 
-func (f *Figures) threeNodes(c *chart) {
+func (f *Results) threeNodes(c *chart) {
 	s := f.Section(Cluster)
 	if s == nil {
 		return
@@ -45,37 +45,37 @@ func (f *Figures) threeNodes(c *chart) {
 		c.text(0, c.y, "group", callers+" callers, three nodes on one machine")
 		c.y += 12
 		for _, of := range clusters {
-			c.bar(of, s.stat(of.Name+" "+callers))
+			c.drawBar(of, s.stat(of.Name+" "+callers))
 		}
 		c.y += groupGap
 	}
 }
 
-func (f *Figures) most() float64 {
-	most := 1.0
+func (f *Results) maxRate() float64 {
+	upper := 1.0
 	for _, s := range f.Systems {
-		most = max(most, statOf(f.rates(s.Name, Append64)).Max, statOf(f.rates(s.Name, Append256)).Max)
+		upper = max(upper, statOf(f.rates(s.Name, Append64)).Max, statOf(f.rates(s.Name, Append256)).Max)
 	}
 	if s := f.Section(Cluster); s != nil {
 		for _, of := range clusters {
-			most = max(most, s.stat(of.Name+" 64").Max, s.stat(of.Name+" 256").Max)
+			upper = max(upper, s.stat(of.Name+" 64").Max, s.stat(of.Name+" 256").Max)
 		}
 	}
-	return most
+	return upper
 }
 
 type chart struct {
-	body strings.Builder
-	y    int
-	most float64
+	body  strings.Builder
+	y     int
+	upper float64
 }
 
 func (c *chart) text(x, y int, class, text string) {
 	fmt.Fprintf(&c.body, `  <text x="%d" y="%d" class="%s">%s</text>`+"\n", x, y, class, html.EscapeString(text))
 }
 
-// bar draws one bar, filled if the system syncs before acknowledging and hollow otherwise.
-func (c *chart) bar(s System, r Stat) {
+// drawBar draws one bar, filled if the system syncs before acknowledging and hollow otherwise.
+func (c *chart) drawBar(s System, r Stat) {
 	middle := c.y + barHeight/2
 	fmt.Fprintf(&c.body, `  <text x="%d" y="%d" class="label">%s</text>`+"\n", labelWidth-10, middle+4, html.EscapeString(s.Title))
 	if r.N == 0 {
@@ -92,12 +92,12 @@ func (c *chart) bar(s System, r Stat) {
 	}
 	fmt.Fprintf(&c.body, `  <rect x="%d" y="%d" width="%.1f" height="%d" class="%s"/>`+"\n", labelWidth, c.y, c.length(r.Median), barHeight, class)
 	fmt.Fprintf(&c.body, `  <path d="M%.1f %d H%.1f" class="range"/>`+"\n", labelWidth+c.length(r.Min), middle, labelWidth+c.length(r.Max))
-	c.text(labelWidth+int(c.length(r.Max))+8, middle+4, "value", grouped(r.Median))
+	c.text(labelWidth+int(c.length(r.Max))+8, middle+4, "value", withCommas(r.Median))
 	c.y += barHeight + barGap
 }
 
 func (c *chart) length(v float64) float64 {
-	return v / c.most * (chartWidth - labelWidth - valueWidth)
+	return v / c.upper * (chartWidth - labelWidth - valueWidth)
 }
 
 func (c *chart) document() string {

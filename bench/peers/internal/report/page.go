@@ -12,7 +12,7 @@ const (
 )
 
 // Page returns the page with its generated block replaced by the current results.
-func (f *Figures) Page(old string) string {
+func (f *Results) Page(old string) string {
 	block := pageBegin + "\n" + f.block() + pageEnd
 	before, rest, ok := strings.Cut(old, pageBegin)
 	if !ok {
@@ -22,7 +22,7 @@ func (f *Figures) Page(old string) string {
 	return before + block + after
 }
 
-func (f *Figures) block() string {
+func (f *Results) block() string {
 	var b strings.Builder
 	b.WriteString("\n")
 	for _, part := range []func(*strings.Builder){f.single, f.sections} {
@@ -32,16 +32,16 @@ func (f *Figures) block() string {
 }
 
 // single writes the single-node results of Gesta and its peers.
-func (f *Figures) single(b *strings.Builder) {
+func (f *Results) single(b *strings.Builder) {
 	if len(f.Systems) == 0 {
 		return
 	}
-	for _, part := range []func(*strings.Builder){f.conditions, f.barTable, f.sideBySide, f.use, f.disks, f.skipped} {
+	for _, part := range []func(*strings.Builder){f.conditions, f.resultsTable, f.comparisonTable, f.use, f.disks, f.skipped} {
 		part(b)
 	}
 }
 
-func (f *Figures) conditions(b *strings.Builder) {
+func (f *Results) conditions(b *strings.Builder) {
 	m, s := f.Machine, f.Settings
 	b.WriteString("## Single node\n\n")
 	fmt.Fprintf(b, "| | |\n|---|---|\n")
@@ -61,43 +61,43 @@ func (f *Figures) conditions(b *strings.Builder) {
 	}
 }
 
-func (f *Figures) barTable(b *strings.Builder) {
+func (f *Results) resultsTable(b *strings.Builder) {
 	b.WriteString("### Throughput and latency\n\n" + resultsHeader)
-	for _, bar := range f.Bars() {
-		if bar.Work != binarySize { // a property of the build; it would go stale between runs
-			bar.write(b)
+	for _, check := range f.Checks() {
+		if check.Workload != binarySize { // a property of the build; it would go stale between runs
+			check.write(b)
 		}
 	}
 	b.WriteString("\n")
-	f.afterWork(b)
+	f.memoryNote(b)
 	f.verified(b)
 }
 
 const resultsHeader = "| Workload | Median | Min … max | Relative to baseline |\n|---|--:|--:|---|\n"
 
 // write adds the result to a table that starts with resultsHeader.
-func (b Bar) write(to *strings.Builder) {
-	fmt.Fprintf(to, "| %s | %s | %s | %s |\n", b.Work, b.figure(), span(b.Figure), b.ratio())
+func (b Check) write(to *strings.Builder) {
+	fmt.Fprintf(to, "| %s | %s | %s | %s |\n", b.Workload, b.value(), span(b.Value), b.ratio())
 }
 
 // Targets returns a table that compares the results with the project's performance targets. It is meant for the
 // developer who runs the benchmarks and is not part of the page.
-func (f *Figures) Targets() string {
+func (f *Results) Targets() string {
 	var b strings.Builder
 	b.WriteString("| Section | Workload | Median | Min … max | Target | Ratio | Verdict |\n|---|---|--:|--:|---|---|---|\n")
-	write := func(section string, bar Bar) {
+	write := func(section string, check Check) {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %s |\n",
-			section, bar.Work, bar.figure(), span(bar.Figure), bar.Wants, bar.ratio(), bar.verdict())
+			section, check.Workload, check.value(), span(check.Value), check.Target, check.ratio(), check.verdict())
 	}
 	if len(f.Systems) > 0 {
-		for _, bar := range f.Bars() {
-			write("single", bar)
+		for _, check := range f.Checks() {
+			write("single", check)
 		}
 	}
-	for _, c := range chapters {
+	for _, c := range layouts {
 		s := f.Section(c.name)
 		for _, r := range c.rows {
-			if s != nil && !r.bar.none() {
+			if s != nil && !r.target.isZero() {
 				write(c.name, r.result(s))
 			}
 		}
@@ -105,23 +105,23 @@ func (f *Figures) Targets() string {
 	return b.String()
 }
 
-func (b Bar) figure() string {
-	if b.Figure.N == 0 {
+func (b Check) value() string {
+	if b.Value.N == 0 {
 		return "–"
 	}
-	return number(b.Figure.Median) + " " + b.Unit
+	return number(b.Value.Median) + " " + b.Unit
 }
 
-func (b Bar) ratio() string {
-	if b.Than == "" || b.Ratio.N == 0 {
+func (b Check) ratio() string {
+	if b.Baseline == "" || b.Ratio.N == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f (%.2f … %.2f) × %s", b.Ratio.Median, b.Ratio.Min, b.Ratio.Max, b.Than)
+	return fmt.Sprintf("%.2f (%.2f … %.2f) × %s", b.Ratio.Median, b.Ratio.Min, b.Ratio.Max, b.Baseline)
 }
 
-func (b Bar) verdict() string {
+func (b Check) verdict() string {
 	switch {
-	case !b.Known:
+	case !b.Measured:
 		return "not measured"
 	case b.Met:
 		return "met"
@@ -129,7 +129,7 @@ func (b Bar) verdict() string {
 	return "**missed**"
 }
 
-func (f *Figures) afterWork(b *strings.Builder) {
+func (f *Results) memoryNote(b *strings.Builder) {
 	var after []float64
 	for _, m := range f.Memory {
 		after = append(after, float64(m.After)/mib)
@@ -140,7 +140,7 @@ func (f *Figures) afterWork(b *strings.Builder) {
 }
 
 // verified writes how many acknowledged events were verified, and any mismatches.
-func (f *Figures) verified(b *strings.Builder) {
+func (f *Results) verified(b *strings.Builder) {
 	acknowledged, bad := uint64(0), 0
 	for _, s := range f.Samples {
 		if s.System == Gesta {
@@ -148,45 +148,47 @@ func (f *Figures) verified(b *strings.Builder) {
 		}
 		if !s.Verified {
 			bad++
-			fmt.Fprintf(b, "**%s, %s, round %d: acknowledged %d, stored %d.**\n", s.System, s.Work, s.Round, s.Acknowledged, s.Kept)
+			fmt.Fprintf(b, "**%s, %s, round %d: acknowledged %d, stored %d.**\n", s.System, s.Workload, s.Round, s.Acknowledged, s.Stored)
 		}
 	}
 	if bad == 0 {
-		fmt.Fprintf(b, "All acknowledged events (%s for Gesta) were counted after the runs, and none was missing.\n", grouped(float64(acknowledged)))
+		fmt.Fprintf(b, "All acknowledged events (%s for Gesta) were counted after the runs, and none was missing.\n", withCommas(float64(acknowledged)))
 	}
 	b.WriteString("\n")
 }
 
-func (f *Figures) sideBySide(b *strings.Builder) {
+func (f *Results) comparisonTable(b *strings.Builder) {
 	b.WriteString("### Comparison with etcd, JetStream and PostgreSQL\n\nAcknowledged single-event appends per second.\n\n")
 	b.WriteString("![Appends per second, by system](benchmarks.svg)\n\n")
 	b.WriteString("| System | Durability | 64 callers | Min … max | p99 | 256 callers | Min … max | p99 |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 	for _, s := range f.Systems {
 		fmt.Fprintf(b, "| %s | %s |", s.Title, s.Durability)
-		for _, work := range []string{Append64, Append256} {
-			r := statOf(f.rates(s.Name, work))
+		for _, workload := range []string{Append64, Append256} {
+			r := statOf(f.rates(s.Name, workload))
 			if r.N == 0 {
 				b.WriteString(" – | – | – |")
 				continue
 			}
-			fmt.Fprintf(b, " %s | %s | %s ms |", number(r.Median), span(r), number(statOf(f.per(s.Name, work, p99)).Median))
+			fmt.Fprintf(b, " %s | %s | %s ms |", number(r.Median), span(r), number(statOf(f.byRound(s.Name, workload, p99)).Median))
 		}
 		b.WriteString("\n")
 	}
 	b.WriteString("\n")
 }
 
-func (f *Figures) use(b *strings.Builder) {
+func (f *Results) use(b *strings.Builder) {
 	b.WriteString("### Resource usage\n\nMedian CPU usage and log writes. A log write is one synced batch.\n\n")
 	b.WriteString("| System | Workload | Per second | Server cores | Client cores | Server CPU per event | Log writes/s | Events per write | Mean write time |\n|---|---|--:|--:|--:|--:|--:|--:|--:|\n")
-	for _, row := range f.works() {
-		of := func(figure func(Sample) float64) float64 { return statOf(f.per(row.System, row.Work, figure)).Median }
-		r, server := of(rate), of(func(s Sample) float64 { return s.Use.ServerCores })
-		writes := of(func(s Sample) float64 { return s.Use.Writes })
-		fmt.Fprintf(b, "| %s | %s | %s | %.2f | %.2f |", f.title(row.System), row.Work, number(r), server, of(func(s Sample) float64 { return s.Use.ClientCores }))
+	for _, row := range f.workloads() {
+		of := func(value func(Sample) float64) float64 {
+			return statOf(f.byRound(row.System, row.Workload, value)).Median
+		}
+		r, server := of(rate), of(func(s Sample) float64 { return s.Usage.ServerCores })
+		writes := of(func(s Sample) float64 { return s.Usage.Writes })
+		fmt.Fprintf(b, "| %s | %s | %s | %.2f | %.2f |", f.title(row.System), row.Workload, number(r), server, of(func(s Sample) float64 { return s.Usage.ClientCores }))
 		fmt.Fprintf(b, " %s |", unless(r == 0, func() string { return fmt.Sprintf("%.2f µs", server/r*1e6) }))
 		fmt.Fprintf(b, " %s | %s | %s |\n", unless(writes == 0, func() string { return number(writes) }), unless(writes == 0, func() string { return number(r / writes) }),
-			unless(writes == 0, func() string { return fmt.Sprintf("%.3f ms", of(func(s Sample) float64 { return s.Use.WriteMs })) }))
+			unless(writes == 0, func() string { return fmt.Sprintf("%.3f ms", of(func(s Sample) float64 { return s.Usage.WriteMs })) }))
 	}
 	b.WriteString("\n")
 }
@@ -198,7 +200,7 @@ func unless(absent bool, text func() string) string {
 	return text()
 }
 
-func (f *Figures) title(system string) string {
+func (f *Results) title(system string) string {
 	for _, s := range f.Systems {
 		if s.Name == system {
 			return s.Title
@@ -207,13 +209,13 @@ func (f *Figures) title(system string) string {
 	return system
 }
 
-// works returns one sample for each measured workload, in order of first appearance.
-func (f *Figures) works() []Sample {
+// workloads returns one sample for each measured workload, in order of first appearance.
+func (f *Results) workloads() []Sample {
 	var all []Sample
 	seen := map[string]bool{}
 	for _, system := range f.Systems {
 		for _, s := range f.Samples {
-			if name := s.System + " " + s.Work; s.System == system.Name && !seen[name] {
+			if name := s.System + " " + s.Workload; s.System == system.Name && !seen[name] {
 				seen[name] = true
 				all = append(all, s)
 			}
@@ -222,7 +224,7 @@ func (f *Figures) works() []Sample {
 	return all
 }
 
-func (f *Figures) disks(b *strings.Builder) {
+func (f *Results) disks(b *strings.Builder) {
 	b.WriteString("### Disk baseline\n\n`gesta bench disk` runs between measurements. It times fdatasync after a 4 KiB overwrite in a\nzero-filled file, and zero-filling plus writing 64 MiB files.\n\n")
 	b.WriteString("| | Median | Min … max | Probes |\n|---|--:|--:|--:|\n")
 	var syncs, fills []float64
@@ -238,7 +240,7 @@ func (f *Figures) disks(b *strings.Builder) {
 	b.WriteString("\n")
 }
 
-func (f *Figures) skipped(b *strings.Builder) {
+func (f *Results) skipped(b *strings.Builder) {
 	if len(f.Skipped) == 0 {
 		return
 	}
@@ -260,14 +262,14 @@ func span(s Stat) string {
 func number(v float64) string {
 	switch {
 	case v >= 100:
-		return grouped(v)
+		return withCommas(v)
 	case v >= 10:
 		return fmt.Sprintf("%.1f", v)
 	}
 	return fmt.Sprintf("%.2f", v)
 }
 
-func grouped(v float64) string {
+func withCommas(v float64) string {
 	s := fmt.Sprintf("%.0f", v)
 	for at := len(s) - 3; at > 0; at -= 3 {
 		s = s[:at] + "," + s[at:]

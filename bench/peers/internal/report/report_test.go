@@ -9,15 +9,15 @@ import (
 	"testing"
 )
 
-// figures returns three rounds on a disk with 1,000 syncs per second. The last round runs at half speed.
-func figures() *Figures {
-	f := &Figures{Settings: Settings{Rounds: 3, Streams: 200_000}, BinaryBytes: 20 << 20}
+// sampleResults returns three rounds on a disk with 1,000 syncs per second. The last round runs at half speed.
+func sampleResults() *Results {
+	f := &Results{Settings: Settings{Rounds: 3, Streams: 200_000}, BinaryBytes: 20 << 20}
 	f.Systems = []System{{Name: Gesta, Title: "Gesta", Syncs: true}, {Name: "etcd", Title: "etcd", Syncs: true}, {Name: "jetstream", Title: "JetStream, default"}}
 	for round, pace := range []float64{1, 1, 0.5} {
 		f.Disk = append(f.Disk, Disk{Round: round, Syncs: 900 * pace, Fill: 400 * pace}, Disk{Round: round, Syncs: 1100 * pace, Fill: 400 * pace})
 		f.Memory = append(f.Memory, Memory{Round: round, Idle: 30 << 20, After: 90 << 20})
-		add := func(system, work string, rate float64) {
-			f.Samples = append(f.Samples, Sample{Round: round, System: system, Work: work, Rate: rate * pace, P99: 10 / pace, Acknowledged: 5, Kept: 5, Verified: true})
+		add := func(system, workload string, rate float64) {
+			f.Samples = append(f.Samples, Sample{Round: round, System: system, Workload: workload, Rate: rate * pace, P99: 10 / pace, Acknowledged: 5, Stored: 5, Verified: true})
 		}
 		add(Gesta, Append256, 17_000)
 		add(Gesta, Append1024, 20_000)
@@ -28,76 +28,76 @@ func figures() *Figures {
 	return f
 }
 
-func bar(t *testing.T, f *Figures, wants string) Bar {
+func findCheck(t *testing.T, f *Results, want string) Check {
 	t.Helper()
-	for _, b := range f.Bars() {
-		if b.Work+": "+b.Wants == wants {
+	for _, b := range f.Checks() {
+		if b.Workload+": "+b.Target == want {
 			return b
 		}
 	}
-	t.Fatalf("no bar %q", wants)
-	return Bar{}
+	t.Fatalf("no check named %q", want)
+	return Check{}
 }
 
-func TestRatiosAreOfTheSameRound(t *testing.T) {
-	b := bar(t, figures(), "single appends, 256 callers: ≥ 16 × the disk's fdatasync/s")
+func TestRatiosAreComputedPerRound(t *testing.T) {
+	b := findCheck(t, sampleResults(), "single appends, 256 callers: ≥ 16 × the disk's fdatasync/s")
 	if b.Ratio.Min != 17 || b.Ratio.Max != 17 || !b.Met {
-		t.Errorf("ratio %+v met %v on a disk that slows down with the server", b.Ratio, b.Met)
+		t.Errorf("ratio = %+v, met = %v; want 17 in every round, because the disk slows down with the server", b.Ratio, b.Met)
 	}
-	if b.Figure.Min != 8_500 || b.Figure.Median != 17_000 {
-		t.Errorf("figure %+v", b.Figure)
+	if b.Value.Min != 8_500 || b.Value.Median != 17_000 {
+		t.Errorf("value = %+v, want minimum 8500 and median 17000", b.Value)
 	}
 }
 
-func TestMissedAndUnknownBars(t *testing.T) {
-	f := figures()
-	if b := bar(t, f, "single appends, 1,024 callers: ≥ 1.3 × the rate with 256 callers"); b.Met || b.verdict() != "**missed**" {
-		t.Errorf("20,000 is not 1.3 × 17,000: %+v", b)
+func TestMissedAndUnmeasuredTargets(t *testing.T) {
+	f := sampleResults()
+	if b := findCheck(t, f, "single appends, 1,024 callers: ≥ 1.3 × the rate with 256 callers"); b.Met || b.verdict() != "**missed**" {
+		t.Errorf("got %+v, want a missed target: 20,000 is less than 1.3 × 17,000", b)
 	}
-	if b := bar(t, f, "single appends, 256 callers: ≥ 6 × etcd"); b.Known || b.verdict() != "not measured" {
-		t.Errorf("etcd was not measured with 256 callers: %+v", b)
+	if b := findCheck(t, f, "single appends, 256 callers: ≥ 6 × etcd"); b.Measured || b.verdict() != "not measured" {
+		t.Errorf("got %+v, want no verdict: etcd was not measured with 256 callers", b)
 	}
-	if b := bar(t, f, "single appends, 256 callers: p99: ≤ 12 ms"); !b.Met || b.Figure.Max != 20 {
-		t.Errorf("the median of 10, 10 and 20 ms is within 12: %+v", b)
+	if b := findCheck(t, f, "single appends, 256 callers: p99: ≤ 12 ms"); !b.Met || b.Value.Max != 20 {
+		t.Errorf("got %+v, want a met target: the median of 10, 10 and 20 ms is below 12 ms", b)
 	}
 }
 
 // 200,000 events of 256 bytes are 48.8 MiB, so on an 80 MiB/s disk the target is half of the bandwidth instead.
-func TestBatchBarFollowsTheDisk(t *testing.T) {
-	f := figures()
+func TestBatchTargetDependsOnDiskSpeed(t *testing.T) {
+	f := sampleResults()
 	if b := f.batches(); b.Met {
-		t.Errorf("190,000 is below 200,000: %+v", b)
+		t.Errorf("got %+v, want a missed target: 190,000 is below 200,000", b)
 	}
 	for i := range f.Disk {
 		f.Disk[i].Fill = 80
 	}
-	if b := f.batches(); !b.Met || !strings.Contains(b.Wants, "163,840") {
-		t.Errorf("half of 80 MiB/s is 163,840 events/s: %+v", b)
+	if b := f.batches(); !b.Met || !strings.Contains(b.Target, "163,840") {
+		t.Errorf("got %+v, want a met target of 163,840 events/s, which is half of 80 MiB/s", b)
 	}
 }
 
-func TestPageKeepsWhatIsWrittenByHand(t *testing.T) {
-	f := figures()
+func TestPagePreservesTextOutsideTheBlock(t *testing.T) {
+	f := sampleResults()
 	page := f.Page("# Benchmarks\n\nBefore.\n")
 	page = f.Page(page + "\nAfter, by hand.\n")
 	if strings.Count(page, pageBegin) != 1 || strings.Count(page, pageEnd) != 1 {
-		t.Errorf("the block is not there once:\n%s", page)
+		t.Errorf("the generated block must appear exactly once:\n%s", page)
 	}
 	if !strings.HasPrefix(page, "# Benchmarks\n\nBefore.\n") || !strings.HasSuffix(page, "\nAfter, by hand.\n") {
 		t.Errorf("the hand-written parts changed:\n%s", page)
 	}
 }
 
-func TestPageTellsLoss(t *testing.T) {
-	f := figures()
-	f.Samples[0].Kept, f.Samples[0].Verified = 4, false
+func TestPageReportsLostEvents(t *testing.T) {
+	f := sampleResults()
+	f.Samples[0].Stored, f.Samples[0].Verified = 4, false
 	if page := f.Page(""); !strings.Contains(page, "acknowledged 5, stored 4") || strings.Contains(page, "none was missing") {
-		t.Errorf("a lost event is not told:\n%s", page)
+		t.Errorf("the page does not report the lost event:\n%s", page)
 	}
 }
 
 func TestChartIsXML(t *testing.T) {
-	f := figures()
+	f := sampleResults()
 	f.Systems[1].Title = "<etcd & co>"
 	d := xml.NewDecoder(strings.NewReader(f.Chart()))
 	for {
@@ -111,25 +111,25 @@ func TestChartIsXML(t *testing.T) {
 	}
 }
 
-func TestEncodeIsWhole(t *testing.T) {
-	f := figures()
+func TestEncodeRoundTrip(t *testing.T) {
+	f := sampleResults()
 	b, err := f.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got Figures
+	var got Results
 	if err := json.Unmarshal(b, &got); err != nil {
 		t.Fatalf("%v in\n%s", err, b)
 	}
-	if len(got.Samples) != len(f.Samples) || len(got.Disk) != len(f.Disk) || len(got.Memory) != 3 || got.Samples[3].Work != f.Samples[3].Work {
+	if len(got.Samples) != len(f.Samples) || len(got.Disk) != len(f.Disk) || len(got.Memory) != 3 || got.Samples[3].Workload != f.Samples[3].Workload {
 		t.Errorf("read back %d samples, %d probes", len(got.Samples), len(got.Disk))
 	}
 }
 
-func TestGrouped(t *testing.T) {
+func TestWithCommas(t *testing.T) {
 	for v, want := range map[float64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := grouped(v); got != want {
-			t.Errorf("%v is %q", v, got)
+		if got := withCommas(v); got != want {
+			t.Errorf("withCommas(%v) = %q, want %q", v, got, want)
 		}
 	}
 }

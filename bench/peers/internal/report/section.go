@@ -12,7 +12,7 @@ import (
 // Section is a group of results that is measured independently, and kept until it is measured again.
 type Section struct {
 	Name       string            `json:"name"`
-	Began      time.Time         `json:"began"`
+	Started    time.Time         `json:"began"`
 	Seconds    float64           `json:"seconds"`
 	LoadBefore float64           `json:"load_average_before"`
 	Version    string            `json:"version"` // Gesta's version
@@ -27,20 +27,20 @@ type Section struct {
 // Value is one result.
 type Value struct {
 	Round int     `json:"round"`
-	What  string  `json:"what"`
+	Key   string  `json:"what"`
 	Value float64 `json:"value"`
 }
 
 // Add records a result.
-func (s *Section) Add(round int, what string, v float64) {
-	s.Values = append(s.Values, Value{round, what, v})
+func (s *Section) Add(round int, key string, v float64) {
+	s.Values = append(s.Values, Value{round, key, v})
 }
 
-// of returns the named result for each round. If a round has several, the latest is used.
-func (s *Section) of(what string) map[int]float64 {
+// byRound returns the named result for each round. If a round has several, the latest is used.
+func (s *Section) byRound(key string) map[int]float64 {
 	all := map[int]float64{}
 	for _, v := range s.Values {
-		if v.What == what {
+		if v.Key == key {
 			all[v.Round] = v.Value
 		}
 	}
@@ -48,10 +48,10 @@ func (s *Section) of(what string) map[int]float64 {
 }
 
 // stat summarizes all values of the named result, including several from one round.
-func (s *Section) stat(what string) Stat {
+func (s *Section) stat(key string) Stat {
 	var all []float64
 	for _, v := range s.Values {
-		if v.What == what {
+		if v.Key == key {
 			all = append(all, v.Value)
 		}
 	}
@@ -60,68 +60,70 @@ func (s *Section) stat(what string) Stat {
 
 // row is a line of a section's table.
 type row struct {
-	what string // name of the value
-	work string // human-readable description
-	unit string
-	over string // if set, the target applies to the ratio to this value of the same round
-	than string // description of over
-	less string // if set, this value of the same round is subtracted
-	bar  limit
+	key          string // key of the value in the section
+	workload     string // human-readable description
+	unit         string
+	baseline     string // if set, the target applies to the ratio to the value with this key in the same round
+	baselineName string // description of the baseline
+	subtract     string // if set, the value with this key in the same round is subtracted
+	target       target
 }
 
-// limit is a target. The zero value means that the result has no target.
-type limit struct {
-	least, most float64
-	median      float64 // upper bound on the median; most then bounds the maximum
+// target is a performance target. The zero value means that the result has no target.
+type target struct {
+	lower, upper float64
+	median       float64 // upper bound on the median; upper then bounds the maximum
 }
 
-func (l limit) none() bool { return l == limit{} }
+func (l target) isZero() bool { return l == target{} }
 
-// met reports whether s meets the target. The fields least and median apply to the median, and most to the maximum.
-func (l limit) met(s Stat) bool {
+// met reports whether s meets the target. The bounds apply to the median, except that upper
+// applies to the maximum if median is set.
+func (l target) met(s Stat) bool {
 	switch {
-	case l.least != 0:
-		return s.Median >= l.least
+	case l.lower != 0:
+		return s.Median >= l.lower
 	case l.median != 0:
-		return s.Median <= l.median && s.Max <= l.most
+		return s.Median <= l.median && s.Max <= l.upper
 	}
-	return s.Median <= l.most
+	return s.Median <= l.upper
 }
 
-func (l limit) words(than, unit string) string {
-	if than != "" {
-		than = " × " + than
+// describe formats the target, as a multiple of the baseline if there is one.
+func (l target) describe(baselineName, unit string) string {
+	if baselineName != "" {
+		baselineName = " × " + baselineName
 		unit = ""
 	} else if unit != "" {
 		unit = " " + unit
 	}
 	switch {
-	case l.none():
+	case l.isZero():
 		return ""
-	case l.least != 0:
-		return "≥ " + bare(l.least) + than + unit
+	case l.lower != 0:
+		return "≥ " + formatExact(l.lower) + baselineName + unit
 	case l.median != 0:
-		return "median ≤ " + bare(l.median) + unit + ", worst ≤ " + bare(l.most) + unit
+		return "median ≤ " + formatExact(l.median) + unit + ", worst ≤ " + formatExact(l.upper) + unit
 	}
-	return "≤ " + bare(l.most) + than + unit
+	return "≤ " + formatExact(l.upper) + baselineName + unit
 }
 
-// bare formats a target value without rounding.
-func bare(v float64) string {
+// formatExact formats a target value without rounding.
+func formatExact(v float64) string {
 	if v >= 1000 {
-		return grouped(v)
+		return withCommas(v)
 	}
 	return fmt.Sprint(v)
 }
 
-// chapter describes how a section is presented.
-type chapter struct {
+// sectionLayout describes how a section is presented.
+type sectionLayout struct {
 	name, title, intro string
 	rows               []row
 }
 
 // Section returns the section with the given name, or nil.
-func (f *Figures) Section(name string) *Section {
+func (f *Results) Section(name string) *Section {
 	for _, s := range f.Sections {
 		if s.Name == name {
 			return s
@@ -131,7 +133,7 @@ func (f *Figures) Section(name string) *Section {
 }
 
 // Put replaces the section with the same name. A section without any results does not replace earlier results.
-func (f *Figures) Put(s *Section) {
+func (f *Results) Put(s *Section) {
 	old := f.Section(s.Name)
 	switch {
 	case old == nil:
@@ -145,18 +147,18 @@ func (f *Figures) Put(s *Section) {
 }
 
 func order(name string) int {
-	return slices.IndexFunc(chapters, func(c chapter) bool { return c.name == name })
+	return slices.IndexFunc(layouts, func(c sectionLayout) bool { return c.name == name })
 }
 
-func (f *Figures) sections(b *strings.Builder) {
-	for _, c := range chapters {
+func (f *Results) sections(b *strings.Builder) {
+	for _, c := range layouts {
 		if s := f.Section(c.name); s != nil {
 			c.write(b, s)
 		}
 	}
 }
 
-func (c chapter) write(b *strings.Builder, s *Section) {
+func (c sectionLayout) write(b *strings.Builder, s *Section) {
 	fmt.Fprintf(b, "## %s\n\n%s\n\n", c.title, c.intro)
 	fmt.Fprintf(b, "Command: `%s`. Parameters: %s. Gesta %s; initial load average %.1f.\n\n",
 		s.Command, s.Settings, s.Version, s.LoadBefore)
@@ -165,8 +167,8 @@ func (c chapter) write(b *strings.Builder, s *Section) {
 	}
 	b.WriteString(resultsHeader)
 	for _, r := range c.rows {
-		if bar := r.result(s); bar.Figure.N > 0 || !r.bar.none() {
-			bar.write(b)
+		if check := r.result(s); check.Value.N > 0 || !r.target.isZero() {
+			check.write(b)
 		}
 	}
 	b.WriteString("\n")
@@ -179,19 +181,19 @@ func (c chapter) write(b *strings.Builder, s *Section) {
 }
 
 // result computes the row's values in s and compares them with its target.
-func (r row) result(s *Section) Bar {
-	bar := Bar{Work: r.work, Unit: r.unit, Figure: s.stat(r.what), Than: r.than, Known: true, Wants: r.bar.words(r.than, r.unit)}
-	if r.less != "" {
-		bar.Figure = statOf(beyond(s.of(r.what), s.of(r.less)))
+func (r row) result(s *Section) Check {
+	check := Check{Workload: r.workload, Unit: r.unit, Value: s.stat(r.key), Baseline: r.baselineName, Measured: true, Target: r.target.describe(r.baselineName, r.unit)}
+	if r.subtract != "" {
+		check.Value = statOf(subtractRounds(s.byRound(r.key), s.byRound(r.subtract)))
 	}
-	judged := bar.Figure
-	if r.over != "" {
-		bar.Ratio = statOf(over(s.of(r.what), s.of(r.over)))
-		judged = bar.Ratio
+	compared := check.Value
+	if r.baseline != "" {
+		check.Ratio = statOf(divide(s.byRound(r.key), s.byRound(r.baseline)))
+		compared = check.Ratio
 	}
-	bar.Known = judged.N > 0
-	bar.Met = bar.Known && r.bar.met(judged)
-	return bar
+	check.Measured = compared.N > 0
+	check.Met = check.Measured && r.target.met(compared)
+	return check
 }
 
 // encode returns a section as JSON with one value per line.
@@ -202,14 +204,14 @@ func (s *Section) encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b, err = fillIn(b, "values", rows(s.Values), "        "); err != nil {
+	if b, err = insertRows(b, "values", rows(s.Values), "        "); err != nil {
 		return nil, err
 	}
-	return fillIn(b, "raw", rows(s.Raw), "        ")
+	return insertRows(b, "raw", rows(s.Raw), "        ")
 }
 
-// fillIn replaces an omitted list in the JSON text b with the given rows, one per line.
-func fillIn(b []byte, name string, list []any, indent string) ([]byte, error) {
+// insertRows replaces an omitted list in the JSON text b with the given rows, one per line.
+func insertRows(b []byte, name string, list []any, indent string) ([]byte, error) {
 	lines := make([][]byte, len(list))
 	for i, row := range list {
 		var err error

@@ -15,9 +15,9 @@ func growth(last float64) *Section {
 	return s
 }
 
-func TestSectionsAreJudged(t *testing.T) {
+func TestSectionVerdicts(t *testing.T) {
 	for last, verdict := range map[float64]string{85_000: "0.85 (0.85 … 0.85) × the rate at 100,000 | met", 84_000: "0.84 (0.84 … 0.84) × the rate at 100,000 | **missed**"} {
-		f := figures()
+		f := sampleResults()
 		f.Put(growth(last))
 		if page := f.Page(""); !strings.Contains(page, "## Log growth") || strings.Contains(page, "**missed**") {
 			t.Errorf("the page must have the section and no verdicts:\n%s", page)
@@ -25,42 +25,42 @@ func TestSectionsAreJudged(t *testing.T) {
 		page := f.Targets()
 		for _, want := range []string{verdict, "≥ 0.85 × the rate at 100,000", "| 0.70 s | 0.50 … 2.00 | ≤ 1 s |  | met |", "not measured"} {
 			if !strings.Contains(page, want) {
-				t.Errorf("with %v at the end the page lacks %q:\n%s", last, want, page)
+				t.Errorf("final rate %v: the table lacks %q:\n%s", last, want, page)
 			}
 		}
 	}
 }
 
 // The extra cost of 8 idle shards over 1 is computed within each round.
-func TestWhatIdleShardsAddIsJudged(t *testing.T) {
+func TestIdleShardOverheadVerdict(t *testing.T) {
 	for eight, verdict := range map[float64]string{2.5: "| 1.00 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | met |", 2.6: "| 1.10 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | **missed** |"} {
 		s := &Section{Name: Cluster}
 		for round, both := range [][2]float64{{1.5, eight}, {1.6, 2.5}, {1.4, 2.6}} {
 			s.Add(round, "idle cpu 1", both[0])
 			s.Add(round, "idle cpu 8", both[1])
 		}
-		f := figures()
+		f := sampleResults()
 		f.Put(s)
 		if page := f.Targets(); !strings.Contains(page, verdict) {
-			t.Errorf("with %v the page lacks %q:\n%s", eight, verdict, page)
+			t.Errorf("CPU usage %v: the table lacks %q:\n%s", eight, verdict, page)
 		}
 	}
 }
 
-func TestTheWorstIsJudgedWhereTheBarIsOfIt(t *testing.T) {
-	bar := limit{median: 1, most: 2}
+func TestTargetOnMedianAndMaximum(t *testing.T) {
+	check := target{median: 1, upper: 2}
 	for worst, met := range map[float64]bool{1.9: true, 2.1: false} {
-		if s := stat([]float64{0.5, 0.6, worst}); bar.met(s) != met {
-			t.Errorf("median 0.6 and worst %v: met %v", worst, !met)
+		if s := stat([]float64{0.5, 0.6, worst}); check.met(s) != met {
+			t.Errorf("median 0.6, maximum %v: met = %v, want %v", worst, !met, met)
 		}
 	}
-	if bar.met(stat([]float64{1.1, 1.2, 1.3})) {
-		t.Error("a median of 1.2 is not within 1")
+	if check.met(stat([]float64{1.1, 1.2, 1.3})) {
+		t.Error("a median of 1.2 met a target of 1")
 	}
 }
 
-func TestWhatIsNotMeasuredStays(t *testing.T) {
-	f := figures()
+func TestEarlierSectionsArePreserved(t *testing.T) {
+	f := sampleResults()
 	f.Put(growth(90_000))
 	b, err := f.Encode()
 	if err != nil {
@@ -71,15 +71,15 @@ func TestWhatIsNotMeasuredStays(t *testing.T) {
 		t.Fatalf("%v in\n%s", err, b)
 	}
 	if len(again.Samples) != len(f.Samples) || again.Page("") != f.Page("") {
-		t.Errorf("read again the figures are others:\n%s", b)
+		t.Errorf("the results changed in a round trip:\n%s", b)
 	}
 	again.Put(&Section{Name: Growth, Skipped: []string{"no space"}})
 	if s := again.Section(Growth); len(s.Values) != 5 || len(s.Skipped) != 1 {
-		t.Errorf("a run that measured nothing left %+v", s)
+		t.Errorf("after a run without results, the section is %+v; want the earlier values", s)
 	}
 	again.Put(&Section{Name: Cluster, Values: []Value{{1, "gesta 64", 5}}})
 	again.Put(growth(80_000))
-	if s := again.Section(Growth); s.of("last")[1] != 80_000 || len(again.Sections) != 2 || again.Sections[0] != s {
+	if s := again.Section(Growth); s.byRound("last")[1] != 80_000 || len(again.Sections) != 2 || again.Sections[0] != s {
 		t.Errorf("sections %+v", again.Sections)
 	}
 }

@@ -20,21 +20,21 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// part is a module that is linked into the binaries.
-type part struct {
+// dependency is a module that is linked into the binaries.
+type dependency struct {
 	Path, Version, Sum string
 	Dir                string // source directory
-	licence            []byte // license texts
+	license            []byte // contents of the license and notice files
 	ids                []string
 }
 
 var (
-	licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([-._].*)?$`)
+	licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)([-._].*)?$`)
 	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents)`)
 )
 
-// parts returns the modules listed in the build information of all binaries, and Go itself.
-func (r *release) parts(all []platform) ([]part, error) {
+// dependencies returns the modules listed in the build information of all binaries, and Go itself.
+func (r *release) dependencies(all []platform) ([]dependency, error) {
 	needed := map[string]bool{}
 	var golang string
 	for _, p := range all {
@@ -44,7 +44,7 @@ func (r *release) parts(all []platform) ([]part, error) {
 		}
 		golang = info.GoVersion
 		for _, m := range info.Deps {
-			needed[used(m).Path+"@"+used(m).Version] = true
+			needed[effectiveModule(m).Path+"@"+effectiveModule(m).Version] = true
 		}
 	}
 	args := []string{"mod", "download", "-json"}
@@ -62,42 +62,42 @@ func (r *release) parts(all []platform) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	parts := []part{{Path: "std", Version: strings.TrimPrefix(golang, "go"), Dir: strings.TrimSpace(string(root))}}
+	parts := []dependency{{Path: "std", Version: strings.TrimPrefix(golang, "go"), Dir: strings.TrimSpace(string(root))}}
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var one part
+		var one dependency
 		if err := d.Decode(&one); err != nil {
 			return nil, err
 		}
 		parts = append(parts, one)
 	}
 	for i := range parts {
-		err = errors.Join(err, parts[i].readLicence())
+		err = errors.Join(err, parts[i].readLicense())
 	}
 	return parts, err
 }
 
-// used returns the replacement of m if there is one, and m otherwise.
-func used(m *debug.Module) *debug.Module {
+// effectiveModule returns the replacement of m if there is one, and m otherwise.
+func effectiveModule(m *debug.Module) *debug.Module {
 	if m.Replace != nil {
 		return m.Replace
 	}
 	return m
 }
 
-func (p *part) readLicence() error {
+func (p *dependency) readLicense() error {
 	files, err := os.ReadDir(p.Dir)
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
-		if f.IsDir() || !licenceFile.MatchString(f.Name()) {
+		if f.IsDir() || !licenseFile.MatchString(f.Name()) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(p.Dir, f.Name()))
 		if err != nil {
 			return err
 		}
-		p.licence = append(append(p.licence, bytes.TrimSpace(text)...), "\n\n"...)
+		p.license = append(append(p.license, bytes.TrimSpace(text)...), "\n\n"...)
 		if noticeFile.MatchString(f.Name()) {
 			continue
 		}
@@ -113,27 +113,27 @@ func (p *part) readLicence() error {
 	return nil
 }
 
-// licences writes the license texts of all third-party modules.
-func (r *release) licences(parts []part) error {
+// writeLicenses writes the licenses of all third-party modules.
+func (r *release) writeLicenses(parts []dependency) error {
 	var b bytes.Buffer
 	b.WriteString("Gesta is licensed under the Apache License 2.0. It includes the following third-party software, each under its own license:\n\n")
 	for _, p := range parts {
-		fmt.Fprintf(&b, "%[1]s\n%[2]s %[3]s\n%[1]s\n\n%[4]s", strings.Repeat("=", 100), p.name(), p.Version, p.licence)
+		fmt.Fprintf(&b, "%[1]s\n%[2]s %[3]s\n%[1]s\n\n%[4]s", strings.Repeat("=", 100), p.name(), p.Version, p.license)
 	}
-	own, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
-	return errors.Join(err, os.WriteFile(filepath.Join(r.pages, "LICENSE"), own, 0o644),
+	ownLicense, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
+	return errors.Join(err, os.WriteFile(filepath.Join(r.pages, "LICENSE"), ownLicense, 0o644),
 		os.WriteFile(filepath.Join(r.pages, "LICENSES-OF-PARTS"), b.Bytes(), 0o644))
 }
 
-func (p *part) name() string {
+func (p *dependency) name() string {
 	if p.Path == "std" {
 		return "Go"
 	}
 	return p.Path
 }
 
-// list writes the bill of materials in CycloneDX format.
-func (r *release) list(parts []part) error {
+// writeSBOM writes the bill of materials in CycloneDX format.
+func (r *release) writeSBOM(parts []dependency) error {
 	bom := cyclonedx.NewBOM()
 	bom.Metadata = &cyclonedx.Metadata{
 		Timestamp: r.at.Format("2006-01-02T15:04:05Z"),
@@ -147,11 +147,11 @@ func (r *release) list(parts []part) error {
 	for _, p := range parts {
 		c := cyclonedx.Component{Type: cyclonedx.ComponentTypeLibrary, Name: p.Path, Version: p.Version, PackageURL: "pkg:golang/" + p.Path + "@" + p.Version}
 		c.BOMRef = c.PackageURL
-		var licences cyclonedx.Licenses
+		var licenses cyclonedx.Licenses
 		for _, id := range p.ids {
-			licences = append(licences, cyclonedx.LicenseChoice{License: &cyclonedx.License{ID: id}})
+			licenses = append(licenses, cyclonedx.LicenseChoice{License: &cyclonedx.License{ID: id}})
 		}
-		c.Licenses = &licences
+		c.Licenses = &licenses
 		if sum, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(p.Sum, "h1:")); err == nil && len(sum) > 0 {
 			c.Hashes = &[]cyclonedx.Hash{{Algorithm: cyclonedx.HashAlgoSHA256, Value: hex.EncodeToString(sum)}}
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// serving runs work against a server with a new data directory.
-func (b *bench) serving(ctx context.Context, work func(context.Context, *gesta.Server) error) error {
-	dir, done, err := b.fresh()
+// withServer runs work against a server with a new data directory.
+func (b *bench) withServer(ctx context.Context, work func(context.Context, *gesta.Server) error) error {
+	dir, done, err := b.tempDir()
 	if err != nil {
 		return err
 	}
@@ -31,9 +31,9 @@ func (b *bench) serving(ctx context.Context, work func(context.Context, *gesta.S
 
 // fewCallers measures appends with 1 and 64 callers, and the server's memory before and after.
 func (b *bench) fewCallers(ctx context.Context) error {
-	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
+	return b.withServer(ctx, func(ctx context.Context, s *gesta.Server) error {
 		m := report.Memory{Round: b.round}
-		if err := pause(ctx, b.idle); err != nil {
+		if err := sleep(ctx, b.idle); err != nil {
 			return err
 		}
 		m.Idle = process.RSS(s.Pid())
@@ -44,13 +44,13 @@ func (b *bench) fewCallers(ctx context.Context) error {
 			return err
 		}
 		m.After = process.RSS(s.Pid())
-		b.figures.Memory = append(b.figures.Memory, m)
+		b.results.Memory = append(b.results.Memory, m)
 		return b.http(ctx, s)
 	})
 }
 
 func (b *bench) manyCallers(ctx context.Context) error {
-	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
+	return b.withServer(ctx, func(ctx context.Context, s *gesta.Server) error {
 		// The first workload runs on a log without sealed segments, so the two alternate their order.
 		plain := func() error { return b.append(ctx, s, report.Append256, 256) }
 		expecting := func() error { return b.append(ctx, s, report.AppendExpect, 256, "--expect") }
@@ -71,7 +71,7 @@ func (b *bench) manyCallers(ctx context.Context) error {
 
 // bulk measures batched appends, and then one reader that reads them all.
 func (b *bench) bulk(ctx context.Context) error {
-	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
+	return b.withServer(ctx, func(ctx context.Context, s *gesta.Server) error {
 		if err := b.append(ctx, s, report.AppendBatch, 1, "--batch", "1000", "--in-flight", "8"); err != nil {
 			return err
 		}
@@ -79,8 +79,8 @@ func (b *bench) bulk(ctx context.Context) error {
 	})
 }
 
-func (b *bench) append(ctx context.Context, s *gesta.Server, work string, callers int, more ...string) error {
-	args := append([]string{"append", "--concurrency", strconv.Itoa(callers), "--size", "256", "--warmup", b.warmup.String(), "--duration", b.measure.String()}, more...)
+func (b *bench) append(ctx context.Context, s *gesta.Server, work string, callers int, extra ...string) error {
+	args := append([]string{"append", "--concurrency", strconv.Itoa(callers), "--size", "256", "--warmup", b.warmup.String(), "--duration", b.measure.String()}, extra...)
 	return b.work(ctx, s, work, callers, args, b.warmup)
 }
 
@@ -93,27 +93,27 @@ func (b *bench) work(ctx context.Context, s *gesta.Server, work string, callers 
 	w := b.watch(ctx, warmup, meter{servers: []int{s.Pid()}, client: c.Pid(), writes: s.Writes})
 	raw, err := c.Wait()
 	if err != nil {
-		return errors.Join(err, gone(s))
+		return errors.Join(err, exitError(s))
 	}
 	use := <-w
-	sample, err := parsed(work, callers, raw)
-	sample.Use = use
+	sample, err := parseSample(work, callers, raw)
+	sample.Usage = use
 	b.add(sample)
 	return err
 }
 
-// gone returns an error if the server has exited unexpectedly.
-func gone(s *gesta.Server) error {
+// exitError returns an error if the server has exited unexpectedly.
+func exitError(s *gesta.Server) error {
 	select {
-	case <-s.Ended():
+	case <-s.Exited():
 		return s.Failure()
 	default:
 		return nil
 	}
 }
 
-// parsed converts the output of gesta bench to a sample.
-func parsed(work string, callers int, raw json.RawMessage) (report.Sample, error) {
+// parseSample converts the output of gesta bench to a sample.
+func parseSample(work string, callers int, raw json.RawMessage) (report.Sample, error) {
 	var r struct {
 		EventsPerSecond  float64 `json:"events_per_second"`
 		StreamsPerSecond float64 `json:"streams_per_second"`
@@ -129,11 +129,11 @@ func parsed(work string, callers int, raw json.RawMessage) (report.Sample, error
 	if err == nil && r.Failed > 0 {
 		err = fmt.Errorf("%s: %d appends failed; first error: %s", work, r.Failed, r.FirstError)
 	}
-	s := report.Sample{System: report.Gesta, Work: work, Callers: callers, Rate: r.EventsPerSecond, P50: r.P50, P99: r.P99, Raw: raw}
+	s := report.Sample{System: report.Gesta, Workload: work, Callers: callers, Rate: r.EventsPerSecond, P50: r.P50, P99: r.P99, Raw: raw}
 	if r.StreamsPerSecond > 0 {
 		s.Rate = r.StreamsPerSecond
 	}
-	s.Acknowledged, s.Kept, s.Verified = r.Acknowledged, r.Found, r.Verified
+	s.Acknowledged, s.Stored, s.Verified = r.Acknowledged, r.Found, r.Verified
 	return s, err
 }
 
@@ -148,7 +148,7 @@ func (b *bench) read(ctx context.Context, s *gesta.Server) error {
 	if err != nil {
 		return err
 	}
-	sample, err := parsed(report.ReadShard, 1, raw)
+	sample, err := parseSample(report.ReadShard, 1, raw)
 	if err != nil {
 		return err
 	}
@@ -156,8 +156,8 @@ func (b *bench) read(ctx context.Context, s *gesta.Server) error {
 	if err := json.Unmarshal(raw, &took); err != nil {
 		return err
 	}
-	sample.Use.ServerCores = (process.CPU(s.Pid()) - before).Seconds() / took.Seconds
-	sample.Use.ClientCores = c.CPU().Seconds() / took.Seconds
+	sample.Usage.ServerCores = (process.CPU(s.Pid()) - before).Seconds() / took.Seconds
+	sample.Usage.ClientCores = c.CPU().Seconds() / took.Seconds
 	b.add(sample)
 	return nil
 }
@@ -166,7 +166,7 @@ func (b *bench) read(ctx context.Context, s *gesta.Server) error {
 func (b *bench) http(ctx context.Context, s *gesta.Server) error {
 	callers, done, err := s.HTTPCallers(ctx, 64)
 	if errors.Is(err, gesta.ErrNoRoute) {
-		b.skip("appends by HTTP", err)
+		b.skip("appends over HTTP", err)
 		return nil
 	}
 	if err != nil {
@@ -179,11 +179,11 @@ func (b *bench) http(ctx context.Context, s *gesta.Server) error {
 	}
 	sample, err := b.drive(ctx, callers, meter{servers: []int{s.Pid()}, writes: s.Writes})
 	if err != nil {
-		return errors.Join(err, gone(s))
+		return errors.Join(err, exitError(s))
 	}
 	after, err := s.Events(ctx, gesta.HTTPTopic)
-	sample.System, sample.Work, sample.Kept = report.Gesta, report.AppendHTTP, after-before
-	sample.Verified = sample.Kept == sample.Acknowledged
+	sample.System, sample.Workload, sample.Stored = report.Gesta, report.AppendHTTP, after-before
+	sample.Verified = sample.Stored == sample.Acknowledged
 	b.add(sample)
 	return err
 }
@@ -191,16 +191,16 @@ func (b *bench) http(ctx context.Context, s *gesta.Server) error {
 // drive runs in-process callers and samples resource usage.
 func (b *bench) drive(ctx context.Context, callers []load.Caller, m meter) (report.Sample, error) {
 	w := b.watch(ctx, b.warmup, m)
-	r, err := load.Drive(ctx, callers, load.Time{Warmup: b.warmup, Duration: b.measure})
+	r, err := load.Run(ctx, callers, load.Time{Warmup: b.warmup, Duration: b.measure})
 	if err != nil {
 		return report.Sample{}, err
 	}
-	return report.Sample{Callers: len(callers), Rate: r.Rate, P50: r.P50, P99: r.P99, Acknowledged: r.Acknowledged, Use: <-w}, nil
+	return report.Sample{Callers: len(callers), Rate: r.Rate, P50: r.P50, P99: r.P99, Acknowledged: r.Acknowledged, Usage: <-w}, nil
 }
 
 // loads measures the time to load one stream among many. The first run writes the streams and warms the page cache.
 func (b *bench) loads(ctx context.Context) error {
-	return b.serving(ctx, func(ctx context.Context, s *gesta.Server) error {
+	return b.withServer(ctx, func(ctx context.Context, s *gesta.Server) error {
 		streams := strconv.Itoa(b.streams)
 		c, err := s.Bench(ctx, "load", "--streams", streams, "--duration", b.warmup.String())
 		if err != nil {
@@ -218,7 +218,7 @@ func (b *bench) loads(ctx context.Context) error {
 	})
 }
 
-func pause(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
 		return nil

@@ -26,9 +26,9 @@ const (
 // Gesta is the system name of this product.
 const Gesta = "gesta"
 
-// Figures holds all results of one benchmark run.
-type Figures struct {
-	Began    time.Time `json:"began"`
+// Results holds all results of one benchmark run.
+type Results struct {
+	Started  time.Time `json:"began"`
 	Seconds  float64   `json:"seconds"` // total duration
 	Settings Settings  `json:"settings"`
 	Machine  Machine   `json:"machine"`
@@ -47,8 +47,8 @@ type Figures struct {
 
 // Read parses the results of an earlier run, whose sections are kept until they are measured again. Empty input yields
 // empty results.
-func Read(b []byte) (*Figures, error) {
-	f := &Figures{}
+func Read(b []byte) (*Results, error) {
+	f := &Results{}
 	if len(b) == 0 {
 		return f, nil
 	}
@@ -106,24 +106,24 @@ type Disk struct {
 
 // Sample is one measurement.
 type Sample struct {
-	Round   int     `json:"round"`
-	System  string  `json:"system"`
-	Work    string  `json:"work"`
-	Callers int     `json:"callers,omitempty"`
-	Rate    float64 `json:"per_second"` // events appended or streams loaded
-	P50     float64 `json:"p50_ms"`
-	P99     float64 `json:"p99_ms"`
+	Round    int     `json:"round"`
+	System   string  `json:"system"`
+	Workload string  `json:"work"`
+	Callers  int     `json:"callers,omitempty"`
+	Rate     float64 `json:"per_second"` // events appended or streams loaded
+	P50      float64 `json:"p50_ms"`
+	P99      float64 `json:"p99_ms"`
 
 	Acknowledged uint64 `json:"acknowledged,omitempty"`
-	Kept         uint64 `json:"kept,omitempty"`
+	Stored       uint64 `json:"kept,omitempty"`
 	Verified     bool   `json:"verified"` // every acknowledged event was found afterwards
 
-	Use Use             `json:"use"`
-	Raw json.RawMessage `json:"raw,omitempty"` // output of gesta bench
+	Usage Usage           `json:"use"`
+	Raw   json.RawMessage `json:"raw,omitempty"` // output of gesta bench
 }
 
-// Use is the resource usage during the measured interval.
-type Use struct {
+// Usage is the resource usage during the measured interval.
+type Usage struct {
 	ServerCores float64 `json:"server_cores"`
 	ClientCores float64 `json:"client_cores"`
 	Writes      float64 `json:"log_writes_per_second,omitempty"`
@@ -131,7 +131,7 @@ type Use struct {
 }
 
 // Encode returns the results as JSON with one sample per line, so that the file diffs well.
-func (f *Figures) Encode() ([]byte, error) {
+func (f *Results) Encode() ([]byte, error) {
 	head := *f
 	head.Memory, head.Disk, head.Samples, head.Sections = nil, nil, nil, nil
 	b, err := json.MarshalIndent(head, "", "  ")
@@ -142,7 +142,7 @@ func (f *Figures) Encode() ([]byte, error) {
 		name string
 		rows []any
 	}{{"memory", rows(f.Memory)}, {"disk", rows(f.Disk)}, {"samples", rows(f.Samples)}} {
-		if b, err = fillIn(b, list.name, list.rows, "    "); err != nil {
+		if b, err = insertRows(b, list.name, list.rows, "    "); err != nil {
 			return nil, err
 		}
 	}
@@ -189,12 +189,12 @@ func stat(v []float64) Stat {
 	return Stat{Min: v[0], Median: median, Max: v[len(v)-1], N: len(v)}
 }
 
-// per returns one result per round for a system and a workload.
-func (f *Figures) per(system, work string, figure func(Sample) float64) map[int]float64 {
+// byRound returns one result per round for a system and a workload.
+func (f *Results) byRound(system, workload string, value func(Sample) float64) map[int]float64 {
 	all := map[int]float64{}
 	for _, s := range f.Samples {
-		if s.System == system && s.Work == work {
-			all[s.Round] = figure(s)
+		if s.System == system && s.Workload == workload {
+			all[s.Round] = value(s)
 		}
 	}
 	return all
@@ -203,18 +203,20 @@ func (f *Figures) per(system, work string, figure func(Sample) float64) map[int]
 func rate(s Sample) float64 { return s.Rate }
 func p99(s Sample) float64  { return s.P99 }
 
-func (f *Figures) rates(system, work string) map[int]float64 { return f.per(system, work, rate) }
+func (f *Results) rates(system, workload string) map[int]float64 {
+	return f.byRound(system, workload, rate)
+}
 
 // syncs returns the disk's syncs per second in each round, averaged over the round's probes.
-func (f *Figures) syncs() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Syncs }) }
+func (f *Results) syncs() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Syncs }) }
 
 // fills returns the disk's rate of preallocating and writing in each round, in MiB/s.
-func (f *Figures) fills() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Fill }) }
+func (f *Results) fills() map[int]float64 { return f.probes(func(d Disk) float64 { return d.Fill }) }
 
-func (f *Figures) probes(figure func(Disk) float64) map[int]float64 {
+func (f *Results) probes(value func(Disk) float64) map[int]float64 {
 	total, n := map[int]float64{}, map[int]float64{}
 	for _, d := range f.Disk {
-		total[d.Round] += figure(d)
+		total[d.Round] += value(d)
 		n[d.Round]++
 	}
 	for round := range total {
@@ -223,8 +225,8 @@ func (f *Figures) probes(figure func(Disk) float64) map[int]float64 {
 	return total
 }
 
-// over returns a / b for each round.
-func over(a, b map[int]float64) map[int]float64 {
+// divide returns a / b for each round.
+func divide(a, b map[int]float64) map[int]float64 {
 	all := map[int]float64{}
 	for round, v := range a {
 		if b[round] > 0 {
@@ -234,8 +236,8 @@ func over(a, b map[int]float64) map[int]float64 {
 	return all
 }
 
-// beyond returns a - b for each round that has both.
-func beyond(a, b map[int]float64) map[int]float64 {
+// subtractRounds returns a - b for each round that has both.
+func subtractRounds(a, b map[int]float64) map[int]float64 {
 	all := map[int]float64{}
 	for round, v := range a {
 		if w, ok := b[round]; ok {

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 )
 
-// MySQLItems is a MySQL or MariaDB database whose tables are captured.
-type MySQLItems struct {
+// MySQLSource is a MySQL or MariaDB database whose tables are captured.
+type MySQLSource struct {
 	URL    string
 	client []string
 	server *process.Server
@@ -29,17 +29,17 @@ type mysqlPrograms struct {
 	settings       []string
 }
 
-var mysqls = map[string]mysqlPrograms{
+var mysqlFlavors = map[string]mysqlPrograms{
 	"mysql": {"mysqld", "mysql", []string{"mysqld", "--no-defaults", "--initialize-insecure"},
 		[]string{"--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"}},
 	"mariadb": {"mariadbd", "mariadb", []string{"mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db"},
 		[]string{"--binlog-format=ROW", "--gtid-strict-mode=ON"}},
 }
 
-// OpenMySQLItems starts a server with a binlog suitable for CDC. The kind is "mysql" or "mariadb".
-func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) {
-	p := mysqls[kind]
-	bin := folderOf(ctx, p.server, kind)
+// OpenMySQLSource starts a server with a binlog suitable for CDC. The kind is "mysql" or "mariadb".
+func OpenMySQLSource(ctx context.Context, dir, kind string) (*MySQLSource, error) {
+	p := mysqlFlavors[kind]
+	bin := findServerDir(ctx, p.server, kind)
 	if bin == "" {
 		return nil, fmt.Errorf("cannot find %s for %s in PATH", p.server, kind)
 	}
@@ -48,25 +48,25 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 		p.initialize, p.settings = append(p.initialize[:2:2], base, p.initialize[2]), append(p.settings[:len(p.settings):len(p.settings)], base)
 		p.initialize[0] = filepath.Join(bin, p.initialize[0])
 	}
-	as, err := accountOf("mysql")
+	credentials, err := credentialsOf("mysql")
 	if err != nil {
 		return nil, err
 	}
 	if dir, err = os.MkdirTemp(dir, kind); err != nil {
 		return nil, err
 	}
-	if as != nil {
-		if err := os.Chown(dir, int(as.Uid), int(as.Gid)); err != nil {
+	if credentials != nil {
+		if err := os.Chown(dir, int(credentials.Uid), int(credentials.Gid)); err != nil {
 			return nil, err
 		}
 	}
 	data := filepath.Join(dir, "data")
-	made := exec.CommandContext(ctx, p.initialize[0], append(p.initialize[1:len(p.initialize):len(p.initialize)], "--datadir="+data)...)
-	made.Dir, made.SysProcAttr, made.Env = dir, &syscall.SysProcAttr{Credential: as}, append(os.Environ(), "TMPDIR="+dir)
-	if out, err := made.CombinedOutput(); err != nil {
+	initCmd := exec.CommandContext(ctx, p.initialize[0], append(p.initialize[1:len(p.initialize):len(p.initialize)], "--datadir="+data)...)
+	initCmd.Dir, initCmd.SysProcAttr, initCmd.Env = dir, &syscall.SysProcAttr{Credential: credentials}, append(os.Environ(), "TMPDIR="+dir)
+	if out, err := initCmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: %w: %s", p.initialize[0], err, out)
 	}
-	addr, err := local()
+	addr, err := freeAddress()
 	if err != nil {
 		return nil, err
 	}
@@ -76,14 +76,14 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 	if _, err := os.Stat(client); err != nil {
 		client = p.client // Debian installs the client in another directory
 	}
-	i := &MySQLItems{URL: "mysql://root@" + addr + "/bench?ssl-mode=DISABLED", client: []string{client, "--no-defaults", "-uroot", "-S", socket}}
-	i.server, err = process.Start(process.Spec{Path: filepath.Join(bin, p.server), Dir: dir, User: as, Env: []string{"TMPDIR=" + dir}, Args: append([]string{"--no-defaults",
+	i := &MySQLSource{URL: "mysql://root@" + addr + "/bench?ssl-mode=DISABLED", client: []string{client, "--no-defaults", "-uroot", "-S", socket}}
+	i.server, err = process.Start(process.Spec{Path: filepath.Join(bin, p.server), Dir: dir, User: credentials, Env: []string{"TMPDIR=" + dir}, Args: append([]string{"--no-defaults",
 		"--datadir=" + data, "--tmpdir=" + dir, "--bind-address=127.0.0.1", "--port=" + port, "--socket=" + socket, "--pid-file=" + filepath.Join(dir, "pid"),
 		"--server-id=1", "--log-bin=bin", "--binlog-row-metadata=FULL"}, p.settings...)})
 	if err != nil {
 		return nil, err
 	}
-	if err = answer(ctx, i.server, func(ctx context.Context) error {
+	if err = waitReady(ctx, i.server, func(ctx context.Context) error {
 		return i.run(ctx, "", "create database if not exists bench; create user if not exists root@'127.0.0.1'; grant all on *.* to root@'127.0.0.1' with grant option")
 	}); err != nil {
 		i.Close()
@@ -92,9 +92,9 @@ func OpenMySQLItems(ctx context.Context, dir, kind string) (*MySQLItems, error) 
 	return i, nil
 }
 
-// folderOf returns the directory in PATH that contains the server. It checks the version, because MariaDB also installs
+// findServerDir returns the directory in PATH that contains the server. It checks the version, because MariaDB also installs
 // a binary under MySQL's name.
-func folderOf(ctx context.Context, server, kind string) string {
+func findServerDir(ctx context.Context, server, kind string) string {
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		version, err := exec.CommandContext(ctx, filepath.Join(dir, server), "--no-defaults", "--version").Output()
 		if err == nil && strings.Contains(string(version), "MariaDB") == (kind == "mariadb") {
@@ -104,8 +104,8 @@ func folderOf(ctx context.Context, server, kind string) string {
 	return ""
 }
 
-// accountOf returns the credentials of the named account if the caller is root, and nil otherwise.
-func accountOf(name string) (*syscall.Credential, error) {
+// credentialsOf returns the credentials of the named account if the caller is root, and nil otherwise.
+func credentialsOf(name string) (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil
 	}
@@ -118,7 +118,7 @@ func accountOf(name string) (*syscall.Credential, error) {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 }
 
-func (i *MySQLItems) run(ctx context.Context, database, statements string) error {
+func (i *MySQLSource) run(ctx context.Context, database, statements string) error {
 	cmd := exec.CommandContext(ctx, i.client[0], append(i.client[1:len(i.client):len(i.client)], database)...)
 	cmd.Stdin = strings.NewReader(statements)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -128,14 +128,14 @@ func (i *MySQLItems) run(ctx context.Context, database, statements string) error
 }
 
 // Table creates a table.
-func (i *MySQLItems) Table(ctx context.Context, name string) error {
+func (i *MySQLSource) Table(ctx context.Context, name string) error {
 	return i.run(ctx, "bench", "create table "+name+` (id bigint auto_increment primary key, name varchar(100) not null, total decimal(20, 1) not null,
 		notes text not null, made timestamp not null default now())`)
 }
 
-// Transact commits the given number of transactions with the given number of rows each. They need not be synced
+// CommitTransactions commits the given number of transactions with the given number of rows each. They need not be synced
 // individually, because only the reader is measured.
-func (i *MySQLItems) Transact(ctx context.Context, table string, transactions, rows int) error {
+func (i *MySQLSource) CommitTransactions(ctx context.Context, table string, transactions, rows int) error {
 	one := make([]string, rows)
 	for n := range one {
 		one[n] = fmt.Sprintf("('item %d', %d.5, '%s')", n, n, strings.Repeat("notes ", 20))
@@ -145,4 +145,4 @@ func (i *MySQLItems) Transact(ctx context.Context, table string, transactions, r
 }
 
 // Close stops the server.
-func (i *MySQLItems) Close() { i.server.Stop() }
+func (i *MySQLSource) Close() { i.server.Stop() }

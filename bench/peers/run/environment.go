@@ -18,8 +18,8 @@ import (
 
 // describe records the settings, the versions and the machine.
 func (b *bench) describe(ctx context.Context) error {
-	f := &b.figures
-	f.Began = time.Now().UTC().Truncate(time.Second)
+	f := &b.results
+	f.Started = time.Now().UTC().Truncate(time.Second)
 	f.Settings = report.Settings{Command: b.command(), Rounds: b.rounds, Warmup: b.warmup.Seconds(), Measure: b.measure.Seconds(), Streams: b.streams, Quick: b.quick}
 	f.Machine = machine(b.data)
 	info, err := os.Stat(b.binary)
@@ -57,7 +57,7 @@ func (b *bench) versions(ctx context.Context, own string) []report.Version {
 		{"nats.go", "run", "github.com/nats-io/nats.go"},
 		{"pgx", "run", "github.com/jackc/pgx/v5"},
 	} {
-		if v := built(filepath.Join(b.tools, p.program), p.module); v != "" {
+		if v := linkedVersion(filepath.Join(b.tools, p.program), p.module); v != "" {
 			all = append(all, report.Version{Name: p.name, Version: v})
 		}
 	}
@@ -69,8 +69,8 @@ func (b *bench) versions(ctx context.Context, own string) []report.Version {
 	return all
 }
 
-// built returns the version of a module linked into a program.
-func built(program, module string) string {
+// linkedVersion returns the version of a module linked into a program.
+func linkedVersion(program, module string) string {
 	info, err := buildinfo.ReadFile(program)
 	if err != nil {
 		return ""
@@ -85,11 +85,11 @@ func built(program, module string) string {
 
 // machine returns a description of the machine. Most details are available only on Linux.
 func machine(dir string) report.Machine {
-	m := report.Machine{CPU: after("/proc/cpuinfo", "model name"), Cores: runtime.NumCPU(), Kernel: runtime.GOOS}
+	m := report.Machine{CPU: procValue("/proc/cpuinfo", "model name"), Cores: runtime.NumCPU(), Kernel: runtime.GOOS}
 	if m.CPU == "" {
 		m.CPU = runtime.GOARCH
 	}
-	kib, _ := strconv.ParseInt(strings.TrimSuffix(after("/proc/meminfo", "MemTotal"), " kB"), 10, 64)
+	kib, _ := strconv.ParseInt(strings.TrimSuffix(procValue("/proc/meminfo", "MemTotal"), " kB"), 10, 64)
 	m.Memory = kib << 10
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = strings.TrimSpace(string(b))
@@ -107,8 +107,8 @@ func loadAverage() float64 {
 	return load
 }
 
-// after returns the value in the first "name: value" line of a file.
-func after(file, name string) string {
+// procValue returns the value in the first "name: value" line of a file.
+func procValue(file, name string) string {
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return ""

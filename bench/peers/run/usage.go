@@ -30,7 +30,7 @@ func (m meter) read(ctx context.Context) reading {
 		client = os.Getpid()
 	}
 	began := time.Now()
-	r := reading{client: process.Own(client)}
+	r := reading{client: process.OwnCPU(client)}
 	for _, pid := range m.servers {
 		r.server += process.CPU(pid)
 	}
@@ -42,26 +42,26 @@ func (m meter) read(ctx context.Context) reading {
 }
 
 // watch takes two readings within the measured interval and reports the usage between them.
-func (b *bench) watch(ctx context.Context, warmup time.Duration, m meter) <-chan report.Use {
-	use := make(chan report.Use, 1)
+func (b *bench) watch(ctx context.Context, warmup time.Duration, m meter) <-chan report.Usage {
+	use := make(chan report.Usage, 1)
 	go func() {
 		defer close(use)
 		margin := b.measure / 8
-		if pause(ctx, warmup+margin) != nil {
+		if sleep(ctx, warmup+margin) != nil {
 			return
 		}
 		from := m.read(ctx)
-		if pause(ctx, b.measure-2*margin) != nil {
+		if sleep(ctx, b.measure-2*margin) != nil {
 			return
 		}
-		use <- between(from, m.read(ctx))
+		use <- usageBetween(from, m.read(ctx))
 	}()
 	return use
 }
 
-func between(from, to reading) report.Use {
+func usageBetween(from, to reading) report.Usage {
 	took := to.at.Sub(from.at).Seconds()
-	u := report.Use{
+	u := report.Usage{
 		ServerCores: (to.server - from.server).Seconds() / took,
 		ClientCores: (to.client - from.client).Seconds() / took,
 	}

@@ -12,14 +12,14 @@ import (
 // tick is the unit of CPU time under /proc.
 const tick = 10 * time.Millisecond
 
-// Own returns the CPU time that a process has used, excluding its children. It returns 0 on systems without /proc.
-func Own(pid int) time.Duration { return spent(pid) }
+// OwnCPU returns the CPU time that a process has used, excluding its children. It returns 0 on systems without /proc.
+func OwnCPU(pid int) time.Duration { return threadCPU(pid) }
 
 // CPU returns the CPU time that a process and its children have used. It returns 0 on systems without /proc.
 func CPU(pid int) time.Duration {
-	total := spent(pid) + waited(pid)
+	total := threadCPU(pid) + exitedChildrenCPU(pid)
 	for _, child := range children(pid) {
-		total += spent(child) + waited(child)
+		total += threadCPU(child) + exitedChildrenCPU(child)
 	}
 	return total
 }
@@ -43,9 +43,9 @@ func children(pid int) []int {
 	return all
 }
 
-// spent returns the CPU time of a process's threads. It prefers the nanoseconds in schedstat, because in ticks hundreds
+// threadCPU returns the CPU time of a process's threads. It prefers the nanoseconds in schedstat, because in ticks hundreds
 // of lightly loaded processes would all round to zero.
-func spent(pid int) time.Duration {
+func threadCPU(pid int) time.Duration {
 	total := time.Duration(0)
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
 	for _, name := range threads {
@@ -63,8 +63,8 @@ func spent(pid int) time.Duration {
 	return total
 }
 
-// waited returns the CPU time of the children that have exited.
-func waited(pid int) time.Duration { return ticks(pid, 13) }
+// exitedChildrenCPU returns the CPU time of the children that have exited.
+func exitedChildrenCPU(pid int) time.Duration { return ticks(pid, 13) }
 
 // stat returns the fields of /proc/PID/stat, starting with the state (field 3 in proc(5)).
 func stat(pid int) []string {
@@ -90,8 +90,8 @@ func ticks(pid, at int) time.Duration {
 // RSS returns a process's resident memory in bytes, or 0 on systems without /proc.
 func RSS(pid int) int64 { return status(pid, "VmRSS:") }
 
-// Anon returns the resident memory that is not backed by files, and that the kernel therefore cannot reclaim.
-func Anon(pid int) int64 { return status(pid, "RssAnon:") }
+// AnonRSS returns the resident memory that is not backed by files, and that the kernel therefore cannot reclaim.
+func AnonRSS(pid int) int64 { return status(pid, "RssAnon:") }
 
 // status returns a size from /proc/PID/status in bytes.
 func status(pid int, name string) int64 {

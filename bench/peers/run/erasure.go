@@ -14,22 +14,22 @@ import (
 func (b *bench) keep(ctx context.Context) error {
 	settings := fmt.Sprintf("%d MiB rewritten, %d updates", b.rewritten, b.updates)
 	return b.section(ctx, report.Keep, settings, func(ctx context.Context, s *section) error {
-		if !gesta.Has(ctx, b.binary, "--dir", "bench", "keep") {
+		if !gesta.Supports(ctx, b.binary, "--dir", "bench", "keep") {
 			return errors.New("this version does not support gesta bench keep --dir")
 		}
-		return s.removed(ctx)
+		return s.measureErasure(ctx)
 	})
 }
 
-func (s *section) removed(ctx context.Context) error {
+func (s *section) measureErasure(ctx context.Context) error {
 	var f struct {
 		Rounds []struct {
 			Copy       float64 `json:"copy_mib_per_second"`
 			Rewrite    float64 `json:"rewrite_mib_per_second"`
 			Appends    float64 `json:"appends_per_second"`
 			AppendsP99 float64 `json:"appends_p99_ms"`
-			Beside     float64 `json:"beside_per_second"`
-			BesideP99  float64 `json:"beside_p99_ms"`
+			During     float64 `json:"beside_per_second"`
+			DuringP99  float64 `json:"beside_p99_ms"`
 		}
 		Segments float64
 		Touched  float64 `json:"segments_rewritten_for_one"`
@@ -38,26 +38,26 @@ func (s *section) removed(ctx context.Context) error {
 		Left     float64 `json:"left_bytes"`
 		Open     float64 `json:"open_ms"`
 	}
-	c, err := gesta.Keep(ctx, s.binary, s.data, "--mib", strconv.Itoa(s.rewritten), "--events", strconv.Itoa(s.updates))
+	c, err := gesta.BenchKeep(ctx, s.binary, s.data, "--mib", strconv.Itoa(s.rewritten), "--events", strconv.Itoa(s.updates))
 	if err != nil {
 		return err
 	}
-	if err := s.take(c, &f); err != nil {
+	if err := s.decodeOutput(c, &f); err != nil {
 		return err
 	}
 	for i, r := range f.Rounds {
-		s.value(i+1, "copy", r.Copy)
-		s.value(i+1, "rewrite", r.Rewrite)
-		s.value(i+1, "alone", r.Appends)
-		s.value(i+1, "alone p99", r.AppendsP99)
-		s.value(i+1, "beside", r.Beside)
-		s.value(i+1, "beside p99", r.BesideP99)
+		s.record(i+1, "copy", r.Copy)
+		s.record(i+1, "rewrite", r.Rewrite)
+		s.record(i+1, "alone", r.Appends)
+		s.record(i+1, "alone p99", r.AppendsP99)
+		s.record(i+1, "beside", r.During)
+		s.record(i+1, "beside p99", r.DuringP99)
 	}
-	s.value(1, "segments", f.Segments)
-	s.value(1, "touched", f.Touched)
-	s.value(1, "updates", f.Updates)
-	s.value(1, "newest", f.Newest/mib)
-	s.value(1, "left", f.Left/mib)
-	s.value(1, "open", f.Open/1000)
+	s.record(1, "segments", f.Segments)
+	s.record(1, "touched", f.Touched)
+	s.record(1, "updates", f.Updates)
+	s.record(1, "newest", f.Newest/mib)
+	s.record(1, "left", f.Left/mib)
+	s.record(1, "open", f.Open/1000)
 	return nil
 }
