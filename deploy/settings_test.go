@@ -12,8 +12,8 @@ import (
 func TestSettingsExist(t *testing.T) {
 	known := map[string]bool{}
 	for page, pattern := range map[string]string{
-		"configuration": "flag: `--([a-z0-9-]+)`, environment: `(GESTA_[A-Z0-9_]+)`",
-		"cli":           "In the environment: `((GESTA_[A-Z0-9_]+))`",
+		"configuration": "Flag: `--([a-z0-9-]+)`\n- Environment variable: `(GESTA_[A-Z0-9_]+)`",
+		"cli":           "Environment variable: `((GESTA_[A-Z0-9_]+))`",
 	} {
 		text, err := os.ReadFile("../docs/reference/" + page + ".md")
 		if err != nil {
@@ -24,7 +24,7 @@ func TestSettingsExist(t *testing.T) {
 		}
 	}
 	if !known["GESTA_INITIAL_MEMBERS"] {
-		t.Skip("the product has no settings of clusters, so those of the chart and of the compose file cannot be looked for")
+		t.Fatal("found no settings in docs/reference/configuration.md; update the pattern to its format")
 	}
 	used := 0
 	for _, dir := range []string{"chief-of-state", "compose", "docker", "helm"} {
