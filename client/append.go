@@ -48,6 +48,7 @@ type StreamResult struct {
 // AppendOption configures an append.
 type AppendOption func(*appendOptions)
 
+// appendOptions is the result of applying AppendOptions.
 type appendOptions struct {
 	commandID string
 	noCreate  bool
@@ -97,6 +98,7 @@ func (c *Client) Start(ctx context.Context, streams []Append, opts ...AppendOpti
 	return l.start(ctx, streams, opts)
 }
 
+// commit sends a commit and waits for its result. It queues behind any started commits to the same streams.
 func (c *Client) commit(ctx context.Context, streams []Append, opts []AppendOption) (Result, error) {
 	l, ordered := c.appends.lane(ctx, streams)
 	if ordered {

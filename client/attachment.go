@@ -9,16 +9,19 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// handlerConn carries the frames of an attachment, over gRPC or within the process.
+// handlerConn is the connection over which a handler receives tasks and returns results. It is a gRPC stream
+// (streamConn) or a direct link to an embedded node (localConn).
 type handlerConn interface {
 	// receive waits for the next frame. It returns io.EOF at the end of the stream.
 	receive(f *frame) error
 	// send sends results and takes ownership of their memory.
 	send(o *outbox)
-	sendReady(reason string)
+	// startDrain asks the server to stop sending tasks.
+	startDrain(reason string)
 	// goodbye closes the connection from the handler's side.
 	goodbye(reason string)
-	// retainsResults reports whether results are passed by reference and retained by the server.
+	// retainsResults reports whether results are passed by reference and retained by the server, so that their memory
+	// cannot be reused.
 	retainsResults() bool
 }
 
@@ -68,14 +71,15 @@ const (
 	retainedResultTarget = 64
 )
 
-// run serves until the connection closes. Canceling ctx starts a drain; canceling life closes the connection.
+// run connects with open and serves tasks until the connection closes. Canceling ctx starts a graceful drain; canceling
+// life, the client's lifetime, closes the connection at once.
 func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
-	lineCtx, cancel := context.WithCancel(life)
+	connCtx, cancel := context.WithCancel(life)
 	a.cancel, a.runners, a.done = cancel, map[*runner]struct{}{}, make(chan struct{})
 	defer cancel()
 	stopDialling := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
 	defer stopDialling()
-	l, w, from, err := open(lineCtx)
+	l, w, from, err := open(connCtx)
 	if err != nil {
 		return err
 	}
@@ -84,7 +88,7 @@ func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 	if !stopDialling() {
 		return ctx.Err()
 	}
-	defer context.AfterFunc(ctx, func() { a.sendReady(true) })()
+	defer context.AfterFunc(ctx, func() { a.drain(true) })()
 	stopWatch := make(chan struct{})
 	watched := make(chan struct{})
 	go func() { defer close(watched); a.watch(stopWatch) }()
@@ -137,11 +141,12 @@ func (a *attachment) next(f *frame) bool {
 		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
 	}
 	if f.Drain != "" {
-		a.sendReady(false)
+		a.drain(false)
 	}
 	return true
 }
 
+// addIdle adjusts the number of runners that are waiting for a frame.
 func (a *attachment) addIdle(n int) {
 	a.mu.Lock()
 	a.idle += n
@@ -172,9 +177,9 @@ func (a *attachment) send(o *outbox) {
 	a.conn.send(o)
 }
 
-// sendReady starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the
+// startDrain starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the
 // handler rather than the server initiated the drain.
-func (a *attachment) sendReady(own bool) {
+func (a *attachment) drain(own bool) {
 	a.mu.Lock()
 	begun := a.draining
 	a.draining = true
@@ -204,6 +209,6 @@ func (a *attachment) sendControl(last bool, reason string) {
 		a.goodbye = true
 		a.conn.goodbye(reason)
 	default:
-		a.conn.sendReady(reason)
+		a.conn.startDrain(reason)
 	}
 }

@@ -91,12 +91,13 @@ type entityCopy[S any] struct {
 // copyOverhead is the approximate size of an entityCopy, excluding its key and state.
 const copyOverhead = 256
 
+// weigh returns the estimated memory usage of the copy in bytes.
 func (h *entityCopy[S]) weigh() int64 {
 	return copyOverhead + int64(len(h.key)) + h.stateBytes + h.foldedBytes
 }
 
 // acquire returns the copy that a task operates on and marks it busy. It returns nil if no usable copy is cached.
-func (b *boundEntity[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
+func (b *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
 	old := b.copies[t.Key]
@@ -119,7 +120,7 @@ func (b *boundEntity[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 }
 
 // release ends a task's use of a copy. The copy stays cached if keep is true and it has not been replaced.
-func (b *boundEntity[S, C, E]) release(h *entityCopy[S], keep bool) {
+func (b *entityWorker[S, C, E]) release(h *entityCopy[S], keep bool) {
 	weight := h.weigh()
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
@@ -135,15 +136,16 @@ func (b *boundEntity[S, C, E]) release(h *entityCopy[S], keep bool) {
 }
 
 // drop removes a copy from the cache. The cache's lock must be held.
-func (b *boundEntity[S, C, E]) drop(h *entityCopy[S]) {
+func (b *entityWorker[S, C, E]) drop(h *entityCopy[S]) {
 	b.cache.remove(&h.cacheEntry)
 	delete(b.copies, h.key)
 }
 
-func (b *boundEntity[S, C, E]) dropped(p *cacheEntry) { delete(b.copies, p.key) }
+// dropped removes an entry that the cache has evicted. The cache's lock must be held.
+func (b *entityWorker[S, C, E]) dropped(p *cacheEntry) { delete(b.copies, p.key) }
 
 // evict removes the copy for key if it belongs to session.
-func (b *boundEntity[S, C, E]) evict(key string, session uint64) {
+func (b *entityWorker[S, C, E]) evict(key string, session uint64) {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
 	if h := b.copies[key]; h != nil && h.session == session {
@@ -152,7 +154,7 @@ func (b *boundEntity[S, C, E]) evict(key string, session uint64) {
 }
 
 // clear removes all copies when their attachment has ended. Copies in use are discarded when they are released.
-func (b *boundEntity[S, C, E]) clear() {
+func (b *entityWorker[S, C, E]) clear() {
 	b.cache.mu.Lock()
 	defer b.cache.mu.Unlock()
 	for _, h := range b.copies {

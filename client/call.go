@@ -22,6 +22,7 @@ type call struct {
 	err   *Error
 }
 
+// callState is the progress of one attempt of a call.
 type callState uint8
 
 const (
@@ -72,8 +73,10 @@ func (k *call) weight() int { return len(k.request) }
 // framePool recycles the buffers of outgoing frames. gRPC returns a buffer once the transport has written it.
 var framePool = &frameBufferPool{}
 
+// frameBufferPool is a gRPC buffer pool for outgoing frames.
 type frameBufferPool struct{ pool sync.Pool }
 
+// maxPooledFrame is the capacity, in bytes, of the largest frame buffer that is reused.
 const maxPooledFrame = 2 * frameTarget
 
 // Get implements mem.BufferPool. This package passes 0, because a frame's size is not known in advance.

@@ -178,6 +178,7 @@ func (c *Client) markResponded() {
 	}
 }
 
+// checkOptions rejects malformed addresses, conflicting token options, and a token that would be sent unencrypted.
 func checkOptions(o Options) error {
 	if o.Token != "" && o.TokenSource != nil {
 		return &Error{Code: CodeInvalid, Message: "Token and TokenSource are mutually exclusive"}
@@ -199,6 +200,7 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
+// dialOptions returns the gRPC options that all connections share.
 func dialOptions(o Options, affinity *clusterAffinity) []grpc.DialOption {
 	agent := o.UserAgent
 	if agent == "" {

@@ -29,7 +29,8 @@ type ExpectedNode struct {
 	Added       time.Time `json:"added,omitzero"` // zero for an initial member
 }
 
-// ClusterGroup describes the replicas of a shard, as last reported by its leader. Shard 0 is the meta group.
+// ClusterGroup describes the Raft group of a shard, as last reported by its leader. Shard 0 is the meta group, which
+// stores the cluster's metadata.
 type ClusterGroup struct {
 	Shard  uint32 `json:"shard"`
 	Leader string `json:"leader"` // empty if no leader is known; the fields below are then unknown too

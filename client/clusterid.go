@@ -30,15 +30,15 @@ type clusterAffinity struct {
 // pin records the cluster ID, unless one is already known.
 func (b *clusterAffinity) pin(cluster string) { b.cluster.CompareAndSwap(nil, &cluster) }
 
-// succeeded records that a call succeeded.
+// succeeded records that a call succeeded, which ends a period of wrong-cluster rejections.
 func (b *clusterAffinity) succeeded() {
 	if b.rejectedSince.Load() != 0 {
 		b.rejectedSince.Store(0)
 	}
 }
 
-// expire records a rejection. If rejections have lasted for clusterSwitchTimeout, it forgets the cluster ID and returns
-// true.
+// expire records that a node of another cluster rejected a call. If such rejections have lasted for
+// clusterSwitchTimeout, it forgets the cluster ID and returns true.
 func (b *clusterAffinity) expire() bool {
 	now := int64(time.Since(monotonicEpoch))
 	if b.rejectedSince.CompareAndSwap(0, now) || time.Duration(now-b.rejectedSince.Load()) < clusterSwitchTimeout {
@@ -48,6 +48,7 @@ func (b *clusterAffinity) expire() bool {
 	return true
 }
 
+// annotate adds the cluster ID, if it is known, to the outgoing metadata of ctx.
 func (b *clusterAffinity) annotate(ctx context.Context) context.Context {
 	if id := b.cluster.Load(); id != nil {
 		return metadata.AppendToOutgoingContext(ctx, eventwire.Cluster, *id)
@@ -58,14 +59,14 @@ func (b *clusterAffinity) annotate(ctx context.Context) context.Context {
 // internalCall is a context key that marks the client's own background calls, whose errors no caller sees.
 type internalCall struct{}
 
-// checkError returns the error to report for a call. If the client switches clusters because of err, the returned error
-// says so and is not retried.
+// checkError returns the error to report for a call that ended with err. That is err itself, unless err is a
+// wrong-cluster rejection that makes the client switch clusters. The returned error then says so and is not retried.
 func (b *clusterAffinity) checkError(ctx context.Context, method string, err error) error {
 	if err == nil || ctx.Value(internalCall{}) != nil {
 		return err
 	}
-	e, named := errorOf("", err)
-	if !named || e.Details["reason"] != eventwire.Cluster || !b.expire() || method == gestav1.Runtime_Attach_FullMethodName {
+	e, fromServer := errorOf("", err)
+	if !fromServer || e.Details["reason"] != eventwire.Cluster || !b.expire() || method == gestav1.Runtime_Attach_FullMethodName {
 		return err // a handler may serve any cluster, so it simply reattaches
 	}
 	e.final = true
@@ -73,10 +74,12 @@ func (b *clusterAffinity) checkError(ctx context.Context, method string, err err
 	return e
 }
 
+// interceptUnary is a gRPC interceptor that sends the cluster ID and passes errors through checkError.
 func (b *clusterAffinity) interceptUnary(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	return b.checkError(ctx, method, invoke(b.annotate(ctx), method, req, reply, conn, opts...))
 }
 
+// interceptStream is like interceptUnary, for streaming calls.
 func (b *clusterAffinity) interceptStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	s, err := open(b.annotate(ctx), desc, conn, method, opts...)
 	if err != nil {

@@ -86,7 +86,7 @@ func (w *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, metho
 // connStream adds the cause of a connection failure to the errors of a stream.
 type connStream struct {
 	grpc.ClientStream
-	wire *connection
+	conn *connection
 }
 
 // RecvMsg implements grpc.ClientStream.
@@ -95,7 +95,7 @@ func (s *connStream) RecvMsg(m any) error {
 	if err == nil || err == io.EOF {
 		return err
 	}
-	return s.wire.withCause(err)
+	return s.conn.withCause(err)
 }
 
 // renew replaces the gRPC connection with a new one if the node responds on it before ctx is done. Calls on the old
@@ -127,8 +127,8 @@ func respondsOn(ctx context.Context, conn grpc.ClientConnInterface) bool {
 	_, err := healthv1.NewHealthClient(conn).Check(ctx, &healthv1.HealthCheckRequest{})
 	switch status.Code(err) {
 	case codes.DeadlineExceeded, codes.Unavailable, codes.Canceled:
-		e, named := errorOf("", err)
-		return named && e.Code == CodeUnavailable // the node is starting or draining
+		e, fromServer := errorOf("", err)
+		return fromServer && e.Code == CodeUnavailable // the node is starting or draining
 	}
 	return true
 }
@@ -150,7 +150,7 @@ func (w *connection) withCause(err error) error {
 	if err == nil {
 		return nil
 	}
-	//lint:ignore SA1019 its code alone is also that of a caller who has left
+	//lint:ignore SA1019 the status code alone does not distinguish this from a canceled call
 	if err == grpc.ErrClientConnClosing { // the connection was replaced or the client closed; no context was canceled
 		return status.Error(codes.Unavailable, "connection closed")
 	}
@@ -158,7 +158,7 @@ func (w *connection) withCause(err error) error {
 	if cause == nil || status.Code(err) != codes.Unavailable {
 		return err
 	}
-	if _, named := errorOf(w.addr, err); named {
+	if _, fromServer := errorOf(w.addr, err); fromServer {
 		return err
 	}
 	return &connError{err, *cause}
@@ -182,20 +182,20 @@ func credentialsOf(t *tls.Config) credentials.TransportCredentials {
 // handshake wraps transport credentials to record handshake errors and to inspect the server's first bytes.
 type handshake struct {
 	credentials.TransportCredentials
-	wire *connection
+	conn *connection
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (h *handshake) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := h.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	if err != nil {
-		h.wire.recordFailure(err)
+		h.conn.recordFailure(err)
 		return nil, nil, err
 	}
-	return &sniffedConn{Conn: conn, wire: h.wire, first: make(chan struct{}), secure: info.AuthType() == "tls"}, info, nil
+	return &sniffedConn{Conn: conn, owner: h.conn, first: make(chan struct{}), secure: info.AuthType() == "tls"}, info, nil
 }
 
 // Clone implements credentials.TransportCredentials.
 func (h *handshake) Clone() credentials.TransportCredentials {
-	return &handshake{h.TransportCredentials.Clone(), h.wire}
+	return &handshake{h.TransportCredentials.Clone(), h.conn}
 }

@@ -28,6 +28,7 @@ func errorDecision(err error) handling.Decision {
 	return failedDecision(err)
 }
 
+// rejected converts a Rejection to a decision, replacing invalid UTF-8.
 func rejected(r *Rejection) handling.Decision {
 	d := handling.Decision{Verdict: handling.Rejected, Code: strings.ToValidUTF8(r.Code, "?"), Message: truncateText(r.Message)}
 	if len(r.Details) > 0 {
@@ -44,6 +45,7 @@ func retryDecision(after time.Duration, message string) handling.Decision {
 	return handling.Decision{Verdict: handling.Later, After: min(max(after, minRetryDelay), maxRetryDelay), Message: truncateText(message)}
 }
 
+// failedDecision returns a decision that reports err as a handler failure.
 func failedDecision(err error) handling.Decision {
 	return handling.Decision{Verdict: handling.Failed, Message: truncateText(err.Error())}
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
+// descriptors calls add for each Protobuf message type that the entity uses.
 func (d *Entity[S, C, E]) descriptors(add func(proto.Message)) {
 	for _, v := range d.Commands {
 		addMessage(add, v)
@@ -52,6 +53,7 @@ func descriptorSet(kinds []Kind) ([]byte, error) {
 	return proto.Marshal(set)
 }
 
+// addFile adds f to set after its imports, unless it is already in done.
 func addFile(set *descriptorpb.FileDescriptorSet, f protoreflect.FileDescriptor, done map[string]bool) {
 	if done[f.Path()] {
 		return

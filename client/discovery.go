@@ -52,6 +52,7 @@ func (c *Client) runDiscovery() {
 	}
 }
 
+// busy reports whether the client has sent appends or commands since the previous call of busy.
 func (c *Client) busy() bool {
 	appends, executes := c.appends.busy(), c.executes.busy()
 	return appends || executes
@@ -101,7 +102,7 @@ func (c *Client) dial(addr string) *node {
 	if err != nil {
 		return nil
 	}
-	return &node{addr: addr, conn: conn, learned: true}
+	return &node{addr: addr, conn: conn, discovered: true}
 }
 
 // update reconciles the known nodes with the cluster's members. It returns the nodes that are no longer members.
@@ -121,7 +122,7 @@ func (s *nodes) update(status ClusterStatus, dial func(addr string) *node) (drop
 		}
 	}
 	s.all = slices.DeleteFunc(s.all, func(n *node) bool {
-		gone := n.learned && !member[n.addr]
+		gone := n.discovered && !member[n.addr]
 		if gone {
 			n.removed.Store(true)
 			dropped = append(dropped, n)
@@ -142,6 +143,7 @@ func (s *nodes) update(status ClusterStatus, dial func(addr string) *node) (drop
 	return dropped
 }
 
+// find returns the node with the given address, or nil. s.mu must be held.
 func (s *nodes) find(addr string) *node {
 	if i := slices.IndexFunc(s.all, func(n *node) bool { return n.addr == addr }); i >= 0 {
 		return s.all[i]
@@ -170,10 +172,11 @@ func (c *Client) verifyNodes(ctx context.Context, status ClusterStatus) {
 	asking.Wait()
 }
 
+// unverified returns the discovered node at addr if its identity has not been verified yet, and nil otherwise.
 func (s *nodes) unverified(addr string) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := s.find(addr); n != nil && n.learned && !n.verified {
+	if n := s.find(addr); n != nil && n.discovered && !n.verified {
 		return n
 	}
 	return nil

@@ -33,6 +33,7 @@ func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent st
 	return c.Bytes()
 }
 
+// appendStream encodes the events and states of one stream of a commit.
 func appendStream(c *wire.Codec, a *Append, add eventDefaults) {
 	size := len(a.Topic) + len(a.Key)
 	for i := range a.Events {
@@ -69,6 +70,7 @@ func sizeEvent(e *Event, add eventDefaults) int {
 	return n
 }
 
+// onWire converts the expectation to its protocol form.
 func (e Expect) onWire() wire.Expectation {
 	switch e.rule {
 	case ruleNone:
@@ -97,6 +99,7 @@ func appendID(dst []byte) []byte {
 // NewID returns a random event ID of 26 characters, with 128 random bits.
 func NewID() string { return string(appendID(make([]byte, 0, idBytes))) }
 
+// tooLarge returns the error for a commit of n bytes, which exceeds maxRequest.
 func tooLarge(n int) *Error {
 	return &Error{
 		Code:    CodeTooLarge,

@@ -159,8 +159,8 @@ func isInterrupted(st *status.Status) bool {
 // writeErrorOf is like errorOf, for a call that may have written. A transport failure becomes CodeUnknownOutcome,
 // unless its status can occur only before the server's handler runs.
 func writeErrorOf(addr string, err error) *Error {
-	e, named := errorOf(addr, err)
-	if named || e.foreign {
+	e, fromServer := errorOf(addr, err)
+	if fromServer || e.foreign {
 		return e
 	}
 	switch e.Code {
@@ -172,6 +172,7 @@ func writeErrorOf(addr string, err error) *Error {
 	return e
 }
 
+// codeOfStatus maps a gRPC code to an error code, for a status that did not come from a Gesta server.
 func codeOfStatus(c codes.Code) Code {
 	switch c {
 	case codes.InvalidArgument:
@@ -192,6 +193,7 @@ func codeOfStatus(c codes.Code) Code {
 	return CodeInternal
 }
 
+// causeOf returns the context error that corresponds to c, or err if there is none.
 func causeOf(c codes.Code, err error) error {
 	switch c {
 	case codes.Canceled:

@@ -80,6 +80,7 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 	return *out, nil
 }
 
+// encodeCommand encodes an ExecuteRequest into k.request.
 func (k *call) encodeCommand(ctx context.Context, c *Command) error {
 	if c.Expect.rule == ruleExists {
 		return &Error{Code: CodeInvalid, Message: "expectation exists is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}

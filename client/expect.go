@@ -12,6 +12,7 @@ type Expect struct {
 	revision uint64
 }
 
+// rule is the kind of an Expect.
 type rule uint8
 
 const (

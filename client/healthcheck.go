@@ -152,6 +152,7 @@ type atomicTime struct{ at atomic.Int64 }
 // monotonicEpoch is the origin of atomicTime values. Storing the elapsed time preserves the monotonic clock.
 var monotonicEpoch = time.Now()
 
+// touch sets the timestamp to the current time.
 func (m *atomicTime) touch() { m.at.Store(int64(time.Since(monotonicEpoch))) }
 
 func (m *atomicTime) since() time.Duration {

@@ -80,10 +80,11 @@ func (l *multipartTask) abandon() {
 	}
 }
 
+// doParts executes the queued parts of a multipart task. The result is nil unless the last part was among them.
 func (w *worker) doParts(d *scratch, l *multipartTask) (r *handling.Result, credit int) {
 	for p := l.next(false); p != nil; p = l.next(true) {
 		l.current = p
-		w.part(d, l, p)
+		w.foldPart(d, l, p)
 		if !p.More {
 			r, credit = l.finish(d, p), max(1, len(p.Commands))
 		}
@@ -91,15 +92,15 @@ func (w *worker) doParts(d *scratch, l *multipartTask) (r *handling.Result, cred
 	return r, credit
 }
 
-// part folds the events of one part.
-func (w *worker) part(d *scratch, l *multipartTask, p *handling.Task) {
+// foldPart folds the events of one part.
+func (w *worker) foldPart(d *scratch, l *multipartTask, p *handling.Task) {
 	if !l.started {
 		l.started, l.first = true, *p
 		if l.kind = w.kinds[p.Kind]; l.kind == nil {
 			l.err = errNotServed(p)
 			return
 		}
-		l.copy, l.err = l.kind.reset(d, p)
+		l.copy, l.err = l.kind.begin(d, p)
 		l.missing = l.copy == nil && l.err == nil
 	}
 	if l.err != nil || l.missing {

@@ -26,7 +26,7 @@ func TestEvictedMultipartTaskLeaksNothing(t *testing.T) {
 		if !doneFirst {
 			w.do(&d, &part, 0)
 		}
-		if kept := w.kinds["counter"].(*boundEntity[counter, add, added]).copies; len(w.multiparts) != 0 || len(kept) != 0 {
+		if kept := w.kinds["counter"].(*entityWorker[counter, add, added]).copies; len(w.multiparts) != 0 || len(kept) != 0 {
 			t.Errorf("%d multipart tasks and %d copies leaked, executed first: %v", len(w.multiparts), len(kept), doneFirst)
 		}
 	}

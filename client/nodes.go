@@ -22,8 +22,8 @@ type Conn interface {
 type node struct {
 	addr string
 	conn Conn
-	// learned is true for a discovered node, and false for one from Options.Addrs.
-	learned bool
+	// discovered is true for a discovered node, and false for one from Options.Addrs.
+	discovered bool
 	// verified is true once the server at addr has confirmed its identity. Only discovered nodes are verified. Guarded
 	// by nodes.mu.
 	verified     bool
@@ -39,7 +39,7 @@ func (n *node) connected() bool { return n.conn.GetState() == connectivity.Ready
 
 // usable reports whether calls may be sent to n. A discovered node must be verified and connected, because its address
 // may be unreachable from the client's network.
-func (n *node) usable() bool { return !n.learned || n.verified && n.connected() }
+func (n *node) usable() bool { return !n.discovered || n.verified && n.connected() }
 
 // nodes is the set of servers that the client knows. Calls go to the current node until it fails. Appends and commands
 // go to the leader if it is known.
@@ -96,6 +96,7 @@ func (s *nodes) markFailed(n *node) {
 	s.requestRefresh()
 }
 
+// stopUsing moves calls away from n, and stops treating it as a leader.
 func (s *nodes) stopUsing(n *node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,7 +153,7 @@ func (s *nodes) others(n *node) (reached []*node) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.all {
-		if m == n || m.learned && !m.verified {
+		if m == n || m.discovered && !m.verified {
 			continue
 		}
 		m.conn.Connect()

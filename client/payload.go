@@ -28,6 +28,7 @@ type valueCodec struct {
 	message  protoreflect.MessageDescriptor // set for Protobuf messages
 }
 
+// valueEncoding is the format in which the values of a Go type are stored.
 type valueEncoding uint8
 
 const (
@@ -100,6 +101,7 @@ func (f *valueCodec) read(contentType string, data []byte) (any, error) {
 	return into.Elem().Interface(), nil
 }
 
+// fill decodes data into the pointer into.
 func (f *valueCodec) fill(contentType string, data []byte, into any) error {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
 	if f.encoding == asProtobuf {

@@ -26,6 +26,7 @@ type Pending struct {
 	timer       *time.Timer
 }
 
+// pendingState is the progress of a Pending.
 type pendingState uint8
 
 const (
@@ -55,7 +56,8 @@ func (p *Pending) Wait(ctx context.Context) (Result, error) {
 	}
 }
 
-// outcome waits for a commit that was started with the caller's own context, so cancellation completes it.
+// outcome blocks until the commit has completed. Unlike Wait it takes no context, because canceling the context that
+// started the commit completes it.
 func (p *Pending) outcome() (Result, error) {
 	<-p.done
 	return p.result, p.err

@@ -26,6 +26,7 @@ type prefetcher struct {
 	err     error      // nil at the end of the events; valid once batches is closed
 }
 
+// prefetch starts a read in the background. The caller must close the prefetcher.
 func (c *Client) prefetch(ctx context.Context, scope Scope, o ReadOptions) *prefetcher {
 	p := &prefetcher{batches: make(chan batch, 1)}
 	live := false

@@ -55,7 +55,7 @@ func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadO
 		if o.Follow && ctx.Err() != nil {
 			return nil
 		}
-		if err != errOvertaken {
+		if err != errPositionAdvanced {
 			return err
 		}
 	}
@@ -65,9 +65,10 @@ func (c *Client) Project(ctx context.Context, scope Scope, p Projection, o ReadO
 // rescan after a restart against writes to an otherwise idle database.
 const idleCheckpointInterval = 10 * time.Second
 
-// errOvertaken means that another process has advanced the position.
-var errOvertaken = errors.New("another process already applied these events")
+// errPositionAdvanced means that another process has advanced the position.
+var errPositionAdvanced = errors.New("another process already applied these events")
 
+// check returns an error if a required field is missing or o is not supported for projections.
 func (p *Projection) check(o ReadOptions) error {
 	for _, f := range []struct {
 		name, message string
@@ -87,7 +88,7 @@ func (p *Projection) check(o ReadOptions) error {
 	return nil
 }
 
-// project applies events from the stored position. It returns errOvertaken if another process advances the position.
+// project applies events from the stored position. It returns errPositionAdvanced if another process advances the position.
 func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o ReadOptions) error {
 	at, err := p.position(ctx)
 	if err != nil {
@@ -111,11 +112,11 @@ func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o Read
 			o.OnLive()
 		}
 	}
-	return refusedPosition(at, r.err)
+	return withRebuildHint(at, r.err)
 }
 
-// refusedPosition adds rebuild instructions to err if the server rejected the stored position.
-func refusedPosition(at string, err error) error {
+// withRebuildHint adds rebuild instructions to err if the server rejected the stored position.
+func withRebuildHint(at string, err error) error {
 	var e *Error
 	if at == "" || !errors.As(err, &e) || e.Details["field"] != "from" {
 		return err
@@ -126,6 +127,7 @@ func refusedPosition(at string, err error) error {
 	return &refused
 }
 
+// position returns the position that is stored in the read model's database.
 func (p *Projection) position(ctx context.Context) (string, error) {
 	var at sql.NullString
 	err := p.DB.QueryRowContext(ctx, p.Position).Scan(&at)
@@ -151,7 +153,7 @@ func (p *Projection) commit(ctx context.Context, at string, b batch) error {
 	}
 	if !moved {
 		_ = tx.Rollback() // release the connection, which may be the only one
-		return p.overtaken(ctx, at)
+		return p.explainNoRows(ctx, at)
 	}
 	if len(b.events) > 0 {
 		if err := p.Apply(ctx, tx, b.events); err != nil {
@@ -182,8 +184,8 @@ func (p *Projection) advance(ctx context.Context, tx *sql.Tx, from, to string) (
 	return rows == 1, nil
 }
 
-// overtaken returns the error that explains why Advance changed no row.
-func (p *Projection) overtaken(ctx context.Context, at string) error {
+// explainNoRows returns the error that explains why Advance changed no row.
+func (p *Projection) explainNoRows(ctx context.Context, at string) error {
 	now, err := p.position(ctx)
 	if err == nil && now == at {
 		return invalidProjection("Advance", "the Advance statement changed no rows; it must set the position to its first parameter where the position equals its second")
@@ -191,7 +193,7 @@ func (p *Projection) overtaken(ctx context.Context, at string) error {
 	if err != nil {
 		return err
 	}
-	return errOvertaken
+	return errPositionAdvanced
 }
 
 func invalidProjection(field, message string) error {

@@ -78,8 +78,8 @@ type ReadOptions struct {
 	// Filters see the migrated events. [Reader.Unmigrated] counts the failed migrations. A server that does not support
 	// it returns CodeUnsupported.
 	Latest bool
-	// OnLive is called by Next when a read with Follow has caught up, before it waits for new events, and again after
-	// each reconnect.
+	// OnLive is called by Next when a read with Follow has caught up with the log, before it waits for new events. It
+	// is called again after each reconnect.
 	OnLive func()
 }
 
@@ -124,7 +124,7 @@ type Reader struct {
 	unmigrated uint64
 	failure    string
 	accepted   bool        // a server has responded to this read
-	quietSince time.Time   // start of the current period without contact
+	quietSince time.Time   // when the server last became unreachable; zero while it responds
 	timer      *time.Timer // cancels a stream whose first frame is overdue; nil afterwards
 	err        error
 }
@@ -213,8 +213,8 @@ func (r *Reader) Shard() uint32 { return r.at.Shard }
 // Live reports whether a read with Follow has caught up, so that Next returns only events recorded since then.
 func (r *Reader) Live() bool { return r.live }
 
-// Resolved returns the offset of the first event if the starting point fell into a gap, and 0 otherwise. It is valid
-// after the first call of Next.
+// Resolved returns the offset of the first event if the event at the requested starting point no longer exists, and 0
+// otherwise. It is valid after the first call of Next.
 func (r *Reader) Resolved() uint64 { return r.resolved }
 
 // Unmigrated returns the number of events so far that [ReadOptions.Latest] could not migrate. Such events are filtered

@@ -62,6 +62,7 @@ type Declarations struct {
 // ApplyOption configures a change to resources.
 type ApplyOption func(*applyOptions)
 
+// applyOptions is the result of applying ApplyOptions.
 type applyOptions struct {
 	dry, force, now bool
 	expect          *uint64

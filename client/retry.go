@@ -48,6 +48,7 @@ type attempts struct {
 	last    *Error // the most recent failure
 }
 
+// failed records an attempt that failed with e.
 func (a *attempts) failed(e *Error) {
 	a.n++
 	// a timeout is less informative than the failure before it

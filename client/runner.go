@@ -61,10 +61,12 @@ func (a *attachment) startRunner(j *job) {
 	go r.run(j)
 }
 
+// report logs a panic in user code.
 func (a *attachment) report(p panicError) {
 	a.service.Logger.Error("handler panicked", "kind", p.kind, "key", p.key, "in", p.where, "panic", p.value, "stack", string(p.stack))
 }
 
+// run finishes j, if it is not nil, and then executes frames until the connection closes or the runner is surplus.
 func (r *runner) run(j *job) {
 	a := r.a
 	defer a.all.Done()
@@ -124,6 +126,7 @@ func (j *job) claim() int {
 	return j.advance()
 }
 
+// advance is like claim, but j.mu must be held.
 func (j *job) advance() int {
 	j.progress++
 	if j.next == len(j.frame.Tasks) {
@@ -194,6 +197,7 @@ func (a *attachment) watch(stop <-chan struct{}) {
 	}
 }
 
+// drainState reports whether a drain has started, and whether the server has announced it.
 func (a *attachment) drainState() (draining, serverDraining bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -72,8 +72,8 @@ func (l *lane) flush(s *session) *session {
 }
 
 // migrate closes a session whose node is no longer the target or whose token is stale. Order within a stream is
-// guaranteed only within one session, so it returns wait until all sent calls have been answered. left is true if it
-// closed the session.
+// guaranteed only within one session, so the session must first receive all of its replies. wait is true if the sender
+// must send nothing until then, and left is true if the session was closed.
 func (l *lane) migrate(s *session) (wait, left bool) {
 	elsewhere := l.target() != s.node
 	l.mu.Lock()

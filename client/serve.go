@@ -100,7 +100,7 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	}
 	first, err := proto.Marshal(&gestav1.HandlerFrame{Hello: h})
 	if err != nil {
-		return unwritable(err)
+		return encodingError(err)
 	}
 	var n *node
 	var token *secret
@@ -124,8 +124,9 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	})
 }
 
-// attach keeps the service attached until ctx or life is done. After an error, it calls renewed, which refreshes a
-// rejected token and reports whether to retry. welcomed is true if the failed attachment had completed its handshake.
+// attach keeps the service attached until ctx or life, the client's lifetime, is done. After an error, it calls
+// renewed, which refreshes a rejected token and reports whether to retry. welcomed is true if the failed attachment had
+// completed its handshake.
 func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welcomed bool) bool, open connectFunc) error {
 	w, err := newWorker(s.Kinds, s.CacheBytes)
 	if err != nil {
@@ -154,6 +155,7 @@ func (s *Service) attach(ctx, life context.Context, renewed func(e *Error, welco
 	}
 }
 
+// reasonOf describes why a connection ended, for the log. A nil err means that the server closed it.
 func reasonOf(err error) string {
 	if err == nil {
 		return "requested by the server"

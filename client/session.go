@@ -12,7 +12,8 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 )
 
-// session is one gRPC stream of a lane. It lasts until the first error. The lane's lock guards slots and free.
+// session is one gRPC stream of a lane. It lasts until the first error. Each call in flight occupies a slot, whose
+// index is the ID that matches the reply to the call. The lane's lock guards slots and free.
 type session struct {
 	stream     grpc.ClientStream
 	cancel     context.CancelFunc
@@ -103,7 +104,7 @@ func (l *lane) connect() (*session, *Error) {
 	return nil, e
 }
 
-// take assigns a slot to a call.
+// take assigns a free slot to a call that is about to be sent.
 func (s *session) take(k *call) {
 	if s.idle() {
 		s.lastResponse = time.Now()
@@ -215,7 +216,7 @@ func (l *lane) wakeIfIdle(s *session) {
 // closeSession waits for the receiver to exit and fails the calls that were still in flight. Only the sender calls it.
 func (l *lane) closeSession(s *session) {
 	<-s.ended
-	if !s.migrating && !s.refused() {
+	if !s.migrating && !s.tokenRejected() {
 		l.client.nodes.markFailed(s.node)
 	}
 	l.mu.Lock()
@@ -232,7 +233,7 @@ func (l *lane) closeSession(s *session) {
 	if len(calls) > 0 {
 		s.err = l.client.affinity.checkError(l.client.ctx, l.rpc.method, s.err)
 	}
-	if len(calls) > 0 && s.refused() {
+	if len(calls) > 0 && s.tokenRejected() {
 		e, _ := errorOf(s.addr, s.err)
 		s.renewed = l.authFailures.shouldRetry(l.client.ctx, l.client, e, s.token, false)
 	}
@@ -240,12 +241,12 @@ func (l *lane) closeSession(s *session) {
 		l.complete(k, Result{}, s.failure(k))
 	}
 	l.mu.Lock()
-	l.sendReady(queues)
+	l.startDrain(queues)
 	l.mu.Unlock()
 }
 
-// refused reports whether the session ended because its token was rejected.
-func (s *session) refused() bool {
+// tokenRejected reports whether the session ended because its token was rejected.
+func (s *session) tokenRejected() bool {
 	if s.err == nil {
 		return false
 	}

@@ -57,6 +57,7 @@ func (l *streamConn) receive(f *frame) error {
 	return l.failure(err)
 }
 
+// failure converts a stream error to an *Error. It returns nil and io.EOF unchanged.
 func (l *streamConn) failure(err error) error {
 	if err == nil || err == io.EOF {
 		return err
@@ -75,7 +76,7 @@ func (l *streamConn) send(o *outbox) {
 	_ = l.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
 }
 
-func (l *streamConn) sendReady(reason string) { l.sendControl(wire.HandlerFrame{Drain: &reason}) }
+func (l *streamConn) startDrain(reason string) { l.sendControl(wire.HandlerFrame{Drain: &reason}) }
 
 func (l *streamConn) goodbye(reason string) {
 	l.sendControl(wire.HandlerFrame{Goodbye: &reason})

@@ -76,6 +76,7 @@ func (c *Client) Subscribe(ctx context.Context, name string, handle func(context
 // replays it or skips the event, while other streams continue. Up to 200 bytes of reason are stored.
 func Park(reason string) error { return &parked{reason} }
 
+// parked is the error that Park returns.
 type parked struct{ reason string }
 
 func (p *parked) Error() string { return "parked: " + p.reason }

@@ -71,12 +71,13 @@ func (s *subscriber) run(ctx context.Context, name string) error {
 	return s.failure(err)
 }
 
+// failure converts the error that ended the stream to an *Error.
 func (s *subscriber) failure(err error) error {
 	if err == nil || err == io.EOF {
 		return nil
 	}
-	e, named := errorOf(s.node.addr, err)
-	if named {
+	e, fromServer := errorOf(s.node.addr, err)
+	if fromServer {
 		s.client.markResponded()
 	}
 	return e
@@ -92,6 +93,7 @@ func (s *subscriber) leave(cancel func()) {
 	time.AfterFunc(finalAckTimeout, cancel)
 }
 
+// wake signals sendAll.
 func (s *subscriber) wake() {
 	select {
 	case s.ready <- struct{}{}:
@@ -132,6 +134,7 @@ func (s *subscriber) sendAll(life context.Context) {
 	}
 }
 
+// receive processes the server's messages until the stream ends.
 func (s *subscriber) receive(ctx context.Context) error {
 	in := inFrame{keep: true}
 	for {
@@ -162,7 +165,7 @@ func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 			if err != nil {
 				return err
 			}
-			s.reset(ctx, attempt, d)
+			s.startHandler(ctx, attempt, d)
 		case f.Is(2, wire.Bytes):
 			s.mu.Lock()
 			if end := s.tasks[string(f.Bytes)]; end != nil {
@@ -176,6 +179,7 @@ func (s *subscriber) accept(ctx context.Context, frame []byte) error {
 
 var errDelivery = &Error{Code: CodeInternal, Message: "malformed delivery from server"}
 
+// readDelivery decodes one delivery. attempt is the ID that its verdict must carry.
 func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	d = &Delivery{Recorded: &Recorded{}}
 	for len(b) > 0 {
@@ -211,8 +215,8 @@ func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	return attempt, d, nil
 }
 
-// reset handles a delivery in a new goroutine, unless the subscriber is shutting down.
-func (s *subscriber) reset(ctx context.Context, attempt string, d *Delivery) {
+// startHandler handles a delivery in a new goroutine, unless the subscriber is shutting down.
+func (s *subscriber) startHandler(ctx context.Context, attempt string, d *Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leaving {
@@ -242,8 +246,8 @@ func (s *subscriber) callHandler(ctx context.Context, d *Delivery) (err error) {
 	return s.handle(ctx, d)
 }
 
-// finish queues a verdict. It sends none for an interrupted attempt that failed, so that the event is redelivered
-// without counting as a failure.
+// finish queues the verdict (acknowledge, retry or park) for a delivery. It sends none for an interrupted attempt that
+// failed, so that the event is redelivered without counting as a failure.
 func (s *subscriber) finish(v *gestav1.Verdict, interrupted bool) {
 	s.mu.Lock()
 	delete(s.tasks, v.GetAttempt())
@@ -257,6 +261,7 @@ func (s *subscriber) finish(v *gestav1.Verdict, interrupted bool) {
 // maxReasonBytes is the length of the longest reason that the server stores.
 const maxReasonBytes = 200
 
+// verdictOf converts the result of the user's handler to a verdict for the server.
 func verdictOf(attempt string, err error) *gestav1.Verdict {
 	v := &gestav1.Verdict{Attempt: attempt}
 	var park *parked

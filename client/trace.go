@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 )
 
+// traceKey is the context key for the traceparent.
 type traceKey struct{}
 
 // WithTraceparent returns a context whose calls belong to the trace identified by a W3C traceparent, such as
@@ -49,6 +50,7 @@ func sizeTrace(e *Event, traceparent string) int {
 	return 2 + sizeTraceEntry
 }
 
+// sizeTraceEntry is the encoded size of the traceparent's metadata entry, without its tag and length.
 const sizeTraceEntry = 2 + len(eventwire.Traceparent) + 2 + eventwire.TraceparentSize
 
 // appendTrace appends the traceparent to an encoded event as a metadata entry. Protobuf allows fields in any order.

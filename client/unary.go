@@ -114,14 +114,15 @@ func attemptOnce[M any](ctx context.Context, c *Client, kind callKind, n *node, 
 	return other.m, other.node, other.err
 }
 
-// failure converts the error of one attempt.
+// failure converts the gRPC error of one unary attempt to an *Error. A write that may have reached the server gets
+// CodeUnknownOutcome.
 func (c *Client) failure(ctx context.Context, addr string, kind callKind, err error) *Error {
-	e, named := errorOf(addr, err)
-	if named {
+	e, fromServer := errorOf(addr, err)
+	if fromServer {
 		c.markResponded()
 		return e
 	}
-	if kind == writeCall && !undialled(err) {
+	if kind == writeCall && !neverSent(err) {
 		e = writeErrorOf(addr, err)
 	}
 	if cause := ctx.Err(); cause != nil {
@@ -132,8 +133,8 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 	return e
 }
 
-// undialled reports whether a call was never sent because there was no connection.
-func undialled(err error) bool {
+// neverSent reports whether err means that a call was not sent because there was no connection.
+func neverSent(err error) bool {
 	st, _ := status.FromError(err)
 	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), unconnected)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxSilences limits how often a lane doubles its silence timeout. It doubles after each failover, because all
-	// nodes may be slow.
+	// maxSilences limits how often a lane doubles the time that it waits for a reply before failing over. The time
+	// doubles after each failover, because all nodes may be slow.
 	maxSilences = 3
 	// leaderProbeTimeout is how long an unresponsive node has to return the cluster status.
 	leaderProbeTimeout = 500 * time.Millisecond

@@ -25,16 +25,16 @@ func PayloadOf(v any) (Payload, error) {
 	}
 	f, err := cachedCodec(reflect.TypeOf(v))
 	if err != nil {
-		return Payload{}, unwritable(err)
+		return Payload{}, encodingError(err)
 	}
 	data, err := f.append(nil, v)
 	if err != nil {
-		return Payload{}, unwritable(err)
+		return Payload{}, encodingError(err)
 	}
 	return Payload{ContentType: f.content, Type: f.name(), Data: data}, nil
 }
 
-func unwritable(err error) *Error {
+func encodingError(err error) *Error {
 	return &Error{Code: CodeInvalid, Message: "cannot encode value: " + err.Error(), cause: err}
 }
 
@@ -42,6 +42,7 @@ func unwritable(err error) *Error {
 // Errors have [CodeInvalid].
 func (p Payload) Into(v any) error { return readInto(p.ContentType, p.Data, v) }
 
+// readInto decodes data into v, which must be a pointer.
 func readInto(contentType string, data []byte, v any) error {
 	f, err := cachedCodec(reflect.TypeOf(v))
 	if err == nil && f.typ.Kind() != reflect.Pointer {
@@ -117,7 +118,7 @@ func (d *Entity[S, C, E]) ReadState(from EntityState) (s S, err error) {
 		return s, err
 	}
 	if s, err = m.readState(from.Type, from.Version, from.ContentType, from.Data); err != nil {
-		return s, unreadable(err)
+		return s, decodingError(err)
 	}
 	return s, nil
 }
@@ -130,7 +131,7 @@ func (d *Entity[S, C, E]) WriteState(s S) (EntityState, error) {
 	}
 	data, err := m.state.append(nil, s)
 	if err != nil {
-		return EntityState{}, unwritable(err)
+		return EntityState{}, encodingError(err)
 	}
 	return EntityState{Type: m.stateType(), Version: m.StateVersion, ContentType: m.state.content, Data: data}, nil
 }
@@ -143,7 +144,7 @@ func (d *Entity[S, C, E]) ReadEvent(r *Recorded) (e E, err error) {
 		return e, err
 	}
 	if e, err = m.readEvent(r); err != nil {
-		return e, unreadable(err)
+		return e, decodingError(err)
 	}
 	return e, nil
 }
@@ -155,7 +156,7 @@ func (d *Entity[S, C, E]) WriteEvent(e E) (into Event, err error) {
 		return into, err
 	}
 	if _, err = m.writeEvent(e, &into, nil); err != nil {
-		return into, unwritable(err)
+		return into, encodingError(err)
 	}
 	return into, nil
 }
@@ -169,6 +170,6 @@ func (d *Entity[S, C, E]) NewState() (s S, err error) {
 	return m.initialState(), nil
 }
 
-func unreadable(err error) *Error {
+func decodingError(err error) *Error {
 	return &Error{Code: CodeInvalid, Message: err.Error(), cause: err}
 }

@@ -27,12 +27,13 @@ func (d *Entity[S, C, E]) describe() (*gestav1.EntityKind, error) {
 	return m.describe(), nil
 }
 
+// bind returns a worker for the entity kind that caches its copies in c.
 func (d *Entity[S, C, E]) bind(c *cache) (kindWorker, error) {
 	m, err := d.modelOf()
 	if err != nil {
 		return nil, err
 	}
-	return &boundEntity[S, C, E]{model: m, cache: c, copies: map[string]*entityCopy[S]{}}, nil
+	return &entityWorker[S, C, E]{model: m, cache: c, copies: map[string]*entityCopy[S]{}}, nil
 }
 
 // worker executes the tasks of frames and produces results. It is independent of the connection.
@@ -43,6 +44,7 @@ type worker struct {
 	multiparts map[uint64]*multipartTask
 }
 
+// newWorker returns a worker for kinds, whose entity copies share a cache of budget bytes.
 func newWorker(kinds []Kind, budget int64) (*worker, error) {
 	w := &worker{kinds: map[string]kindWorker{}, multiparts: map[uint64]*multipartTask{}}
 	c := newCache(budget)
@@ -117,23 +119,25 @@ func (f *frame) multipart(task int) *multipartTask {
 	return nil
 }
 
-// do executes a task of a frame and returns its result, or nil if more parts are to come. credit is the credit that the
-// task consumed. The result is valid until d is used for the next task.
+// do executes a task of a frame and returns its result, or nil if more parts are to come. credit is the flow-control
+// credit to give back to the server: one per command, and at least one. The result is valid until d is used for the
+// next task.
 func (w *worker) do(d *scratch, f *frame, task int) (r *handling.Result, credit int) {
 	if l := f.multipart(task); l != nil {
 		return w.doParts(d, l)
 	}
 	t := f.Tasks[task]
-	return w.whole(d, t), max(1, len(t.Commands))
+	return w.doSingle(d, t), max(1, len(t.Commands))
 }
 
-func (w *worker) whole(d *scratch, t *handling.Task) (r *handling.Result) {
+// doSingle executes a task that arrived in a single frame.
+func (w *worker) doSingle(d *scratch, t *handling.Task) (r *handling.Result) {
 	d.buffer = d.buffer.reset(t.ID)
 	k := w.kinds[t.Kind]
 	if k == nil {
 		return d.buffer.failed(errNotServed(t))
 	}
-	held, err := k.reset(d, t)
+	held, err := k.begin(d, t)
 	switch {
 	case err != nil:
 		return d.buffer.failed(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// model is an Entity with its types resolved to codecs.
+// model is the validated form of an Entity definition, with a codec for its state and for each command and event type.
 type model[S, C, E any] struct {
 	*Entity[S, C, E]
 	commands     map[string]*valueCodec
@@ -42,11 +42,13 @@ type lazyModel[S, C, E any] struct {
 	err   error
 }
 
+// modelOf returns the entity's model, or an error if the definition is invalid.
 func (d *Entity[S, C, E]) modelOf() (*model[S, C, E], error) {
 	d.lazy.once.Do(func() { d.lazy.model, d.lazy.err = newModel(d) })
 	return d.lazy.model, d.lazy.err
 }
 
+// newModel validates an entity definition and resolves its codecs.
 func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	m := &model[S, C, E]{Entity: d, commands: map[string]*valueCodec{}, names: map[reflect.Type]string{}, events: map[string]map[uint32]*valueCodec{}, emitted: map[reflect.Type]emitted{}, initialState: d.New}
 	if d.Decide == nil || d.Fold == nil {
@@ -73,6 +75,7 @@ func newState[S any]() (s S) {
 	return s
 }
 
+// invalid returns an error for a mistake in the entity definition.
 func (m *model[S, C, E]) invalid(format string, values ...any) error {
 	err := fmt.Errorf(format, values...)
 	return &Error{Code: CodeInvalid, Message: fmt.Sprintf("invalid entity %q: %v", m.Kind, err), Details: map[string]string{"field": "kind"}, cause: errors.Unwrap(err)}
@@ -115,6 +118,7 @@ func (m *model[S, C, E]) addEvents() error {
 	return nil
 }
 
+// stateType returns the type name that is stored with snapshots.
 func (m *model[S, C, E]) stateType() string {
 	switch {
 	case m.StateType != "":
@@ -176,6 +180,7 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 	return c.Name, read.(C), nil
 }
 
+// readState decodes a snapshot of the current state version, or of a version in OldStates.
 func (m *model[S, C, E]) readState(typ string, version uint32, contentType string, data []byte) (s S, err error) {
 	if typ != m.stateType() {
 		return s, fmt.Errorf("cannot decode state of type %.80q as %q", typ, m.stateType())

@@ -14,7 +14,7 @@ import (
 // it has received those bytes.
 type sniffedConn struct {
 	net.Conn
-	wire      *connection
+	owner     *connection
 	secure    bool
 	confirmed atomic.Bool
 	first     chan struct{} // closed when the first read has returned; gRPC has one reader
@@ -29,13 +29,13 @@ func (c *sniffedConn) Read(b []byte) (int, error) {
 	if !c.confirmed.Load() {
 		c.sniff(b[:n], err)
 	} else if err != nil {
-		c.wire.recordFailure(err)
+		c.owner.recordFailure(err)
 	}
 	return n, err
 }
 
-// sniff inspects the first read from the connection and records why connecting failed, for example because the server
-// speaks HTTP/1 or requires TLS. It ignores later reads.
+// sniff inspects the first read from the connection. If the peer is not a gRPC server, it records the reason for use in
+// error messages: the peer speaks HTTP/1, or requires TLS. It ignores later reads.
 func (c *sniffedConn) sniff(b []byte, err error) {
 	select {
 	case <-c.first:
@@ -45,14 +45,14 @@ func (c *sniffedConn) sniff(b []byte, err error) {
 	defer close(c.first)
 	switch {
 	case len(b) >= 5 && string(b[:5]) == "HTTP/":
-		c.wire.recordFailure(errHTTP1)
+		c.owner.recordFailure(errHTTP1)
 	case len(b) > 0:
-		c.wire.cause.Store(nil)
+		c.owner.cause.Store(nil)
 		c.confirmed.Store(true)
-	case !c.secure && c.wire.wantsTLS():
-		c.wire.recordFailure(errTLS)
+	case !c.secure && c.owner.wantsTLS():
+		c.owner.recordFailure(errTLS)
 	default:
-		c.wire.recordFailure(err)
+		c.owner.recordFailure(err)
 	}
 }
 

@@ -15,22 +15,26 @@ import (
 // tombstone is the type of the event that deletes an entity.
 const tombstone = "gesta.deleted"
 
-// kindWorker executes the tasks of one entity kind. It is a boundEntity with the type parameters erased.
+// kindWorker executes the tasks of one entity kind. It is a entityWorker with the type parameters erased.
 type kindWorker interface {
-	// reset returns the copy of the entity that a task operates on, or nil and no error if the copy is missing.
-	reset(w *scratch, t *handling.Task) (copy any, err error)
+	// begin returns the copy of the entity that a task operates on. It returns nil and no error if the task needs a
+	// cached copy that has been evicted.
+	begin(w *scratch, t *handling.Task) (copy any, err error)
 	// fold applies events to the copy.
 	fold(w *scratch, copy any, events [][]byte) error
-	// finish decides the task's commands.
+	// finish decides the task's commands, releases the copy, and returns the result, which is stored in a.
 	finish(w *scratch, copy any, t *handling.Task, a *resultBuffer) *handling.Result
 	// abandon discards the copy.
 	abandon(copy any)
+	// evict discards the copy for key if it belongs to session.
 	evict(key string, session uint64)
+	// clear discards all copies.
 	clear()
 }
 
-// boundEntity is an entity model together with its cached copies.
-type boundEntity[S, C, E any] struct {
+// entityWorker executes the tasks of one entity kind. It combines the kind's model with the in-memory copies of its
+// entities.
+type entityWorker[S, C, E any] struct {
 	*model[S, C, E]
 	cache  *cache
 	copies map[string]*entityCopy[S] // guarded by the cache's lock
@@ -47,6 +51,7 @@ type scratch struct {
 	copy     any // the entity copy of the current task
 }
 
+// reset drops the references to the last task's data, and releases an oversized buffer.
 func (w *scratch) reset() {
 	if cap(w.data) > maxPooledData {
 		w.data = nil
@@ -66,7 +71,7 @@ func (p panicError) Error() string {
 }
 
 // recoverPanic reports a panic and converts it to an error. It must be called by defer.
-func (b *boundEntity[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], where string, err *error) {
+func (b *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], where string, err *error) {
 	if value := recover(); value != nil {
 		p := panicError{b.Kind, h.key, where, value, debug.Stack()}
 		w.report(p)
@@ -74,7 +79,8 @@ func (b *boundEntity[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], where 
 	}
 }
 
-func (b *boundEntity[S, C, E]) reset(w *scratch, t *handling.Task) (any, error) {
+// begin implements kindWorker.
+func (b *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
 	h := b.acquire(t)
 	if h == nil {
 		return nil, nil
@@ -89,8 +95,9 @@ func (b *boundEntity[S, C, E]) reset(w *scratch, t *handling.Task) (any, error) 
 	return h, nil
 }
 
-// restore sets the initial state of a cold task, from its snapshot if it has one.
-func (b *boundEntity[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling.Task) (err error) {
+// restore sets the initial state of a copy that the server sends from scratch (a cold task), using the task's snapshot
+// if it has one.
+func (b *entityWorker[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling.Task) (err error) {
 	defer b.recoverPanic(w, h, "state decoding", &err)
 	s := t.Carried
 	if s == nil {
@@ -104,9 +111,11 @@ func (b *boundEntity[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling
 	return nil
 }
 
-func (b *boundEntity[S, C, E]) abandon(copy any) { b.release(copy.(*entityCopy[S]), false) }
+// abandon implements kindWorker.
+func (b *entityWorker[S, C, E]) abandon(copy any) { b.release(copy.(*entityCopy[S]), false) }
 
-func (b *boundEntity[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err error) {
+// fold implements kindWorker.
+func (b *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err error) {
 	h := copy.(*entityCopy[S])
 	defer b.recoverPanic(w, h, "Fold", &err)
 	for _, raw := range events {
@@ -126,7 +135,8 @@ func (b *boundEntity[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err 
 	return nil
 }
 
-func (b *boundEntity[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
+// foldRecorded applies one stored event to the copy. A tombstone resets the state.
+func (b *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
 	if r.Type == tombstone {
 		h.state, h.stateBytes, h.foldedBytes = b.initialState(), 0, 0
 		return nil
@@ -142,7 +152,8 @@ func (b *boundEntity[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error
 	return nil
 }
 
-func (b *boundEntity[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a *resultBuffer) *handling.Result {
+// finish implements kindWorker.
+func (b *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a *resultBuffer) *handling.Result {
 	h := copy.(*entityCopy[S])
 	if h.revision != t.Revision {
 		b.release(h, false)
@@ -170,7 +181,7 @@ func (b *boundEntity[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a 
 const measureAfter = 16 << 10
 
 // measure encodes the state to update its size estimate if many events have been folded since it was last encoded.
-func (b *boundEntity[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
+func (b *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
 	if h.foldedBytes < measureAfter+2*h.stateBytes {
 		return
 	}
@@ -182,7 +193,7 @@ func (b *boundEntity[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
 // decideAll decides each command of a task. valid is false if the copy must be discarded because the entity was deleted
 // or its state is unreliable. The remaining commands are then returned for a retry, since only the server knows the
 // entity's true state.
-func (b *boundEntity[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handling.Task, a *resultBuffer) (valid bool) {
+func (b *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handling.Task, a *resultBuffer) (valid bool) {
 	valid = true
 	want := wantedStates{at: t.StateAt, every: t.EveryState, budget: maxStateBytes}
 	for _, c := range t.Commands {
@@ -197,8 +208,9 @@ func (b *boundEntity[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handli
 	return valid
 }
 
-// decide decides one command, and attaches the resulting states if they were requested.
-func (b *boundEntity[S, C, E]) decide(
+// decide decides one command, stores the decision in into, and attaches the resulting states if they were requested.
+// valid is false if the copy must be discarded.
+func (b *entityWorker[S, C, E]) decide(
 	w *scratch, h *entityCopy[S], c *handling.Command, want *wantedStates, a *resultBuffer, into *handling.Decision,
 ) (valid bool) {
 	d, err := b.callDecide(w, h, c)
@@ -211,7 +223,7 @@ func (b *boundEntity[S, C, E]) decide(
 		return true
 	}
 	err = b.apply(w, h, &d, want, a, into)
-	if err == nil && (c.ReturnState || want.last(len(d.Events), h.revision)) {
+	if err == nil && (c.ReturnState || want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
 		into.State, err = b.writeState(w, h, a)
 		want.record(into.State, h.revision)
@@ -225,7 +237,7 @@ func (b *boundEntity[S, C, E]) decide(
 }
 
 // callDecide decodes a command and calls the user's Decide function.
-func (b *boundEntity[S, C, E]) callDecide(w *scratch, h *entityCopy[S], c *handling.Command) (d Decision[E], err error) {
+func (b *entityWorker[S, C, E]) callDecide(w *scratch, h *entityCopy[S], c *handling.Command) (d Decision[E], err error) {
 	defer b.recoverPanic(w, h, "Decide", &err)
 	name, command, err := b.readCommand(c)
 	if err != nil {
@@ -251,7 +263,7 @@ func mapOf(pairs []handling.Pair) map[string]string {
 }
 
 // apply folds the decided events, and attaches the intermediate states if they were requested.
-func (b *boundEntity[S, C, E]) apply(
+func (b *entityWorker[S, C, E]) apply(
 	w *scratch, h *entityCopy[S], d *Decision[E], want *wantedStates, a *resultBuffer, into *handling.Decision,
 ) (err error) {
 	defer b.recoverPanic(w, h, "Fold", &err)
@@ -272,7 +284,7 @@ func (b *boundEntity[S, C, E]) apply(
 }
 
 // encodeDecision encodes the events and the reply of a decision.
-func (b *boundEntity[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], a *resultBuffer, into *handling.Decision) (err error) {
+func (b *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], a *resultBuffer, into *handling.Decision) (err error) {
 	defer b.recoverPanic(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
 	from := len(a.blobs)
@@ -299,7 +311,7 @@ func (b *boundEntity[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *D
 }
 
 // envelope encodes e into w.event and calls the user's Envelope function.
-func (b *boundEntity[S, C, E]) envelope(w *scratch, e E) (err error) {
+func (b *entityWorker[S, C, E]) envelope(w *scratch, e E) (err error) {
 	w.event = Event{}
 	if w.data, err = b.writeEvent(e, &w.event, w.data[:0]); err != nil {
 		return err
@@ -312,7 +324,7 @@ func (b *boundEntity[S, C, E]) envelope(w *scratch, e E) (err error) {
 
 // addIntermediateState attaches the state after an event other than the decision's last. A state that cannot be encoded
 // or does not fit is omitted; the server then computes it from the events.
-func (b *boundEntity[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S], want *wantedStates, a *resultBuffer, into *handling.Decision) {
+func (b *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S], want *wantedStates, a *resultBuffer, into *handling.Decision) {
 	s, err := b.writeState(w, h, a)
 	if err != nil {
 		want.budget = 0
@@ -323,7 +335,7 @@ func (b *boundEntity[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S]
 }
 
 // writeState encodes the state into the result buffer.
-func (b *boundEntity[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer) (*handling.State, error) {
+func (b *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer) (*handling.State, error) {
 	if err := b.stateData(w, h); err != nil {
 		return nil, err
 	}
@@ -331,7 +343,7 @@ func (b *boundEntity[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resul
 }
 
 // stateData encodes the state into w.data and updates its size estimate.
-func (b *boundEntity[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
+func (b *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
 	defer b.recoverPanic(w, h, "state encoding", &err)
 	if w.data, err = b.state.append(w.data[:0], h.state); err != nil {
 		return fmt.Errorf("cannot encode state: %w", err)
@@ -343,6 +355,7 @@ func (b *boundEntity[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err erro
 // codecCache caches the codecs of reply and payload types.
 var codecCache sync.Map // reflect.Type → *valueCodec
 
+// cachedCodec returns the codec for t, creating it on first use.
 func cachedCodec(t reflect.Type) (*valueCodec, error) {
 	if f, ok := codecCache.Load(t); ok {
 		return f.(*valueCodec), nil

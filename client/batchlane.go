@@ -17,9 +17,9 @@ const (
 	sweepInterval = 100 * time.Millisecond
 )
 
-// lane multiplexes the appends or the commands of all callers over one gRPC stream. Callers add calls to the queue, a
-// sender goroutine batches them into frames, and one receiver goroutine per session completes them. Only the sender
-// opens and closes sessions.
+// lane multiplexes the appends or the commands of all callers over one gRPC stream at a time, called a session. Callers
+// add calls to the queue, a sender goroutine batches them into frames, and one receiver goroutine per session completes
+// them. Only the sender opens and closes sessions.
 type lane struct {
 	client    *Client
 	rpc       *streamRPC
@@ -172,8 +172,8 @@ func (l *lane) wait(ctx context.Context, k *call) {
 	k.err = abandonedError(sent, ctx.Err())
 }
 
-// detach removes a call from its slot and from the in-flight accounting. l.mu must be held. The caller must complete
-// the call.
+// detach removes a call from its session slot and from the in-flight accounting, so that no other goroutine completes
+// it. l.mu must be held. The caller must then complete the call.
 func (l *lane) detach(k *call) {
 	if s := l.session; k.state == callSent && s != nil && int(k.slot) < len(s.slots) && s.slots[k.slot] == k {
 		s.slots[k.slot] = abandonedCall

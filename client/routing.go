@@ -50,8 +50,8 @@ func newLanes(c *Client) *lanes {
 	return s
 }
 
-// lane returns the lane for a commit. If its streams have started calls in flight, that is their lane and ordered is
-// true. Otherwise it is the lane to the shard's leader.
+// lane returns the lane for a commit. If one of its streams has calls from Client.Start in flight, it returns their
+// lane and ordered is true. Otherwise it returns the lane to the shard's leader.
 func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bool) {
 	for _, one := range *s.all.Load() {
 		if one.queueCount.Load() == 0 || !one.ordered(streams) {
@@ -200,6 +200,7 @@ func (s *lanes) wakeSenders() {
 	}
 }
 
+// busy reports whether any lane has been used since the previous call of busy.
 func (s *lanes) busy() (busy bool) {
 	for _, l := range *s.all.Load() {
 		busy = l.busy() || busy

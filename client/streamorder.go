@@ -30,7 +30,7 @@ type streamQueue struct {
 	sent  int // number of calls in flight
 }
 
-// ordered reports whether any of the streams has started calls in flight, which a new call must queue behind.
+// ordered reports whether any of the streams has calls from Client.Start in flight, which a new call must queue behind.
 func (l *lane) ordered(streams []Append) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,7 +139,7 @@ func (l *lane) join(p *Pending, streams []Append) {
 	}
 }
 
-// advance sends the call if it is its turn, and reports whether it did.
+// advance sends the call if the ordering rules of streamQueue allow it now, and reports whether it did.
 func (l *lane) advance(p *Pending) bool {
 	switch p.state {
 	case pendingBehind:
@@ -178,8 +178,8 @@ func (sq *streamQueue) advanceFront() {
 	}
 }
 
-// sendReady sends every call in the queues whose turn has come.
-func (l *lane) sendReady(queues []*streamQueue) {
+// startDrain sends every call in the queues whose turn has come.
+func (l *lane) startDrain(queues []*streamQueue) {
 	for i := 0; i < len(queues); i++ {
 		sq := queues[i]
 		for sq.front < len(sq.calls) {
@@ -223,7 +223,7 @@ func (l *lane) handleAttempt(p *Pending, res Result, err *Error) {
 		p.tried.failed(err)
 		l.finish(p, Result{}, p.terminalError(err))
 	}
-	l.sendReady(queues)
+	l.startDrain(queues)
 }
 
 // shouldRetry reports whether a failed call should be resent.
@@ -249,9 +249,10 @@ func (p *Pending) terminalError(err *Error) *Error {
 	return e
 }
 
-// overtake handles a call that was accepted (surely is true) or may have been. Earlier calls that were rejected fail
-// now. Earlier calls without a response are marked as overtaken only if surely is true. Otherwise both calls were in
-// flight when the connection broke, and they are resent in order.
+// overtake handles the calls ahead of p in its streams, after the server accepted p (surely is true) or may have.
+// Earlier calls that were rejected fail now, because resending them would change the order. Earlier calls without a
+// response are marked as overtaken only if surely is true. Otherwise both calls were in flight when the connection
+// broke, and they are resent in order.
 func (l *lane) overtake(p *Pending, surely bool) {
 	var refused []*Pending
 	for _, sq := range p.queues {
@@ -274,7 +275,7 @@ func (l *lane) overtake(p *Pending, surely bool) {
 			q.overtaken = true
 			queues := q.queues
 			l.finish(q, Result{}, q.terminalError(q.tried.last))
-			l.sendReady(queues)
+			l.startDrain(queues)
 		}
 	}
 }
@@ -292,7 +293,7 @@ func (p *Pending) maybeOvertaken() bool {
 }
 
 // recall takes started calls back out of the send queue after the connection broke, so that they cannot overtake the
-// lost calls. It returns the affected stream queues, which the caller passes to sendReady after completing the lost
+// lost calls. It returns the affected stream queues, which the caller passes to startDrain after completing the lost
 // calls.
 func (l *lane) recall(lost []*call) (queues []*streamQueue) {
 	touched := map[*streamQueue]bool{}
@@ -325,13 +326,14 @@ func (l *lane) recall(lost []*call) (queues []*streamQueue) {
 	return queues
 }
 
+// touch adds the stream queues of p to the set queues.
 func touch(queues map[*streamQueue]bool, p *Pending) {
 	for _, sq := range p.queues {
 		queues[sq] = true
 	}
 }
 
-// hold parks a failed call until it is first in its queues and its backoff has elapsed.
+// hold sets a failed call aside until it is first in its queues and its backoff has elapsed. It is then resent.
 func (l *lane) hold(p *Pending, err *Error) {
 	p.state, p.resent, p.lost, p.backoffDone = pendingHeld, false, false, !err.retryable()
 	for _, sq := range p.queues {
@@ -344,7 +346,7 @@ func (l *lane) hold(p *Pending, err *Error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		p.backoffDone = true
-		l.sendReady(p.queues)
+		l.startDrain(p.queues)
 	})
 }
 
@@ -368,7 +370,7 @@ func (l *lane) abandon(p *Pending, cause error) {
 	}
 	queues := p.queues
 	l.finish(p, Result{}, p.tried.finalError(abandonedError(sent, cause)))
-	l.sendReady(queues)
+	l.startDrain(queues)
 }
 
 // finish completes a call and removes it from its queues.

@@ -37,7 +37,7 @@ func (l localConn) receive(f *frame) error {
 	return l.link.Receive(&f.Frame)
 }
 
-func (l localConn) send(o *outbox)          { l.link.Results(o.results, o.credit) }
-func (l localConn) sendReady(reason string) { l.link.Drain(reason) }
-func (l localConn) goodbye(reason string)   { l.link.Detach(reason) }
-func (localConn) retainsResults() bool      { return true }
+func (l localConn) send(o *outbox)           { l.link.Results(o.results, o.credit) }
+func (l localConn) startDrain(reason string) { l.link.Drain(reason) }
+func (l localConn) goodbye(reason string)    { l.link.Detach(reason) }
+func (localConn) retainsResults() bool       { return true }

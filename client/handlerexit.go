@@ -10,9 +10,11 @@ import (
 // User code can call runtime.Goexit, for example through t.FailNow or an unexpected call to a mock. This is treated
 // like a panic, except that the runner's goroutine exits and a new runner replaces it.
 
+// errExited is the failure of a task in which user code called runtime.Goexit.
 var errExited = errors.New("handler called runtime.Goexit (for example through t.FailNow)")
 
-// do executes one task of a job. It does not return if user code calls runtime.Goexit.
+// do executes the task with the given index in j. It returns the result and the flow-control credit to give back to the
+// server. It does not return if user code calls runtime.Goexit.
 func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
 	returned := false
 	defer func() {
