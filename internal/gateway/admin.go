@@ -16,10 +16,15 @@ import (
 // validated; admin.CallerOf returns the caller.
 func (g *Gateway) Admin() *admin.Servers { return &g.admin }
 
-func (g *Gateway) openAdmin() {
-	gestav1.RegisterTopicsServer(&g.admin, topicsServer{gateway: g})
-	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{gateway: g})
-	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g})
+// registerAdminServers registers the admin API services that this package implements.
+func (g *Gateway) registerAdminServers(o *Options) {
+	gestav1.RegisterTopicsServer(&g.admin, topicsServer{
+		topics: &g.topicManager, log: o.Log, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, retention: o.Keep,
+	})
+	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{
+		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission,
+	})
+	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
 }
 
 // Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller

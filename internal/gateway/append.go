@@ -2,9 +2,11 @@ package gateway
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
@@ -43,75 +45,76 @@ type Call struct {
 	inner   event.Call
 }
 
+// appender authorizes appends, creates their topics if necessary and submits them to the router. It is safe for
+// concurrent use.
+type appender struct {
+	log       *router.Router
+	topics    *topicManager
+	admission *admission
+	auth      Authorizer
+	clock     clock.Clock
+	listener  Listener
+	forms     Forms                   // may be nil
+	tracer    Tracer                  // may be nil
+	reserved  func(topic []byte) bool // see Options.Reserved; may be nil
+	// allowsRecreate reports whether deleted entities of a kind may be recreated.
+	allowsRecreate func(kind string) bool
+	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
+	histories atomic.Pointer[func(ctx context.Context) error]
+	finish    func(*event.Call) // onCallDone, cached because a method value allocates
+}
+
 // Submit queues one caller's calls in order and returns when each is queued or done. It blocks, at most until ctx ends,
 // only if a topic must be created or is being deleted, or if a call is the first to import history into the cluster.
-func (g *Gateway) Submit(ctx context.Context, caller Caller, calls []*Call) {
-	now := g.clock.Now()
-	b := g.log.Batch(len(calls))
-	g.orderMu.RLock()
-	defer func() { g.orderMu.RUnlock() }()
+func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
+	now := a.clock.Now()
+	b := a.log.Batch(len(calls))
+	a.topics.orderMu.RLock()
+	defer func() { a.topics.orderMu.RUnlock() }()
 	for _, c := range calls {
-		g.start(c, now)
-		err := g.check(caller, c.Commit)
-		if err == nil && g.forms != nil {
-			g.forms.Encode(c.Commit)
+		a.start(c, now)
+		err := a.check(caller, c.Commit)
+		if err == nil && a.forms != nil {
+			a.forms.Encode(c.Commit)
 		}
 		var shard uint32
-		if allow := g.histories.Load(); err == nil && allow != nil && c.Commit.BringsHistory() {
-			g.flush(&b)
-			g.orderMu.RUnlock()
-			err = g.enableHistoryImport(ctx, c, *allow)
-			g.orderMu.RLock()
+		if allow := a.histories.Load(); err == nil && allow != nil && c.Commit.BringsHistory() {
+			a.topics.flush(&b)
+			a.topics.orderMu.RUnlock()
+			err = a.enableHistoryImport(ctx, c, *allow)
+			a.topics.orderMu.RLock()
 		}
 		for known := false; err == nil; {
-			if shard, known, err = g.locate(c.Commit); known || err != nil {
+			if shard, known, err = a.topics.locate(c.Commit); known || err != nil {
 				break
 			}
 			// Flush earlier calls first to preserve order. Release the lock, because creating a topic writes to disk.
-			g.flush(&b)
-			g.orderMu.RUnlock()
-			err = g.createTopics(ctx, c)
-			g.orderMu.RLock()
+			a.topics.flush(&b)
+			a.topics.orderMu.RUnlock()
+			err = a.createTopics(ctx, c)
+			a.topics.orderMu.RLock()
 		}
 		if err == nil {
 			err = b.Add(shard, &c.inner)
 		}
 		if err != nil {
-			g.end(c, err)
+			a.end(c, err)
 			continue
 		}
-		c.epoch = g.epoch
+		c.epoch = a.topics.epoch
 	}
-	g.flush(&b)
-}
-
-// locate returns the shard of a commit. The result known is false if a topic does not exist or is being created or
-// deleted. The caller must hold g.orderMu.
-func (g *Gateway) locate(commit *event.Commit) (shard uint32, known bool, err error) {
-	for i := range commit.Streams {
-		if g.names.locked(commit.Streams[i].Topic) {
-			return 0, false, nil
-		}
-	}
-	return g.log.Locate(commit)
-}
-
-// flush submits the batch and adds its calls to the current epoch, which topic deletion waits for. The caller must hold
-// g.orderMu.
-func (g *Gateway) flush(b *router.Batch) {
-	g.epoch.add(b.Len())
-	b.Flush()
+	a.topics.flush(&b)
 }
 
 // Append submits one commit and waits for its outcome. It returns the topics that it created, even if the append then
 // failed.
-func (g *Gateway) Append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
-	if g.tracer == nil {
-		return g.append(ctx, caller, commit)
+func (a *appender) Append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
+	if a.tracer == nil {
+		return a.append(ctx, caller, commit)
 	}
-	ctx, span := g.tracer.Step(ctx, "commit")
+	ctx, span := a.tracer.Step(ctx, "commit")
 	annotateCommit(span, commit)
-	outcome, created, err = g.append(ctx, caller, commit)
+	outcome, created, err = a.append(ctx, caller, commit)
 	if err == nil {
 		annotateOutcome(span, &outcome)
 	}
@@ -119,13 +122,13 @@ func (g *Gateway) Append(ctx context.Context, caller Caller, commit *event.Commi
 	return outcome, created, err
 }
 
-func (g *Gateway) append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
+func (a *appender) append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	done := make(chan struct{})
 	c := &Call{Commit: commit, Done: func(*Call) { close(done) }}
 	if d, ok := ctx.Deadline(); ok {
-		c.Deadline = InnerDeadline(g.clock.Now(), d)
+		c.Deadline = InnerDeadline(a.clock.Now(), d)
 	}
-	g.Submit(ctx, caller, []*Call{c})
+	a.Submit(ctx, caller, []*Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -137,43 +140,43 @@ func (g *Gateway) append(ctx context.Context, caller Caller, commit *event.Commi
 	return *c.Outcome, c.Created, nil
 }
 
-func (g *Gateway) start(c *Call, now time.Time) {
+func (a *appender) start(c *Call, now time.Time) {
 	c.started = now
 	if c.Deadline.IsZero() {
 		c.Deadline = now.Add(DefaultTimeout)
 	}
-	c.inner = event.Call{Commit: c.Commit, Deadline: c.Deadline, Done: g.finish, User: c}
+	c.inner = event.Call{Commit: c.Commit, Deadline: c.Deadline, Done: a.finish, User: c}
 }
 
 // onCallDone is the Done callback of every inner call.
-func (g *Gateway) onCallDone(inner *event.Call) {
+func (a *appender) onCallDone(inner *event.Call) {
 	c := inner.User.(*Call)
 	c.Outcome = &inner.Outcome
 	c.epoch.done()
-	if errs.CodeOf(inner.Err) == errs.Gone && g.retryAsRecreate(c) {
+	if errs.CodeOf(inner.Err) == errs.Gone && a.retryAsRecreate(c) {
 		return
 	}
-	g.end(c, inner.Err)
+	a.end(c, inner.Err)
 }
 
-func (g *Gateway) end(c *Call, err error) {
+func (a *appender) end(c *Call, err error) {
 	c.Err = err
-	if notify := g.listener.AppendDone; notify != nil {
-		notify(g.clock.Now().Sub(c.started), countEvents(c.Commit), c.Commit.Bytes, err)
+	if notify := a.listener.AppendDone; notify != nil {
+		notify(a.clock.Now().Sub(c.started), countEvents(c.Commit), c.Commit.Bytes, err)
 	}
 	c.Done(c)
 }
 
-func (g *Gateway) check(caller Caller, commit *event.Commit) error {
-	if err := g.admitAppend(); err != nil {
+func (a *appender) check(caller Caller, commit *event.Commit) error {
+	if err := a.admission.admitAppend(); err != nil {
 		return err
 	}
 	for i := range commit.Streams {
 		topic := commit.Streams[i].Topic
-		if err := g.auth.Authorize(caller, authz.Append, topic); err != nil {
+		if err := a.auth.Authorize(caller, authz.Append, topic); err != nil {
 			return err
 		}
-		if g.reserved != nil && g.reserved(topic) {
+		if a.reserved != nil && a.reserved(topic) {
 			return errs.New(errs.Forbidden, "cannot append to topic %s: it has writers: handler, so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
 		}
@@ -182,13 +185,13 @@ func (g *Gateway) check(caller Caller, commit *event.Commit) error {
 }
 
 // createTopics creates the call's missing topics, after waiting for any concurrent creation or deletion of them. A
-// deletion may start before the caller reacquires g.orderMu, so the caller must look the topics up again.
-func (g *Gateway) createTopics(ctx context.Context, c *Call) error {
+// deletion may start before the caller reacquires a.topics.orderMu, so the caller must look the topics up again.
+func (a *appender) createTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	for i := range c.Commit.Streams {
 		name := string(c.Commit.Streams[i].Topic)
-		created, err := g.ensureTopic(ctx, name, Layout{}, c.Commit.NoCreate)
+		created, err := a.topics.ensureTopic(ctx, name, Layout{}, c.Commit.NoCreate)
 		if err != nil {
 			return err
 		}
@@ -201,13 +204,13 @@ func (g *Gateway) createTopics(ctx context.Context, c *Call) error {
 
 // enableHistoryImport enables commits that import history in the cluster. After one success, the check is skipped
 // permanently.
-func (g *Gateway) enableHistoryImport(ctx context.Context, c *Call, allow func(context.Context) error) error {
+func (a *appender) enableHistoryImport(ctx context.Context, c *Call, allow func(context.Context) error) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	if err := allow(ctx); err != nil {
 		return err
 	}
-	g.histories.Store(nil)
+	a.histories.Store(nil)
 	return nil
 }
 

@@ -88,7 +88,7 @@ func TestBudgetsShareParent(t *testing.T) {
 
 // Completed epochs do not accumulate behind the current one.
 func TestCompletedEpochsAreUnlinked(t *testing.T) {
-	g := &Gateway{epoch: newAppendEpoch(nil)}
+	g := &topicManager{epoch: newAppendEpoch(nil)}
 	for range 100 {
 		before := g.startEpoch()
 		if err := before.wait(t.Context()); err != nil {

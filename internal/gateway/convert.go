@@ -13,18 +13,18 @@ type Forms interface {
 }
 
 // Latest returns the migrator that upcasts events on read, or nil if there is no schema support.
-func (g *Gateway) Latest() event.Migrator {
-	if g.forms == nil {
+func (s *readService) Latest() event.Migrator {
+	if s.forms == nil {
 		return nil
 	}
-	return g.forms
+	return s.forms
 }
 
 // AsJSON returns an encoded recorded event for display. If a schema describes its payload as a Protobuf message, the
 // payload is converted to JSON.
-func (g *Gateway) AsJSON(recorded []byte) []byte {
-	if g.forms == nil {
+func (s *readService) AsJSON(recorded []byte) []byte {
+	if s.forms == nil {
 		return recorded
 	}
-	return g.forms.AsJSON(recorded)
+	return s.forms.AsJSON(recorded)
 }

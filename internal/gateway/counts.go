@@ -29,15 +29,15 @@ func (t topicsServer) Counts(ctx context.Context, q *gestav1.CountsRequest) (*ge
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
-	topic, err := t.gateway.log.Existing(ctx, []byte(q.GetTopic()))
+	topic, err := t.log.Existing(ctx, []byte(q.GetTopic()))
 	if err != nil {
 		return nil, err
 	}
-	span, err := t.gateway.parseTimeRange(q, topic)
+	span, err := t.parseTimeRange(q, topic)
 	if err != nil {
 		return nil, err
 	}
-	counts, err := t.gateway.log.Counts(ctx, &topic, span.from, span.to, span.buckets)
+	counts, err := t.log.Counts(ctx, &topic, span.from, span.to, span.buckets)
 	if err != nil {
 		return nil, err
 	}
@@ -51,12 +51,12 @@ type timeRange struct {
 	buckets  int
 }
 
-func (g *Gateway) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
+func (t topicsServer) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
 	if buckets > MaxBuckets {
 		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, MaxBuckets).With("field", "buckets")
 	}
-	now := g.clock.Now().UTC()
+	now := t.clock.Now().UTC()
 	if s.to, err = parseTime("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {
 		return s, err
 	}

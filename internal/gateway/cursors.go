@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/router"
 )
 
 // Cursors stores named positions.
@@ -38,7 +39,10 @@ const cursorRefreshTimeout = 5 * time.Second
 // cursorsServer implements the Cursors service.
 type cursorsServer struct {
 	gestav1.UnimplementedCursorsServer
-	gateway *Gateway
+	cursors   Cursors
+	catalog   Topics
+	log       *router.Router
+	admission *admission
 }
 
 // GetCursor returns the named cursor. The result reflects every acknowledged change, because a stale position would
@@ -49,10 +53,10 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 	}
 	ctx, cancel := context.WithTimeout(ctx, cursorRefreshTimeout)
 	defer cancel()
-	if err := c.gateway.topics.Refresh(ctx); err != nil { // cursors are stored with topics
+	if err := c.catalog.Refresh(ctx); err != nil { // cursors are stored with topics
 		return nil, err
 	}
-	found, ok := c.gateway.cursors.Cursor(q.GetName())
+	found, ok := c.cursors.Cursor(q.GetName())
 	if !ok {
 		return nil, errs.New(errs.NotFound, "cursor %s not found; setting a cursor creates it", q.GetName()).With("cursor", q.GetName())
 	}
@@ -61,7 +65,7 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 
 // ListCursors lists cursors in name order.
 func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequest) (*gestav1.ListCursorsResponse, error) {
-	found, more := c.gateway.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
+	found, more := c.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListCursorsResponse{More: more}
 	for _, f := range found {
 		list.Cursors = append(list.Cursors, cursorMessage(f))
@@ -74,11 +78,11 @@ func (c cursorsServer) SetCursor(ctx context.Context, q *gestav1.SetCursorReques
 	if err := c.checkChange(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	if err := c.gateway.checkPosition(ctx, q.GetPosition()); err != nil {
+	if err := c.checkPosition(ctx, q.GetPosition()); err != nil {
 		return nil, err
 	}
-	_, existed := c.gateway.cursors.Cursor(q.GetName())
-	set, err := c.gateway.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), q.ExpectedPosition)
+	_, existed := c.cursors.Cursor(q.GetName())
+	set, err := c.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), q.ExpectedPosition)
 	return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !existed}, err
 }
 
@@ -87,7 +91,7 @@ func (c cursorsServer) DeleteCursor(ctx context.Context, q *gestav1.DeleteCursor
 	if err := c.checkChange(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	return &gestav1.DeleteCursorResponse{}, c.gateway.cursors.DeleteCursor(ctx, q.GetName())
+	return &gestav1.DeleteCursorResponse{}, c.cursors.DeleteCursor(ctx, q.GetName())
 }
 
 // checkChange performs the checks common to all cursor changes. A draining node still lets its own in-process readers
@@ -96,8 +100,8 @@ func (c cursorsServer) checkChange(ctx context.Context, name string) error {
 	if err := checkCursor(name); err != nil {
 		return err
 	}
-	err := c.gateway.admitAppend()
-	if err != nil && c.gateway.appendErr.Load() == nil && admin.CallerOf(ctx).Local {
+	err := c.admission.admitAppend()
+	if err != nil && c.admission.appendErr.Load() == nil && admin.CallerOf(ctx).Local {
 		return nil
 	}
 	return err
@@ -116,13 +120,13 @@ func cursorMessage(c Cursor) *gestav1.Cursor {
 }
 
 // checkPosition rejects a position from which no read on this cluster could resume.
-func (g *Gateway) checkPosition(ctx context.Context, token string) error {
+func (c cursorsServer) checkPosition(ctx context.Context, token string) error {
 	positions, err := position.ParseList(token)
 	if err != nil {
 		return errs.New(errs.Invalid, "%w; use a position returned by an append or a read", err).With("field", "position")
 	}
 	for _, p := range positions {
-		if err := g.checkShardPosition(ctx, p); err != nil {
+		if err := c.checkShardPosition(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -131,8 +135,8 @@ func (g *Gateway) checkPosition(ctx context.Context, token string) error {
 
 // checkShardPosition validates a position against its shard. It checks the local status first and asks the leader on a
 // mismatch, because this node may lag.
-func (g *Gateway) checkShardPosition(ctx context.Context, p position.Position) error {
-	shard, err := g.log.Shard(p.Shard)
+func (c cursorsServer) checkShardPosition(ctx context.Context, p position.Position) error {
+	shard, err := c.log.Shard(p.Shard)
 	if err != nil {
 		return errForeignPosition()
 	}

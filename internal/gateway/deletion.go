@@ -22,29 +22,29 @@ const maxDeleteAttempts = 16
 
 // DeleteEntity appends a tombstone. It returns a Gone error if the entity is already deleted, and NotFound if it has no
 // events.
-func (g *Gateway) DeleteEntity(ctx context.Context, caller Caller, d *Deletion) (o event.Outcome, err error) {
-	if g.entities == nil {
+func (es *entityService) DeleteEntity(ctx context.Context, caller Caller, d *Deletion) (o event.Outcome, err error) {
+	if es.dispatcher == nil {
 		return o, errNoEntities()
 	}
-	if err := g.auth.Authorize(caller, authz.Execute, []byte(d.Kind)); err != nil {
+	if err := es.auth.Authorize(caller, authz.Execute, []byte(d.Kind)); err != nil {
 		return o, err
 	}
-	if err := g.checkNames(d.Kind, d.Key); err != nil {
+	if err := es.checkNames(d.Kind, d.Key); err != nil {
 		return o, err
 	}
-	if err := event.CheckCommand(d.Key, event.Tombstone, d.ID, &event.Payload{}, g.limits); err != nil {
+	if err := event.CheckCommand(d.Key, event.Tombstone, d.ID, &event.Payload{}, es.limits); err != nil {
 		return o, err
 	}
-	if err := event.CheckMetadata(d.Metadata, g.limits); err != nil {
+	if err := event.CheckMetadata(d.Metadata, es.limits); err != nil {
 		return o, err
 	}
-	if o, ok, err := g.findPriorDeletion(ctx, d); ok || err != nil {
+	if o, ok, err := es.findPriorDeletion(ctx, d); ok || err != nil {
 		return o, err
 	}
-	o, err = g.deleteWithRetry(ctx, d)
+	o, err = es.deleteWithRetry(ctx, d)
 	if code := errs.CodeOf(err); code == errs.Gone || code == errs.Conflict {
 		// An earlier attempt with the same ID may have been committed since the first check. If so, return its outcome.
-		if o, ok, err := g.findPriorDeletion(ctx, d); ok || err != nil {
+		if o, ok, err := es.findPriorDeletion(ctx, d); ok || err != nil {
 			return o, err
 		}
 	}
@@ -52,9 +52,9 @@ func (g *Gateway) DeleteEntity(ctx context.Context, caller Caller, d *Deletion) 
 }
 
 // deleteWithRetry retries the deletion on conflicts, unless the caller set an expected revision.
-func (g *Gateway) deleteWithRetry(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
+func (es *entityService) deleteWithRetry(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
 	for range maxDeleteAttempts {
-		if o, err = g.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.Expects {
+		if o, err = es.deleteOnce(ctx, d); errs.CodeOf(err) != errs.Conflict || d.Expects {
 			return o, err
 		}
 	}
@@ -62,12 +62,12 @@ func (g *Gateway) deleteWithRetry(ctx context.Context, d *Deletion) (o event.Out
 }
 
 // findPriorDeletion returns the outcome of an earlier deletion with the same ID, if there is one.
-func (g *Gateway) findPriorDeletion(ctx context.Context, d *Deletion) (o event.Outcome, ok bool, err error) {
+func (es *entityService) findPriorDeletion(ctx context.Context, d *Deletion) (o event.Outcome, ok bool, err error) {
 	if d.ID == "" {
 		return o, false, nil
 	}
 	lookup := event.Lookup{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
-	if err := g.log.Look(ctx, g.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
+	if err := es.log.Look(ctx, es.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
 		return o, false, err
 	}
 	if lookup.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {
@@ -76,8 +76,8 @@ func (g *Gateway) findPriorDeletion(ctx context.Context, d *Deletion) (o event.O
 	return lookup.Known[0].Outcome, true, nil
 }
 
-func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
-	h, _, err := g.log.Head(ctx, []byte(d.Kind), []byte(d.Key))
+func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
+	h, _, err := es.log.Head(ctx, []byte(d.Kind), []byte(d.Key))
 	switch {
 	case err != nil:
 		return o, err
@@ -87,29 +87,29 @@ func (g *Gateway) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome,
 		return o, errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", d.Kind, d.Key, h.Revision, d.Expected).
 			With("topic", d.Kind).With("key", d.Key).With("actual_revision", strconv.FormatUint(h.Revision, 10))
 	}
-	l, err := g.log.Load(ctx, event.LoadSpec{Topic: []byte(d.Kind), Key: []byte(d.Key), AtMost: h.Revision, After: h.Revision - 1, Bytes: 1})
+	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(d.Kind), Key: []byte(d.Key), AtMost: h.Revision, After: h.Revision - 1, Bytes: 1})
 	if err != nil {
 		return o, err
 	}
 	if l.Deleted {
 		return o, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", d.Kind, d.Key, h.Revision).With("revision", strconv.FormatUint(h.Revision, 10))
 	}
-	commit, err := g.tombstone(d, h.Revision)
+	commit, err := es.tombstone(d, h.Revision)
 	if err != nil {
 		return o, err
 	}
 	// Execute permission suffices; Append is not required
-	o, _, err = g.Append(ctx, Caller{Identity: authz.Server()}, commit)
+	o, _, err = es.appender.Append(ctx, Caller{Identity: authz.Server()}, commit)
 	return o, err
 }
 
-func (g *Gateway) tombstone(d *Deletion, revision uint64) (*event.Commit, error) {
+func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit, error) {
 	id := d.ID
 	if id == "" {
-		id = g.ids.next()
+		id = es.router.ids.next()
 	}
 	var s event.Stamper
-	events, size, err := s.Prepare(&event.Stamp{ID: id, Time: g.clock.Now(), Metadata: d.Metadata, Cause: id}, nil, true, nil, g.limits)
+	events, size, err := s.Prepare(&event.Stamp{ID: id, Time: es.clock.Now(), Metadata: d.Metadata, Cause: id}, nil, true, nil, es.limits)
 	if err != nil {
 		return nil, err
 	}

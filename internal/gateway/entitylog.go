@@ -16,7 +16,9 @@ import (
 // entityLog adapts the router for the entity dispatcher. It creates and recreates topics as ordinary appends do.
 type entityLog struct {
 	*router.Router
-	g *Gateway
+	admission *admission
+	topics    *topicManager
+	appender  *appender
 }
 
 // Shard returns the shard that stores an entity.
@@ -25,24 +27,23 @@ func (l *entityLog) Shard(topic, key []byte) uint32 { return l.ShardOf(topic, ke
 // Submit queues commits. A commit whose topic no longer exists is handed to a separate goroutine, which recreates the
 // topic.
 func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
-	g := l.g
-	if err := g.appendErr.Load(); err != nil {
+	if err := l.admission.appendErr.Load(); err != nil {
 		for _, c := range calls {
 			c.Err = err
 			done(c)
 		}
 		return
 	}
-	g.orderMu.RLock()
-	defer g.orderMu.RUnlock()
-	epoch := g.epoch
+	l.topics.orderMu.RLock()
+	defer l.topics.orderMu.RUnlock()
+	epoch := l.topics.epoch
 	finish := func(c *event.Call) {
 		epoch.done()
 		done(c)
 	}
 	b := l.Batch(len(calls))
 	for _, c := range calls {
-		shard, known, err := g.locate(c.Commit)
+		shard, known, err := l.topics.locate(c.Commit)
 		if !known {
 			go l.recreateAndAppend(c, done)
 			continue
@@ -56,7 +57,7 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 			done(c)
 		}
 	}
-	g.flush(&b)
+	l.topics.flush(&b)
 }
 
 // recreateAndAppend writes a commit whose topic was deleted. The topic was empty, so the commit is either the first of
@@ -64,20 +65,20 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 func (l *entityLog) recreateAndAppend(c *event.Call, done func(*event.Call)) {
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultTimeout)
 	defer cancel()
-	o, _, err := l.g.append(ctx, Caller{Identity: authz.Server()}, c.Commit)
+	o, _, err := l.appender.append(ctx, Caller{Identity: authz.Server()}, c.Commit)
 	c.Outcome, c.Err = o, err
 	done(c)
 }
 
 // Prepare creates a kind's topic if it does not exist.
 func (l *entityLog) Prepare(ctx context.Context, kind string) error {
-	if _, ok := l.g.topics.Topic([]byte(kind)); ok {
+	if _, ok := l.topics.catalog.Topic([]byte(kind)); ok {
 		return nil
 	}
-	if err := l.g.admitAppend(); err != nil {
+	if err := l.admission.admitAppend(); err != nil {
 		return err
 	}
-	_, err := l.g.ensureTopic(ctx, kind, Layout{}, false)
+	_, err := l.topics.ensureTopic(ctx, kind, Layout{}, false)
 	return err
 }
 

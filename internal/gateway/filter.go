@@ -24,15 +24,15 @@ type Filter struct {
 
 // ApplyFilter validates a filter and adds it to spec. The "field" detail of an error is types, key_prefix, tags or
 // where; servers replace it with their own parameter name.
-func (g *Gateway) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
+func (s *readService) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	if spec.Types, err = filterValues("types", f.Types, maxFilterTypes); err != nil {
 		return err
 	}
-	if spec.Tags, err = filterValues("tags", f.Tags, g.limits.Tags); err != nil {
+	if spec.Tags, err = filterValues("tags", f.Tags, s.limits.Tags); err != nil {
 		return err
 	}
 	if f.KeyPrefix != "" {
-		if err := event.CheckKey(f.KeyPrefix, g.limits); err != nil {
+		if err := event.CheckKey(f.KeyPrefix, s.limits); err != nil {
 			return errs.As(err).With("field", "key_prefix")
 		}
 		spec.KeyPrefix = []byte(f.KeyPrefix)
@@ -40,7 +40,7 @@ func (g *Gateway) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	if f.Where == "" {
 		return nil
 	}
-	where, err := g.language().Compile(f.Where)
+	where, err := s.language().Compile(f.Where)
 	if err != nil {
 		return err
 	}

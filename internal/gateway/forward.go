@@ -2,20 +2,22 @@ package gateway
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"errors"
+	"log/slog"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Commands for an entity on another node are forwarded at most one hop: the receiving node decides them, regardless of
@@ -48,30 +50,57 @@ const (
 // kind on another node. That service may already have left without this node knowing yet.
 const serviceConflictWait = time.Second
 
-// owner returns the node that runs an entity, and whether that is this node.
-func (g *Gateway) owner(kind, key string) (local bool, node uint64) {
-	if !g.clustered() {
-		return true, 0
-	}
-	return g.placement.Owner(kind, key)
+// entityRouter sends commands and state queries to the node that runs their entity, and serves those that other nodes
+// send to this one. It neither authorizes nor validates them. It is safe for concurrent use.
+type entityRouter struct {
+	dispatcher *entity.Dispatcher // runs this node's entities; nil if entities are disabled
+	placement  Placement          // may be nil
+	nodes      Nodes              // may be nil
+	admission  *admission
+	clock      clock.Clock
+	retries    retryQueue
+	ids        idGenerator
 }
 
-func (g *Gateway) clustered() bool { return g.placement != nil && g.nodes != nil }
+// open enables entities and starts this node's dispatcher, which stores their events in log.
+func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	er.placement, er.nodes, er.ids.prefix = o.Placement, o.Nodes, o.IDs
+	c := entity.Config{
+		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDs: o.IDs + "c", EveryState: o.EveryState, Kept: o.Kept, Migrations: o.Migrations,
+	}
+	if er.clustered() {
+		c.Elsewhere, c.Redispatch = er.servedRemotely, er.redispatch
+	}
+	er.dispatcher = entity.Open(c, log, er.clock)
+}
+
+// owner returns the node that runs an entity, and whether that is this node.
+func (er *entityRouter) owner(kind, key string) (local bool, node uint64) {
+	if !er.clustered() {
+		return true, 0
+	}
+	return er.placement.Owner(kind, key)
+}
+
+func (er *entityRouter) clustered() bool { return er.placement != nil && er.nodes != nil }
 
 // servedRemotely reports whether another node runs the entities of a kind. Handlers that have left this node are not
 // counted.
-func (g *Gateway) servedRemotely(kind string) bool {
-	local, _ := g.owner(kind, "")
+func (er *entityRouter) servedRemotely(kind string) bool {
+	local, _ := er.owner(kind, "")
 	return !local
 }
 
 // redispatch reroutes a command whose local handler has left. It reports whether it accepted the command.
-func (g *Gateway) redispatch(c *entity.Call) bool {
-	if g.draining.Load() || c.Command == "" || !g.clock.Now().Before(c.Deadline) {
+func (er *entityRouter) redispatch(c *entity.Call) bool {
+	if er.admission.draining.Load() || c.Command == "" || !er.clock.Now().Before(c.Deadline) {
 		return false
 	}
 	c.Err = nil
-	g.retries.put(c, redispatchDelay, g.dispatch)
+	er.retries.put(c, redispatchDelay, er.dispatch)
 	return true
 }
 
@@ -101,27 +130,25 @@ func (a *retryQueue) take() []*entity.Call {
 // checkService rejects a handler if a different service already serves one of its kinds on another node. Nodes learn of
 // each other's handlers after a short delay. If two services attach within that delay, or during a network partition,
 // the later one is disconnected once the nodes find out.
-func (g *Gateway) checkService(ctx context.Context, h *entity.Hello) error {
-	if !g.clustered() {
+func (er *entityRouter) checkService(ctx context.Context, h *entity.Hello) error {
+	if !er.clustered() {
 		return nil
 	}
-	for end := g.clock.Now().Add(serviceConflictWait); ; {
-		err := g.servedByAnother(h)
-		if err == nil || !g.clock.Now().Before(end) {
+	for end := er.clock.Now().Add(serviceConflictWait); ; {
+		err := er.servedByAnother(h)
+		if err == nil || !er.clock.Now().Before(end) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, forwardRetryInterval) != nil {
 			return err
-		case <-time.After(forwardRetryInterval):
 		}
 	}
 }
 
-func (g *Gateway) servedByAnother(h *entity.Hello) error {
+func (er *entityRouter) servedByAnother(h *entity.Hello) error {
 	for i := range h.Kinds {
 		kind := h.Kinds[i].Name
-		if service, _ := g.placement.Service(kind); service != "" && service != h.Service {
+		if service, _ := er.placement.Service(kind); service != "" && service != h.Service {
 			return entity.ErrServed(kind, service, h.Service)
 		}
 	}
@@ -129,40 +156,40 @@ func (g *Gateway) servedByAnother(h *entity.Hello) error {
 }
 
 // EvictConflictingHandlers disconnects local handlers for kinds that belong to a different service in the cluster.
-func (g *Gateway) EvictConflictingHandlers() {
-	if g.entities == nil || !g.clustered() {
+func (er *entityRouter) EvictConflictingHandlers() {
+	if er.dispatcher == nil || !er.clustered() {
 		return
 	}
-	for _, s := range g.EntityStats().Serving {
-		if service, _ := g.placement.Service(s.Kind); service != "" && service != s.Service {
-			g.entities.Displace(s.Kind, service)
+	for _, s := range er.dispatcher.Stats().Serving {
+		if service, _ := er.placement.Service(s.Kind); service != "" && service != s.Service {
+			er.dispatcher.Displace(s.Kind, service)
 		}
 	}
 }
 
 // dispatch routes commands to the nodes that run their entities.
-func (g *Gateway) dispatch(calls []*entity.Call) {
+func (er *entityRouter) dispatch(calls []*entity.Call) {
 	localCalls := calls[:0:len(calls)]
 	for _, c := range calls {
-		if local, node := g.owner(c.Kind, c.Key); local {
+		if local, node := er.owner(c.Kind, c.Key); local {
 			localCalls = append(localCalls, c)
 		} else {
-			g.forwardCommand(node, c)
+			er.forwardCommand(node, c)
 		}
 	}
 	if len(localCalls) > 0 {
-		g.executeLocal(localCalls)
+		er.executeLocal(localCalls)
 	}
 }
 
 // forwardCommand sends a command to another node. It assigns an ID if the command has none, so that a retry can be
 // deduplicated.
-func (g *Gateway) forwardCommand(node uint64, c *entity.Call) {
+func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 	if c.ID == "" {
-		c.ID = g.ids.next()
+		c.ID = er.ids.next()
 	}
-	if g.entities != nil {
-		c.Losses = max(c.Losses, g.entities.Losses(c))
+	if er.dispatcher != nil {
+		c.Losses = max(c.Losses, er.dispatcher.Losses(c))
 	}
 	body, err := proto.Marshal(requestOf(c))
 	if err == nil && (c.Losses > 0 || len(c.Aside) > 0) {
@@ -173,20 +200,20 @@ func (g *Gateway) forwardCommand(node uint64, c *entity.Call) {
 		c.Done(c)
 		return
 	}
-	g.nodes.Execute(node, body, c.Deadline, func(response []byte, err error) { g.onForwardedReply(c, response, err) })
+	er.nodes.Execute(node, body, c.Deadline, func(response []byte, err error) { er.onForwardedReply(c, response, err) })
 }
 
 // onForwardedReply completes a command with the remote node's reply, or retries it if the node did not accept it. A
 // command that may have been executed is not retried here, because a later rejection would describe only the last
 // attempt. It fails with UnknownOutcome, and the caller retries with the same ID.
-func (g *Gateway) onForwardedReply(c *entity.Call, response []byte, err error) {
+func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err error) {
 	r := &gestav1.ExecuteReply{}
 	if err == nil && proto.Unmarshal(response, r) != nil {
 		err = errs.New(errs.UnknownOutcome, "malformed response from the node that owns %s/%s; retry the command with the same ID", c.Kind, c.Key)
 	}
 	if n, _ := strconv.Atoi(r.GetError().GetDetails()[entity.Losses]); n > 0 {
 		c.Losses = n
-		g.entities.Lost(c, n)
+		er.dispatcher.Lost(c, n)
 	}
 	if e := r.GetError(); isRedirect(e) {
 		err = errs.New(errs.Unavailable, "%s", e.GetMessage())
@@ -194,8 +221,8 @@ func (g *Gateway) onForwardedReply(c *entity.Call, response []byte, err error) {
 	switch {
 	case err == nil:
 		completeFromReply(c, r)
-	case errs.CodeOf(err) == errs.Unavailable && g.clock.Now().Add(forwardRetryInterval).Before(c.Deadline) && !g.draining.Load():
-		g.retries.put(c, forwardRetryInterval, g.dispatch)
+	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(forwardRetryInterval).Before(c.Deadline) && !er.admission.draining.Load():
+		er.retries.put(c, forwardRetryInterval, er.dispatch)
 	default:
 		c.Err = err
 		c.Done(c)
@@ -208,12 +235,12 @@ func isRedirect(e *gestav1.Error) bool {
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.Moved || reason == "draining")
 }
 
-func (g *Gateway) callPeer(ctx context.Context, node uint64, method string, q, r proto.Message) error {
+func (er *entityRouter) callPeer(ctx context.Context, node uint64, method string, q, r proto.Message) error {
 	body, err := proto.Marshal(q)
 	if err != nil {
 		return err
 	}
-	got, err := g.nodes.Call(ctx, node, method, body)
+	got, err := er.nodes.Call(ctx, node, method, body)
 	if err != nil {
 		return err
 	}
@@ -224,14 +251,14 @@ func (g *Gateway) callPeer(ctx context.Context, node uint64, method string, q, r
 }
 
 // AnswerPeer serves another node's entity request. The result handled is false if the method is not an entity method.
-func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
+func (er *entityRouter) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
 	if method != methodState {
 		return nil, false, nil
 	}
-	if g.entities == nil {
+	if er.dispatcher == nil {
 		return nil, true, errNoEntities()
 	}
-	r, err := g.servePeerState(ctx, body)
+	r, err := er.servePeerState(ctx, body)
 	if err != nil {
 		return nil, true, err
 	}
@@ -241,8 +268,8 @@ func (g *Gateway) AnswerPeer(ctx context.Context, method string, body []byte) (r
 
 // ExecuteForPeer executes a forwarded command on this node, regardless of the entity's current owner. It calls done
 // once.
-func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(response []byte, err error)) {
-	if g.entities == nil {
+func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done func(response []byte, err error)) {
+	if er.dispatcher == nil {
 		done(nil, errNoEntities())
 		return
 	}
@@ -258,7 +285,7 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(resp
 	}
 	c := callOf(q)
 	c.Losses, c.Aside = int(lost.GetLosses()), lost.GetAside()
-	c.Received, c.Deadline, c.Forwarded = g.clock.Now(), deadline, true
+	c.Received, c.Deadline, c.Forwarded = er.clock.Now(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))
 		if err != nil {
@@ -266,15 +293,15 @@ func (g *Gateway) ExecuteForPeer(body []byte, deadline time.Time, done func(resp
 		}
 		done(response, err)
 	}
-	g.executeLocal([]*entity.Call{c})
+	er.executeLocal([]*entity.Call{c})
 }
 
-func (g *Gateway) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
+func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
 	q, r := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}, &gestav1.StateResponse{}
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	if err := g.callPeer(ctx, node, methodState, q, r); err != nil {
+	if err := er.callPeer(ctx, node, methodState, q, r); err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)
 		}
@@ -284,101 +311,84 @@ func (g *Gateway) remoteState(ctx context.Context, node uint64, query *StateQuer
 	return o, setPosition(&o, r.GetPosition())
 }
 
-func (g *Gateway) servePeerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
+func (er *entityRouter) servePeerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
 	q := &gestav1.StateRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {
 		return nil, errs.New(errs.Invalid, "cannot decode forwarded state request: %w", err)
 	}
-	o, err := g.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
+	o, err := er.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
 	if err != nil {
 		return nil, err
 	}
 	return &gestav1.StateResponse{State: stateMessage(&o), Revision: o.Revision, Position: o.Position.String()}, nil
 }
 
-func requestOf(c *entity.Call) *gestav1.ExecuteRequest {
-	q := &gestav1.ExecuteRequest{
-		Kind: c.Kind, Key: c.Key, Command: c.Command, Id: c.ID, ReturnState: c.ReturnState, AsJson: c.JSON,
-		Payload: &gestav1.Payload{ContentType: c.Payload.ContentType, Type: c.Payload.Type, Data: c.Payload.Data},
-	}
-	if c.Expects {
-		q.ExpectedRevision = &c.Expected
-	}
-	if len(c.Metadata) > 0 {
-		q.Metadata = make(map[string]string, len(c.Metadata))
-		for _, p := range c.Metadata {
-			q.Metadata[p.Name] = p.Value
+// executeLocal passes commands to this node's dispatcher.
+func (er *entityRouter) executeLocal(calls []*entity.Call) {
+	for _, c := range calls {
+		if c.JSON {
+			done := c.Done
+			c.Done = func(c *entity.Call) {
+				er.dispatcher.InJSON(c)
+				done(c)
+			}
 		}
 	}
-	return q
+	er.dispatcher.Execute(calls)
 }
 
-func callOf(q *gestav1.ExecuteRequest) *entity.Call {
-	c := &entity.Call{
-		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil,
-		Payload: event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
-	}
-	for _, name := range slices.Sorted(maps.Keys(q.GetMetadata())) {
-		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: q.GetMetadata()[name]})
-	}
-	return c
-}
-
-func replyOf(c *entity.Call) *gestav1.ExecuteReply {
-	if c.Err != nil {
-		e := errs.As(c.Err)
-		if e.Details["reason"] == entity.Moved && c.Losses > 0 {
-			e = e.With(entity.Losses, strconv.Itoa(c.Losses))
+// fold asks the entity's owner for the state at q.Revision, or the latest state if that is 0. If the entity moves in
+// the meantime, fold retries on the new owner.
+func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outcome, err error) {
+	for {
+		if local, node := er.owner(q.Kind, q.Key); local {
+			o, err = er.foldLocal(ctx, q)
+		} else {
+			o, err = er.remoteState(ctx, node, q)
 		}
-		return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Error{Error: &gestav1.Error{Code: string(e.Code), Message: e.Message, Details: e.Details}}}
+		if err == nil || errs.As(err).Details["reason"] != entity.Moved {
+			return o, err
+		}
+		if retry.Sleep(ctx, forwardRetryInterval) != nil {
+			return o, err
+		}
 	}
-	o := &c.Outcome
-	r := &gestav1.ExecuteResponse{Revision: o.Revision, Repeated: o.Repeated, Events: uint32(o.Events), State: stateMessage(o), Overtaken: o.Overtaken}
-	if o.Position.Shard != 0 {
-		r.Position = o.Position.String()
-	}
-	if o.Reply != nil {
-		r.Reply = &gestav1.Payload{ContentType: o.Reply.ContentType, Type: o.Reply.Type, Data: o.Reply.Data}
-	}
-	return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: r}}
 }
 
-// completeFromReply completes a call with another node's reply.
-func completeFromReply(c *entity.Call, one *gestav1.ExecuteReply) {
-	if e := one.GetError(); e != nil {
-		c.Err = &errs.Error{Code: errs.Code(e.GetCode()), Message: e.GetMessage(), Details: e.GetDetails()}
-		c.Done(c)
-		return
+// foldLocal asks this node's dispatcher for the state that q selects and waits for the result.
+func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
+	done, now := make(chan struct{}), er.clock.Now()
+	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
+	if d, ok := ctx.Deadline(); ok {
+		c.Deadline = InnerDeadline(now, d)
 	}
-	r := one.GetResponse()
-	c.Outcome = entity.Outcome{Revision: r.GetRevision(), Repeated: r.GetRepeated(), Events: int(r.GetEvents()), State: stateOf(r.GetState()), Overtaken: r.GetOvertaken()}
-	if p := r.GetReply(); p != nil {
-		c.Outcome.Reply = &event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}
+	if q.Revision > 0 {
+		er.dispatcher.Fold(c, q.Revision)
+	} else {
+		er.dispatcher.Execute([]*entity.Call{c})
 	}
-	c.Err = setPosition(&c.Outcome, r.GetPosition())
-	c.Done(c)
+	select {
+	case <-done:
+	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return entity.Outcome{}, errs.New(errs.Unavailable, "request canceled: %w", ctx.Err())
+		}
+		<-done // completes soon after the deadline, with the cause of the delay
+	}
+	if c.JSON {
+		er.dispatcher.InJSON(c)
+	}
+	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // a state query writes nothing
+		c.Err = errs.New(errs.Unavailable, "timed out waiting for the handler to compute the state; retry")
+	}
+	return c.Outcome, c.Err
 }
 
-func setPosition(o *entity.Outcome, token string) (err error) {
-	if token == "" {
-		return nil
-	}
-	if o.Position, err = position.Parse(token); err != nil {
-		return errs.New(errs.Internal, "invalid position in peer response: %w", err)
-	}
-	return nil
+// idGenerator generates globally unique IDs.
+type idGenerator struct {
+	prefix string
+	n      atomic.Uint64
 }
 
-func stateMessage(o *entity.Outcome) *gestav1.EntityState {
-	if o.State == nil {
-		return nil
-	}
-	return &gestav1.EntityState{Type: o.State.Type, Version: o.State.Version, ContentType: o.State.ContentType, Data: o.State.Data, Revision: o.Revision}
-}
-
-func stateOf(s *gestav1.EntityState) *event.State {
-	if s == nil {
-		return nil
-	}
-	return &event.State{Version: s.GetVersion(), Payload: event.Payload{Type: s.GetType(), ContentType: s.GetContentType(), Data: s.GetData()}}
-}
+// next returns a new ID.
+func (i *idGenerator) next() string { return i.prefix + "d-" + strconv.FormatUint(i.n.Add(1), 36) }

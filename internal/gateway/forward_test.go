@@ -43,7 +43,7 @@ func refusal(code errs.Code, reason string) *gestav1.ExecuteReply {
 
 // send executes the named commands and returns their error codes.
 func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
-	g := &Gateway{placement: o, nodes: o, clock: clock.System()}
+	g := &entityRouter{admission: &admission{}, placement: o, nodes: o, clock: clock.System()}
 	calls, done := make([]*entity.Call, len(names)), make(chan struct{}, len(names))
 	for i, name := range names {
 		calls[i] = &entity.Call{Kind: "k", Key: "a", Command: name, Deadline: time.Now().Add(time.Second), Done: func(*entity.Call) { done <- struct{}{} }}

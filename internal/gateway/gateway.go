@@ -10,9 +10,6 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
-	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/router"
@@ -58,72 +55,78 @@ type Identity struct {
 }
 
 // Gateway authorizes, validates and routes the requests of all protocol servers. It is safe for concurrent use.
+//
+// The embedded components serve appends, reads and entities. Gateway's own methods serve the admin API, readiness,
+// authentication and tracing.
 type Gateway struct {
-	log      *router.Router
-	topics   Topics
-	cursors  Cursors
-	forms    Forms // may be nil
-	keep     func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
-	reserved func(topic []byte) bool
-	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
-	histories     atomic.Pointer[func(ctx context.Context) error]
+	admission
+	topicManager
+	appender
+	readService
+	entityRouter
+	entityService
+
 	auth          Authorizer
 	authenticator authz.Authenticator // if nil, all callers are anonymous
 	limits        *limits.Limits
-	clock         clock.Clock
-	listener      Listener
-	tracer        Tracer
-	checks        []func() Check
-	clusterReady  func() (bool, []string) // may be nil
+	tracer        Tracer // may be nil
 	identity      Identity
 	admin         admin.Servers
-	language      func() *filter.Language // initialized on first use
 
-	entities  *entity.Dispatcher // may be nil
-	entityLog *entityLog
-	placement Placement
-	nodes     Nodes
-	retries   retryQueue
-	ids       idGenerator
-
-	// appendErr is set while appends are rejected, for example for lack of disk space. draining is set once the node
-	// starts to shut down.
-	appendErr atomic.Pointer[errs.Error]
-	draining  atomic.Bool
-	disk      atomic.Pointer[Disk]
-
-	names nameLocks
-	// orderMu is read-locked from an append's topic lookup until it is in the shard's queue. It is write-locked when a
-	// topic deletion starts.
-	orderMu sync.RWMutex
-	epoch   *appendEpoch // appends since the last topic deletion started; guarded by orderMu
-
-	finish func(*event.Call) // g.onCallDone, cached because a method value allocates
+	clusterReady func() (bool, []string) // may be nil
+	checks       []func() Check
+	disk         atomic.Pointer[Disk] // result of the latest disk space check
 }
 
 // New returns a Gateway with the given options.
 func New(o Options) *Gateway {
-	g := &Gateway{log: o.Log, topics: o.Topics, cursors: o.Cursors, clusterReady: o.ClusterReady, auth: o.Authorizer, authenticator: o.Authenticator, forms: o.Forms, keep: o.Keep, reserved: o.Reserved, limits: o.Limits, clock: o.Clock, tracer: o.Tracer, checks: o.Checks, identity: o.Identity,
-		epoch: newAppendEpoch(nil), language: sync.OnceValue(filter.New)}
-	if g.auth == nil {
-		g.auth = AllowAll{}
+	o.setDefaults()
+	g := &Gateway{
+		auth: o.Authorizer, authenticator: o.Authenticator, limits: o.Limits, tracer: o.Tracer, identity: o.Identity,
+		clusterReady: o.ClusterReady, checks: o.Checks,
 	}
-	if g.clock == nil {
-		g.clock = clock.System()
+	g.topicManager = topicManager{
+		catalog: o.Topics, log: o.Log, admission: &g.admission, listener: *o.Listener, epoch: newAppendEpoch(nil),
 	}
-	if o.Listener != nil {
-		g.listener = *o.Listener
-	}
-	if g.keep == nil {
-		g.keep = func(context.Context, *Topic, bool) *gestav1.TopicKeep { return nil }
+	g.appender = appender{
+		log: o.Log, topics: &g.topicManager, admission: &g.admission, auth: o.Authorizer, clock: o.Clock,
+		listener: *o.Listener, forms: o.Forms, tracer: o.Tracer, reserved: o.Reserved,
+		allowsRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
 	}
 	if o.Histories != nil {
-		g.histories.Store(&o.Histories)
+		g.appender.histories.Store(&o.Histories)
 	}
-	g.finish = g.onCallDone
-	g.openEntities(o.Entities)
-	g.openAdmin()
+	g.readService = readService{
+		log: o.Log, admission: &g.admission, auth: o.Authorizer, limits: o.Limits, listener: *o.Listener,
+		forms: o.Forms, language: sync.OnceValue(filter.New),
+	}
+	g.entityRouter = entityRouter{admission: &g.admission, clock: o.Clock}
+	if o.Entities != nil {
+		log := &entityLog{Router: o.Log, admission: &g.admission, topics: &g.topicManager, appender: &g.appender}
+		g.entityRouter.open(o.Entities, o.Limits, log)
+	}
+	g.entityService = entityService{
+		dispatcher: g.entityRouter.dispatcher, router: &g.entityRouter, appender: &g.appender, log: o.Log,
+		admission: &g.admission, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, identity: o.Identity,
+	}
+	g.registerAdminServers(&o)
 	return g
+}
+
+// setDefaults fills in the optional fields that the components do not check for nil.
+func (o *Options) setDefaults() {
+	if o.Authorizer == nil {
+		o.Authorizer = AllowAll{}
+	}
+	if o.Clock == nil {
+		o.Clock = clock.System()
+	}
+	if o.Listener == nil {
+		o.Listener = &Listener{}
+	}
+	if o.Keep == nil {
+		o.Keep = func(context.Context, *Topic, bool) *gestav1.TopicKeep { return nil }
+	}
 }
 
 // Identity returns the identity of this node.
@@ -131,29 +134,3 @@ func (g *Gateway) Identity() Identity { return g.identity }
 
 // Limits returns the limits that servers enforce on requests.
 func (g *Gateway) Limits() *limits.Limits { return g.limits }
-
-// Refuse makes every append fail with err, before it reaches the log, until Refuse(nil) is called.
-func (g *Gateway) Refuse(err *errs.Error) { g.appendErr.Store(err) }
-
-// Drain rejects new appends and reads. Calls in flight continue.
-func (g *Gateway) Drain() { g.draining.Store(true) }
-
-// ErrDraining returns the error for a call that arrives while the node is shutting down.
-func ErrDraining() *errs.Error {
-	return errs.New(errs.Unavailable, "node is shutting down; retry, or use another node").With("reason", "draining")
-}
-
-// admit returns an error if the node is not accepting new work.
-func (g *Gateway) admit() error {
-	if g.draining.Load() {
-		return ErrDraining()
-	}
-	return nil
-}
-
-func (g *Gateway) admitAppend() error {
-	if err := g.appendErr.Load(); err != nil {
-		return err
-	}
-	return g.admit()
-}

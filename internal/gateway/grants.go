@@ -67,7 +67,7 @@ const (
 // tasks, may finish those in flight, and receives the reason. Shortly before its credentials expire, it is asked to
 // reattach with new ones, so that no command has to wait. watchGrants returns when the handler has left, which cancels
 // ctx.
-func (g *Gateway) watchGrants(ctx context.Context, caller Caller, grants []*authz.Grant, a *entity.Attached, h entity.Handler) {
+func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants []*authz.Grant, a *entity.Attached, h entity.Handler) {
 	grantCtx := ctx
 	for _, k := range grants {
 		defer k.Release()
@@ -76,7 +76,7 @@ func (g *Gateway) watchGrants(ctx context.Context, caller Caller, grants []*auth
 		defer end()
 	}
 	if until := caller.Identity.Until; !until.IsZero() {
-		remaining := until.Sub(g.clock.Now())
+		remaining := until.Sub(es.clock.Now())
 		drain := func() { a.Drain("handler credentials expire soon; attach again with new ones") }
 		defer time.AfterFunc(remaining-min(remaining/10, maxEarlyDrain), drain).Stop()
 	}
@@ -96,9 +96,9 @@ func (g *Gateway) watchGrants(ctx context.Context, caller Caller, grants []*auth
 }
 
 // grantKinds returns a Serve grant for each kind, or the error for the first kind that the caller may not serve.
-func (g *Gateway) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
+func (es *entityService) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
 	for i := range kinds {
-		one, err := g.auth.Grant(caller, authz.Serve, []byte(kinds[i].Name))
+		one, err := es.auth.Grant(caller, authz.Serve, []byte(kinds[i].Name))
 		if err != nil {
 			releaseAll(grants)
 			return nil, err

@@ -8,32 +8,32 @@ import (
 )
 
 // allowsRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
-func (g *Gateway) allowsRecreate(kind string) bool {
-	return g.entities != nil && g.entities.AllowsNewLife(kind) || g.placement != nil && g.placement.AllowsNewLife(kind)
+func (er *entityRouter) allowsRecreate(kind string) bool {
+	return er.dispatcher != nil && er.dispatcher.AllowsNewLife(kind) || er.placement != nil && er.placement.AllowsNewLife(kind)
 }
 
 // retryAsRecreate resubmits an append that the shard rejected because the entity was deleted, provided that its kind
 // allows recreation. It reports whether it did. The shard does not know the kind's setting, and looking it up in
 // advance would slow down every append.
-func (g *Gateway) retryAsRecreate(c *Call) bool {
+func (a *appender) retryAsRecreate(c *Call) bool {
 	kind := errs.As(c.inner.Err).Details["topic"]
-	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !g.allowsRecreate(kind) {
+	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !a.allowsRecreate(kind) {
 		return false
 	}
 	commit := *c.inner.Commit
 	commit.NewLife = append(slices.Clip(commit.NewLife), []byte(kind))
 	gone := c.inner.Err
-	c.inner = event.Call{Commit: &commit, Deadline: c.Deadline, Done: g.finish, User: c}
-	go g.resubmit(c, gone)
+	c.inner = event.Call{Commit: &commit, Deadline: c.Deadline, Done: a.finish, User: c}
+	go a.resubmit(c, gone)
 	return true
 }
 
 // resubmit queues a call again. If one of its topics no longer exists, the call fails with originalErr.
-func (g *Gateway) resubmit(c *Call, originalErr error) {
-	g.orderMu.RLock()
-	defer g.orderMu.RUnlock()
-	b := g.log.Batch(1)
-	shard, known, err := g.locate(c.inner.Commit)
+func (a *appender) resubmit(c *Call, originalErr error) {
+	a.topics.orderMu.RLock()
+	defer a.topics.orderMu.RUnlock()
+	b := a.log.Batch(1)
+	shard, known, err := a.topics.locate(c.inner.Commit)
 	if !known && err == nil {
 		err = originalErr
 	}
@@ -41,9 +41,9 @@ func (g *Gateway) resubmit(c *Call, originalErr error) {
 		err = b.Add(shard, &c.inner)
 	}
 	if err != nil {
-		g.end(c, err)
+		a.end(c, err)
 		return
 	}
-	c.epoch = g.epoch
-	g.flush(&b)
+	c.epoch = a.topics.epoch
+	a.topics.flush(&b)
 }

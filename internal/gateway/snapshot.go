@@ -10,21 +10,21 @@ import (
 
 // loadSnapshot returns the snapshot that was committed with the event at revision, or nil if there is none. The shard
 // may be on another node.
-func (g *Gateway) loadSnapshot(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
-	l, err := g.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, AtMost: revision, StateAlone: true})
+func (s *readService) loadSnapshot(ctx context.Context, topic, key []byte, revision uint64) (*event.State, error) {
+	l, err := s.log.Load(ctx, event.LoadSpec{Topic: topic, Key: key, AtMost: revision, StateAlone: true})
 	return l.Carried, err
 }
 
 // WithState returns the encoded recorded event with its snapshot attached, if the event's commit included one.
-func (g *Gateway) WithState(ctx context.Context, recorded []byte) ([]byte, error) {
+func (s *readService) WithState(ctx context.Context, recorded []byte) ([]byte, error) {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		return nil, err
 	}
-	s, err := g.loadSnapshot(ctx, v.Topic, v.Key, v.Revision)
-	if err != nil || s == nil {
+	snapshot, err := s.loadSnapshot(ctx, v.Topic, v.Key, v.Revision)
+	if err != nil || snapshot == nil {
 		return recorded, err
 	}
-	state := eventwire.State{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data}
+	state := eventwire.State{Type: snapshot.Type, Version: snapshot.Version, ContentType: snapshot.ContentType, Data: snapshot.Data}
 	return eventwire.AppendState(slices.Clip(recorded), &state), nil
 }

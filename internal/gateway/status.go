@@ -9,7 +9,9 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/router"
 )
 
 // States of a node, as reported in gestav1.ClusterNode.State.
@@ -75,24 +77,13 @@ func (g *Gateway) clusterCheck() Check {
 	return Check{Name: "cluster", OK: ok, Reason: strings.Join(reason, "; ")}
 }
 
-func (g *Gateway) diskCheck() Check {
-	if err := g.appendErr.Load(); err != nil {
-		return Check{Name: "disk", Reason: err.Error()}
-	}
-	return Check{Name: "disk", OK: true}
-}
-
-func (g *Gateway) drainCheck() Check {
-	if g.draining.Load() {
-		return Check{Name: "draining", Reason: "node is shutting down"}
-	}
-	return Check{Name: "draining", OK: true}
-}
-
 // nodeServer implements the Node service.
 type nodeServer struct {
 	gestav1.UnimplementedNodeServer
 	gateway *Gateway
+	catalog Topics
+	log     *router.Router
+	clock   clock.Clock
 }
 
 // Status returns this node's own view of its status. A caller without Observe permission gets only the node's identity
@@ -107,10 +98,10 @@ func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gest
 	if !g.auth.Sees(admin.CallerOf(ctx), authz.Observe, nil) {
 		return s, nil
 	}
-	s.Uptime, s.Reasons, s.Topics = durationpb.New(g.clock.Now().Sub(g.identity.Started)), reasons(checks), uint32(g.topics.Count())
+	s.Uptime, s.Reasons, s.Topics = durationpb.New(n.clock.Now().Sub(g.identity.Started)), reasons(checks), uint32(n.catalog.Count())
 	if d := g.disk.Load(); d != nil {
 		s.DiskFreeBytes, s.DiskFloorBytes = d.Free, d.Floor
 	}
-	s.Shards = g.log.Status()
+	s.Shards = n.log.Status()
 	return s, nil
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -10,8 +9,11 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/router"
 )
 
 // Default and maximum page sizes for list calls.
@@ -23,7 +25,12 @@ const (
 // topicsServer implements the Topics service.
 type topicsServer struct {
 	gestav1.UnimplementedTopicsServer
-	gateway *Gateway
+	topics    *topicManager
+	log       *router.Router
+	auth      Authorizer
+	limits    *limits.Limits
+	clock     clock.Clock
+	retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep // see Options.Keep
 }
 
 func errUnknownTopic(name string) *errs.Error {
@@ -32,22 +39,22 @@ func errUnknownTopic(name string) *errs.Error {
 
 // CreateTopic creates a topic with the requested layout. It returns an Exists error if the topic already exists.
 func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
-	g, name := t.gateway, q.GetName()
-	if err := g.checkTopicChange(name); err != nil {
+	name := q.GetName()
+	if err := t.topics.checkTopicChange(name); err != nil {
 		return nil, err
 	}
 	l := Layout{Shards: q.GetShards(), Partitions: int(q.GetPartitions()), Colocate: q.GetColocate(), Again: true}
-	if err := g.checkLayout(l); err != nil {
+	if err := t.checkLayout(l); err != nil {
 		return nil, err
 	}
-	created, err := g.ensureTopic(ctx, name, l, false)
+	created, err := t.topics.ensureTopic(ctx, name, l, false)
 	switch {
 	case err != nil:
 		return nil, err
 	case !created:
 		return nil, errs.New(errs.Exists, "topic %s already exists", name).With("topic", name)
 	}
-	made, ok := g.topics.Topic([]byte(name))
+	made, ok := t.topics.catalog.Topic([]byte(name))
 	if !ok {
 		return nil, errUnknownTopic(name) // deleted concurrently
 	}
@@ -63,7 +70,7 @@ func topicMessage(t *Topic, events uint64) *gestav1.Topic {
 }
 
 // checkLayout rejects layouts that are invalid regardless of cluster state.
-func (g *Gateway) checkLayout(l Layout) error {
+func (t topicsServer) checkLayout(l Layout) error {
 	parts := 0
 	for _, given := range []bool{len(l.Shards) > 0, l.Partitions != 0, l.Colocate != ""} {
 		if given {
@@ -73,43 +80,12 @@ func (g *Gateway) checkLayout(l Layout) error {
 	switch {
 	case parts > 1:
 		return errs.New(errs.Invalid, "shards, partitions and colocate are mutually exclusive").With("field", "partitions")
-	case l.Partitions < 0 || l.Partitions > g.limits.Shards || len(l.Shards) > g.limits.Shards:
-		return errs.New(errs.Invalid, "partitions must be between 1 and %d", g.limits.Shards).With("field", "partitions")
+	case l.Partitions < 0 || l.Partitions > t.limits.Shards || len(l.Shards) > t.limits.Shards:
+		return errs.New(errs.Invalid, "partitions must be between 1 and %d", t.limits.Shards).With("field", "partitions")
 	case l.Colocate != "":
 		return event.CheckTopic(l.Colocate)
 	}
 	return nil
-}
-
-// ensureTopic creates a topic if it does not exist. Among concurrent callers, exactly one creates it.
-func (g *Gateway) ensureTopic(ctx context.Context, name string, l Layout, noCreate bool) (created bool, err error) {
-	if err := g.names.lock(ctx, name); err != nil {
-		return false, err
-	}
-	defer g.names.unlock(name)
-	if _, ok := g.topics.Topic([]byte(name)); ok {
-		return false, nil
-	}
-	if noCreate {
-		_, ok, err := g.log.Topic(ctx, []byte(name))
-		if ok || err != nil {
-			return false, err
-		}
-		return false, errs.New(errs.NotFound, "topic %s not found; create it with: gesta topics create %s", name, name).With("topic", name)
-	}
-	created, err = g.topics.EnsureTopic(ctx, name, l)
-	if created && g.listener.TopicCreated != nil {
-		g.listener.TopicCreated(name)
-	}
-	return created, err
-}
-
-// checkTopicChange performs the checks common to creating and deleting a topic.
-func (g *Gateway) checkTopicChange(name string) error {
-	if err := g.admitAppend(); err != nil {
-		return err
-	}
-	return event.CheckTopic(name)
 }
 
 // GetTopic returns one topic.
@@ -117,31 +93,31 @@ func (t topicsServer) GetTopic(ctx context.Context, q *gestav1.GetTopicRequest) 
 	if err := event.CheckTopic(q.GetName()); err != nil {
 		return nil, err
 	}
-	found, err := t.gateway.lookupTopic(ctx, []byte(q.GetName()))
+	found, err := t.topics.lookupTopic(ctx, []byte(q.GetName()))
 	if err != nil {
 		return nil, err
 	}
-	events, err := t.gateway.log.TopicEvents(&found)
+	events, err := t.log.TopicEvents(&found)
 	m := topicMessage(&found, events)
-	m.Keep = t.gateway.keep(ctx, &found, true)
+	m.Keep = t.retention(ctx, &found, true)
 	return &gestav1.GetTopicResponse{Topic: m}, err
 }
 
 // ListTopics lists, in name order, the topics on which the caller has any permission.
 func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsRequest) (*gestav1.ListTopicsResponse, error) {
-	found, more := t.gateway.topics.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
+	found, more := t.topics.catalog.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
 	list := &gestav1.ListTopicsResponse{More: more}
 	caller := admin.CallerOf(ctx)
 	for _, one := range found {
-		if !t.gateway.auth.Sees(caller, authz.Describe, []byte(one.Name)) {
+		if !t.auth.Sees(caller, authz.Describe, []byte(one.Name)) {
 			continue
 		}
-		events, err := t.gateway.log.TopicEvents(&one)
+		events, err := t.log.TopicEvents(&one)
 		if err != nil {
 			return nil, err
 		}
 		m := topicMessage(&one, events)
-		m.Keep = t.gateway.keep(ctx, &one, false)
+		m.Keep = t.retention(ctx, &one, false)
 		list.Topics = append(list.Topics, m)
 	}
 	return list, nil
@@ -162,11 +138,11 @@ func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsReq
 	if err := event.CheckTopic(q.GetTopic()); err != nil {
 		return nil, err
 	}
-	topic, err := t.gateway.lookupTopic(ctx, []byte(q.GetTopic()))
+	topic, err := t.topics.lookupTopic(ctx, []byte(q.GetTopic()))
 	if err != nil {
 		return nil, err
 	}
-	found, more, err := t.gateway.log.Streams(&topic, []byte(q.GetPrefix()), []byte(q.GetAfter()), q.GetHasAfter(), int(q.GetLimit()))
+	found, more, err := t.log.Streams(&topic, []byte(q.GetPrefix()), []byte(q.GetAfter()), q.GetHasAfter(), int(q.GetLimit()))
 	if err != nil {
 		return nil, err
 	}
@@ -185,67 +161,5 @@ func (t topicsServer) ListStreams(ctx context.Context, q *gestav1.ListStreamsReq
 // wait and then recreate the topic. Appends through other nodes are not visible here; Topics.DeleteTopic resolves that
 // race.
 func (t topicsServer) DeleteTopic(ctx context.Context, q *gestav1.DeleteTopicRequest) (*gestav1.DeleteTopicResponse, error) {
-	return &gestav1.DeleteTopicResponse{}, t.gateway.deleteTopic(ctx, q.GetName())
-}
-
-func (g *Gateway) deleteTopic(ctx context.Context, name string) error {
-	if err := g.checkTopicChange(name); err != nil {
-		return err
-	}
-	if err := g.names.lock(ctx, name); err != nil {
-		return err
-	}
-	defer g.names.unlock(name)
-	t, err := g.log.Existing(ctx, []byte(name))
-	if err != nil {
-		return err
-	}
-	if err := g.awaitAppends(ctx, &t); err != nil {
-		return err
-	}
-	if err := g.checkEmpty(&t); err != nil {
-		return err
-	}
-	err = g.topics.DeleteTopic(ctx, name)
-	if err == nil && g.listener.TopicDeleted != nil {
-		g.listener.TopicDeleted(name)
-	}
-	return err
-}
-
-// awaitAppends waits for every append that may have seen the topic before its name was locked. Because an append can
-// end with an unknown outcome, it then also waits until all earlier proposals are applied.
-func (g *Gateway) awaitAppends(ctx context.Context, t *Topic) error {
-	before := g.startEpoch()
-	if err := before.wait(ctx); err != nil {
-		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight: %w", t.Name, err)
-	}
-	g.dropEpoch(before)
-	return g.log.Settle(ctx, t)
-}
-
-func (g *Gateway) startEpoch() (before *appendEpoch) {
-	g.orderMu.Lock()
-	defer g.orderMu.Unlock()
-	before = g.epoch
-	g.epoch = newAppendEpoch(before)
-	return before
-}
-
-// dropEpoch unlinks a completed epoch. If a later deletion has started another epoch, that deletion unlinks it instead.
-func (g *Gateway) dropEpoch(completed *appendEpoch) {
-	g.orderMu.Lock()
-	defer g.orderMu.Unlock()
-	if g.epoch.prev == completed {
-		g.epoch.prev = nil
-	}
-}
-
-// checkEmpty returns a Conflict error if the topic has events on any shard.
-func (g *Gateway) checkEmpty(t *Topic) error {
-	events, err := g.log.TopicEvents(t)
-	if err != nil || events == 0 {
-		return err
-	}
-	return errs.New(errs.Conflict, "topic %s is not empty; to delete its events too, use --with-events (Go: DeleteTopicWithEvents)", t.Name).With("topic", t.Name).With("events", fmt.Sprint(events))
+	return &gestav1.DeleteTopicResponse{}, t.topics.deleteTopic(ctx, q.GetName())
 }

@@ -1,0 +1,110 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// StateQuery selects an entity's state after the event at Revision or, if Revision is 0, at the point At.
+type StateQuery struct {
+	Kind, Key string
+	Revision  uint64
+	At        event.Point
+	// JSON and FromEvents have the same meaning as in entity.Call.
+	JSON, FromEvents bool
+}
+
+// State returns an entity's current state, or its state at a revision or starting point.
+func (es *entityService) State(ctx context.Context, caller Caller, q *StateQuery) (o entity.Outcome, err error) {
+	if es.dispatcher == nil {
+		return o, errNoEntities()
+	}
+	if err := es.admission.admit(); err != nil {
+		return o, err
+	}
+	if err := es.auth.Authorize(caller, authz.Read, []byte(q.Kind)); err != nil {
+		return o, err
+	}
+	if err := es.checkNames(q.Kind, q.Key); err != nil {
+		return o, err
+	}
+	at := *q
+	switch {
+	case q.FromEvents && q.Revision == 0 && q.At.Kind == event.End:
+		h, _, err := es.log.Head(ctx, []byte(q.Kind), []byte(q.Key))
+		if err != nil {
+			return o, err
+		}
+		if at.Revision = h.Revision; h.Revision == 0 {
+			return o, errs.New(errs.NotFound, "entity %s/%s has no events", q.Kind, q.Key)
+		}
+	case q.Revision > 0, q.At.Kind == event.End:
+	case q.At.Kind == event.Start, q.At.Kind == event.Number && q.At.Number == 0:
+		return o, errs.New(errs.NotFound, "entity %s/%s has no state before its first event; request revision 1 or later", q.Kind, q.Key)
+	case q.At.Kind == event.Number:
+		at.Revision = q.At.Number
+	default:
+		if at.Revision, err = es.revisionAt(ctx, q.Kind, q.Key, q.At); err != nil {
+			return o, err
+		}
+	}
+	return es.router.fold(ctx, &at)
+}
+
+// revisionAt returns the revision of an entity's last event at or before a point.
+func (es *entityService) revisionAt(ctx context.Context, kind, key string, at event.Point) (uint64, error) {
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), From: at, Backwards: true, Limit: 1}
+	r, err := es.log.Read(ctx, spec)
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	for {
+		b, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return es.revisionBeforeOldest(ctx, kind, key)
+		}
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range b.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(e, &v); err != nil {
+				return 0, err
+			}
+			return v.Revision, nil
+		}
+	}
+}
+
+// revisionBeforeOldest returns the revision that precedes an entity's oldest retained event, so that a query for an
+// earlier point is answered from whatever is still known. If there is no such revision, the entity had no events at
+// that point.
+func (es *entityService) revisionBeforeOldest(ctx context.Context, kind, key string) (uint64, error) {
+	r, err := es.log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), Limit: 1})
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	b, err := r.Next(ctx)
+	for ; err == nil && len(b.Events) == 0; b, err = r.Next(ctx) {
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return 0, err
+	}
+	var v eventwire.View
+	if err == nil {
+		err = eventwire.ViewRecorded(b.Events[0], &v)
+	}
+	if err != nil || v.Revision <= 1 {
+		return 0, errs.New(errs.NotFound, "entity %s/%s had no events at that point", kind, key)
+	}
+	return v.Revision - 1, nil
+}

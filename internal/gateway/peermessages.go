@@ -1,0 +1,108 @@
+package gateway
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// This file converts commands and their outcomes to and from the messages that nodes exchange.
+
+// requestOf converts a command to the request that forwards it.
+func requestOf(c *entity.Call) *gestav1.ExecuteRequest {
+	q := &gestav1.ExecuteRequest{
+		Kind: c.Kind, Key: c.Key, Command: c.Command, Id: c.ID, ReturnState: c.ReturnState, AsJson: c.JSON,
+		Payload: &gestav1.Payload{ContentType: c.Payload.ContentType, Type: c.Payload.Type, Data: c.Payload.Data},
+	}
+	if c.Expects {
+		q.ExpectedRevision = &c.Expected
+	}
+	if len(c.Metadata) > 0 {
+		q.Metadata = make(map[string]string, len(c.Metadata))
+		for _, p := range c.Metadata {
+			q.Metadata[p.Name] = p.Value
+		}
+	}
+	return q
+}
+
+// callOf converts a forwarded request to a command.
+func callOf(q *gestav1.ExecuteRequest) *entity.Call {
+	c := &entity.Call{
+		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), Expects: q.ExpectedRevision != nil,
+		Payload: event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
+	}
+	for _, name := range slices.Sorted(maps.Keys(q.GetMetadata())) {
+		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: q.GetMetadata()[name]})
+	}
+	return c
+}
+
+// replyOf converts the outcome or error of a forwarded command to a reply.
+func replyOf(c *entity.Call) *gestav1.ExecuteReply {
+	if c.Err != nil {
+		e := errs.As(c.Err)
+		if e.Details["reason"] == entity.Moved && c.Losses > 0 {
+			e = e.With(entity.Losses, strconv.Itoa(c.Losses))
+		}
+		return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Error{Error: &gestav1.Error{Code: string(e.Code), Message: e.Message, Details: e.Details}}}
+	}
+	o := &c.Outcome
+	r := &gestav1.ExecuteResponse{Revision: o.Revision, Repeated: o.Repeated, Events: uint32(o.Events), State: stateMessage(o), Overtaken: o.Overtaken}
+	if o.Position.Shard != 0 {
+		r.Position = o.Position.String()
+	}
+	if o.Reply != nil {
+		r.Reply = &gestav1.Payload{ContentType: o.Reply.ContentType, Type: o.Reply.Type, Data: o.Reply.Data}
+	}
+	return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: r}}
+}
+
+// completeFromReply completes a call with another node's reply.
+func completeFromReply(c *entity.Call, one *gestav1.ExecuteReply) {
+	if e := one.GetError(); e != nil {
+		c.Err = &errs.Error{Code: errs.Code(e.GetCode()), Message: e.GetMessage(), Details: e.GetDetails()}
+		c.Done(c)
+		return
+	}
+	r := one.GetResponse()
+	c.Outcome = entity.Outcome{Revision: r.GetRevision(), Repeated: r.GetRepeated(), Events: int(r.GetEvents()), State: stateOf(r.GetState()), Overtaken: r.GetOvertaken()}
+	if p := r.GetReply(); p != nil {
+		c.Outcome.Reply = &event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}
+	}
+	c.Err = setPosition(&c.Outcome, r.GetPosition())
+	c.Done(c)
+}
+
+// setPosition parses token into o.Position. An empty token leaves it unset.
+func setPosition(o *entity.Outcome, token string) (err error) {
+	if token == "" {
+		return nil
+	}
+	if o.Position, err = position.Parse(token); err != nil {
+		return errs.New(errs.Internal, "invalid position in peer response: %w", err)
+	}
+	return nil
+}
+
+// stateMessage converts an outcome's state to its API message. It returns nil if there is no state.
+func stateMessage(o *entity.Outcome) *gestav1.EntityState {
+	if o.State == nil {
+		return nil
+	}
+	return &gestav1.EntityState{Type: o.State.Type, Version: o.State.Version, ContentType: o.State.ContentType, Data: o.State.Data, Revision: o.Revision}
+}
+
+// stateOf is the inverse of stateMessage.
+func stateOf(s *gestav1.EntityState) *event.State {
+	if s == nil {
+		return nil
+	}
+	return &event.State{Version: s.GetVersion(), Payload: event.Payload{Type: s.GetType(), ContentType: s.GetContentType(), Data: s.GetData()}}
+}
