@@ -2,27 +2,19 @@ package grpc
 
 import (
 	"crypto/rand"
-	"errors"
-	"io"
 	"time"
 
 	"google.golang.org/grpc"
 
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // newID generates an ID for an event that has none.
 func newID() string { return rand.Text() }
 
-// appender serves one AppendStream call. One goroutine receives frames and submits their calls, while the gRPC
-// handler's goroutine sends the accumulated replies.
-type appender struct {
-	replier
-	caller gateway.Caller
-}
+// appender serves one AppendStream call.
+type appender struct{ callStream }
 
 // call is an append in flight. It is stored in gateway.Call.User.
 type call struct {
@@ -33,70 +25,12 @@ type call struct {
 }
 
 func (srv *Server) appendStream(stream grpc.ServerStream) error {
-	leave, err := srv.admitAppendStream(stream.Context())
-	if err != nil {
-		return err
-	}
-	defer leave()
-	srv.streams.Add(1)
-	defer srv.streams.Add(-1)
-	a := &appender{replier: replier{server: srv, stream: stream, wake: make(chan struct{}, 1)}}
-	a.caller, a.budget = srv.callerOf(stream.Context())
-	if a.grant, err = srv.gw.Grant(a.caller, authz.Find, nil); err != nil {
-		return err
-	}
-	defer a.grant.Release()
-	a.unsent = srv.replyBudget(stream.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- a.receiveLoop() }()
-	return a.sendLoop(ended)
+	a := &appender{}
+	return a.serve(srv, stream, a)
 }
 
-// receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
-func (a *appender) receiveLoop() error {
-	var calls []callWire
-	for {
-		var in rpc.Received
-		err := a.server.receive(a.stream, &in)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		calls, err = a.handleFrame(&in, calls[:0])
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func (a *appender) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
-	defer in.Free()
-	calls, err := splitFrame(in.Bytes(), calls)
-	if err != nil || len(calls) == 0 {
-		return calls, err
-	}
-	if err := a.budget.Wait(a.stream.Context(), len(in.Bytes())+len(calls)*callOverhead); err != nil {
-		return calls, err
-	}
-	if !a.accept(len(calls)) {
-		a.budget.Release(len(in.Bytes()) + len(calls)*callOverhead)
-		return calls, gateway.ErrDraining()
-	}
-	a.submit(calls, len(in.Bytes()))
-	clear(calls) // they alias the frame's buffer
-	return calls, nil
-}
-
-// decodeChunk is how many calls of a frame are decoded at a time. The shard validates and stores one chunk while the
-// next is decoded.
-const decodeChunk = 128
-
+// submit implements submitter.
 func (a *appender) submit(calls []callWire, overhead int) {
-	for i := range calls {
-		overhead -= len(calls[i].request)
-	}
 	traced := a.server.sampled()
 	for len(calls) > 0 {
 		n := min(decodeChunk, len(calls))

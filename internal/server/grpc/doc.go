@@ -11,7 +11,7 @@
 //     reason = draining.
 //
 // The hot paths (Append, AppendStream and Read) bypass the generated code: they work on wire bytes and refer to a
-// frame's few fields by number. Start reading at [New], and then appendstream.go.
+// frame's few fields by number. Start reading at [New], and then callstream.go and appendstream.go.
 //
 // # Frames on the hot path
 //

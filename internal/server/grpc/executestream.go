@@ -2,28 +2,22 @@ package grpc
 
 import (
 	"bytes"
-	"errors"
-	"io"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/gesta-db/gesta/api/wire"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
-	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// executor serves one ExecuteStream call. It works like appender, but for commands.
+// executor serves one ExecuteStream call.
 type executor struct {
-	replier
-	caller gateway.Caller
-	names  wire.Names
+	callStream
+	names wire.Names // interns the strings that repeat across commands
 }
 
 // execution is a command in flight. It is stored in entity.Call.User.
@@ -36,79 +30,22 @@ type execution struct {
 }
 
 func (srv *Server) executeStream(stream grpc.ServerStream) error {
-	leave, err := srv.admitAppendStream(stream.Context())
-	if err != nil {
-		return err
-	}
-	defer leave()
-	srv.streams.Add(1)
-	defer srv.streams.Add(-1)
-	x := &executor{replier: replier{server: srv, stream: stream, wake: make(chan struct{}, 1)}, names: wire.Names{}}
-	x.caller, x.budget = srv.callerOf(stream.Context())
-	if x.grant, err = srv.gw.Grant(x.caller, authz.Find, nil); err != nil {
-		return err
-	}
-	defer x.grant.Release()
-	x.unsent = srv.replyBudget(stream.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- x.receiveLoop() }()
-	return x.sendLoop(ended)
+	x := &executor{callStream: callStream{pauseForReplies: true}, names: wire.Names{}}
+	return x.serve(srv, stream, x)
 }
 
-// receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
-func (x *executor) receiveLoop() error {
-	var calls []callWire
-	for {
-		var in rpc.Received
-		err := x.server.receive(x.stream, &in)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		calls, err = x.handleFrame(&in, calls[:0])
-		if err != nil {
-			return err
-		}
+// submit implements submitter.
+func (x *executor) submit(calls []callWire, overhead int) {
+	for len(calls) > decodeChunk {
+		x.submitChunk(calls[:decodeChunk], 0)
+		calls = calls[decodeChunk:]
 	}
+	x.submitChunk(calls, overhead)
 }
 
-func (x *executor) handleFrame(in *rpc.Received, calls []callWire) ([]callWire, error) {
-	defer in.Free()
-	calls, err := splitFrame(in.Bytes(), calls)
-	if err != nil || len(calls) == 0 {
-		return calls, err
-	}
-	size := len(in.Bytes()) + len(calls)*callOverhead
-	if err := x.unsent.Wait(x.stream.Context(), 0); err != nil { // wait while the client is not reading its replies
-		return calls, err
-	}
-	if err := x.budget.Wait(x.stream.Context(), size); err != nil {
-		return calls, err
-	}
-	if !x.accept(len(calls)) {
-		x.budget.Release(size)
-		return calls, gateway.ErrDraining()
-	}
-	overhead := len(in.Bytes())
-	for i := range calls {
-		overhead -= len(calls[i].request)
-	}
-	for rest := calls; len(rest) > 0; {
-		n := min(decodeChunk, len(rest))
-		if n == len(rest) {
-			x.submit(rest[:n], overhead) // charge the frame's overhead to the last call
-		} else {
-			x.submit(rest[:n], 0)
-		}
-		rest = rest[n:]
-	}
-	clear(calls) // they alias the frame's buffer
-	return calls, nil
-}
-
-func (x *executor) submit(wires []callWire, overhead int) {
+// submitChunk decodes and executes commands, and charges overhead to the last one. Malformed commands are answered
+// immediately.
+func (x *executor) submitChunk(wires []callWire, overhead int) {
 	now := time.Now()
 	store := make([]execution, len(wires))
 	calls := make([]*entity.Call, 0, len(wires))

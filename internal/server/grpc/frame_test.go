@@ -190,7 +190,7 @@ func TestAppendFrameAllocations(t *testing.T) {
 	l := limits.Default()
 	topics := gatewaytest.NewTopics("orders")
 	gw := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
-	a := &appender{replier: replier{server: &Server{gw: gw}, wake: make(chan struct{}, 1)}}
+	a := &appender{callStream{replier: replier{server: &Server{gw: gw}, wake: make(chan struct{}, 1)}}}
 	in := &gestav1.AppendStreamRequest{}
 	const calls = 100
 	for i := range calls {
@@ -269,7 +269,7 @@ func BenchmarkAppendFrame(b *testing.B) {
 	l := limits.Default()
 	topics := gatewaytest.NewTopics("orders")
 	gw := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, discard{gatewaytest.NewShard()}), Topics: topics, Limits: &l})
-	a := &appender{replier: replier{server: &Server{gw: gw}, wake: make(chan struct{}, 1)}}
+	a := &appender{callStream{replier: replier{server: &Server{gw: gw}, wake: make(chan struct{}, 1)}}}
 	in := &gestav1.AppendStreamRequest{}
 	for i := range 128 {
 		q := request("orders", fmt.Sprint(i))

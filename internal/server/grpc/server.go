@@ -91,9 +91,9 @@ func (srv *Server) checkClusterID(ctx context.Context) error {
 // budget has not yet admitted.
 const maxAppendStreams = 16
 
-// admitAppendStream counts an append stream against the connection's limit, or rejects it. Call release when the stream
+// admitCallStream counts a callStream against the connection's limit, or rejects it. Call release when the stream
 // ends.
-func (srv *Server) admitAppendStream(ctx context.Context) (release func(), err error) {
+func (srv *Server) admitCallStream(ctx context.Context) (release func(), err error) {
 	c := srv.Conn(ctx)
 	release = func() { c.Waiting.Add(-1) }
 	if c.Waiting.Add(1) > maxAppendStreams {

@@ -1,0 +1,103 @@
+package grpc
+
+import (
+	"errors"
+	"io"
+
+	"google.golang.org/grpc"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/server/rpc"
+)
+
+// decodeChunk is how many calls of a frame are decoded at a time. One chunk is processed while the next is decoded.
+const decodeChunk = 128
+
+// callStream is a bidirectional stream of pipelined calls: an AppendStream or an ExecuteStream. One goroutine receives
+// frames and submits their calls, while the gRPC handler's goroutine sends the accumulated replies.
+type callStream struct {
+	replier
+	caller gateway.Caller
+	// pauseForReplies stops receiving while the reply budget is exhausted, that is, while the client is not reading.
+	pauseForReplies bool
+}
+
+// submitter decodes and submits the calls of a callStream.
+type submitter interface {
+	// submit must answer each call exactly once with replier.put, and must not retain the calls, which alias the frame.
+	//
+	// Each call holds len(request)+callOverhead bytes of the request budget. The rest of the frame holds another
+	// overhead bytes, which submit must add to the size of one reply or release itself.
+	submit(calls []callWire, overhead int)
+}
+
+// serve passes the calls of stream to sub. It returns when the stream has ended and every accepted call is answered.
+func (s *callStream) serve(srv *Server, stream grpc.ServerStream, sub submitter) error {
+	release, err := srv.admitCallStream(stream.Context())
+	if err != nil {
+		return err
+	}
+	defer release()
+	srv.streams.Add(1)
+	defer srv.streams.Add(-1)
+	s.server, s.stream, s.wake = srv, stream, make(chan struct{}, 1)
+	s.caller, s.budget = srv.callerOf(stream.Context())
+	if s.grant, err = srv.gw.Grant(s.caller, authz.Find, nil); err != nil {
+		return err
+	}
+	defer s.grant.Release()
+	s.unsent = srv.replyBudget(stream.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- s.receiveLoop(sub) }()
+	return s.sendLoop(ended)
+}
+
+// receiveLoop reads frames until an error occurs. It returns nil when the client closes its side.
+func (s *callStream) receiveLoop(sub submitter) error {
+	var calls []callWire
+	for {
+		var in rpc.Received
+		err := s.server.receive(s.stream, &in)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		calls, err = s.handleFrame(&in, calls[:0], sub)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// handleFrame waits until the request budget has room for a frame, submits its calls and frees it. The calls slice is
+// scratch space, which is returned for reuse.
+func (s *callStream) handleFrame(in *rpc.Received, calls []callWire, sub submitter) ([]callWire, error) {
+	defer in.Free()
+	calls, err := splitFrame(in.Bytes(), calls)
+	if err != nil || len(calls) == 0 {
+		return calls, err
+	}
+	if s.pauseForReplies {
+		if err := s.unsent.Wait(s.stream.Context(), 0); err != nil {
+			return calls, err
+		}
+	}
+	size := len(in.Bytes()) + len(calls)*callOverhead
+	if err := s.budget.Wait(s.stream.Context(), size); err != nil {
+		return calls, err
+	}
+	if !s.accept(len(calls)) {
+		s.budget.Release(size)
+		return calls, gateway.ErrDraining()
+	}
+	overhead := len(in.Bytes())
+	for i := range calls {
+		overhead -= len(calls[i].request)
+	}
+	sub.submit(calls, overhead)
+	clear(calls) // they alias the frame's buffer
+	return calls, nil
+}
