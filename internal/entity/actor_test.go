@@ -42,7 +42,7 @@ func (w *world) checkHandlers() {
 	for _, h := range w.handlers {
 		for key, s := range h.sessions {
 			var e *entity
-			if k := w.core.kinds[kindOf(key)]; k != nil {
+			if k := w.core.entities.kinds[kindOf(key)]; k != nil {
 				e = k.entities[key]
 			}
 			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.home == nil || e.home.att != h.a || e.session != s.session)) {

@@ -30,39 +30,46 @@ type entityBreaker struct {
 	streak uint64 // the handler's failure streak in which the entity was last counted
 }
 
-// succeeded records a success of a handler for one entity kind, which closes its circuit breaker for that kind.
-func (c *Core) succeeded(s *binding) {
-	s.breaker = breaker{}
-	c.reportBreaker(s, false)
+// circuitBreakers fails commands immediately while their entity or their handler keeps failing. It maintains the
+// breakers in entity.circuit and in each binding.
+type circuitBreakers struct {
+	*env
+	faults *faultReporter
 }
 
-// failed records the failure of an entity's task. An entity counts only once in a handler's failure streak, because its
+// recordSuccess records a success of a handler for one entity kind, which closes its circuit breaker for that kind.
+func (b *circuitBreakers) recordSuccess(s *binding) {
+	s.breaker = breaker{}
+	b.report(s, false)
+}
+
+// recordFailure records the failure of an entity's task. An entity counts only once in a handler's failure streak, because its
 // repeated failures say nothing about other entities. The trial task of an open breaker always counts.
-func (c *Core) failed(s *binding, e *entity) {
+func (b *circuitBreakers) recordFailure(s *binding, e *entity) {
 	if e.circuit == nil {
 		e.circuit = &entityBreaker{}
 	}
-	if e.circuit.fail(c.now) && e.circuit.failures == breakerThreshold {
-		c.warn(e.kind, "entity circuit breaker opened; its commands fail immediately until one of its tasks succeeds", "key", e.key, "process", s.att.name, "failures", e.circuit.failures)
+	if e.circuit.fail(b.now) && e.circuit.failures == breakerThreshold {
+		b.faults.warn(e.kind, "entity circuit breaker opened; its commands fail immediately until one of its tasks succeeds", "key", e.key, "process", s.att.name, "failures", e.circuit.failures)
 	}
 	if s.failures == 0 {
-		s.streak = c.id()
+		s.streak = b.newID()
 	}
 	if e.circuit.streak == s.streak && s.openUntil.IsZero() {
 		return
 	}
 	e.circuit.streak = s.streak
-	if s.fail(c.now) {
-		c.reportBreaker(s, true)
+	if s.fail(b.now) {
+		b.report(s, true)
 	}
 }
 
-// checkBreakers returns an error if the circuit breaker of the entity or of its handler is open.
-func (c *Core) checkBreakers(e *entity, s *binding) error {
-	if e.circuit != nil && c.now.Before(e.circuit.openUntil) {
+// check returns an error if the circuit breaker of the entity or of its handler is open.
+func (b *circuitBreakers) check(e *entity, s *binding) error {
+	if e.circuit != nil && b.now.Before(e.circuit.openUntil) {
 		return errOpen(&e.circuit.breaker, "%s/%s at handler %s", e.kind.name, e.key, s.att.name)
 	}
-	if c.isOpen(s) {
+	if b.isOpen(s) {
 		return errOpen(&s.breaker, "%s at handler %s", e.kind.name, s.att.name)
 	}
 	return nil
@@ -75,28 +82,28 @@ func errOpen(b *breaker, what string, args ...any) error {
 
 // isOpen reports whether a binding's circuit breaker blocks a task. After the backoff, it admits one trial task and
 // stays open until that task is answered.
-func (c *Core) isOpen(s *binding) bool {
+func (b *circuitBreakers) isOpen(s *binding) bool {
 	if s.openUntil.IsZero() {
 		return false
 	}
-	if c.now.Before(s.openUntil) {
+	if b.now.Before(s.openUntil) {
 		return true
 	}
-	s.openUntil = c.now.Add(max(s.conf.Timeout, s.backoff))
+	s.openUntil = b.now.Add(max(s.conf.Timeout, s.backoff))
 	return false
 }
 
-func (c *Core) reportBreaker(s *binding, open bool) {
+func (b *circuitBreakers) report(s *binding, open bool) {
 	if s.open == open {
 		return
 	}
 	s.open = open
 	if open {
-		c.cfg.Logger.Error("circuit breaker opened; commands fail immediately until the handler recovers", "kind", s.kind.name, "process", s.att.name, "failures", s.failures, "until", s.openUntil)
+		b.cfg.Logger.Error("circuit breaker opened; commands fail immediately until the handler recovers", "kind", s.kind.name, "process", s.att.name, "failures", s.failures, "until", s.openUntil)
 	} else {
-		c.cfg.Logger.Info("circuit breaker closed", "kind", s.kind.name, "process", s.att.name)
+		b.cfg.Logger.Info("circuit breaker closed", "kind", s.kind.name, "process", s.att.name)
 	}
-	if notify := c.cfg.Listener.Breaker; notify != nil {
+	if notify := b.cfg.Listener.Breaker; notify != nil {
 		notify(s.kind.name, open)
 	}
 }

@@ -29,10 +29,10 @@ func (w *write) hasAllStates() bool {
 }
 
 // errIncomplete returns the error for a decision whose events cannot all be stored with their states.
-func (c *Core) errIncomplete() error {
-	if c.cfg.EveryState == nil || !c.cfg.EveryState() {
+func (b *commitBuilder) errIncomplete() error {
+	if b.cfg.EveryState == nil || !b.cfg.EveryState() {
 		return errs.New(errs.Unavailable, "cannot store a state for each event of a multi-event decision until all nodes are upgraded; retry after the upgrade")
 	}
 	return errs.New(errs.TooLarge, "the decision's events and their states do not fit in one commit (commit_bytes is %d, state_bytes is %d)",
-		c.cfg.Limits.CommitBytes, c.cfg.Limits.StateBytes).With("limit", "commit_bytes")
+		b.cfg.Limits.CommitBytes, b.cfg.Limits.StateBytes).With("limit", "commit_bytes")
 }

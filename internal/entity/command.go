@@ -3,6 +3,7 @@ package entity
 import (
 	"time"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -46,6 +47,37 @@ type command struct {
 	due       time.Time
 }
 
+// resetDecision clears a command's decision, so that it can be decided again.
+func (cmd *command) resetDecision() {
+	if !cmd.redo {
+		cmd.tries++
+	}
+	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.confirm, cmd.confirmed, cmd.redo = phaseQueued, nil, nil, nil, nil, nil, false, false
+}
+
+func (cmd *command) overdue(now time.Time) error {
+	late := !cmd.call.Deadline.IsZero() && now.After(cmd.call.Deadline)
+	switch {
+	case cmd.phase == phaseDecided && cmd.write != nil && late:
+		return errs.New(errs.UnknownOutcome, "deadline exceeded while storing the command's result; it may have been committed; retry with the same ID")
+	case cmd.phase == phaseInTask && late:
+		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
+	case cmd.phase == phaseQueued && (cmd.e.waits || len(cmd.e.kind.bindings) == 0) && (late || now.Sub(cmd.call.Received) >= waitForHandler):
+		return errNoHandler(cmd.e.kind, cmd.e.key, cmd.e.requires)
+	case late:
+		return errs.New(errs.Unavailable, "deadline exceeded before the command was executed; nothing was written; retry later")
+	}
+	return nil
+}
+
+// contents returns the digest of a command's name and payload. It excludes the ID, because a retry may use a new one.
+func (cmd *command) contents() [32]byte {
+	if cmd.digest == ([32]byte{}) {
+		cmd.digest = event.RequestDigest(cmd.call.Command, &cmd.call.Payload)
+	}
+	return cmd.digest
+}
+
 // write is the commit of a decision, in a single allocation.
 type write struct {
 	call     event.Call
@@ -55,6 +87,12 @@ type write struct {
 	id       [40]byte // backing store for a short command ID
 	cmd      *command
 	resolved bool // the log has reported the outcome
+}
+
+// lastEventID returns the ID of the write's last event.
+func (w *write) lastEventID() []byte {
+	events := w.append[0].Events
+	return events[len(events)-1].ID
 }
 
 // commandQueue is an intrusive FIFO queue of commands.
@@ -92,62 +130,4 @@ func (l *commandQueue) pushFront(other *commandQueue) {
 	}
 	l.first = other.first
 	*other = commandQueue{}
-}
-
-// pendingList is an intrusive doubly linked list of commands, oldest first.
-type pendingList struct{ first, last *command }
-
-func (l *pendingList) add(c *command) {
-	c.prevPending, c.nextPending = l.last, nil
-	if l.last == nil {
-		l.first = c
-	} else {
-		l.last.nextPending = c
-	}
-	l.last = c
-}
-
-func (l *pendingList) remove(c *command) {
-	if c.prevPending == nil {
-		l.first = c.nextPending
-	} else {
-		c.prevPending.nextPending = c.nextPending
-	}
-	if c.nextPending == nil {
-		l.last = c.prevPending
-	} else {
-		c.nextPending.prevPending = c.prevPending
-	}
-	c.prevPending, c.nextPending = nil, nil
-}
-
-// end answers a command and its duplicates, unless they have already been answered, and removes it from the core.
-func (c *Core) end(cmd *command, o Outcome, err error) {
-	if !cmd.answered {
-		cmd.answered, cmd.call.Outcome = true, o
-		c.answer(cmd.call, err)
-	}
-	if o.Repeated = o.Repeated || cmd.write != nil; err != nil {
-		o = Outcome{}
-	}
-	for _, duplicate := range cmd.duplicates {
-		duplicate.Outcome = o
-		c.answer(duplicate, err)
-	}
-	cmd.duplicates = nil
-	c.drop(cmd)
-}
-
-// drop removes a command from the core. It must not be in any of its entity's queues.
-func (c *Core) drop(cmd *command) {
-	cmd.phase = phaseEnded
-	c.pending.remove(cmd)
-	cmd.e.kind.queued--
-	cmd.e.count--
-	if id := cmd.call.ID; id != "" {
-		at := idKey{cmd.e, id}
-		if c.byID[at] == cmd {
-			delete(c.byID, at)
-		}
-	}
 }

@@ -363,7 +363,7 @@ func (d *Dispatcher) halt() {
 	for _, call := range s.Done {
 		call.Done(call)
 	}
-	for _, a := range d.core.atts {
+	for _, a := range d.core.attachments {
 		a.handler.End(cause)
 	}
 }

@@ -23,6 +23,7 @@
 // results as arguments, so tests can drive it deterministically from a seed. [Dispatcher] performs the I/O for one
 // Core. Its submitters pass commits to the log, which looks up stream heads and IDs as it accepts them.
 //
-// To follow a command, read Core.Execute (core.go), advance (send.go), Result (result.go) and Committed (settle.go).
+// To follow a command, read the executor's execute and advance (executor.go), processResult (result.go) and
+// committed (respond.go).
 // DESIGN.md describes an entity's lifecycle, and why a task can be sent before the previous decision is stored.
 package entity

@@ -1,10 +1,11 @@
 package entity
 
 import (
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -54,151 +55,85 @@ type entity struct {
 	next       *entity
 }
 
-func (c *Core) newEntity(k *kind, key string) *entity {
-	key = strings.Clone(key) // do not pin a large request buffer
-	e := &entity{kind: k, key: key, bytes: []byte(key), hash: hashOf(key)}
-	k.entities[key] = e
-	c.entities++
-	c.bytes += e.size()
-	return e
-}
-
 func (e *entity) size() int64 { return entityBytes + int64(2*len(e.key)) }
-
-// cacheState caches an entity's state for a stateless handler. nil clears the cache.
-func (c *Core) cacheState(e *entity, s *event.State) {
-	c.bytes -= e.cachedBytes
-	e.cached, e.cachedBytes = s, 0
-	if s != nil {
-		e.cachedBytes = int64(len(s.Data))
-	}
-	c.bytes += e.cachedBytes
-}
 
 // working reports whether the entity has any work pending or in flight.
 func (e *entity) working() bool {
 	return e.task != nil || e.loading != nil || e.confirm != nil || e.queue.first != nil || e.decided.first != nil || e.count > 0
 }
 
+// isBehind reports whether the handler still holds the entity's state in memory (a session), but that state lacks
+// events that other writers have appended since.
+func (e *entity) isBehind() bool { return e.session != 0 && e.session == e.behind }
+
+func (e *entity) subject() subject { return subject{kind: e.kind.name, key: e.key} }
+
 // markActive removes an entity from the idle list.
-func (c *Core) markActive(e *entity) {
+func (e *entity) markActive() {
 	if e.idle {
 		e.kind.idle.remove(e)
 	}
 }
 
-// markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
-func (c *Core) markIdle(e *entity) {
+// awaitHandler makes an entity wait until the kind's handlers change.
+func (e *entity) awaitHandler() {
+	e.waits = true
+	e.kind.waiting = append(e.kind.waiting, e)
+}
+
+// invalidatePlacement forces the entity's handler to be chosen again for its current needs.
+func (e *entity) invalidatePlacement() { e.epoch = 0 }
+
+// markDecided appends a command to the entity's decided queue.
+func (e *entity) markDecided(cmd *command) {
+	cmd.phase, cmd.revision = phaseDecided, e.revision
+	e.decided.push(cmd)
+}
+
+// requeue returns a task's commands to the front of the entity's queue. For a broken entity, it appends them to the
+// decided queue instead, behind the commands that must be decided again first.
+func (e *entity) requeue(l *commandQueue) {
+	if e.broken {
+		for cmd := l.pop(); cmd != nil; cmd = l.pop() {
+			cmd.phase, cmd.redo = phaseDecided, true
+			e.decided.push(cmd)
+		}
+		return
+	}
+	for cmd := l.first; cmd != nil; cmd = cmd.next {
+		cmd.phase = phaseQueued
+	}
+	e.queue.pushFront(l)
+}
+
+func (e *entity) nextWrite() *command {
+	for cmd := e.decided.first; cmd != nil; cmd = cmd.next {
+		if cmd.write != nil {
+			return cmd
+		}
+	}
+	return nil
+}
+
+// readOutcome returns the outcome of a command that wrote nothing.
+func (e *entity) readOutcome(cmd *command) Outcome {
+	return Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state}
+}
+
+// precheck returns the error for a command that fails without consulting the handler, or nil.
+func (e *entity) precheck(s *binding, cmd *command) error {
 	switch {
-	case e.idle || e.forgotten || e.working():
-	case e.session == 0 && e.cached == nil && e.circuit == nil:
-		c.forget(e, "")
-	default:
-		e.lastUsed = c.now
-		e.kind.idle.add(e)
-		c.shrink()
-	}
-}
-
-// forget removes an entity from memory and evicts its session.
-func (c *Core) forget(e *entity, reason string) {
-	c.markActive(e)
-	e.forgotten = true
-	c.dropSession(e)
-	c.cacheState(e, nil)
-	c.bytes -= e.size()
-	c.entities--
-	delete(e.kind.entities, e.key)
-	if notify := c.cfg.Listener.Forgotten; notify != nil && reason != "" {
-		notify(e.kind.name, reason)
-	}
-	c.forgetKind(e.kind)
-}
-
-// dropSession ends an entity's session and sends the handler an eviction, without which the handler would keep its copy
-// indefinitely. The entity must have no task in flight.
-func (c *Core) dropSession(e *entity) {
-	if e.session != 0 {
-		c.evict(e.home.att, e, e.session)
-	}
-	e.session = 0
-}
-
-func (c *Core) evict(a *Attachment, e *entity, session uint64) {
-	if !a.detached {
-		a.frame.Evicts = append(a.frame.Evicts, Evict{Kind: e.kind.name, Key: e.key, Session: session})
-		c.markDirty(a)
-	}
-}
-
-// shrink evicts the least recently used idle entities until memory is within the budget.
-func (c *Core) shrink() {
-	for c.bytes > c.cfg.Limits.EntityCacheBytes {
-		var oldest *entity
-		for _, k := range c.kinds {
-			if e := k.idle.first; e != nil && (oldest == nil || e.lastUsed.Before(oldest.lastUsed)) {
-				oldest = e
-			}
+	case e.deleted && (cmd.call.Command == "" || !s.conf.NewLife):
+		return errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", e.kind.name, e.key, e.revision).With("revision", strconv.FormatUint(e.revision, 10))
+	case cmd.call.Command == "" && e.revision == 0:
+		return errs.New(errs.NotFound, "entity %s/%s has no events", e.kind.name, e.key)
+	case cmd.call.Expects && cmd.call.Expected != e.revision:
+		no := errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", e.kind.name, e.key, e.revision, cmd.call.Expected).
+			With("topic", e.kind.name).With("key", e.key).With("actual_revision", strconv.FormatUint(e.revision, 10))
+		if e.revision > cmd.call.Expected {
+			no = no.With("lasting", "true") // revisions only increase, so no other attempt can succeed
 		}
-		if oldest == nil {
-			return
-		}
-		c.forget(oldest, "budget")
+		return no
 	}
-}
-
-// passivate evicts the entities that have exceeded their kind's idle timeout.
-func (c *Core) passivate() {
-	for _, k := range c.kinds {
-		idle := time.Duration(defaultIdle)
-		if k.conf != nil {
-			idle = k.conf.Idle
-		}
-		for e := k.idle.first; e != nil && c.now.Sub(e.lastUsed) >= idle; e = k.idle.first {
-			c.forget(e, "idle")
-		}
-	}
-}
-
-// idleList is an intrusive list of idle entities, least recently used first.
-type idleList struct{ first, last *entity }
-
-func (l *idleList) add(e *entity) {
-	e.idle, e.prev, e.next = true, l.last, nil
-	if l.last == nil {
-		l.first = e
-	} else {
-		l.last.next = e
-	}
-	l.last = e
-}
-
-func (l *idleList) remove(e *entity) {
-	if e.prev == nil {
-		l.first = e.next
-	} else {
-		e.prev.next = e.next
-	}
-	if e.next == nil {
-		l.last = e.prev
-	} else {
-		e.next.prev = e.prev
-	}
-	e.idle, e.prev, e.next = false, nil, nil
-}
-
-// hashOf returns a hash that is stable across nodes and restarts, because it determines the placement of keys.
-func hashOf(s string) uint64 {
-	h := uint64(14695981039346656037)
-	for i := range len(s) {
-		h = (h ^ uint64(s[i])) * 1099511628211
-	}
-	return mix(h)
-}
-
-// mix is the splitmix64 finalizer.
-func mix(x uint64) uint64 {
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
+	return nil
 }

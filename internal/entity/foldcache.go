@@ -120,17 +120,17 @@ func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
 
 // applyCache checks the first load of a past-state read against the entity's cached results (f.memo), and lets the load
 // start from the cached state if that is still valid. It returns false if the read must restart from a different base.
-func (c *Core) applyCache(f *fold, l *Loading) bool {
+func (fr *foldRunner) applyCache(f *fold, l *Loading) bool {
 	if f.memo == nil || l.task != 0 || l.Err != nil {
 		return true
 	}
 	changed := f.memo.migrations != l.migrations
 	if changed {
-		f.memo = c.foldCache.reset(f.memo, l.migrations)
+		f.memo = fr.cache.reset(f.memo, l.migrations)
 	}
 	switch {
 	case f.from.state == nil:
-		if !f.noCloserSnapshot && f.cachedBase(c.now).revision > l.Got.Base {
+		if !f.noCloserSnapshot && f.cachedBase(fr.now).revision > l.Got.Base {
 			f.noCloserSnapshot = true
 			return false
 		}
@@ -153,12 +153,12 @@ func (s *foldedState) precedes(got *event.Loaded) bool {
 	return eventwire.ViewRecorded(got.Events[0], &v) == nil && !v.Begins
 }
 
-// remember records the result of a read.
-func (c *Core) remember(f *fold, o *Outcome) {
-	since := c.now
+// cacheResult records the result of a read.
+func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
+	since := fr.now
 	if f.from.state != nil {
 		since = f.from.since
 	}
 	f.memo.last = foldedState{revision: o.Revision, position: o.Position, state: o.State, fromEvents: f.all, since: since}
-	c.foldCache.charge(f.memo)
+	fr.cache.charge(f.memo)
 }

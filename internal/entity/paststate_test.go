@@ -50,7 +50,7 @@ func (m *pastModel) reattach() {
 	}
 	m.core.Detach(m.att, "redeployed")
 	m.att = m.attach(&gestav1.EntityKind{NewLife: true, Snapshots: policy, State: &gestav1.StateType{Name: "S", Version: m.version}})
-	m.core.kinds["k"].bindings[0].stateless = m.stateless
+	m.core.entities.kinds["k"].bindings[0].stateless = m.stateless
 }
 
 func (m *pastModel) step(state, revision uint64) uint64 { return state*1_000_003 + revision + m.salt }

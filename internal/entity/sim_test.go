@@ -88,8 +88,8 @@ func (w *world) checkIdle() {
 	w.advance(time.Minute)
 	w.handlers[0].leave()
 	w.absorb()
-	if st := w.core.Stats(); !reflect.DeepEqual(st, Stats{}) || len(w.core.kinds) != 0 || len(w.core.byID) != 0 {
-		w.t.Fatalf("left behind: %+v, %d kinds, %d ids", st, len(w.core.kinds), len(w.core.byID))
+	if st := w.core.Stats(); !reflect.DeepEqual(st, Stats{}) || len(w.core.entities.kinds) != 0 || len(w.core.commands.byID) != 0 {
+		w.t.Fatalf("left behind: %+v, %d kinds, %d ids", st, len(w.core.entities.kinds), len(w.core.commands.byID))
 	}
 }
 

@@ -34,7 +34,7 @@ func (f *fold) needsVerification(l *Loading) bool {
 // verify checks the snapshot that a read would start from, and then restarts the read. After a mismatch the read folds
 // all events, or fails if the kind has check_replay. Such a kind needs no early check, because its commands never
 // build on a snapshot that fails verification.
-func (c *Core) verify(f *fold, got *event.Loaded) {
+func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
 	memo, base := f.memo, got.Base
 	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
 	limit := memo.binding.conf.earlyLimit()
@@ -45,20 +45,20 @@ func (c *Core) verify(f *fold, got *event.Loaded) {
 			err = errReplay(f.call, base)
 		}
 		if err != nil {
-			c.endFold(f, nil, err)
+			fr.end(f, nil, err)
 			return
 		}
 		if cacheable {
 			memo.record(base, same, base > limit)
-			c.foldCache.charge(memo)
+			fr.cache.charge(memo)
 		}
 		f.verifiedBase, f.all = base, f.all || !same
-		c.startFold(f)
+		fr.start(f)
 	}
 	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
 	// read only.
 	run := func(check *fold, then func(same bool, err error)) {
-		c.recompute(f.call, check, func(same bool, err error) {
+		fr.recompute(f.call, check, func(same bool, err error) {
 			cacheable = cacheable && check.binding == memo.binding
 			then(same, err)
 		})
@@ -86,7 +86,7 @@ func (m *foldMemo) record(revision uint64, same, early bool) {
 
 // recompute runs a check on behalf of a call and reports whether it reproduced its snapshot. A snapshot that cannot be
 // recomputed counts as reproduced.
-func (c *Core) recompute(call *Call, check *fold, done func(same bool, err error)) {
+func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, err error)) {
 	check.call = &Call{Kind: call.Kind, Key: call.Key, Received: call.Received, Deadline: call.Deadline}
 	check.done = func(o *Outcome, err error) {
 		switch {
@@ -98,8 +98,8 @@ func (c *Core) recompute(call *Call, check *fold, done func(same bool, err error
 			done(!sameVersion(o.State, check.want) || sameData(o.State, check.want), nil)
 		}
 	}
-	c.folds[check] = true
-	c.startFold(check)
+	fr.active[check] = true
+	fr.start(check)
 }
 
 // inconclusive reports whether an error only means that a check is impossible. The early check covers events that the
@@ -116,14 +116,14 @@ func (f *fold) inconclusive(err error) bool {
 // locating reports whether an early check has yet to find its snapshot.
 func (f *fold) locating() bool { return f.early && f.want == nil }
 
-// located continues an early check with the snapshot that its first load found, or ends it if there is none.
-func (c *Core) located(f *fold, l *Loading) {
+// verifyEarlySnapshot continues an early check with the snapshot that its first load found, or ends it if there is none.
+func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *Loading) {
 	if !l.binding.conf.writes(l.Got.Carried) {
-		c.endFold(f, nil, nil)
+		fr.end(f, nil, nil)
 		return
 	}
 	f.at, f.want, f.all = l.Got.Base, l.Got.Carried, true
-	c.startFold(f)
+	fr.start(f)
 }
 
 func errReplay(call *Call, revision uint64) error {

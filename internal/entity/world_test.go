@@ -182,7 +182,7 @@ func (w *world) absorb() {
 	for _, call := range s.Done {
 		w.done(call)
 	}
-	if len(w.core.out.Loads) > 0 {
+	if len(w.core.out.step.Loads) > 0 {
 		w.absorb() // sending parts has triggered further loads
 	}
 }

@@ -2,7 +2,6 @@ package entity
 
 import (
 	"context"
-	"slices"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -94,39 +93,4 @@ func (h *Attached) Lost(reason string) {
 // Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
 func (d *Dispatcher) Displace(kind, service string) {
 	d.do(func(c *Core) { c.Displace(kind, service) })
-}
-
-// DrainWhenIdle drains all handlers as soon as no command or fold is pending.
-func (c *Core) DrainWhenIdle(reason string) {
-	c.drainReason = reason
-	c.drainIfIdle()
-}
-
-func (c *Core) drainIfIdle() {
-	if c.drainReason == "" || c.pending.first != nil || len(c.folds) > 0 {
-		return
-	}
-	for _, a := range slices.Clone(c.atts) {
-		c.Drain(a, c.drainReason)
-	}
-}
-
-// Halt fails all unfinished calls. Commands that may have been committed get an unknown outcome, and the others get
-// cause.
-func (c *Core) Halt(cause error) {
-	for cmd := c.pending.first; cmd != nil; cmd = cmd.nextPending {
-		err := cause
-		if cmd.phase == phaseDecided && cmd.write != nil || cmd.phase == phaseInTask {
-			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was executing; it may have been committed; retry with the same ID")
-		}
-		for _, call := range append(slices.Clip(cmd.duplicates), cmd.call) {
-			if call != cmd.call || !cmd.answered {
-				c.answer(call, err)
-			}
-		}
-		cmd.answered, cmd.duplicates = true, nil
-	}
-	for f := range c.folds {
-		c.endFold(f, nil, cause)
-	}
 }

@@ -34,21 +34,35 @@ type fold struct {
 	noCloserSnapshot bool        // no snapshot is closer to the revision than the cached result
 }
 
-// Fold queues a query for the state at a revision.
-func (c *Core) Fold(call *Call, at uint64) {
-	k := c.kind(call.Kind)
+// foldRunner owns the folds in progress. For each, it chooses a handler, loads the events, verifies the snapshot that
+// they start from, and has the handler compute the state.
+type foldRunner struct {
+	*env
+	out      *output
+	faults   *faultReporter
+	breakers *circuitBreakers
+	entities *entityTable
+	crashes  *crashMonitor
+
+	active map[*fold]bool // unfinished folds
+	cache  foldCache
+}
+
+// query queues a query for the state at a revision.
+func (fr *foldRunner) query(call *Call, at uint64) {
+	k := fr.entities.kind(call.Kind)
 	if k.queued >= k.queue() {
-		c.answer(call, errs.New(errs.Busy, "%d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
+		fr.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
 	f := &fold{call: call, kind: k, at: at, all: call.FromEvents}
 	k.queued++
-	c.folds[f] = true
-	c.startFold(f)
+	fr.active[f] = true
+	fr.start(f)
 }
 
-func (c *Core) startFold(f *fold) {
-	if f.finished || c.crashes.nonEmpty.Load() && !c.foldMayBegin(f) {
+func (fr *foldRunner) start(f *fold) {
+	if f.finished || fr.crashes.nonEmpty.Load() && !fr.mayStart(f) {
 		return
 	}
 	s := f.kind.choose(hashOf(f.call.Key), needs{events: f.requires})
@@ -61,12 +75,12 @@ func (c *Core) startFold(f *fold) {
 	default:
 		s.att.credit--
 		f.kind.inFlight++
-		c.out.Loads = append(c.out.Loads, &Loading{f: f, binding: s, Barrier: true, Spec: c.planFold(f, s), startedAt: c.now})
+		fr.out.step.Loads = append(fr.out.step.Loads, &Loading{f: f, binding: s, Barrier: true, Spec: fr.plan(f, s), startedAt: fr.now})
 	}
 }
 
-// planFold prepares an attempt on a handler and returns its first load.
-func (c *Core) planFold(f *fold, s *binding) event.LoadSpec {
+// plan prepares an attempt on a handler and returns its first load.
+func (fr *foldRunner) plan(f *fold, s *binding) event.LoadSpec {
 	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: partBytes}
 	f.binding, f.memo, f.from = s, nil, foldedState{}
 	switch {
@@ -75,9 +89,9 @@ func (c *Core) planFold(f *fold, s *binding) event.LoadSpec {
 	case f.want != nil:
 		spec.Below = f.at
 	case !s.foldsOnce:
-		f.memo = c.foldCache.get(s, f.call.Key)
+		f.memo = fr.cache.get(s, f.call.Key)
 		f.all = f.all || f.memo.stale && !f.trustSnapshots
-		f.chooseBase(&spec, c.now)
+		f.chooseBase(&spec, fr.now)
 	}
 	if f.all {
 		spec.Accept = event.States{}
@@ -85,15 +99,12 @@ func (c *Core) planFold(f *fold, s *binding) event.LoadSpec {
 	return spec
 }
 
-// restartFold restarts a fold whose handler is gone.
-func (c *Core) restartFold(f *fold) { c.startFold(f) }
-
-func (c *Core) endFold(f *fold, o *Outcome, err error) {
+func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 	if f.finished {
 		return
 	}
 	f.finished = true
-	delete(c.folds, f)
+	delete(fr.active, f)
 	if f.done != nil {
 		f.done(o, err)
 		return
@@ -102,13 +113,13 @@ func (c *Core) endFold(f *fold, o *Outcome, err error) {
 	if o != nil {
 		f.call.Outcome = *o
 	}
-	c.answer(f.call, err)
-	c.forgetKind(f.kind)
+	fr.out.answer(f.call, err)
+	fr.entities.forgetKind(f.kind)
 }
 
-func (c *Core) foldLoaded(l *Loading) {
+func (fr *foldRunner) loaded(l *Loading) (released bool) {
 	f, got := l.f, &l.Got
-	restart := !c.applyCache(f, l)
+	restart := !fr.applyCache(f, l)
 	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
 		got.Revision = max(got.Revision, f.at)
@@ -116,117 +127,109 @@ func (c *Core) foldLoaded(l *Loading) {
 	unread := l.binding.conf.unread(got.Events)
 	unverified := f.needsVerification(l)
 	if l.Err == nil && !f.finished && !l.binding.att.detached && unread == nil && got.More && !unverified && !restart && !f.locating() {
-		c.sendPart(l, &Task{Kind: f.kind.name, Key: f.call.Key})
-		return
+		fr.out.sendPart(l, &Task{Kind: f.kind.name, Key: f.call.Key})
+		return false
 	}
-	c.releaseLoad(l)
-	defer c.scheduleAfterLoad(l)
+	l.release()
 	switch {
 	case f.finished:
 	case restart:
-		c.startFold(f)
+		fr.start(f)
 	case l.trimmed() && !(f.all && f.skipCached): // a fold of all events would only reach the same gap again
 		f.skipCached = true
-		c.startFold(f)
+		fr.start(f)
 	case f.all && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:
 		f.all, f.trustSnapshots = false, true
-		c.startFold(f)
+		fr.start(f)
 	case l.Err != nil:
-		c.endFold(f, nil, l.Err)
+		fr.end(f, nil, l.Err)
 	case l.binding.att.detached:
-		c.restartFold(f)
+		fr.start(f)
 	case f.locating():
-		c.located(f, l)
+		fr.verifyEarlySnapshot(f, l)
 	case unread != nil && f.early:
-		c.endFold(f, nil, nil)
+		fr.end(f, nil, nil)
 	case unread != nil:
 		f.requires = append(f.requires, unread...)
-		c.startFold(f)
+		fr.start(f)
 	case unverified:
-		c.verify(f, got)
+		fr.verify(f, got)
 	case got.Revision < f.at:
-		c.endFold(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
+		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
-		c.endFold(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
+		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
 	case l.task == 0 && len(got.Events) == 0 && l.binding.conf.writes(got.Carried):
-		c.endFold(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
+		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
 	default:
-		c.sendFold(l)
-		return
+		fr.send(l)
+		return true
 	}
-	c.abortParts(l)
+	fr.abortParts(l)
+	return true
 }
 
 // abortParts sends an empty final part for a multipart fold that is no longer needed, because the handler keeps its
 // partial state until then.
-func (c *Core) abortParts(l *Loading) {
+func (fr *foldRunner) abortParts(l *Loading) {
 	if l.task != 0 && !l.binding.att.detached {
-		c.emitFold(l.binding, &fold{call: l.f.call, kind: l.f.kind, finished: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
+		fr.emit(l.binding, &fold{call: l.f.call, kind: l.f.kind, finished: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
 	}
 }
 
-// sendFold sends a fold's task, or its last part.
-func (c *Core) sendFold(l *Loading) {
+// send sends a fold's task, or its last part.
+func (fr *foldRunner) send(l *Loading) {
 	f, got := l.f, &l.Got
 	t := &Task{ID: l.task, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.task != 0}
 	if l.task == 0 {
-		t.ID = c.id()
+		t.ID = fr.newID()
 		t.Base, t.Carried, t.CarriedAt = Cold, got.Carried, got.Base
 	}
 	f.call.Outcome = Outcome{Revision: got.Revision, Position: got.Position}
-	c.emitFold(l.binding, f, t)
+	fr.emit(l.binding, f, t)
 }
 
-func (c *Core) emitFold(s *binding, f *fold, t *Task) {
-	s.att.tasks[t.ID] = &activeTask{id: t.ID, binding: s, f: f, startedAt: c.now.UnixNano()}
+func (fr *foldRunner) emit(s *binding, f *fold, t *Task) {
+	s.att.tasks[t.ID] = &activeTask{id: t.ID, binding: s, f: f, startedAt: fr.now.UnixNano()}
 	s.att.credit--
 	f.kind.inFlight++
-	c.emit(s.att, t)
+	fr.out.emit(s.att, t)
 }
 
-func (c *Core) foldResult(t *activeTask, r *Result) {
+func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 	f := t.f
 	switch {
 	case f.finished:
 	case r.Failed:
-		c.endFold(f, nil, errFailed(r))
+		fr.end(f, nil, errFailed(r))
 	case r.Missing || r.State == nil:
-		c.fault(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
-		c.endFold(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state; check how the handler answers state queries").With("reason", "handler_fault"))
+		fr.faults.report(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
+		fr.end(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state; check how the handler answers state queries").With("reason", "handler_fault"))
 	default:
-		c.succeeded(t.binding)
+		fr.breakers.recordSuccess(t.binding)
 		o := f.call.Outcome
 		o.State = r.State
-		err := c.checkState(r.State)
+		err := checkState(r.State, &fr.cfg.Limits)
 		if err == nil && f.memo != nil && t.binding.conf.writes(r.State) {
-			c.remember(f, &o)
+			fr.cacheResult(f, &o)
 		}
-		c.endFold(f, &o, err)
+		fr.end(f, &o, err)
 	}
 }
 
-// unchecked reports whether a load starts from a snapshot that check_replay must verify first. A snapshot of another
-// state version cannot be recomputed.
-func (l *Loading) unchecked() bool {
-	return l.binding.conf.CheckReplay && l.task == 0 && l.e.checked != l.Got.Base && l.binding.conf.writes(l.Got.Carried)
+// expire fails the folds whose deadline has passed or that have waited too long for a handler.
+func (fr *foldRunner) expire() {
+	for f := range fr.active {
+		if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
+			fr.end(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
+		} else if f.waits && fr.now.Sub(f.call.Received) >= waitForHandler {
+			fr.end(f, nil, errNoHandler(f.kind, f.call.Key, f.requires))
+		}
+	}
 }
 
-// check verifies an entity's newest snapshot by recomputing it from the previous one.
-func (c *Core) check(e *entity, l *Loading) {
-	e.checking = true
-	call := &Call{Kind: e.kind.name, Key: e.key, Received: c.now, Deadline: c.now.Add(l.binding.conf.Timeout)}
-	c.recompute(call, &fold{kind: e.kind, at: l.Got.Base, want: l.Got.Carried}, func(same bool, err error) {
-		e.checking = false
-		switch {
-		case err != nil:
-			c.failQueued(e, err)
-		case !same:
-			err = errReplay(call, l.Got.Base)
-			c.logFailure(e, err)
-			c.failQueued(e, err)
-		default:
-			e.checked = l.Got.Base
-			c.advance(e)
-		}
-	})
+// halt fails all unfinished folds with cause.
+func (fr *foldRunner) halt(cause error) {
+	for f := range fr.active {
+		fr.end(f, nil, cause)
+	}
 }

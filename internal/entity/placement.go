@@ -22,6 +22,39 @@ type needs struct {
 	events  []version // the event versions to read
 }
 
+// choose selects the handler for a key by rendezvous hashing, so that a joining or leaving handler moves only its own
+// keys. It considers handlers that meet n, and prefers those that are not stalled. It returns nil if there is none.
+func (k *kind) choose(hash uint64, n needs) *binding {
+	var best *binding
+	var bestScore uint64
+	for _, s := range k.bindings {
+		if !s.conf.meets(n) {
+			continue
+		}
+		n := mix(hash ^ s.att.hash)
+		if best == nil || best.att.stalled && !s.att.stalled || best.att.stalled == s.att.stalled && n > bestScore {
+			best, bestScore = s, n
+		}
+	}
+	return best
+}
+
+// hashOf returns a hash that is stable across nodes and restarts, because it determines the placement of keys.
+func hashOf(s string) uint64 {
+	h := uint64(14695981039346656037)
+	for i := range len(s) {
+		h = (h ^ uint64(s[i])) * 1099511628211
+	}
+	return mix(h)
+}
+
+// mix is the splitmix64 finalizer.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
 func (k *KindConfig) meets(n needs) bool {
 	_, takes := k.command(n.command)
 	return takes && !slices.ContainsFunc(n.events, func(v version) bool { return !k.canLoad([]byte(v.typ), v.version) })

@@ -1,0 +1,58 @@
+package entity
+
+import (
+	"slices"
+	"time"
+)
+
+// Attachment is the core's record of an attached handler process.
+type Attachment struct {
+	hello         *Hello
+	id            uint64
+	name          string // unique among the processes of its kinds
+	hash          uint64
+	bindings      []*binding
+	credit        int
+	tasks         map[uint64]*activeTask
+	lastResponse  int64            // time of the last result, in Unix nanoseconds
+	stalled       bool             // unresponsive, so other processes are preferred
+	lateEvictions map[uint64]Evict // by task ID: sessions to evict when a timed-out task returns
+	draining      bool
+	detached      bool
+	crashed       bool // the process crashed or its connection broke
+	dirty         bool
+	frame         Frame      // the next frame to send
+	parts         []*Loading // loads waiting for their latest part to be sent
+
+	handler Handler // used only by the dispatcher
+}
+
+// Name returns the name of the process, as used in logs.
+func (a *Attachment) Name() string { return a.name }
+
+// take returns the pending frame and starts a new one.
+func (a *Attachment) take() Frame {
+	f := a.frame
+	a.frame = Frame{}
+	return f
+}
+
+// sortedTasks returns a handler's active tasks in the order in which they were sent.
+func (a *Attachment) sortedTasks() []*activeTask {
+	tasks := make([]*activeTask, 0, len(a.tasks))
+	for _, t := range a.tasks {
+		tasks = append(tasks, t)
+	}
+	slices.SortFunc(tasks, func(x, y *activeTask) int { return int(int64(x.id) - int64(y.id)) })
+	return tasks
+}
+
+// loading reports whether a process is folding a long history.
+func (a *Attachment) loading(now time.Time) bool {
+	for _, t := range a.tasks {
+		if t.loadOnly && !t.overdue(now) {
+			return true
+		}
+	}
+	return len(a.parts) > 0
+}

@@ -1,0 +1,197 @@
+package entity
+
+import (
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// commandTable owns the set of unfinished commands. It answers their callers, and makes a retry share the outcome of an
+// unfinished command with the same ID.
+type commandTable struct {
+	*env
+	out *output
+
+	pending pendingList        // all unfinished commands, oldest first
+	byID    map[idKey]*command // those with a caller-supplied ID
+}
+
+// idKey identifies a command by its entity and caller-supplied ID.
+type idKey struct {
+	e  *entity
+	id string
+}
+
+// join makes a command share the outcome of an unfinished one with the same ID.
+func (t *commandTable) join(first, cmd *command) {
+	if first.digest != cmd.digest {
+		t.out.answer(cmd.call, errSameID(cmd.call.ID))
+		return
+	}
+	first.duplicates = append(first.duplicates, cmd.call)
+}
+
+func errSameID(id string) error {
+	return errs.New(errs.Invalid, "command ID %q was already used with different content; use a new ID for a new command, and send retries unchanged", id).With("field", "id")
+}
+
+// end answers a command and its duplicates, unless they have already been answered, and removes it from the core.
+func (t *commandTable) end(cmd *command, o Outcome, err error) {
+	if !cmd.answered {
+		cmd.answered, cmd.call.Outcome = true, o
+		t.out.answer(cmd.call, err)
+	}
+	if o.Repeated = o.Repeated || cmd.write != nil; err != nil {
+		o = Outcome{}
+	}
+	for _, duplicate := range cmd.duplicates {
+		duplicate.Outcome = o
+		t.out.answer(duplicate, err)
+	}
+	cmd.duplicates = nil
+	t.drop(cmd)
+}
+
+// drop removes a command from the core. It must not be in any of its entity's queues.
+func (t *commandTable) drop(cmd *command) {
+	cmd.phase = phaseEnded
+	t.pending.remove(cmd)
+	cmd.e.kind.queued--
+	cmd.e.count--
+	if id := cmd.call.ID; id != "" {
+		at := idKey{cmd.e, id}
+		if t.byID[at] == cmd {
+			delete(t.byID, at)
+		}
+	}
+}
+
+// pruneQueue drops canceled and answered commands from the front of the queue. It reports whether any command remains.
+func (t *commandTable) pruneQueue(e *entity) bool {
+	for first := e.queue.first; first != nil; first = e.queue.first {
+		if !first.answered && first.call.canceled.Load() {
+			first.answered = true
+			t.out.answer(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
+		}
+		if !first.answered || len(first.duplicates) > 0 {
+			return true
+		}
+		t.drop(e.queue.pop())
+	}
+	return false
+}
+
+// endCommitted answers a command whose commit is stored.
+func (t *commandTable) endCommitted(e *entity, cmd *command) {
+	o := &cmd.write.call.Outcome
+	e.durable = o.Position
+	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: o.Position, State: cmd.state, Events: cmd.events}, nil)
+}
+
+// endDuplicate answers a command that has already been executed.
+func (t *commandTable) endDuplicate(cmd *command, o *event.Outcome, digest [32]byte) {
+	if digest != cmd.digest {
+		t.end(cmd, Outcome{}, errSameID(cmd.call.ID))
+		return
+	}
+	t.end(cmd, repeated(o), nil)
+}
+
+// repeated returns the outcome for a duplicate of the command that produced o.
+func repeated(o *event.Outcome) Outcome {
+	s := &o.Streams[0]
+	return Outcome{Reply: o.Reply, Revision: s.LastRevision, Position: o.Position, Events: int(s.LastRevision - s.FirstRevision + 1), Repeated: true}
+}
+
+// endIfResolved answers a command of a broken entity whose write has a final outcome. It returns false if the command
+// must be decided again.
+func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
+	if cmd.write == nil {
+		return false
+	}
+	w := &cmd.write.call
+	switch {
+	case w.Err == nil && w.Outcome.Repeated:
+		t.end(cmd, repeated(&w.Outcome), nil)
+	case w.Err == nil && w.Outcome.Overtaken:
+		o := repeated(&w.Outcome)
+		o.Reply, o.Repeated, o.Overtaken = cmd.reply, false, true
+		t.end(cmd, o, nil)
+	case w.Err == nil:
+		t.endCommitted(e, cmd)
+	case errs.CodeOf(w.Err) != errs.Conflict:
+		t.end(cmd, Outcome{}, mapSchemaViolation(w.Err))
+	case cmd.tries >= maxConflictRetries:
+		t.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.tries))
+	default:
+		return false
+	}
+	return true
+}
+
+// mapSchemaViolation turns a schema violation by a handler's event into an internal error, since the caller cannot fix
+// it.
+func mapSchemaViolation(err error) error {
+	if e := errs.As(err); e.Code == errs.Invalid && e.Details["schema"] != "" {
+		return errs.New(errs.Internal, "the handler produced an event that violates its schema: %s", e.Message).
+			With("schema", e.Details["schema"]).With("field", e.Details["field"])
+	}
+	return err
+}
+
+// expireDuplicates fails the duplicates of a command whose deadlines have passed.
+func (t *commandTable) expireDuplicates(cmd *command) {
+	kept := cmd.duplicates[:0]
+	for _, duplicate := range cmd.duplicates {
+		if !duplicate.Deadline.IsZero() && t.now.After(duplicate.Deadline) {
+			t.out.answer(duplicate, errs.New(errs.UnknownOutcome, "deadline exceeded while the same command was executing for another caller; it may have been committed; retry with the same ID"))
+			continue
+		}
+		kept = append(kept, duplicate)
+	}
+	cmd.duplicates = kept
+}
+
+// halt answers all unfinished commands: with unknown_outcome if they may have been committed, otherwise with cause.
+func (t *commandTable) halt(cause error) {
+	for cmd := t.pending.first; cmd != nil; cmd = cmd.nextPending {
+		err := cause
+		if cmd.phase == phaseDecided && cmd.write != nil || cmd.phase == phaseInTask {
+			err = errs.New(errs.UnknownOutcome, "the node stopped while the command was executing; it may have been committed; retry with the same ID")
+		}
+		for _, call := range append(slices.Clip(cmd.duplicates), cmd.call) {
+			if call != cmd.call || !cmd.answered {
+				t.out.answer(call, err)
+			}
+		}
+		cmd.answered, cmd.duplicates = true, nil
+	}
+}
+
+// pendingList is an intrusive doubly linked list of commands, oldest first.
+type pendingList struct{ first, last *command }
+
+func (l *pendingList) add(c *command) {
+	c.prevPending, c.nextPending = l.last, nil
+	if l.last == nil {
+		l.first = c
+	} else {
+		l.last.nextPending = c
+	}
+	l.last = c
+}
+
+func (l *pendingList) remove(c *command) {
+	if c.prevPending == nil {
+		l.first = c.nextPending
+	} else {
+		c.prevPending.nextPending = c.nextPending
+	}
+	if c.nextPending == nil {
+		l.last = c.prevPending
+	} else {
+		c.nextPending.prevPending = c.prevPending
+	}
+	c.prevPending, c.nextPending = nil, nil
+}

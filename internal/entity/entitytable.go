@@ -1,0 +1,163 @@
+package entity
+
+import (
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// entityTable owns the kinds and entities that are in memory. It accounts for their size, and evicts idle entities
+// after their kind's idle timeout or when the size exceeds entity_cache_bytes.
+type entityTable struct {
+	*env
+	out    *output
+	faults *faultReporter
+
+	kinds map[string]*kind // by name
+	count int              // number of entities, over all kinds
+	bytes int64            // their estimated size
+}
+
+func (t *entityTable) kind(name string) *kind {
+	k := t.kinds[name]
+	if k == nil {
+		k = &kind{name: name, topic: []byte(name), entities: map[string]*entity{}}
+		t.kinds[name] = k
+	}
+	return k
+}
+
+// forgetKind removes a kind that has no handlers, commands or entities.
+func (t *entityTable) forgetKind(k *kind) {
+	if k.attached == 0 && k.queued == 0 && len(k.entities) == 0 {
+		t.faults.logSuppressed(k)
+		delete(t.kinds, k.name)
+	}
+}
+
+func (t *entityTable) newEntity(k *kind, key string) *entity {
+	key = strings.Clone(key) // do not pin a large request buffer
+	e := &entity{kind: k, key: key, bytes: []byte(key), hash: hashOf(key)}
+	k.entities[key] = e
+	t.count++
+	t.bytes += e.size()
+	return e
+}
+
+// bindingFor returns the binding that serves an entity. An entity that moves loses its session.
+func (t *entityTable) bindingFor(e *entity) *binding {
+	if e.home != nil && e.epoch == e.kind.epoch && !e.home.att.detached {
+		return e.home
+	}
+	s := e.kind.choose(e.hash, needs{e.queue.first.call.Command, e.requires})
+	if s != e.home {
+		t.dropSession(e)
+		t.cacheState(e, nil)
+	}
+	e.home, e.epoch = s, e.kind.epoch
+	return s
+}
+
+// cacheState caches an entity's state for a stateless handler. nil clears the cache.
+func (t *entityTable) cacheState(e *entity, s *event.State) {
+	t.bytes -= e.cachedBytes
+	e.cached, e.cachedBytes = s, 0
+	if s != nil {
+		e.cachedBytes = int64(len(s.Data))
+	}
+	t.bytes += e.cachedBytes
+}
+
+// markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
+func (t *entityTable) markIdle(e *entity) {
+	switch {
+	case e.idle || e.forgotten || e.working():
+	case e.session == 0 && e.cached == nil && e.circuit == nil:
+		t.forget(e, "")
+	default:
+		e.lastUsed = t.now
+		e.kind.idle.add(e)
+		t.evictOverBudget()
+	}
+}
+
+// forget removes an entity from memory and evicts its session.
+func (t *entityTable) forget(e *entity, reason string) {
+	e.markActive()
+	e.forgotten = true
+	t.dropSession(e)
+	t.cacheState(e, nil)
+	t.bytes -= e.size()
+	t.count--
+	delete(e.kind.entities, e.key)
+	if notify := t.cfg.Listener.Forgotten; notify != nil && reason != "" {
+		notify(e.kind.name, reason)
+	}
+	t.forgetKind(e.kind)
+}
+
+// dropSession ends an entity's session and sends the handler an eviction, without which the handler would keep its copy
+// indefinitely. The entity must have no task in flight.
+func (t *entityTable) dropSession(e *entity) {
+	if e.session != 0 {
+		t.out.evict(e.home.att, e, e.session)
+	}
+	e.session = 0
+}
+
+// evictOverBudget evicts the least recently used idle entities until memory is within the budget.
+func (t *entityTable) evictOverBudget() {
+	for t.bytes > t.cfg.Limits.EntityCacheBytes {
+		var oldest *entity
+		for _, k := range t.kinds {
+			if e := k.idle.first; e != nil && (oldest == nil || e.lastUsed.Before(oldest.lastUsed)) {
+				oldest = e
+			}
+		}
+		if oldest == nil {
+			return
+		}
+		t.forget(oldest, "budget")
+	}
+}
+
+// evictIdle evicts the entities that have exceeded their kind's idle timeout.
+func (t *entityTable) evictIdle() {
+	for _, k := range t.kinds {
+		idle := time.Duration(defaultIdle)
+		if k.conf != nil {
+			idle = k.conf.Idle
+		}
+		for e := k.idle.first; e != nil && t.now.Sub(e.lastUsed) >= idle; e = k.idle.first {
+			t.forget(e, "idle")
+		}
+	}
+}
+
+// idleList is an intrusive list of idle entities, least recently used first.
+type idleList struct{ first, last *entity }
+
+func (l *idleList) add(e *entity) {
+	e.idle, e.prev, e.next = true, l.last, nil
+	if l.last == nil {
+		l.first = e
+	} else {
+		l.last.next = e
+	}
+	l.last = e
+}
+
+func (l *idleList) remove(e *entity) {
+	if e.prev == nil {
+		l.first = e.next
+	} else {
+		e.prev.next = e.next
+	}
+	if e.next == nil {
+		l.last = e.prev
+	} else {
+		e.next.prev = e.prev
+	}
+	e.idle, e.prev, e.next = false, nil, nil
+}

@@ -1,0 +1,184 @@
+package entity
+
+import (
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// executor runs the lifecycle of each entity: it queues commands, loads the entity, sends tasks, processes their results
+// and answers the callers in order. It maintains the queues and the in-flight state in each entity.
+type executor struct {
+	*env
+	out      *output
+	faults   *faultReporter
+	breakers *circuitBreakers
+	entities *entityTable
+	commands *commandTable
+	commits  *commitBuilder
+	crashes  *crashMonitor
+	folds    *foldRunner
+
+	delayed []*command // commands whose handler asked for a later retry
+}
+
+// execute queues a command or a state query.
+func (x *executor) execute(call *Call) {
+	k := x.entities.kind(call.Kind)
+	if err := k.admit(call); err != nil {
+		x.out.answer(call, err)
+		x.entities.forgetKind(k)
+		return
+	}
+	e := k.entities[call.Key]
+	if e == nil {
+		e = x.entities.newEntity(k, call.Key)
+	}
+	if e.count >= k.entityQueue() {
+		x.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.count, k.name, e.key).With("limit", "entity_queue"))
+		return
+	}
+	cmd := &command{call: call, e: e}
+	if call.Losses > 0 {
+		x.crashes.raise(e.subject(), cmd.contents(), call.Losses, x.now)
+	}
+	if call.ID != "" && call.Command != "" {
+		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
+		id := idKey{e, call.ID}
+		if first := x.commands.byID[id]; first != nil {
+			x.commands.join(first, cmd)
+			return
+		}
+		x.commands.byID[id] = cmd
+	}
+	e.markActive()
+	k.queued++
+	e.count++
+	x.commands.pending.add(cmd)
+	e.queue.push(cmd)
+	x.advance(e)
+}
+
+// advance takes the next step for an entity, unless it is blocked. It is safe to call at any time.
+func (x *executor) advance(e *entity) {
+	if e.broken {
+		x.recoverEntity(e)
+		return
+	}
+	if e.task != nil || e.loading != nil || e.checking || e.ready || e.waits || e.held {
+		return
+	}
+	if !x.commands.pruneQueue(e) {
+		x.entities.markIdle(e)
+		return
+	}
+	s := x.entities.bindingFor(e)
+	if s == nil {
+		x.await(e)
+		return
+	}
+	if err := x.breakers.check(e, s); err != nil {
+		x.failQueued(e, err)
+		return
+	}
+	if !x.admitSuspect(e) {
+		return
+	}
+	if !s.hasCapacity() {
+		e.ready = true
+		s.ready = append(s.ready, e)
+		return
+	}
+	switch {
+	case e.isBehind() && e.decided.first == nil:
+		x.load(e, s)
+	case e.isBehind():
+	case e.session != 0:
+		x.sendTask(e, s, &Task{Kind: e.kind.name, Key: e.key, Session: e.session, Revision: e.revision, Base: Hot})
+	case e.cached != nil:
+		x.sendTask(e, s, coldTask(e, x.newID(), &event.Loaded{Base: e.revision, Carried: e.cached}))
+	case e.decided.first == nil:
+		x.load(e, s)
+	}
+	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
+}
+
+// await makes an entity wait for a suitable handler. It rejects a command that none of the attached handlers supports.
+func (x *executor) await(e *entity) {
+	if first := e.queue.first; len(e.kind.bindings) > 0 && !e.kind.supports(first.call.Command) {
+		e.queue.pop()
+		x.commands.end(first, Outcome{}, errNoCommand(e.kind, first.call.Command))
+		x.advance(e)
+		return
+	}
+	e.awaitHandler()
+}
+
+// failQueued fails all queued commands of an entity.
+func (x *executor) failQueued(e *entity, err error) {
+	for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
+		x.commands.end(cmd, Outcome{}, err)
+	}
+	x.entities.markIdle(e)
+}
+
+// requeueDelayed requeues the commands whose retry delay has elapsed.
+func (x *executor) requeueDelayed() {
+	kept := x.delayed[:0]
+	for _, cmd := range x.delayed {
+		if x.now.Before(cmd.due) && !cmd.answered {
+			kept = append(kept, cmd)
+			continue
+		}
+		cmd.phase = phaseQueued
+		cmd.e.queue.push(cmd)
+		x.advance(cmd.e)
+	}
+	clear(x.delayed[len(kept):])
+	x.delayed = kept
+}
+
+// expire fails the calls whose deadline has passed or that have waited too long for a handler.
+func (x *executor) expire() {
+	stuck := map[*kind]bool{}
+	for cmd, next := x.commands.pending.first, (*command)(nil); cmd != nil; cmd = next {
+		next = cmd.nextPending
+		x.commands.expireDuplicates(cmd)
+		if cmd.answered {
+			continue
+		}
+		err := cmd.overdue(x.now)
+		if err == nil {
+			continue
+		}
+		cmd.answered = true
+		x.out.answer(cmd.call, err)
+		if cmd.phase == phaseQueued && cmd.e.waits {
+			stuck[cmd.e.kind] = true
+		}
+	}
+	for k := range stuck {
+		x.pruneWaiting(k)
+	}
+}
+
+// pruneWaiting drops the answered commands of entities that are waiting for a handler.
+func (x *executor) pruneWaiting(k *kind) {
+	waiting := k.waiting
+	k.waiting = nil
+	for _, e := range waiting {
+		var left commandQueue
+		for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
+			if cmd.answered && len(cmd.duplicates) == 0 {
+				x.commands.drop(cmd)
+				continue
+			}
+			left.push(cmd)
+		}
+		if e.queue = left; left.first != nil {
+			k.waiting = append(k.waiting, e)
+			continue
+		}
+		e.waits = false
+		x.entities.markIdle(e)
+	}
+}

@@ -1,0 +1,330 @@
+package entity
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// handlerPool owns the attached handler processes. It tracks their credit and their tasks in flight, routes their
+// results to the executor or the foldRunner, and reassigns work when a process joins, leaves or stops responding.
+type handlerPool struct {
+	*env
+	out      *output
+	faults   *faultReporter
+	breakers *circuitBreakers
+	entities *entityTable
+	commands *commandTable
+	crashes  *crashMonitor
+	folds    *foldRunner
+	exec     *executor
+
+	attachments []*Attachment     // in order of attachment
+	drainReason string            // if set, all handlers are drained once the core is idle
+	configured  func(*KindConfig) // called when a kind's configuration is set
+}
+
+// Attach registers a handler. It returns errs.Exists if another service serves one of its kinds.
+func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
+	for i := range h.Kinds {
+		if k := p.entities.kinds[h.Kinds[i].Name]; k != nil && k.attached > 0 && k.service != h.Service {
+			return nil, ErrServed(k.name, k.service, h.Service)
+		}
+	}
+	a := &Attachment{hello: h, id: p.newID(), credit: h.Credit, tasks: map[uint64]*activeTask{}}
+	a.name = p.uniqueName(a)
+	a.hash = hashOf(a.name)
+	for i := range h.Kinds {
+		k := p.entities.kind(h.Kinds[i].Name)
+		if k.attached == 0 {
+			k.since = p.now
+		}
+		k.service = h.Service
+		k.attached++
+		s := &binding{att: a, kind: k, conf: &h.Kinds[i]}
+		a.bindings = append(a.bindings, s)
+		k.bindings = append(k.bindings, s)
+		k.crashed = 0
+		p.crashes.clearReplacedBuilds(k)
+		p.rebalance(k)
+	}
+	p.attachments = append(p.attachments, a)
+	p.cfg.Logger.Info("handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
+	p.notifyAttached()
+	return a, nil
+}
+
+// uniqueName returns a name for a process that no other process of its kinds has. A process that reattaches with the
+// same Hello.Process keeps its name, and therefore its keys.
+func (p *handlerPool) uniqueName(a *Attachment) string {
+	name := a.hello.Process
+	if name == "" {
+		name = a.hello.Service + "-" + strconv.FormatUint(a.id, 10)
+	}
+	for i := range a.hello.Kinds {
+		for _, s := range p.entities.kind(a.hello.Kinds[i].Name).bindings {
+			if s.att.name == name {
+				return fmt.Sprintf("%s#%d", name, a.id)
+			}
+		}
+	}
+	return name
+}
+
+// Result processes a handler's result.
+func (p *handlerPool) Result(a *Attachment, r *Result) {
+	lastResponse := a.lastResponse
+	if a.lastResponse = p.now.UnixNano(); a.stalled && !a.detached {
+		p.markResponsive(a)
+	}
+	t := a.tasks[r.TaskID]
+	if t == nil {
+		if !a.detached {
+			p.out.evictLate(a, r.TaskID)
+			p.faults.report(a.bindings[0], Fault{TaskID: r.TaskID, Err: errs.New(errs.Invalid, "task %d is not in flight: it was already answered, timed out or never existed", r.TaskID)})
+		}
+		return
+	}
+	t.remove()
+	defer p.exec.nextTrial(t.binding.kind)
+	if r.Lost && (!r.Away || lastResponse <= t.startedAt) { // a slow task is not a hang if other tasks were answered meanwhile
+		p.crashes.recordCrash(t, &blame{})
+	}
+	switch {
+	case r.Lost && !r.Away:
+		p.requeueTask(t)
+	case t.loadOnly:
+		p.exec.historyFolded(t, r)
+	case t.f != nil:
+		p.folds.processResult(t, r)
+	case t.e.broken || t.session != t.e.session:
+		t.e.requeue(&t.commands)
+		p.exec.advance(t.e)
+	default:
+		p.exec.processResult(t, r)
+		p.exec.respond(t.e)
+		p.exec.advance(t.e)
+	}
+	p.scheduleKind(t.binding)
+}
+
+// Grant adds credit, allowing that many more commands to be sent to a handler.
+func (p *handlerPool) Grant(a *Attachment, credit int) {
+	if a.detached {
+		return
+	}
+	a.credit = min(a.credit+credit, maxCredit)
+	p.scheduleAttachment(a)
+}
+
+// Drain stops sending tasks to a handler, and notifies it after the last one. Its entities move to other handlers as
+// their tasks finish.
+func (p *handlerPool) Drain(a *Attachment, reason string) {
+	if a.draining || a.detached {
+		return
+	}
+	if reason == "" {
+		reason = "requested by the handler"
+	}
+	a.draining = true
+	defer p.notifyAttached()
+	p.cfg.Logger.Info("draining handler", "process", a.name, "reason", reason)
+	p.unbind(a)
+	a.frame.Drain = reason // delivered after the frame's tasks
+	p.out.markDirty(a)
+}
+
+// DrainWhenIdle drains all handlers as soon as no command or fold is pending.
+func (p *handlerPool) DrainWhenIdle(reason string) {
+	p.drainReason = reason
+	p.drainIfIdle()
+}
+
+func (p *handlerPool) drainIfIdle() {
+	if p.drainReason == "" || p.commands.pending.first != nil || len(p.folds.active) > 0 {
+		return
+	}
+	for _, a := range slices.Clone(p.attachments) {
+		p.Drain(a, p.drainReason)
+	}
+}
+
+func (p *handlerPool) unbind(a *Attachment) {
+	for _, s := range a.bindings {
+		s.kind.bindings = slices.DeleteFunc(s.kind.bindings, func(o *binding) bool { return o == s })
+	}
+	p.reassign(a)
+}
+
+// Lost is like Detach, for a handler that disconnected unexpectedly. Its tasks in flight are suspected of crashing it.
+func (p *handlerPool) Lost(a *Attachment, reason string) {
+	a.crashed = true
+	p.Detach(a, reason)
+}
+
+// Detach removes a handler and requeues its tasks in flight for other handlers.
+func (p *handlerPool) Detach(a *Attachment, reason string) {
+	if a.detached {
+		return
+	}
+	a.detached = true
+	p.attachments = slices.DeleteFunc(p.attachments, func(o *Attachment) bool { return o == a })
+	tasks := a.sortedTasks()
+	a.frame = Frame{}
+	if !a.draining {
+		a.draining = true
+		p.unbind(a)
+	}
+	if a.crashed && len(tasks)+len(a.parts) > 0 {
+		p.crashes.countCrash(a)
+	}
+	if a.crashed {
+		var b blame
+		for _, t := range tasks {
+			p.crashes.recordCrash(t, &b)
+		}
+	}
+	for _, t := range tasks {
+		p.requeueTask(t)
+	}
+	parts := a.parts
+	a.parts = nil
+	for _, l := range parts {
+		p.crashes.recordLoadCrash(l)
+		l.release()
+		if l.f != nil {
+			p.folds.start(l.f)
+		} else {
+			p.exec.advance(l.e)
+		}
+	}
+	for _, s := range a.bindings {
+		p.breakers.report(s, false)
+		p.scheduleKind(s) // its concurrency slots are free now
+		p.exec.nextTrial(s.kind)
+		s.kind.attached--
+		p.entities.forgetKind(s.kind)
+	}
+	p.cfg.Logger.Info("handler detached", "process", a.name, "reason", reason, "tasks", len(tasks))
+	p.notifyAttached()
+}
+
+// Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
+func (p *handlerPool) Displace(kind, service string) {
+	k := p.entities.kinds[kind]
+	if k == nil || k.attached == 0 || k.service == service {
+		return
+	}
+	for _, a := range slices.Clone(p.attachments) {
+		if slices.ContainsFunc(a.bindings, func(s *binding) bool { return s.kind == k }) {
+			err := ErrServed(kind, service, a.hello.Service)
+			p.Detach(a, err.Error())
+			p.out.step.End = append(p.out.step.End, Ending{a, err})
+		}
+	}
+}
+
+// ErrServed returns the error for the service other, which tried to attach to a kind that the service by already
+// serves.
+func ErrServed(kind, by, other string) error {
+	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or rename the kind", kind, by, other).With("kind", kind).With("service", by)
+}
+
+// requeueTask requeues the work of a task whose handler is gone.
+func (p *handlerPool) requeueTask(t *activeTask) {
+	t.remove()
+	if t.f != nil {
+		p.folds.start(t.f)
+		return
+	}
+	e := t.e
+	p.entities.dropSession(e)
+	e.requeue(&t.commands)
+	p.exec.advance(e)
+}
+
+// rebalance makes every entity of a kind choose its handler again, and resumes those that were waiting for one. The
+// kind takes the configuration of its newest handler, or keeps its configuration if it has none.
+func (p *handlerPool) rebalance(k *kind) {
+	k.epoch++
+	if n := len(k.bindings); n > 0 {
+		k.conf = k.bindings[n-1].conf
+		p.configured(k.conf)
+	}
+	waiting := k.waiting
+	k.waiting = nil
+	for _, e := range waiting {
+		e.waits = false
+		p.exec.advance(e)
+	}
+	folds := k.folds
+	k.folds = nil
+	for _, f := range folds {
+		p.folds.start(f)
+	}
+}
+
+// reassign rebalances the kinds of a process. Work that is waiting for its credit is reassigned immediately.
+func (p *handlerPool) reassign(a *Attachment) {
+	for _, s := range a.bindings {
+		ready, folds := s.ready, s.folds
+		s.ready, s.folds = nil, nil
+		p.rebalance(s.kind)
+		for _, e := range ready {
+			e.ready = false
+			p.exec.advance(e)
+		}
+		for _, f := range folds {
+			p.folds.start(f)
+		}
+	}
+}
+
+// scheduleAttachment resumes the work that is waiting for a handler's credit.
+func (p *handlerPool) scheduleAttachment(a *Attachment) {
+	for _, s := range a.bindings {
+		p.scheduleBinding(s)
+	}
+}
+
+// scheduleKind resumes the work that is waiting for a concurrency slot of a kind. It visits all handlers in turn,
+// starting with the one that follows after.
+func (p *handlerPool) scheduleKind(after *binding) {
+	bindings := after.kind.bindings
+	at := slices.Index(bindings, after)
+	for i := range bindings {
+		p.scheduleBinding(bindings[(at+1+i)%len(bindings)])
+	}
+}
+
+// scheduleAfterLoad reassigns the resources of a finished load: its concurrency slot to any handler of the kind, and
+// its credit to any kind of the handler.
+func (p *handlerPool) scheduleAfterLoad(l *Loading) {
+	p.scheduleKind(l.binding)
+	p.scheduleAttachment(l.binding.att)
+}
+
+func (p *handlerPool) scheduleBinding(s *binding) {
+	for len(s.folds) > 0 && s.hasCapacity() {
+		f := s.folds[0]
+		s.folds = s.folds[1:]
+		p.folds.start(f)
+	}
+	for len(s.ready) > 0 && s.hasCapacity() {
+		e := s.ready[0]
+		s.ready[0] = nil
+		if s.ready = s.ready[1:]; len(s.ready) == 0 {
+			s.ready = nil
+		}
+		e.ready = false
+		p.exec.advance(e)
+	}
+}
+
+func (p *handlerPool) notifyAttached() {
+	if notify := p.cfg.Listener.Attached; notify != nil {
+		notify(len(p.attachments))
+	}
+}

@@ -1,0 +1,125 @@
+package entity
+
+import "github.com/gesta-db/gesta/internal/event"
+
+// Step lists the I/O that the core needs its caller to perform.
+type Step struct {
+	// Send lists the attachments with a pending frame, which Attachment.take returns.
+	Send []*Attachment
+	// Commits must be submitted to the log in this order, and their outcomes passed to Committed.
+	Commits []*event.Call
+	// Loads must be read from the log and passed to Loaded.
+	Loads []*Loading
+	// Confirms must be checked against the log and passed to Confirmed.
+	Confirms []*Confirm
+	// Done lists the completed calls.
+	Done []*Call
+	// End lists the attachments that the core has detached.
+	End []Ending
+}
+
+// Ending is a detached attachment and the reason for detaching it.
+type Ending struct {
+	Attachment *Attachment
+	Err        error
+}
+
+// output accumulates the I/O that the components of a Core request, until Core.Take returns it as a Step.
+type output struct {
+	*env
+
+	step  Step
+	dirty []*Attachment // attachments with an unsent frame
+}
+
+// take returns the accumulated Step and starts a new one.
+func (o *output) take() Step {
+	for _, a := range o.dirty {
+		if a.dirty = false; !a.detached {
+			o.step.Send = append(o.step.Send, a)
+		}
+	}
+	o.dirty = o.dirty[:0]
+	out := o.step
+	o.step = Step{}
+	return out
+}
+
+// answer completes a call with err.
+func (o *output) answer(call *Call, err error) {
+	call.Err = err
+	if notify := o.cfg.Listener.Executed; notify != nil {
+		notify(call.Kind, o.now.Sub(call.Received), call.Outcome.Repeated, err)
+	}
+	o.step.Done = append(o.step.Done, call)
+}
+
+// markDirty records that an attachment has a pending frame.
+func (o *output) markDirty(a *Attachment) {
+	if !a.dirty {
+		a.dirty = true
+		o.dirty = append(o.dirty, a)
+	}
+}
+
+func (o *output) emit(a *Attachment, t *Task) {
+	a.frame.Tasks = append(a.frame.Tasks, t)
+	o.markDirty(a)
+}
+
+func (o *output) evict(a *Attachment, e *entity, session uint64) {
+	if !a.detached {
+		a.frame.Evicts = append(a.frame.Evicts, Evict{Kind: e.kind.name, Key: e.key, Session: session})
+		o.markDirty(a)
+	}
+}
+
+// evictLoaded evicts the session of an unfinished multipart load, if there is one.
+func (o *output) evictLoaded(l *Loading) {
+	if l.task != 0 {
+		o.evict(l.binding.att, l.e, l.session)
+	}
+}
+
+// evictLate evicts the session of a task that was answered after it had been taken from the handler.
+func (o *output) evictLate(a *Attachment, task uint64) {
+	if e, ok := a.lateEvictions[task]; ok {
+		delete(a.lateEvictions, task)
+		a.frame.Evicts = append(a.frame.Evicts, e)
+		o.markDirty(a)
+	}
+}
+
+// sendPart sends one part of a load. The next part is read once this one has been sent.
+func (o *output) sendPart(l *Loading, t *Task) {
+	t.More, t.Events = true, l.Got.Events
+	if l.task == 0 {
+		l.task = o.newID()
+		if l.e != nil {
+			l.session = o.newID()
+			l.e.snapshotAt = l.Got.Base
+		}
+		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Got.Carried, l.Got.Base
+		t.Revision = l.Got.Head.Revision
+		if l.Spec.AtMost > 0 {
+			t.Revision = l.Spec.AtMost
+		}
+		l.Spec.AtMost = t.Revision // exclude events appended during the load
+	} else {
+		t.Follows = true
+	}
+	t.ID = l.task
+	o.emit(l.binding.att, t)
+	l.Spec.After = l.Got.Revision
+	l.binding.att.parts = append(l.binding.att.parts, l)
+}
+
+// resumeParts requests the next part of each multipart load whose previous part has been sent to a.
+func (o *output) resumeParts(a *Attachment) {
+	parts := a.parts
+	a.parts = nil
+	for _, l := range parts {
+		l.Got = event.Loaded{}
+		o.step.Loads = append(o.step.Loads, l)
+	}
+}

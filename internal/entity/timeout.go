@@ -1,0 +1,91 @@
+package entity
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// A single-threaded process that hangs on one command cannot answer any other. Its tasks and entities therefore move to
+// other processes until it responds again.
+
+// checkTimeouts ends the tasks that their handlers have not answered in time.
+func (p *handlerPool) checkTimeouts() {
+	for _, a := range slices.Clone(p.attachments) {
+		var late []*activeTask
+		for _, t := range a.tasks {
+			if t.overdue(p.now) {
+				late = append(late, t)
+			}
+		}
+		if len(late) > 0 {
+			slices.SortFunc(late, func(x, y *activeTask) int { return cmp.Compare(x.id, y.id) })
+			p.endOverdue(a, late)
+		}
+	}
+}
+
+// endOverdue ends overdue tasks. A process that has answered nothing since the first of them was sent is either hung or
+// folding a long history. In both cases, its entities move to other processes.
+func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
+	silent := a.lastResponse <= late[0].startedAt
+	hangs, b := silent && !a.loading(p.now), blame{}
+	for _, t := range late {
+		if hangs {
+			p.crashes.recordCrash(t, &b)
+		}
+		p.timeOutTask(t)
+	}
+	if silent {
+		p.markUnresponsive(a)
+	}
+}
+
+func (p *handlerPool) timeOutTask(t *activeTask) {
+	t.remove()
+	err := errs.New(errs.Unavailable, "handler %s did not respond within %v; nothing was written; retry, or check the handler", t.binding.att.name, t.binding.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
+	if t.f != nil {
+		p.folds.end(t.f, nil, err)
+		return
+	}
+	t.abandonSession()
+	t.e.slow = t.e.slow || t.cold
+	if t.e.broken {
+		t.e.requeue(&t.commands)
+		p.exec.advance(t.e)
+		return
+	}
+	p.exec.failTask(t, err)
+	p.exec.respond(t.e)
+	p.exec.advance(t.e)
+	p.scheduleKind(t.binding)
+}
+
+// markUnresponsive moves the entities of an unresponsive process to its peers, if it has any. It sends the process an empty task
+// to detect its recovery. A process in which only one command hangs answers that immediately.
+func (p *handlerPool) markUnresponsive(a *Attachment) {
+	if a.stalled || !slices.ContainsFunc(a.bindings, (*binding).hasPeers) {
+		return
+	}
+	p.cfg.Logger.Warn("handler is unresponsive; routing its entities to other handlers until it recovers", "process", a.name)
+	a.stalled = true
+	p.reassign(a)
+	s := a.bindings[0]
+	p.folds.emit(s, &fold{call: &Call{}, kind: s.kind, finished: true}, &Task{ID: p.newID(), Kind: s.kind.name, Base: Cold})
+	for _, t := range a.sortedTasks() {
+		if t.f == nil && !t.loadOnly && t.binding.hasPeers() {
+			t.remove()
+			t.abandonSession()
+			t.e.requeue(&t.commands)
+			p.exec.advance(t.e)
+		}
+	}
+}
+
+// markResponsive makes a stalled process eligible for its entities again.
+func (p *handlerPool) markResponsive(a *Attachment) {
+	a.stalled = false
+	p.reassign(a)
+}
