@@ -75,7 +75,8 @@ func (b *addressBook) Addr(replica uint64) (string, bool) {
 	return addr, addr != ""
 }
 
-// Agreed returns the peer address of a replica's node, provided that its registered and self-reported addresses agree.
+// ConfirmedAddr returns the peer address of a replica's node, provided that its registered and self-reported addresses
+// agree.
 func (b *addressBook) Agreed(replica uint64) (string, bool) {
 	m, err := b.roster.openedMeta()
 	if err != nil || b.addrMismatch(replica) {

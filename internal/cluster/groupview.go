@@ -20,7 +20,7 @@ type GroupView struct {
 	Behind []string
 	// Tolerates is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
 	Tolerates int
-	// Settled is set if the replicas and the number of voters match the desired state.
+	// Converged is set if the replicas and the number of voters match the desired state.
 	Settled bool
 }
 

@@ -17,7 +17,7 @@ type Health struct {
 	Reasons []string  `json:"reasons,omitempty"`
 	Started time.Time `json:"started"`
 	Disk    Disk      `json:"disk"`
-	// Pace is the disk write latency of the slowest shard.
+	// DiskLatency is the disk write latency of the slowest shard.
 	Pace   time.Duration `json:"pace_nanos,omitempty"`
 	Memory uint64        `json:"memory_bytes"`
 	Load   Load          `json:"load"`
@@ -36,7 +36,7 @@ type Serving struct {
 	Processes int `json:"processes,omitempty"`
 	// Since is when the service started to serve the kind on this node.
 	Since time.Time `json:"since"`
-	// NewLife is set if deleted entities may be recreated.
+	// AllowsRecreate is set if deleted entities may be recreated.
 	NewLife bool `json:"new_life,omitempty"`
 	// State and Version identify the states that the handlers write. Reads lists the versions that all of them can
 	// read; older nodes leave it nil.

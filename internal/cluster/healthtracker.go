@@ -62,7 +62,7 @@ type placementRecord struct {
 type Node struct {
 	Member meta.Member
 	Health Health
-	// Self is set for this node. For other nodes, HeardAt is when the latest report arrived, or zero if none has.
+	// Self is set for this node. For other nodes, ReportedAt is when the latest report arrived, or zero.
 	Self    bool
 	HeardAt time.Time
 	// Silent is set if the node is unreachable or has not reported recently.
@@ -70,7 +70,7 @@ type Node struct {
 	Link   Link
 }
 
-// Troubles returns a node's problems. It ignores the last report of a silent node, which is stale.
+// Problems returns a node's problems. It ignores the last report of a silent node, which is stale.
 func (n *Node) Troubles() []string {
 	switch {
 	case !n.Silent:
@@ -101,7 +101,7 @@ func (t *healthTracker) recordOwn(own Health) {
 	t.digestReports()
 }
 
-// Heard records the encoded health report that a peer sent at the given time. It ignores a malformed report.
+// RecordReport records a peer's encoded health report and its time of arrival. It ignores a malformed report.
 func (t *healthTracker) Heard(replica uint64, body []byte, at time.Time) {
 	var got Health
 	if json.Unmarshal(body, &got) != nil {
@@ -113,7 +113,7 @@ func (t *healthTracker) Heard(replica uint64, body []byte, at time.Time) {
 	t.digestReports()
 }
 
-// Linked records the state of the connection to a peer.
+// RecordLink records the state of the connection to a peer.
 func (t *healthTracker) Linked(replica uint64, link Link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 // Group is a leader's view of its Raft group. Membership changes are pure functions of this view and the desired state,
 // so the simulator uses the same logic as a Host.
 type Group struct {
-	// Self is the local replica. Due is the index that a replica must have reached to count as caught up.
+	// Self is the local replica. CatchUpIndex is the index that a replica must have reached to count as caught up.
 	Self, Due uint64
 	// Members is the leader's view of the group's replicas. It is empty if Self is not the leader.
 	Members []replica.Member

@@ -58,7 +58,7 @@ type Identity struct {
 	// Cluster is empty until the directory belongs to a cluster. Founders are the replicas that bootstrapped it.
 	Cluster  string
 	Founders []Founder
-	// Closed is set if the directory bootstrapped its cluster with access control enforced.
+	// AccessEnforced is set if the directory bootstrapped its cluster with access control enforced.
 	Closed bool
 	// Groups lists every group of which the directory has ever held a replica; 0 is the meta group. If a listed group's
 	// directory is missing, the replica has lost its acknowledgments and votes, and must not start as a new one.
@@ -89,12 +89,12 @@ type Options struct {
 	// Self describes this node to the others. Its Feature is the highest level that this node supports.
 	Self     meta.Member
 	Identity Identity
-	// Closed enforces access control from the start if this node bootstraps a cluster.
+	// EnforceAccess enforces access control from the start if this node bootstraps a cluster.
 	Closed bool
-	// Keep persists the cluster ID, the founders and the initial access mode in the directory's identity. It is called
-	// before anything depends on them.
+	// SaveCluster persists the cluster ID, the founders and the initial access mode in the directory's identity. It is
+	// called before anything depends on them.
 	Keep func(cluster string, founders []Founder, closed bool) error
-	// Hold durably adds a group to the directory's identity.
+	// SaveGroup durably adds a group to the directory's identity.
 	Hold    func(group uint32) error
 	Forming Forming
 	// Factor is the replication factor of a shard.
@@ -129,7 +129,7 @@ const metaGroup = 0
 // Feature is the highest feature level that this release supports.
 const Feature = meta.Feature
 
-// Alone is the Transport of a node that has no peers.
+// NoPeers is the Transport of a node that has no peers.
 type Alone struct{}
 
 // errNoPeerListener returns the error for an attempt to contact a peer from a node that has no peer listener.

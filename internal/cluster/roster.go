@@ -87,7 +87,7 @@ func (r *roster) markOpened() {
 	r.opened = true
 }
 
-// Level returns the cluster's feature level.
+// FeatureLevel returns the cluster's feature level.
 func (r *roster) Level() uint32 {
 	m, err := r.openedMeta()
 	if err != nil {
@@ -192,7 +192,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 	return nil
 }
 
-// Absent returns the founders that have neither registered nor been removed.
+// AbsentFounders returns the founders that have neither registered nor been removed.
 func (r *roster) Absent() (absent []Founder) {
 	for _, f := range r.Identity().Founders {
 		_, known := r.meta.Member(f.Replica)
@@ -240,7 +240,7 @@ func (r *roster) displayName(id uint64) string {
 	return "unknown"
 }
 
-// Known is like Name, but is safe to call before the node has joined a cluster.
+// NameIfJoined is like Name, but is safe to call before the node has joined a cluster.
 func (r *roster) Known(id uint64) string {
 	if _, err := r.openedMeta(); err != nil {
 		return ""
