@@ -17,15 +17,15 @@ func (c *Core) Apply(e replica.Entry) {
 		c.ix.Begin(seg)
 	}
 	if e.Type == seglog.TypeRecords && len(e.Data) > 0 {
-		if err := c.fold(e); err != nil {
+		if err := c.applyRecords(e); err != nil {
 			c.out.Fatal = err
 			return
 		}
 	}
-	c.settleProposals(e)
+	c.completeProposals(e)
 	if s := c.rep.Status(); s.Role == replica.Leader && e.Term == s.Term {
 		c.confirmBy(e.Index)
-		c.current = true
+		c.termApplied = true
 		c.startServing()
 	}
 }
@@ -37,7 +37,7 @@ func (c *Core) startServing() {
 		return
 	}
 	if c.settings.History == 0 {
-		if len(c.inFlight) == 0 && !c.settingsProposed() {
+		if len(c.inFlight) == 0 && !c.settingsInFlight() {
 			c.proposeSettings()
 		}
 		return
@@ -46,12 +46,12 @@ func (c *Core) startServing() {
 	c.proposed.reset(c.lastOffset, c.lastTime)
 }
 
-// settingsProposed reports whether the settings entry that a new leader proposes is still unapplied. The leader
+// settingsInFlight reports whether the settings entry that a new leader proposes is still unapplied. The leader
 // proposes nothing else before it starts serving, so any unapplied entry must be that one.
-func (c *Core) settingsProposed() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
+func (c *Core) settingsInFlight() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
 
-// fold checks an entry against the term, offset and time for which it was validated, and indexes its events.
-func (c *Core) fold(e replica.Entry) error {
+// applyRecords checks an entry against the term, offset and time for which it was validated, and indexes its events.
+func (c *Core) applyRecords(e replica.Entry) error {
 	f := Fold{Shard: c.cfg.Number, LastOffset: c.lastOffset, LastTime: c.lastTime}
 	if err := f.Entry(e); err != nil {
 		return err
@@ -72,10 +72,10 @@ func (c *Core) fold(e replica.Entry) error {
 	return nil
 }
 
-// settleProposals completes the calls whose entry is now either committed as proposed or overwritten by another leader.
+// completeProposals completes the calls whose entry is now either committed as proposed or overwritten by another leader.
 // Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost too. The
 // index alone is not enough: a leader that was deposed and re-elected may have proposed twice at the same index.
-func (c *Core) settleProposals(e replica.Entry) {
+func (c *Core) completeProposals(e replica.Entry) {
 	kept := c.inFlight[:0]
 	for _, f := range c.inFlight {
 		switch {

@@ -49,15 +49,15 @@ func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, 
 
 // compactor rewrites segments, one at a time.
 type compactor struct {
-	log     *seglog.Log
-	ix      *index.Index
-	fs      vfs.FS
-	dir     string
-	shard   uint64
-	removed *removalState
-	tail    *tail
-	pace    func(bytes int) error
-	locked  func(func() error) error // runs a function with reads locked out
+	log          *seglog.Log
+	ix           *index.Index
+	fs           vfs.FS
+	dir          string
+	shard        uint64
+	removed      *removalState
+	tail         *tail
+	pace         func(bytes int) error
+	excludeReads func(func() error) error // runs a function with reads locked out
 }
 
 // run rewrites a segment without the removed events and returns the new segment.
@@ -68,8 +68,8 @@ func (c *compactor) run(d compactionTask) (made seglog.Segment, err error) {
 	}
 	after := d.segment
 	after.Generation = d.removal
-	f := &asyncIndexer{tableBuilder: c.table(after.First), segment: after}
-	w := &entryRewriter{shard: c.shard, gone: &d.list.Gone, whole: d.segment.Generation == 0}
+	f := &asyncIndexer{tableBuilder: c.newTableBuilder(after.First), segment: after}
+	w := &entryRewriter{shard: c.shard, gone: &d.list.Gone, uncompacted: d.segment.Generation == 0}
 	made, err = c.log.Compact(seglog.Compaction{First: after.First, Generation: d.removal, To: in, Pace: c.pace, Keep: func(e seglog.Entry) ([]byte, error) {
 		left, err := w.keep(e)
 		if err == nil {
@@ -106,7 +106,7 @@ func (c *compactor) swap(made seglog.Segment, in string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a missing file is being repaired
 		return diskError(err, before)
 	}
-	return c.locked(func() error {
+	return c.excludeReads(func() error {
 		if err := c.log.Replace(made.First, in); err != nil {
 			return err
 		}
@@ -132,12 +132,12 @@ func (c *compactor) undoSwap(made seglog.Segment, before string, why error) erro
 
 // entryRewriter strips removed events from entries.
 type entryRewriter struct {
-	shard  uint64
-	gone   *event.Offsets
-	whole  bool // never compacted before, so offsets are consecutive
-	data   []byte
-	commit []record
-	next   uint64 // offset of the next event, valid if whole is set
+	shard       uint64
+	gone        *event.Offsets
+	uncompacted bool // never compacted before, so offsets are consecutive
+	data        []byte
+	commit      []record
+	next        uint64 // offset of the next event, valid if whole is set
 }
 
 // record is one record of a commit.
@@ -195,7 +195,7 @@ func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 	rec := record{kind: event.Kind(w.Kind()), raw: data[w.Off():end], payload: w.Payload()}
 	if rec.kind.Base() == event.KindEvent {
 		offset := r.next
-		if !r.whole {
+		if !r.uncompacted {
 			v, err := viewOf(rec.payload)
 			if err != nil {
 				return err
@@ -264,16 +264,16 @@ func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
 	return false, nil
 }
 
-// canFree reports whether trimmed segments at the start of the log can be deleted. The removal record must be sealed,
+// canDeleteTrimmed reports whether trimmed segments at the start of the log can be deleted. The removal record must be sealed,
 // so that any replica that copies the log receives it, unless the disk is full. Leftovers from an interrupted deletion
 // can always be deleted.
-func canFree(log *seglog.Log, l *removalView, full bool) bool {
+func canDeleteTrimmed(log *seglog.Log, l *removalView, full bool) bool {
 	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
 }
 
-// free deletes the segments that precede the entry index before, along with their index table files. It then calls
+// deleteTrimmed deletes the segments that precede the entry index before, along with their index table files. It then calls
 // Index.Free through locked, which must run its argument with all reads excluded.
-func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked func(func() error) error) error {
+func deleteTrimmed(log *seglog.Log, ix *index.Index, dir string, before uint64, excludeReads func(func() error) error) error {
 	if err := log.Trim(before); err != nil {
 		return err
 	}
@@ -292,5 +292,5 @@ func free(log *seglog.Log, ix *index.Index, dir string, before uint64, locked fu
 		}
 	}
 	ix.Settle()
-	return locked(ix.Free)
+	return excludeReads(ix.Free)
 }

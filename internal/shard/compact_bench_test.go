@@ -29,7 +29,7 @@ func sealed(b *testing.B) *Shard {
 // on concurrent appends.
 func BenchmarkCompact(b *testing.B) {
 	s := sealed(b)
-	c := s.maint.compaction()
+	c := s.maint.newCompactor()
 	c.pace = nil
 	for i := uint64(0); b.Loop(); i++ {
 		b.SetBytes(s.Segments()[0].Bytes)

@@ -21,8 +21,8 @@ const (
 // applyRemovals deletes trimmed segments and compacts removed events out of this replica's files.
 func (k *maintainer) applyRemovals() {
 	l := k.s.removed.load()
-	if l.Entry > k.freed && canFree(k.s.disk.Log, l, k.starved.Load()) {
-		k.free(l.Entry)
+	if l.Entry > k.deletedBefore && canDeleteTrimmed(k.s.disk.Log, l, k.outOfSpace.Load()) {
+		k.deleteTrimmed(l.Entry)
 	}
 	if len(l.hidden) > 0 {
 		k.compact(k.compactionPolicy())
@@ -36,20 +36,20 @@ func (k *maintainer) applyRemovals() {
 	}
 }
 
-// free deletes the segments that precede the entry index before, and then immediately retries work that failed for lack
+// deleteTrimmed deletes the segments that precede the entry index before, and then immediately retries work that failed for lack
 // of space.
-func (k *maintainer) free(before uint64) {
+func (k *maintainer) deleteTrimmed(before uint64) {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
 		if s.First < before {
 			bytes += s.Bytes
 		}
 	}
-	if err := free(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively); err != nil {
+	if err := deleteTrimmed(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively); err != nil {
 		k.s.o.Logger.Error("failed to delete expired segments; retrying", "error", err)
 		return
 	}
-	k.freed = before
+	k.deletedBefore = before
 	if bytes > 0 {
 		k.freedBytes.Add(bytes)
 		k.s.o.Logger.Info("deleted expired segments", "first_entry", before, "bytes", bytes)
@@ -61,7 +61,7 @@ func (k *maintainer) free(before uint64) {
 func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 	k.compactMu.Lock()
 	defer k.compactMu.Unlock()
-	c, failed := k.compaction(), map[uint64]bool{}
+	c, failed := k.newCompactor(), map[uint64]bool{}
 	for {
 		d, ok := nextCompaction(k.s.disk.Log, k.s.removed.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
 		if !ok || k.stopped() {
@@ -82,10 +82,10 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 	}
 }
 
-func (k *maintainer) compaction() *compactor {
+func (k *maintainer) newCompactor() *compactor {
 	return &compactor{
 		log: k.s.disk.Log, ix: k.s.ix, fs: k.s.o.FS, dir: k.s.o.Dir, shard: uint64(k.s.o.Number),
-		removed: k.s.removed, tail: k.s.tail, pace: k.pace, locked: k.exclusively,
+		removed: k.s.removed, tail: k.s.tail, pace: k.pace, excludeReads: k.exclusively,
 	}
 }
 
@@ -118,7 +118,7 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
 	behind := k.s.disk.Log.Behind(recentSegments)
-	maps.DeleteFunc(k.waits, func(segment uint64, _ time.Time) bool { return segment < behind })
+	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < behind })
 	return func(s seglog.Segment, list *event.List) bool {
 		if s.First >= behind && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {
 			return false
@@ -140,28 +140,28 @@ const recentSegments = 4
 
 // waitedFor returns how long ago a segment was first considered for compaction.
 func (k *maintainer) waitedFor(segment uint64) time.Duration {
-	if k.waits == nil {
-		k.waits = map[uint64]time.Time{}
+	if k.firstConsidered == nil {
+		k.firstConsidered = map[uint64]time.Time{}
 	}
-	if _, known := k.waits[segment]; !known {
-		k.waits[segment] = time.Now()
+	if _, known := k.firstConsidered[segment]; !known {
+		k.firstConsidered[segment] = time.Now()
 	}
-	return time.Since(k.waits[segment])
+	return time.Since(k.firstConsidered[segment])
 }
 
 // pace throttles compaction while appends are running, so that it is idle most of the time and leaves them the disk and
 // CPU.
 func (k *maintainer) pace(bytes int) error {
-	if k.paced += bytes; k.paced < paceBytes {
+	if k.bytesSincePause += bytes; k.bytesSincePause < paceBytes {
 		return nil
 	}
-	k.paced = 0
+	k.bytesSincePause = 0
 	last, busy := k.s.disk.Log.Last(), k.admission.queued.Load() > 0
 	rest := time.Duration(0)
-	if busy || last != k.last {
-		rest = min(pauseFactor*time.Since(k.since), maxPause)
+	if busy || last != k.lastEntry {
+		rest = min(pauseFactor*time.Since(k.resumedAt), maxPause)
 	}
-	k.last = last
+	k.lastEntry = last
 	t := time.NewTimer(rest)
 	defer t.Stop()
 	select {
@@ -169,7 +169,7 @@ func (k *maintainer) pace(bytes int) error {
 		return context.Canceled
 	case <-t.C:
 	}
-	k.since = time.Now()
+	k.resumedAt = time.Now()
 	return nil
 }
 

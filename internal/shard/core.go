@@ -75,12 +75,12 @@ type Core struct {
 	removed    *removalState
 
 	// State that this leader has validated but not yet applied.
-	serving  bool
-	current  bool // set once an entry of this leader's own term is applied
-	proposed pendingState
-	inFlight []*proposal
-	writing  int // writes with entries that are not durable yet
-	linger   lingerState
+	serving     bool
+	termApplied bool // set once an entry of this leader's own term is applied
+	proposed    pendingState
+	inFlight    []*proposal
+	writing     int // writes with entries that are not durable yet
+	linger      lingerState
 
 	queue            []*task
 	parked           []*query // barriers waiting for a leader
@@ -155,7 +155,7 @@ func (c *Core) Tick() {
 	c.retryConfirm()
 	c.expire()
 	c.beginSegment()
-	if c.current { // Raft may have dropped the settings entry during a leadership transfer.
+	if c.termApplied { // Raft may have dropped the settings entry during a leadership transfer.
 		c.startServing()
 	}
 }
@@ -191,7 +191,7 @@ func (c *Core) Advance(now time.Time) Step {
 	c.ready()
 	c.unpark()
 	c.validateQueue()
-	c.remove()
+	c.proposeNextRemoval()
 	c.ready()
 	if c.confirmNeeded() {
 		c.confirm++
@@ -242,7 +242,7 @@ func (c *Core) ready() {
 // never commit.
 func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	// A held task stays held until the resolver returns it.
-	c.serving, c.current = false, false
+	c.serving, c.termApplied = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
 	for _, a := range c.replies {
 		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))

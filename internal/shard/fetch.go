@@ -17,9 +17,9 @@ const (
 	// incomingDir is the subdirectory of a shard that collects segments fetched from peers.
 	incomingDir = "incoming"
 	partExt     = ".part"
-	// pushBytes is how much of an incoming file accumulates before it is flushed. Flushing a whole file at once would
+	// flushBytes is how much of an incoming file accumulates before it is flushed. Flushing a whole file at once would
 	// delay the fsyncs of appends.
-	pushBytes = 1 << 20
+	flushBytes = 1 << 20
 	// maxFetchAttempts limits the attempts for a file that arrives corrupt. Each resumes after the intact prefix.
 	maxFetchAttempts = 3
 	// maxTableBytes limits the size of a fetched index table, unless its segment is larger.
@@ -205,8 +205,8 @@ func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p 
 	return ctx.Err()
 }
 
-// errEnough stops a transfer once enough bytes have arrived.
-var errEnough = errors.New("enough")
+// errHeaderComplete stops a transfer once enough bytes have arrived.
+var errHeaderComplete = errors.New("enough")
 
 // transfer copies a file. It resumes after the intact prefix of a partial copy of the same file.
 func (f *FetchOptions) transfer(ctx context.Context, src Source, in string, p *Piece) error {
@@ -238,11 +238,11 @@ func (f *FetchOptions) fetchHeader(ctx context.Context, src Source, name string)
 	err = src.Fetch(ctx, name, 0, func(b []byte) error {
 		if page = append(page, b...); len(page) >= seglog.HeaderBytes {
 			page = page[:seglog.HeaderBytes]
-			return errEnough
+			return errHeaderComplete
 		}
 		return nil
 	})
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errHeaderComplete) {
 		err = nil
 	}
 	return page, err
@@ -296,7 +296,7 @@ func (w *incomingFile) write(b []byte) error {
 		return diskError(err, w.path)
 	}
 	w.at += int64(len(b))
-	if w.unflushed += int64(len(b)); w.unflushed < pushBytes {
+	if w.unflushed += int64(len(b)); w.unflushed < flushBytes {
 		return nil
 	}
 	due := w.unflushed
@@ -307,9 +307,9 @@ func (w *incomingFile) write(b []byte) error {
 // rewrite writes the existing prefix again. The previous transfer may have failed to sync it, in which case it may not
 // be on disk.
 func (w *incomingFile) rewrite(to int64) error {
-	b := make([]byte, min(to, pushBytes))
+	b := make([]byte, min(to, flushBytes))
 	for w.at < to {
-		n, err := w.file.ReadAt(b[:min(to-w.at, pushBytes)], w.at)
+		n, err := w.file.ReadAt(b[:min(to-w.at, flushBytes)], w.at)
 		if n == 0 {
 			return diskError(err, w.path)
 		}

@@ -47,11 +47,11 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) error {
 	f := FetchOptions{FS: fsys, Dir: dir, Manifest: m}
 	in := filepath.Join(dir, incomingDir)
-	kept, brought := map[string]bool{}, []string{}
+	kept, fetched := map[string]bool{}, []string{}
 	for i := range m.Segments {
 		p := &m.Segments[i]
 		if f.has(in, p) {
-			brought = append(brought, filepath.Base(IndexFile(dir, p.First)))
+			fetched = append(fetched, filepath.Base(IndexFile(dir, p.First)))
 			continue
 		}
 		if !f.has(dir, p) {
@@ -59,7 +59,7 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 		}
 		kept[filepath.Base(IndexFile(dir, p.First))] = true
 	}
-	if err := changeTables(fsys, dir, kept, brought); err != nil {
+	if err := changeTables(fsys, dir, kept, fetched); err != nil {
 		return err
 	}
 	if err := writeIntent(fsys, dir, doubt, m); err != nil {
@@ -82,7 +82,7 @@ func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doub
 // place. The next open ingests them, and rebuilds any that are missing or corrupt. This is safe before the intent file
 // is written: if a local segment with a fetched table is sealed, it has the same content, and if it is sealed later, it
 // gets its own table.
-func changeTables(fsys vfs.FS, dir string, kept map[string]bool, brought []string) error {
+func changeTables(fsys vfs.FS, dir string, kept map[string]bool, fetched []string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
 		return diskError(err, dir)
@@ -94,7 +94,7 @@ func changeTables(fsys vfs.FS, dir string, kept map[string]bool, brought []strin
 			}
 		}
 	}
-	for _, name := range brought {
+	for _, name := range fetched {
 		err := fsys.Rename(filepath.Join(dir, incomingDir, name), filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return diskError(err, dir)
@@ -111,7 +111,7 @@ func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
 	return diskError(vfs.Replace(fsys, path, b), path)
 }
 
-func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, err error) {
+func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, found bool, err error) {
 	path := filepath.Join(dir, intentName)
 	f, err := fsys.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -138,21 +138,21 @@ func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, noted bool, 
 
 // Installing reports whether dir has an unfinished Install of fetched segments, which the next Open completes. note is
 // the path of the intent file that records it.
-func Installing(fsys vfs.FS, dir string) (note string, ok bool) {
-	note = filepath.Join(dir, intentName)
-	_, err := fsys.Stat(note)
-	return note, err == nil
+func Installing(fsys vfs.FS, dir string) (intentPath string, ok bool) {
+	intentPath = filepath.Join(dir, intentName)
+	_, err := fsys.Stat(intentPath)
+	return intentPath, err == nil
 }
 
 // finishInstall completes the installation described by the intent file, if there is one. It must run before anything
 // else opens the directory.
 func finishInstall(cfg Config, fsys vfs.FS, dir string) error {
-	doubt, m, noted, err := readIntent(fsys, dir)
+	doubt, m, found, err := readIntent(fsys, dir)
 	if err != nil {
 		return err
 	}
 	in := filepath.Join(dir, incomingDir)
-	if !noted {
+	if !found {
 		return dropObsoleteFetches(logOptions(cfg, fsys, dir, nil))
 	}
 	err = replica.Install(logOptions(cfg, fsys, dir, nil), replica.Installation{

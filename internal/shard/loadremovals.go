@@ -171,7 +171,7 @@ func (l *loaded) loadRemovals() error {
 		generations[s.First] = s.Generation
 	}
 	due := map[uint64][]uint64{} // segments that still contain removed events, by removal record
-	for _, l := range listed(at, r) {
+	for _, l := range newestLists(at, r) {
 		if generation, kept := generations[l.Segment]; kept && l.Segment >= r.Entry && generation < l.Removal {
 			due[l.Removal] = append(due[l.Removal], l.Segment)
 		}
@@ -189,7 +189,7 @@ func (l *loaded) loadRemovals() error {
 			}
 		}
 	}
-	l.removed.restore(at, &all, listed(at, r))
+	l.removed.restore(at, &all, newestLists(at, r))
 	if r.Entry > 0 {
 		l.index.Drop(r.Entry, r.Offset)
 	}

@@ -29,22 +29,22 @@ type maintainer struct {
 	halted    <-chan struct{} // closed when the main loop stops
 	wakeCh    chan struct{}
 	stop      chan struct{}
-	full      bool
+	rejecting bool
 	// sealed is the segment before which everything is sealed and ingested.
 	sealed         uint64
 	merging        chan struct{} // wakes merge
 	backpressureMu sync.Mutex
 	tablesMu       sync.Mutex  // held while changing the index's tables
-	starved        atomic.Bool // set while there is no space for the next segment
+	outOfSpace     atomic.Bool // set while there is no space for the next segment
 
 	// Compaction state; see applyRemovals.
-	compactMu  sync.Mutex   // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
-	freed      uint64       // segments before this one are deleted, with their tables
-	freedBytes atomic.Int64 // bytes freed by removals since the shard was opened
-	waits      map[uint64]time.Time
-	paced      int
-	since      time.Time
-	last       uint64 // last entry of the log at the previous pause
+	compactMu       sync.Mutex   // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
+	deletedBefore   uint64       // segments before this one are deleted, with their tables
+	freedBytes      atomic.Int64 // bytes freed by removals since the shard was opened
+	firstConsidered map[uint64]time.Time
+	bytesSincePause int
+	resumedAt       time.Time
+	lastEntry       uint64 // last entry of the log at the previous pause
 }
 
 func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
@@ -69,7 +69,7 @@ func (k *maintainer) run() {
 	again := time.NewTicker(prepareRetryInterval)
 	defer again.Stop()
 	for {
-		k.prepare()
+		k.preallocate()
 		k.seal()
 		select {
 		case <-k.stop:
@@ -100,18 +100,18 @@ func (k *maintainer) seal() {
 	k.applyBackpressure()
 }
 
-// prepare preallocates the next segment file, well before the active segment is full. If the disk is full, the shard
+// preallocate preallocates the next segment file, well before the active segment is full. If the disk is full, the shard
 // rejects new appends until a later call succeeds; appends in flight still fit in the active segment.
-func (k *maintainer) prepare() {
+func (k *maintainer) preallocate() {
 	err := k.s.disk.Log.Prepare()
-	k.starved.Store(errs.CodeOf(err) == errs.NoSpace)
+	k.outOfSpace.Store(errs.CodeOf(err) == errs.NoSpace)
 	switch {
-	case err == nil && k.full:
-		k.full = false
+	case err == nil && k.rejecting:
+		k.rejecting = false
 		k.admission.refuse("space", nil)
 		k.s.o.Logger.Info("disk space is available again; accepting appends")
-	case errs.CodeOf(err) == errs.NoSpace && !k.full:
-		k.full = true
+	case errs.CodeOf(err) == errs.NoSpace && !k.rejecting:
+		k.rejecting = true
 		e := errs.New(errs.NoSpace, "no disk space for the next segment of shard %d; nothing was written, free space and retry", k.s.o.Number)
 		k.admission.refuse("space", e)
 		k.s.o.Logger.Error("no disk space for the next segment; rejecting appends", "error", err)

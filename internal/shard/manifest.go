@@ -198,9 +198,9 @@ func coversLogStart(log *seglog.Log, ix *index.Index, l *removalView, m *Manifes
 	if first == 1 || l.at <= m.Index {
 		return true, nil
 	}
-	for _, mark := range ix.Ingested() {
-		if mark.Removal <= m.Index {
-			at = max(at, mark.Removal)
+	for _, summary := range ix.Ingested() {
+		if summary.Removal <= m.Index {
+			at = max(at, summary.Removal)
 		}
 	}
 	if at == 0 {

@@ -48,7 +48,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 		return nil, err
 	}
 	defer s.release()
-	r := &reader{s: &s.store, spec: spec, types: s.typeNames(&spec), left: spec.Limit}
+	r := &reader{s: &s.store, spec: spec, types: s.typeNames(&spec), remaining: spec.Limit}
 	r.end, _, _ = s.tail.end()
 	if err := r.seek(); err != nil {
 		r.Close()
@@ -82,11 +82,11 @@ func (s *Shard) barrierWithTimeout(ctx context.Context) error {
 // reader iterates over a shard's events. It scans the log to read everything, uses the index's postings to read a
 // stream or a topic, and uses the in-memory tail near the end.
 type reader struct {
-	s     *store
-	spec  event.ReadSpec
-	types [][]byte       // the types in spec, with their aliases
-	disk  *seglog.Reader // created on first use
-	left  uint64         // events remaining until the limit
+	s         *store
+	spec      event.ReadSpec
+	types     [][]byte       // the types in spec, with their aliases
+	disk      *seglog.Reader // created on first use
+	remaining uint64         // events remaining until the limit
 
 	examined uint64 // number of events examined
 
@@ -98,16 +98,16 @@ type reader struct {
 	revision    uint64 // a stream's first revision to read, if the starting point determines it
 	minRevision uint64
 	postings    *index.Iter   // of a stream or a topic
-	found       *index.Finder // candidates for the filter, possibly a superset
-	whole       uint64        // up to this offset, scan the log because any event may match
+	finder      *index.Finder // candidates for the filter, possibly a superset
+	scanUpTo    uint64        // up to this offset, scan the log because any event may match
 	at          [128]index.Posting
 	fetched     []index.Posting
-	taken       uint64 // entry of the last posting consumed, or 0 after a skip
+	lastEntry   uint64 // entry of the last posting consumed, or 0 after a skip
 
 	resolves      bool   // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64 // the actual start offset
 	swaps         uint64 // store.swaps when the postings were fetched
-	live, over    bool
+	live, done    bool
 	progressTimer *time.Timer // fires when a following read has reported nothing for a while
 	fired         bool
 	failed        error          // the terminal error, returned after the events found before it
@@ -124,18 +124,18 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	if r.spec.Where != nil || r.spec.Latest != nil {
 		r.cancelled = ctx.Done()
 	}
-	for !r.over && r.failed == nil {
+	for !r.done && r.failed == nil {
 		if r.abandoned() {
 			return event.Batch{}, ctx.Err()
 		}
 		r.batch = event.Batch{Events: r.batch.Events[:0]}
 		r.arena, r.bytes = r.arena[:0], 0
-		next, left, resolves, resolved := r.next, r.left, r.resolves, r.resolved
+		next, left, resolves, resolved := r.next, r.remaining, r.resolves, r.resolved
 		caughtUp, err := r.fillLocked()
 		if errors.Is(err, errAbandoned) {
 			// The batch may end inside a commit, so discard it. Another call reads it again.
 			r.dropPostings()
-			r.next, r.left, r.resolves, r.resolved, r.taken = next, left, resolves, resolved, 0
+			r.next, r.remaining, r.resolves, r.resolved, r.lastEntry = next, left, resolves, resolved, 0
 			return event.Batch{}, ctx.Err()
 		}
 		if err != nil {
@@ -146,7 +146,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 			break
 		}
 		unreported := caughtUp && !r.live && (r.spec.Follow || r.spec.ReportEnd)
-		r.over = r.limited() || caughtUp && !r.spec.Follow && !unreported
+		r.done = r.limitReached() || caughtUp && !r.spec.Follow && !unreported
 		switch {
 		case len(r.batch.Events) > 0 || r.batch.Unmigrated.Events > 0 || !caughtUp || r.progressDue():
 			return r.finishBatch(), nil
@@ -277,15 +277,15 @@ func (r *reader) addToBatch(payload []byte, copied bool) {
 	}
 	r.batch.Events = append(r.batch.Events, payload)
 	r.bytes += len(payload)
-	if r.left > 0 {
-		r.left--
+	if r.remaining > 0 {
+		r.remaining--
 	}
 }
 
-func (r *reader) limited() bool { return r.spec.Limit > 0 && r.left == 0 }
+func (r *reader) limitReached() bool { return r.spec.Limit > 0 && r.remaining == 0 }
 
 func (r *reader) full() bool {
-	return r.limited() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.progressDue() || r.abandoned()
+	return r.limitReached() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.progressDue() || r.abandoned()
 }
 
 // errAbandoned interrupts a batch whose caller has stopped waiting. Next returns the context's error instead.

@@ -12,8 +12,8 @@ import (
 // fillPostings reads the events that the index lists for a stream, a topic or a filter.
 func (r *reader) fillPostings() (bool, error) {
 	for !r.full() || r.midEntry() {
-		if r.next <= r.whole {
-			if _, err := r.fillLog(r.whole); err != nil {
+		if r.next <= r.scanUpTo {
+			if _, err := r.fillLog(r.scanUpTo); err != nil {
 				return false, err
 			}
 			continue
@@ -23,12 +23,12 @@ func (r *reader) fillPostings() (bool, error) {
 				return true, err
 			}
 			if len(r.fetched) == 0 {
-				r.taken = 0
+				r.lastEntry = 0
 			}
 			continue
 		}
 		p := r.fetched[0]
-		r.fetched, r.taken = r.fetched[1:], p.Loc.Entry
+		r.fetched, r.lastEntry = r.fetched[1:], p.Loc.Entry
 		if err := r.posting(p); err != nil {
 			return false, err
 		}
@@ -39,7 +39,7 @@ func (r *reader) fillPostings() (bool, error) {
 // midEntry reports whether the next event may belong to the same entry as the end of the batch. As in a log scan, an
 // entry is always read whole, so that a commit is never split across batches.
 func (r *reader) midEntry() bool {
-	return !r.spec.Backwards && !r.limited() && r.taken != 0 && (len(r.fetched) == 0 || r.fetched[0].Loc.Entry == r.taken)
+	return !r.spec.Backwards && !r.limitReached() && r.lastEntry != 0 && (len(r.fetched) == 0 || r.fetched[0].Loc.Entry == r.lastEntry)
 }
 
 // fetch loads the next postings, up to the reader's known end. If there are none, the reader advances past that end.
@@ -72,16 +72,16 @@ func (r *reader) fetch() (bool, error) {
 
 // fetchFiltered is fetch for a filtered read. If a part of the log has no match, the reader advances past it.
 func (r *reader) fetchFiltered() (bool, error) {
-	if r.found == nil {
-		r.found = r.s.ix.Find(r.query(), r.first(), r.spec.Backwards)
+	if r.finder == nil {
+		r.finder = r.s.ix.Find(r.query(), r.first(), r.spec.Backwards)
 	}
-	n, more, err := r.found.Next(r.at[:])
+	n, more, err := r.finder.Next(r.at[:])
 	if err != nil {
 		return false, err
 	}
 	if r.spec.Backwards {
 		if r.fetched = r.at[:n]; n == 0 {
-			r.next = r.found.At() + 1
+			r.next = r.finder.At() + 1
 		}
 		return more, nil
 	}
@@ -91,11 +91,11 @@ func (r *reader) fetchFiltered() (bool, error) {
 	if r.fetched = r.at[:n]; n > 0 {
 		return true, nil
 	}
-	if r.whole = min(r.found.Whole(), r.end); r.next <= r.whole {
+	if r.scanUpTo = min(r.finder.Whole(), r.end); r.next <= r.scanUpTo {
 		return true, nil
 	}
-	if more = more && r.found.At() <= r.end; more {
-		r.next = r.found.At()
+	if more = more && r.finder.At() <= r.end; more {
+		r.next = r.finder.At()
 		return true, nil
 	}
 	r.dropPostings()
@@ -137,7 +137,7 @@ func (r *reader) dropPostings() {
 		r.postings.Close()
 		r.postings = nil
 	}
-	r.found, r.fetched = nil, nil
+	r.finder, r.fetched = nil, nil
 	// Postings opened later must start at the reader's position then, not at its starting point.
 	r.revision = 0
 }

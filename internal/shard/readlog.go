@@ -59,7 +59,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 		if v.Offset < r.next {
 			continue
 		}
-		if r.limited() {
+		if r.limitReached() {
 			return nil
 		}
 		if err := r.consider(w.Payload(), v, copied); err != nil {
@@ -119,7 +119,7 @@ func (r *reader) walkBackwards(data []byte) error {
 		if v.Offset >= r.next {
 			continue
 		}
-		if r.limited() {
+		if r.limitReached() {
 			return nil
 		}
 		if err := r.consider(p, v, true); err != nil {

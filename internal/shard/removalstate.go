@@ -46,7 +46,7 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 		next.since = was.since
 	}
 	next.Lists = nil
-	next.Listed = listed(entry, r)
+	next.Listed = newestLists(entry, r)
 	next.erasing = erasingAfter(l.load().erasing, entry, r)
 	next.hidden = slices.DeleteFunc(slices.Clone(l.load().hidden), func(old event.List) bool {
 		return old.Segment < r.Entry || slices.ContainsFunc(r.Lists, func(l event.List) bool { return l.Segment == old.Segment })
@@ -71,8 +71,8 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Li
 	l.now.Store(&now)
 }
 
-// listed returns the removal record that holds the newest list of each segment, including the lists in r itself.
-func listed(entry uint64, r *event.Removal) []event.Listed {
+// newestLists returns the removal record that holds the newest list of each segment, including the lists in r itself.
+func newestLists(entry uint64, r *event.Removal) []event.Listed {
 	all := slices.Clone(r.Listed)
 	for i := range r.Lists {
 		all = append(all, event.Listed{Segment: r.Lists[i].Segment, Removal: entry})
@@ -104,9 +104,9 @@ func (l *removalState) markCompacted(segment, removal uint64) {
 	l.now.Store(&next)
 }
 
-// hideAgain records that a segment's file once more contains the events in a removal's list. It does nothing unless
+// restoreHidden records that a segment's file once more contains the events in a removal's list. It does nothing unless
 // that is the segment's newest list.
-func (l *removalState) hideAgain(removal uint64, list event.List) {
+func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := *l.load()

@@ -41,9 +41,9 @@ func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	}
 }
 
-// remove proposes the removal record for the next queued request to delete events. It does nothing while an earlier
+// proposeNextRemoval proposes the removal record for the next queued request to delete events. It does nothing while an earlier
 // removal record is in flight, because each record builds on the previous one.
-func (c *Core) remove() {
+func (c *Core) proposeNextRemoval() {
 	if len(c.removals) == 0 || slices.ContainsFunc(c.inFlight, func(f *proposal) bool { return f.removal != nil }) {
 		return
 	}

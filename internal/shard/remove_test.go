@@ -267,7 +267,7 @@ func TestFreeWithOngoingDeletions(t *testing.T) {
 		canFree    bool
 	}{{sealed, 2, true}, {open, 2, true}, {open + 1, 2, true}, {open + 2, 3, false}} {
 		l.apply(c.at, &event.Removal{Entry: c.begins})
-		if is := canFree(r.s.disk.Log, l.load(), false); is != c.canFree {
+		if is := canDeleteTrimmed(r.s.disk.Log, l.load(), false); is != c.canFree {
 			t.Errorf("after a removal at %d, canFree before %d = %v", c.at, c.begins, is)
 		}
 	}

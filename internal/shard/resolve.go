@@ -34,7 +34,7 @@ func (r *resolver) resolve(t *task) error {
 	t.generation = r.ix.Generation()
 	t.checked, t.found, t.prior = t.checked[:0], t.found[:0], nil
 	if t.ids == nil {
-		hashes(t)
+		hashIDs(t)
 	}
 	commit := t.call.Commit
 	t.heads = slices.Grow(t.head1[:0], len(commit.Streams))

@@ -164,11 +164,11 @@ func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglo
 	}
 	var v eventwire.View
 	found := storedCommand{Command: *cmd, outcome: event.Outcome{Reply: reply}}
-	if lost := r.removed.load(); reply != nil && len(lost.hidden) > 0 {
+	if removals := r.removed.load(); reply != nil && len(removals.hidden) > 0 {
 		defer func() {
 			for _, s := range found.outcome.Streams {
 				// The reply is removed together with any of its events.
-				if lost.gone(s.FirstOffset) || lost.gone(s.LastOffset) {
+				if removals.gone(s.FirstOffset) || removals.gone(s.LastOffset) {
 					found.outcome.Reply = nil
 				}
 			}

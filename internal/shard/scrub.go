@@ -129,15 +129,15 @@ func (b *Scrubber) checkSuspects(ctx context.Context) {
 
 // Round verifies all sealed segments once, and then compares them with those of the peers.
 func (b *Scrubber) Round(ctx context.Context) {
-	looked := 0
+	verified := 0
 	for _, s := range b.s.Segments() {
 		if !s.Sealed || ctx.Err() != nil {
 			break
 		}
 		b.verify(ctx, s, b.o.Pace)
-		looked++
+		verified++
 	}
-	if b.o.Peers == nil || looked == 0 || ctx.Err() != nil {
+	if b.o.Peers == nil || verified == 0 || ctx.Err() != nil {
 		return
 	}
 	theirs, err := b.o.Peers.Digests(ctx, b.o.Number)

@@ -17,11 +17,11 @@ type Selection struct {
 	// Hold keeps the events in the files while their IDs are in the deduplication window, for at most a day.
 	Hold bool
 
-	by     map[uint64]*event.Offsets // by segment
-	losses map[string]uint64         // newest selected offset, by topic
-	events int
-	own    int64 // size of the system events
-	bytes  int64 // size of all events
+	bySegment   map[uint64]*event.Offsets // by segment
+	newest      map[string]uint64         // newest selected offset, by topic
+	events      int
+	systemBytes int64 // size of the system events
+	bytes       int64 // size of all events
 }
 
 // Add adds the event of a posting. Adding an event twice has no effect.
@@ -29,27 +29,27 @@ func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) { x.add(s.disk.
 
 // add implements Add. It uses the log to find the event's segment.
 func (x *Selection) add(log *seglog.Log, topic []byte, p index.Posting) {
-	if x.by == nil {
-		x.by, x.losses = map[uint64]*event.Offsets{}, map[string]uint64{}
+	if x.bySegment == nil {
+		x.bySegment, x.newest = map[uint64]*event.Offsets{}, map[string]uint64{}
 	}
 	segment := log.SegmentOf(p.Loc.Entry)
 	if segment == 0 {
 		return // already trimmed
 	}
-	in := x.by[segment]
+	in := x.bySegment[segment]
 	if in == nil {
 		in = &event.Offsets{}
-		x.by[segment] = in
+		x.bySegment[segment] = in
 	}
 	if in.Has(p.Offset) {
 		return
 	}
 	in.Put(p.Offset)
-	x.losses[string(topic)] = max(x.losses[string(topic)], p.Offset)
+	x.newest[string(topic)] = max(x.newest[string(topic)], p.Offset)
 	x.events++
 	size := int64(p.Loc.Size) + seglog.RecordHeader
 	if x.bytes += size; event.IsSystem(topic) {
-		x.own += size
+		x.systemBytes += size
 	}
 }
 
@@ -57,19 +57,19 @@ func (x *Selection) add(log *seglog.Log, topic []byte, p index.Posting) {
 func (x *Selection) Len() int { return x.events }
 
 // Newest returns the highest selected offset of a topic, or 0 if there is none.
-func (x *Selection) Newest(topic string) uint64 { return x.losses[topic] }
+func (x *Selection) Newest(topic string) uint64 { return x.newest[topic] }
 
 // Bytes returns the size of the selected events in the log, and the share of system events.
-func (x *Selection) Bytes() (all, own int64) { return x.bytes, x.own }
+func (x *Selection) Bytes() (all, system int64) { return x.bytes, x.systemBytes }
 
 // RemoveSelected removes the selected events, using as many removal records as needed. If erase is set, every replica
 // rewrites its files soon, however few events are affected.
 func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) error {
 	var losses []event.Loss
-	for _, topic := range slices.Sorted(maps.Keys(x.losses)) {
-		losses = append(losses, event.Loss{Topic: topic, Offset: x.losses[topic]})
+	for _, topic := range slices.Sorted(maps.Keys(x.newest)) {
+		losses = append(losses, event.Loss{Topic: topic, Offset: x.newest[topic]})
 	}
-	for segments := slices.Sorted(maps.Keys(x.by)); len(segments) > 0; {
+	for segments := slices.Sorted(maps.Keys(x.bySegment)); len(segments) > 0; {
 		n, err := s.removeBatch(ctx, x, segments, losses, erase)
 		if errors.Is(err, errStaleList) {
 			continue // a concurrent removal changed one of the segments
@@ -88,7 +88,7 @@ var errStaleList = errors.New("a newer removal record covers events in this segm
 // removeBatch removes as many events as one entry can list, and returns the number of segments covered.
 func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
 	known := s.removed.load()
-	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().window.SegmentBytes/2))
+	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().settings.SegmentBytes/2))
 	// Every record repeats the cumulative state.
 	limit = min(limit/2, limit-limit/16-len(event.AppendRemoval(nil, &known.Removal)))
 	var lists []event.List
@@ -100,7 +100,7 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 			}
 			at = due
 		}
-		list := extendList(segments[n], &before, x.by[segments[n]], erase)
+		list := extendList(segments[n], &before, x.bySegment[segments[n]], erase)
 		list.Hold = list.Hold || x.Hold
 		if size += list.Gone.Bytes() + listOverhead; size > limit && n > 0 {
 			break

@@ -47,9 +47,9 @@ func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err er
 // Extent returns the extent of a span's retained events.
 func (s *store) Extent(p Span) (e Extent, err error) {
 	var first, last uint64
-	lost := s.removed.load()
+	removals := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
-		if lost.gone(at.Offset) {
+		if removals.gone(at.Offset) {
 			return true
 		}
 		if e.Events++; first == 0 {

@@ -24,11 +24,11 @@ type Status struct {
 	LogBytes         int64
 	Queued           int64
 	// Pace is the write latency of this replica's disk; see replica.Pump.
-	Pace    time.Duration
-	segment uint64 // the segment being applied
-	window  event.Settings
-	Stopped error
-	Refusal *errs.Error
+	Pace     time.Duration
+	segment  uint64 // the segment being applied
+	settings event.Settings
+	Stopped  error
+	Refusal  *errs.Error
 	// Members is the leader's latest view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
 	// Committed is the commit index at the time when Members was sampled.
@@ -90,14 +90,14 @@ func describeDoubt(d replica.Doubt) string {
 	case d.UpTo == 0:
 		return ""
 	case d.Older:
-		return olderCopy + "; start the other nodes"
+		return staleCopyDetail + "; start the other nodes"
 	case len(d.Unheard) == 0:
 		return ": this replica lost the end of its log and votes only for the most up-to-date candidate"
 	}
 	return fmt.Sprintf(": this replica lost the end of its log, possibly including acknowledged entries, and cannot vote until it reaches %d more voters; start their nodes, or see \"Disaster recovery\" in the documentation", len(d.Unheard))
 }
 
-const olderCopy = ": the replica's directory on this node is a stale copy, and rejoins the quorum after catching up"
+const staleCopyDetail = ": the replica's directory on this node is a stale copy, and rejoins the quorum after catching up"
 
 // Ready reports whether the shard is serving. If not, it returns one sentence per reason.
 func (s *Shard) Ready() (bool, []string) {
@@ -108,7 +108,7 @@ func (s *Shard) Ready() (bool, []string) {
 	} else if !st.Serving && (st.Leader == 0 || st.Role == replica.Leader) {
 		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeDoubt(st.Doubt)))
 	} else if st.Doubt.Older {
-		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, olderCopy))
+		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, staleCopyDetail))
 	}
 	if st.Refusal != nil {
 		why = append(why, st.Refusal.Message)

@@ -96,10 +96,10 @@ func (s *store) position(offset uint64) position.Position {
 }
 
 // Settings returns the settings stored in the shard's log.
-func (s *store) Settings() event.Settings { return s.status.Load().window }
+func (s *store) Settings() event.Settings { return s.status.Load().settings }
 
 // Window returns the settings that define the deduplication window, as an event count and a maximum age.
-func (s *store) Window() event.Settings { return s.status.Load().window }
+func (s *store) Window() event.Settings { return s.status.Load().settings }
 
 // Segments lists the segments of the shard's log. It returns nil once the shard is closed.
 func (s *store) Segments() []seglog.Segment {

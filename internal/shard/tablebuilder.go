@@ -15,7 +15,7 @@ type tableBuilder struct {
 	removal uint64 // the newest removal record in the segment
 }
 
-func (c *compactor) table(first uint64) *tableBuilder {
+func (c *compactor) newTableBuilder(first uint64) *tableBuilder {
 	return &tableBuilder{c: c, draft: c.ix.Draft(first), fold: Fold{Shard: uint32(c.shard), Compacted: true}}
 }
 

@@ -96,7 +96,7 @@ func streamKey(dst []byte, topic, key []byte) []byte {
 	return append(dst, key...)
 }
 
-func hashes(t *task) {
+func hashIDs(t *task) {
 	c := t.call.Commit
 	events := 0
 	for i := range c.Streams {

@@ -35,8 +35,8 @@ type tombstoneCache struct {
 // tombstoneBlock holds the tombstones of one block, as ascending offsets relative to its start. whole is set once none
 // can be missing.
 type tombstoneBlock struct {
-	at    []uint32
-	whole bool
+	at       []uint32
+	complete bool
 }
 
 // add records events as they are applied. A block whose first event is seen here is complete without a load.
@@ -49,7 +49,7 @@ func (e *tombstoneCache) add(events []index.Event) {
 		}
 		e.mu.Lock()
 		if offset%blockSize == 0 {
-			e.put(offset/blockSize, &tombstoneBlock{whole: true})
+			e.put(offset/blockSize, &tombstoneBlock{complete: true})
 		}
 		if p := e.blocks[offset/blockSize]; p != nil && deletes {
 			e.n += p.add(uint32(offset % blockSize))
@@ -92,7 +92,7 @@ func (e *tombstoneCache) at(offset uint64) (deleted, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	p := e.blocks[offset/blockSize]
-	if p == nil || !p.whole {
+	if p == nil || !p.complete {
 		return false, false
 	}
 	_, deleted = slices.BinarySearch(p.at, uint32(offset%blockSize))
@@ -191,7 +191,7 @@ func (r *resolver) loadBlock(p *tombstoneBlock, number uint64) error {
 		first = max(first, find.At())
 	}
 	r.tombstones.mu.Lock()
-	p.whole = true
+	p.complete = true
 	r.tombstones.mu.Unlock()
 	return nil
 }

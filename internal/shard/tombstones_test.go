@@ -99,7 +99,7 @@ func TestKeylessStreamNeverEnds(t *testing.T) {
 func TestTombstoneCacheIsBounded(t *testing.T) {
 	var e tombstoneCache
 	for number := range uint64(40) {
-		p := &tombstoneBlock{whole: true}
+		p := &tombstoneBlock{complete: true}
 		for i := range uint32(maxTombstones / 16) {
 			p.at = append(p.at, i)
 		}

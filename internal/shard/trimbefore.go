@@ -46,35 +46,35 @@ func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r ev
 	if r.Offset, err = firstOffset(s.disk.Log, segment); err != nil {
 		return r, err
 	}
-	lost := map[string]event.Loss{}
+	losses := map[string]event.Loss{}
 	for _, m := range s.ix.Ingested() {
 		if m.Segment >= segment {
 			break
 		}
-		if err := s.planTrimSegment(m.Segment, segment, r.Offset, lost, forgets); err != nil {
+		if err := s.planTrimSegment(m.Segment, segment, r.Offset, losses, forgets); err != nil {
 			return r, err
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(lost)) {
-		r.Losses = append(r.Losses, lost[topic])
+	for _, topic := range slices.Sorted(maps.Keys(losses)) {
+		r.Losses = append(r.Losses, losses[topic])
 	}
 	return r, nil
 }
 
-func (s *store) planTrimSegment(from, segment, front uint64, lost map[string]event.Loss, forgets func(cursor string) bool) (err error) {
+func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[string]event.Loss, forgets func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, there index.Head) bool {
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
 			return false
 		}
-		l := lost[string(topic)]
+		l := losses[string(topic)]
 		l.Topic, l.Offset = string(topic), max(l.Offset, there.Offset)
-		if head.Offset < front {
+		if head.Offset < firstKept {
 			l.Floor = max(l.Floor, head.Revision)
 		}
-		lost[l.Topic] = l
+		losses[l.Topic] = l
 		if slices.Contains(durableTopics[:], string(topic)) && !forgets(string(key)) {
-			err = s.checkSystemStream(topic, key, head, segment, front)
+			err = s.checkSystemStream(topic, key, head, segment, firstKept)
 		}
 		return err == nil
 	})
@@ -85,8 +85,8 @@ func (s *store) planTrimSegment(from, segment, front uint64, lost map[string]eve
 }
 
 // checkSystemStream returns an error if a trim would remove a system stream's newest event or newest snapshot.
-func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, front uint64) error {
-	behind, err := s.stateIsBefore(topic, key, head, segment, front)
+func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, firstKept uint64) error {
+	behind, err := s.stateIsBefore(topic, key, head, segment, firstKept)
 	if err != nil || !behind {
 		return err
 	}
@@ -94,9 +94,9 @@ func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, f
 }
 
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
-func (s *store) stateIsBefore(topic, key []byte, head index.Head, segment, front uint64) (bool, error) {
+func (s *store) stateIsBefore(topic, key []byte, head index.Head, segment, firstKept uint64) (bool, error) {
 	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
-	return head.Offset < front || carries && loc.Entry < segment, err
+	return head.Offset < firstKept || carries && loc.Entry < segment, err
 }
 
 // firstOffset returns the offset of the first event at or after an entry, or the offset that the next event will get.

@@ -121,7 +121,7 @@ func (c *Core) validate(t *task) verdict {
 		return c.validateHeads(t)
 	}
 	for _, h := range t.ids {
-		if _, flying := c.proposed.ids[h]; flying {
+		if _, inFlight := c.proposed.ids[h]; inFlight {
 			return wait
 		}
 	}
@@ -247,18 +247,18 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 // depends is still the head.
 func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
-	unmet, forever := -1, false
+	unmet, permanent := -1, false
 	for i := range commit.Streams {
 		if e, actual := commit.Streams[i].Expect, t.ends[i].revision; !e.Met(actual) {
 			if unmet < 0 {
 				unmet = i
 			}
-			forever = forever || isPermanent(e, actual) && c.removed.load().forTopic(commit.Streams[i].Topic).Offset == 0
+			permanent = permanent || isPermanent(e, actual) && c.removed.load().forTopic(commit.Streams[i].Topic).Offset == 0
 		}
 	}
 	switch {
 	case unmet >= 0:
-		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, forever)
+		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, permanent)
 	case len(commit.RestsOn) > 0 && !t.baseMatches:
 		t.call.Err = errBaseChanged(&commit.Streams[0], t.ends[0].revision)
 	case t.schemas.Refusal != nil:
@@ -334,13 +334,13 @@ func isPermanent(e event.Expect, actual uint64) bool {
 	return e.Kind == event.None || e.Kind == event.Exact && actual > e.Revision
 }
 
-func conflict(s *event.Append, actual uint64, forever bool) error {
+func conflict(s *event.Append, actual uint64, permanent bool) error {
 	want := map[event.ExpectKind]string{event.None: "no events", event.Exists: "events"}[s.Expect.Kind]
 	if s.Expect.Kind == event.Exact {
 		want = "revision " + strconv.FormatUint(s.Expect.Revision, 10)
 	}
 	e := errs.New(errs.Conflict, "stream %s/%s is at revision %d, expected %s; reload the stream and retry", s.Topic, s.Key, actual, want)
-	return conflictDetails(e, s, actual, forever)
+	return conflictDetails(e, s, actual, permanent)
 }
 
 // errBaseChanged returns the error for a commit that depends on an event other than the stream's current head.
@@ -351,8 +351,8 @@ func errBaseChanged(s *event.Append, actual uint64) error {
 
 // conflictDetails adds machine-readable details to a conflict. "lasting" means that no later attempt of the same commit
 // can be accepted, which resolves an earlier attempt with an unknown outcome.
-func conflictDetails(e *errs.Error, s *event.Append, actual uint64, forever bool) *errs.Error {
-	if e = e.With("topic", string(s.Topic)).With("key", string(s.Key)).With("actual_revision", strconv.FormatUint(actual, 10)); forever {
+func conflictDetails(e *errs.Error, s *event.Append, actual uint64, permanent bool) *errs.Error {
+	if e = e.With("topic", string(s.Topic)).With("key", string(s.Key)).With("actual_revision", strconv.FormatUint(actual, 10)); permanent {
 		e = e.With("lasting", "true")
 	}
 	return e

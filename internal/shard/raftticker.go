@@ -21,11 +21,11 @@ const (
 // ticker wakes the loop for Raft ticks. An idle group is woken only once per heartbeat interval, because nothing
 // happens in between and a node may have many idle groups.
 type ticker struct {
-	timer *time.Timer
-	turns *replica.Turns
-	from  time.Time // the time from which the next ticks are counted
-	heard bool      // a leader's message has arrived since the timer fired
-	idle  bool
+	timer      *time.Timer
+	turns      *replica.Turns
+	from       time.Time // the time from which the next ticks are counted
+	leaderSeen bool      // a leader's message has arrived since the timer fired
+	idle       bool
 }
 
 func newTicker(turns *replica.Turns) *ticker {
@@ -45,7 +45,7 @@ func (t *ticker) elapsed() int {
 func (t *ticker) observe(m *pb.Message) {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
-		t.from, t.heard = time.Now(), true
+		t.from, t.leaderSeen = time.Now(), true
 	}
 }
 
@@ -55,11 +55,11 @@ func (t *ticker) reschedule(fired, idle, leads bool) {
 		return
 	}
 	every := TickEvery
-	if t.idle = idle && (leads || t.heard); t.idle {
+	if t.idle = idle && (leads || t.leaderSeen); t.idle {
 		every *= heartbeatTicks
 	}
 	if fired {
-		t.heard = false
+		t.leaderSeen = false
 	}
 	t.timer.Reset(t.turns.Until(every))
 }

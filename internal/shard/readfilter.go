@@ -88,15 +88,15 @@ func (r *reader) inScope(v *eventwire.View) bool {
 
 func (r *reader) matchesType(v *eventwire.View) bool {
 	switch {
-	case len(r.spec.Types) == 0 || among(r.spec.Types, v.Type):
+	case len(r.spec.Types) == 0 || containsBytes(r.spec.Types, v.Type):
 		return true
-	case len(r.types) == len(r.spec.Types) || !among(r.types, v.Type):
+	case len(r.types) == len(r.spec.Types) || !containsBytes(r.types, v.Type):
 		return false
 	}
-	return r.spec.Scope != event.ScopeAll || among(r.s.o.Names(v.Topic, r.spec.Types), v.Type)
+	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.Names(v.Topic, r.spec.Types), v.Type)
 }
 
-func among(all [][]byte, one []byte) bool {
+func containsBytes(all [][]byte, one []byte) bool {
 	return slices.ContainsFunc(all, func(other []byte) bool { return bytes.Equal(one, other) })
 }
 

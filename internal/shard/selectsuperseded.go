@@ -166,9 +166,9 @@ func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInS
 			if first = last + 1; n > 0 {
 				first = some[n-1].Offset + 1
 			}
-			lost := c.s.removed.load()
+			removals := c.s.removed.load()
 			for _, p := range some[:n] {
-				if p.Offset <= last && !newest.Has(p.Offset) && !lost.gone(p.Offset) {
+				if p.Offset <= last && !newest.Has(p.Offset) && !removals.gone(p.Offset) {
 					c.selected.add(c.s.disk.Log, all[0].topic, p)
 				}
 			}
@@ -265,7 +265,7 @@ func (c *supersededScan) selectBefore(r *streamInSegment, revision uint64) error
 	if revision <= 1 {
 		return nil
 	}
-	lost := c.s.removed.load()
+	removals := c.s.removed.load()
 	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, revision-1)
 	defer it.Close()
 	var some [256]index.Posting
@@ -276,7 +276,7 @@ func (c *supersededScan) selectBefore(r *streamInSegment, revision uint64) error
 		}
 		found := c.selected.Len()
 		for _, p := range some[:n] {
-			if !lost.gone(p.Offset) {
+			if !removals.gone(p.Offset) {
 				c.selected.add(c.s.disk.Log, r.topic, p)
 			}
 		}

@@ -35,7 +35,7 @@ func OpenStepped(cfg Config, fsys vfs.FS, dir string, voters []uint64, ix *index
 	if err != nil {
 		return nil, err
 	}
-	core, err := stepped(cfg, fsys, dir, disk, ix)
+	core, err := loadCore(cfg, fsys, dir, disk, ix)
 	if err != nil {
 		_ = disk.Close()
 		return nil, err
@@ -43,7 +43,7 @@ func OpenStepped(cfg Config, fsys vfs.FS, dir string, voters []uint64, ix *index
 	return &Stepped{cfg: cfg, fs: fsys, dir: dir, disk: disk, ix: ix, core: core, resolver: newResolver(core)}, nil
 }
 
-func stepped(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index) (*Core, error) {
+func loadCore(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index) (*Core, error) {
 	settings, err := settingsOf(disk, ix.FS(), dir)
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (s *Stepped) Remove(deferred bool, build func(*event.Removal) error, done f
 // Due reports whether this replica has files to compact or delete.
 func (s *Stepped) Due() bool {
 	_, ok := nextCompaction(s.disk.Log, s.core.removed.load(), func(seglog.Segment, *event.List) bool { return true })
-	return ok || canFree(s.disk.Log, s.core.removed.load(), false)
+	return ok || canDeleteTrimmed(s.disk.Log, s.core.removed.load(), false)
 }
 
 // Compact rewrites one segment without its removed events. It returns false if no segment is due.
@@ -137,26 +137,26 @@ func (s *Stepped) Compact() (bool, error) {
 	if !ok {
 		return false, nil
 	}
-	_, err := s.compaction().run(d)
+	_, err := s.newCompactor().run(d)
 	return err == nil, err
 }
 
-func (s *Stepped) compaction() *compactor {
+func (s *Stepped) newCompactor() *compactor {
 	return &compactor{
 		log: s.disk.Log, ix: s.ix, fs: s.fs, dir: s.dir, shard: uint64(s.cfg.Number),
-		removed: s.core.removed, tail: s.core.tail, locked: directly,
+		removed: s.core.removed, tail: s.core.tail, excludeReads: runDirectly,
 	}
 }
 
-func directly(do func() error) error { return do() }
+func runDirectly(do func() error) error { return do() }
 
 // Free deletes the trimmed segments.
 func (s *Stepped) Free() error {
 	l := s.core.removed.load()
-	if !canFree(s.disk.Log, l, false) {
+	if !canDeleteTrimmed(s.disk.Log, l, false) {
 		return nil
 	}
-	return free(s.disk.Log, s.ix, s.dir, l.Entry, directly)
+	return deleteTrimmed(s.disk.Log, s.ix, s.dir, l.Entry, runDirectly)
 }
 
 // Gone reports whether an applied removal covers the event at an offset.
@@ -242,7 +242,7 @@ func (s *Stepped) Sealed() (Manifest, error) {
 
 // Replace replaces a corrupt segment with the copy in another directory; see Scrubber.
 func (s *Stepped) Replace(first uint64, from string) error {
-	return s.compaction().replace(first, from)
+	return s.newCompactor().replace(first, from)
 }
 
 // Index returns the shard's index.

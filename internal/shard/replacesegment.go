@@ -20,7 +20,7 @@ func (k *maintainer) replace(first uint64, from string) error {
 	if err := k.s.acquire(); err != nil {
 		return err
 	}
-	c := k.compaction()
+	c := k.newCompactor()
 	k.s.release() // the swap waits for all readers
 	return c.replace(first, from)
 }
@@ -53,7 +53,7 @@ func (c *compactor) replace(first uint64, from string) error {
 	if hasGeneration(c.log, other) {
 		return c.log.Replace(first, from)
 	}
-	w := c.table(first)
+	w := c.newTableBuilder(first)
 	var own *event.Removal // the newest removal record in the segment itself
 	if _, err = seglog.VisitSealed(o, first, other.Name, func(e seglog.Entry) error {
 		if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
@@ -96,7 +96,7 @@ func (c *compactor) hide(s seglog.Segment, own *event.Removal, at uint64) error 
 	}
 	for i := range own.Lists {
 		if own.Lists[i].Segment == s.First {
-			c.removed.hideAgain(due, own.Lists[i])
+			c.removed.restoreHidden(due, own.Lists[i])
 		}
 	}
 	return nil

@@ -32,12 +32,12 @@ func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 // findCommand looks up a command whose ID hash is present in the index.
 func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
-	hashes(&t)
+	hashIDs(&t)
 	if err := s.resolver.findCommand(&t); err != nil || t.prior == nil {
 		return o, digest, false, s.reportCorruption(err)
 	}
 	last, _, _ := s.tail.end()
-	w := s.status.Load().window
+	w := s.status.Load().settings
 	if last-t.prior.Position.Offset >= w.IDWindowEvents || s.o.Clock.Now().UnixNano()-t.priorTime >= int64(w.IDWindow) {
 		return o, digest, false, nil
 	}
@@ -73,19 +73,19 @@ func (s *store) Revision(topic, key []byte) (uint64, error) {
 }
 
 // Look looks up stream heads and command outcomes, after a single barrier for all of them.
-func (s *Shard) Look(ctx context.Context, looks []*event.Lookup) error {
+func (s *Shard) Look(ctx context.Context, lookups []*event.Lookup) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
 	}
-	for _, l := range looks {
-		if err := s.lookAt(l); err != nil {
+	for _, l := range lookups {
+		if err := s.lookup(l); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *store) lookAt(l *event.Lookup) (err error) {
+func (s *store) lookup(l *event.Lookup) (err error) {
 	if l.Head, err = s.Revision(l.Topic, l.Key); err != nil {
 		return err
 	}
@@ -233,12 +233,12 @@ func (l *loader) findSnapshot() error {
 
 // isRetained reports whether the event at a revision has not been removed. A snapshot is removed with its event.
 func (l *loader) isRetained(revision uint64) (bool, error) {
-	lost := l.r.s.removed.load()
-	if lost.forTopic(l.spec.Topic).Offset == 0 {
+	removals := l.r.s.removed.load()
+	if removals.forTopic(l.spec.Topic).Offset == 0 {
 		return true, nil // the common case
 	}
 	p, ok, err := l.r.s.postingAt(l.spec.Topic, l.spec.Key, revision)
-	return ok && p.Revision == revision && !lost.gone(p.Offset), err
+	return ok && p.Revision == revision && !removals.gone(p.Offset), err
 }
 
 func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
@@ -289,8 +289,8 @@ func (l *loader) events() error {
 
 // retained filters out the postings of removed events that are still in the index.
 func (l *loader) retained(all []index.Posting) []index.Posting {
-	lost := l.r.s.removed.load()
-	return slices.DeleteFunc(all, func(p index.Posting) bool { return lost.gone(p.Offset) })
+	removals := l.r.s.removed.load()
+	return slices.DeleteFunc(all, func(p index.Posting) bool { return removals.gone(p.Offset) })
 }
 
 // errTrimmed returns the error for a state that depends on removed events. first is the oldest remaining revision. A

@@ -8,19 +8,19 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
-// TestProposalsSettleByTermAndIndex simulates a leader that was deposed and re-elected, and has proposed twice at the
+// TestProposalsCompleteByTermAndIndex simulates a leader that was deposed and re-elected, and has proposed twice at the
 // same index.
-func TestProposalsSettleByTermAndIndex(t *testing.T) {
+func TestProposalsCompleteByTermAndIndex(t *testing.T) {
 	call := func() *task { return &task{call: &event.Call{}} }
 	first, second := call(), call()
 	c := &Core{}
 	c.proposed.reset(0, 0)
 	c.inFlight = []*proposal{{index: 9, term: 1, tasks: []*task{first}}, {index: 9, term: 3, tasks: []*task{second}}}
-	c.settleProposals(replica.Entry{Index: 8, Term: 3})
+	c.completeProposals(replica.Entry{Index: 8, Term: 3})
 	if len(c.inFlight) != 1 || errs.CodeOf(first.call.Err) != errs.NoLeader || second.call.Err != nil {
 		t.Fatalf("after a newer term committed: %d in flight, first error %v, second %v", len(c.inFlight), first.call.Err, second.call.Err)
 	}
-	c.settleProposals(replica.Entry{Index: 9, Term: 3})
+	c.completeProposals(replica.Entry{Index: 9, Term: 3})
 	if len(c.inFlight) != 0 || second.call.Err != nil || len(c.out.Done) != 2 {
 		t.Fatalf("%d in flight, second error %v", len(c.inFlight), second.call.Err)
 	}

@@ -29,23 +29,23 @@ func (s *store) Portions() ([]Portion, error) {
 		return nil, err
 	}
 	defer s.release()
-	lost := s.removed.load()
-	marks, segments := s.ix.Ingested(), s.disk.Log.From(lost.Entry)
+	removals := s.removed.load()
+	summaries, segments := s.ix.Ingested(), s.disk.Log.From(removals.Entry)
 	all := make([]Portion, 0, len(segments))
-	next := max(lost.Offset, 1)
+	next := max(removals.Offset, 1)
 	for i := range segments {
 		seg := &segments[i]
 		e := Portion{Segment: seg.First, Generation: seg.Generation, Bytes: seg.Bytes}
-		for len(marks) > 0 && marks[0].Segment < seg.First {
-			marks = marks[1:]
+		for len(summaries) > 0 && summaries[0].Segment < seg.First {
+			summaries = summaries[1:]
 		}
-		if len(marks) > 0 && marks[0].Segment == seg.First && seg.Sealed {
-			m := &marks[0]
+		if len(summaries) > 0 && summaries[0].Segment == seg.First && seg.Sealed {
+			m := &summaries[0]
 			if e.Sealed, e.FirstOffset, e.LastOffset, e.Begins, e.Ends = true, m.FirstOffset, m.LastOffset, m.FirstTime, m.LastTime; m.LastOffset == 0 {
 				e.FirstOffset, e.LastOffset = next, next-1
 			}
-			if lost.hiddenIn(seg.First) != nil {
-				e.Hides = lost.newestFor(seg.First)
+			if removals.hiddenIn(seg.First) != nil {
+				e.Hides = removals.newestFor(seg.First)
 			}
 			next = max(next, e.LastOffset+1)
 			all = append(all, e)
@@ -106,8 +106,8 @@ type TopicSize struct {
 	Kept bool
 }
 
-// weighBatchSize is the number of events that Weigh counts before it releases the lock.
-const weighBatchSize = 4096
+// measureBatchSize is the number of events that Weigh counts before it releases the lock.
+const measureBatchSize = 4096
 
 // MeasureTopic adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
 // called again.
@@ -116,10 +116,10 @@ func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, 
 		return false, err
 	}
 	defer s.release()
-	it, lost := s.ix.Topic(topic, w.Next, false), s.removed.load()
+	it, removals := s.ix.Topic(topic, w.Next, false), s.removed.load()
 	defer it.Close()
 	var some [256]index.Posting
-	for range weighBatchSize / len(some) {
+	for range measureBatchSize / len(some) {
 		n, err := it.Next(some[:])
 		if err != nil {
 			return false, err
@@ -129,7 +129,7 @@ func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, 
 				n = 0
 				break
 			}
-			if w.Next = p.Offset + 1; !w.Kept || !lost.gone(p.Offset) {
+			if w.Next = p.Offset + 1; !w.Kept || !removals.gone(p.Offset) {
 				w.Events, w.Bytes = w.Events+1, w.Bytes+int64(p.Loc.Size)+seglog.RecordHeader
 			}
 		}
@@ -196,7 +196,7 @@ func (s *store) KeptBefore(segment uint64) (all []StreamOf, err error) {
 		return nil, err
 	}
 	defer s.release()
-	front, err := firstOffset(s.disk.Log, segment)
+	firstKept, err := firstOffset(s.disk.Log, segment)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (s *store) KeptBefore(segment uint64) (all []StreamOf, err error) {
 			}
 			for i := range some {
 				after = some[i].Key
-				behind, err := s.stateIsBefore([]byte(topic), after, some[i].Head, segment, front)
+				behind, err := s.stateIsBefore([]byte(topic), after, some[i].Head, segment, firstKept)
 				if err != nil {
 					return nil, err
 				}

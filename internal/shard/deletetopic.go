@@ -43,12 +43,12 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 	closed, err := s.closeUpTo(ctx, topic)
 	for next := uint64(1); err == nil && next <= closed; {
 		var x Selection
-		lost := s.removed.load()
+		removals := s.removed.load()
 		err = s.eachInTopic(topic, next, func(p index.Posting) bool {
 			if p.Offset > closed || x.Len() >= limit {
 				return false
 			}
-			if closed > before || !lost.gone(p.Offset) { // skip events that an earlier call has removed
+			if closed > before || !removals.gone(p.Offset) { // skip events that an earlier call has removed
 				x.Add(s, topic, p)
 			}
 			next = p.Offset + 1
@@ -133,7 +133,7 @@ func (s *store) eachInTopic(topic []byte, from uint64, f func(index.Posting) boo
 
 // streams lists a topic's streams, excluding those from before the topic was deleted.
 func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
-	lost := s.removed.load()
+	removals := s.removed.load()
 	for more = true; more && len(all) < limit; hasAfter = true {
 		var some []index.StreamHead
 		if some, more, err = s.ix.Streams(topic, prefix, after, hasAfter, limit-len(all)); err != nil || len(some) == 0 {
@@ -141,7 +141,7 @@ func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 		}
 		after = some[len(some)-1].Key
 		for _, one := range some {
-			if !lost.inClosedTopic(topic, one.Offset) {
+			if !removals.inClosedTopic(topic, one.Offset) {
 				all = append(all, one)
 			}
 		}

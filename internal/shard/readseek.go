@@ -24,7 +24,7 @@ func (r *reader) seek() error {
 		r.next = l.Offset
 	}
 	if r.spec.Backwards && r.next <= 1 {
-		r.over = true
+		r.done = true
 	}
 	r.reported = r.next
 	return nil
