@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Apply applies a committed entry to the index and the tail, and completes the calls that wait for it.
+// Apply applies a committed entry to the index and the tail cache, and completes the calls that wait for it. The Raft
+// replica calls it for each entry, in log order.
 func (c *Core) Apply(e replica.Entry) {
 	if c.out.Fatal != nil {
 		return
@@ -30,8 +31,9 @@ func (c *Core) Apply(e replica.Entry) {
 	}
 }
 
-// startServing starts to validate appends once an entry of this leader's own term is applied. Until then, entries of
-// earlier terms may still be applied, and validating without them would be wrong.
+// startServing lets a new leader start to validate appends. It is called once an entry of the leader's own term is
+// applied; until then, entries of earlier terms may still be applied, and validating without them would be wrong. In a
+// new shard, it first proposes the shard's settings, and serving starts once they are applied.
 func (c *Core) startServing() {
 	if c.serving {
 		return
@@ -46,11 +48,12 @@ func (c *Core) startServing() {
 	c.proposed.reset(c.lastOffset, c.lastTime)
 }
 
-// settingsInFlight reports whether the settings entry that a new leader proposes is still unapplied. The leader
-// proposes nothing else before it starts serving, so any unapplied entry must be that one.
+// settingsInFlight reports whether the entry with a new shard's settings (see proposeSettings) has been proposed but
+// not yet applied. A leader proposes nothing else before it starts serving, so any unapplied entry must be that one.
 func (c *Core) settingsInFlight() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
 
-// applyRecords checks an entry against the term, offset and time for which it was validated, and indexes its events.
+// applyRecords decodes a committed entry and adds its contents to the index, the caches and the removal state. It fails
+// if the entry's term, first offset or time contradicts the values for which the leader validated it.
 func (c *Core) applyRecords(e replica.Entry) error {
 	f := Fold{Shard: c.cfg.Number, LastOffset: c.lastOffset, LastTime: c.lastTime}
 	if err := f.Entry(e); err != nil {
@@ -72,9 +75,10 @@ func (c *Core) applyRecords(e replica.Entry) error {
 	return nil
 }
 
-// completeProposals completes the calls whose entry is now either committed as proposed or overwritten by another leader.
-// Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost too. The
-// index alone is not enough: a leader that was deposed and re-elected may have proposed twice at the same index.
+// completeProposals completes the calls whose entry is now either committed as proposed or overwritten by another
+// leader. Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost
+// too. The index alone is not enough: a leader that was deposed and re-elected may have proposed twice at the same
+// index.
 func (c *Core) completeProposals(e replica.Entry) {
 	kept := c.inFlight[:0]
 	for _, f := range c.inFlight {
@@ -93,6 +97,7 @@ func (c *Core) completeProposals(e replica.Entry) {
 	c.inFlight = kept
 }
 
+// finish completes the appends or the removal in a proposed entry. err is nil if the entry was committed.
 func (c *Core) finish(f *proposal, err error) {
 	for _, t := range f.tasks {
 		if err != nil {

@@ -25,8 +25,8 @@ const confirmRetryTicks = 3
 // Query queues a barrier, which completes once every previously acknowledged write is applied locally.
 func (c *Core) Query(q *query) { c.parked = append(c.parked, q) }
 
-// unpark starts to confirm parked barriers: locally on a serving leader, or through the leader on a follower. Without a
-// leader, they stay parked.
+// unpark starts to confirm the read barriers that were waiting for a leader (parked): locally on a serving leader, or
+// through the leader on a follower. While there is no leader, they keep waiting.
 func (c *Core) unpark() {
 	if len(c.parked) == 0 || !c.canValidate() && !c.follows() {
 		return
@@ -47,12 +47,14 @@ func (c *Core) unpark() {
 	c.ready()
 }
 
+// follows reports whether this replica is a follower that knows its leader.
 func (c *Core) follows() bool {
 	s := c.rep.Status()
 	return s.Role == replica.Follower && s.Leader != 0 && s.Leader != c.cfg.Replica
 }
 
-// parkFollowerBarriers parks the unconfirmed barriers again after a leader change. Confirmed ones remain valid.
+// parkFollowerBarriers makes the unconfirmed barriers wait for a leader again, after the leader has changed. Confirmed
+// ones remain valid.
 func (c *Core) parkFollowerBarriers() {
 	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool {
 		if !r.confirmed {
@@ -62,6 +64,8 @@ func (c *Core) parkFollowerBarriers() {
 	})
 }
 
+// confirmFollowerBarriers records that the leader answered confirmation round n with the commit index index. Barriers
+// of that and earlier rounds then wait only for the index to be applied.
 func (c *Core) confirmFollowerBarriers(n, index uint64) {
 	for _, r := range c.followerBarriers {
 		if !r.confirmed && r.confirm <= n {
@@ -70,6 +74,7 @@ func (c *Core) confirmFollowerBarriers(n, index uint64) {
 	}
 }
 
+// releaseFollowerBarriers completes the confirmed barriers whose commit index is now applied on this replica.
 func (c *Core) releaseFollowerBarriers() {
 	applied := c.rep.Status().Applied
 	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool {
@@ -107,6 +112,7 @@ func (c *Core) retryConfirm() {
 	}
 }
 
+// expireQueries fails the read barriers for whose deadline late returns true.
 func (c *Core) expireQueries(late func(time.Time) bool) {
 	expire := func(q *query) bool {
 		if !late(q.deadline) {
@@ -120,7 +126,7 @@ func (c *Core) expireQueries(late func(time.Time) bool) {
 	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool { return expire(r.query) })
 }
 
-// queries returns the barriers that are parked or waiting for a leader's response.
+// queries returns the read barriers that are waiting for a leader to be elected or to respond.
 func (c *Core) queries() []*query {
 	qs := slices.Clone(c.parked)
 	for _, r := range c.followerBarriers {

@@ -20,7 +20,8 @@ const (
 	maxLinger = maxPipelineWait / 2
 )
 
-// lingerState holds the number of tasks that the next entry waits for, and the deadline.
+// lingerState describes the short wait after an entry commits, which lets more appends join the next entry. The wait
+// ends once tasks appends are queued, or at the time until.
 type lingerState struct {
 	tasks int
 	until time.Time
@@ -29,8 +30,8 @@ type lingerState struct {
 // nodeIsShared reports whether other shards on the node are busy too.
 func (c *Core) nodeIsShared() bool { return c.cfg.Shared != nil && c.cfg.Shared() }
 
-// maxInFlight returns the number of entries that may be in flight before validation pauses. If that limit will expire,
-// it schedules another Advance.
+// maxInFlight returns the number of proposed but uncommitted entries at which validation pauses. If the limit is only
+// temporary, it sets Step.Again to the time when it ends.
 func (c *Core) maxInFlight() int {
 	n := len(c.inFlight)
 	if n == 0 || !c.nodeIsShared() {

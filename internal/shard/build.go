@@ -10,10 +10,10 @@ import (
 
 // builder assembles a log entry from a batch of accepted commits, numbered as they will be in the log.
 type builder struct {
-	data     []byte
-	prelude  event.Prelude
-	start    int
-	proposal *proposal
+	data     []byte        // the encoded entry so far
+	prelude  event.Prelude // the entry's first record, which is rewritten when the entry is complete
+	start    int           // position of the prelude in data
+	proposal *proposal     // tracks the entry once it is proposed
 	// The state to restore if Raft rejects the entry.
 	lastOffset uint64
 	lastTime   int64
@@ -23,8 +23,8 @@ type builder struct {
 // recordOverhead is the size of a record's headers and numbers, which excludes the event's own bytes and names.
 const recordOverhead = 64
 
-// include adds an accepted task to the entry. It proposes the entry first if it is full, and starts a new one if
-// needed.
+// include adds an accepted task to the entry that b is building, and returns the builder for the next task. It proposes
+// the entry first if the task does not fit, and starts a new entry if there is none.
 func (c *Core) include(b *builder, t *task) *builder {
 	need := t.encodedSize()
 	if b != nil && len(b.data)+need > c.cfg.Limits.EntryBytes {
@@ -38,6 +38,7 @@ func (c *Core) include(b *builder, t *task) *builder {
 	return b
 }
 
+// encodedSize returns an estimate of the bytes that the task's records take in an entry, erring on the high side.
 func (t *task) encodedSize() int {
 	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes
 	if t.call.Commit.State != nil {
@@ -51,6 +52,8 @@ func (t *task) encodedSize() int {
 	return n
 }
 
+// newBuilder starts the next entry. need is the encoded size of its first task; the buffer also has room for the queued
+// tasks that are likely to follow.
 func (c *Core) newBuilder(need int) *builder {
 	for _, t := range c.queue[1:] {
 		if need >= c.cfg.Limits.EntryBytes {
@@ -68,7 +71,8 @@ func (c *Core) newBuilder(need int) *builder {
 	return b
 }
 
-// write numbers a task's events and appends them to the entry.
+// write assigns offsets and revisions to a task's events and appends its records to the entry. It sets the call's
+// outcome, which is delivered once the entry commits.
 func (c *Core) write(b *builder, t *task) {
 	commit := t.call.Commit
 	if t.command {
@@ -93,6 +97,8 @@ func (c *Core) write(b *builder, t *task) {
 	b.proposal.tasks = append(b.proposal.tasks, t)
 }
 
+// writeStream appends the events of a task's i-th stream to the entry, and returns their revisions and offsets. It
+// completes h and records it as the stream's pending head. last is set for the commit's last stream.
 func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.StreamOutcome {
 	s := &t.call.Commit.Streams[i]
 	p := &c.proposed
@@ -126,6 +132,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 	return o
 }
 
+// writeCommand writes the record for a commit's command ID and, if there is one, its reply.
 func (c *Core) writeCommand(b *builder, commit *event.Commit) {
 	var room [1]uint32
 	cmd := event.Command{Topic: commit.Streams[0].Topic, Key: commit.Streams[0].Key, ID: commit.CommandID, Digest: commit.Digest(), Events: room[:0]}
@@ -167,6 +174,7 @@ func (c *Core) writeStates(b *builder, commit *event.Commit, revision uint64) {
 	c.writeState(b, &commit.Streams[0], revision+uint64(len(commit.Streams[0].Events)), commit.State)
 }
 
+// writeState writes a record with the entity snapshot of stream s at a revision.
 func (c *Core) writeState(b *builder, s *event.Append, revision uint64, state *event.State) {
 	carried := event.Carried{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
 	start := len(b.data)
@@ -202,7 +210,8 @@ func (c *Core) propose(b *builder) {
 	c.ready()
 }
 
-// proposeSettings proposes the settings of a new shard. No append is validated until they are applied.
+// proposeSettings proposes the first record of a new shard: its event.Settings, which fix the history ID, the segment
+// size and the deduplication window for all replicas. No append is validated until they are applied.
 func (c *Core) proposeSettings() {
 	s := event.Settings{
 		Cluster: []byte(c.cfg.Cluster), Shard: c.cfg.Number, History: c.cfg.NewHistory(), SegmentBytes: c.cfg.Limits.SegmentBytes,

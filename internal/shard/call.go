@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Submit queues calls for validation in the given order. The disk lookups that validation needs run here, in the
-// caller's goroutine.
+// Submit queues appends for validation in the given order, and returns without waiting for them. Each call's Done
+// function receives its outcome. The disk lookups that validation needs run here, in the caller's goroutine.
 func (s *Shard) Submit(calls []*event.Call) {
 	if s.o.Divert != nil {
 		if calls = s.o.Divert(calls); len(calls) == 0 {
@@ -31,7 +31,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 	s.mail.post(func(in *inbox) { in.tasks = append(in.tasks, tasks...) })
 }
 
-// prefetch admits a task and performs its lookups. On error, it releases the task's share of the queue.
+// prefetch reserves queue space for a task and performs its disk lookups. On error, no space remains reserved.
 func (s *Shard) prefetch(t *task) error {
 	if err := s.acquire(); err != nil {
 		return err
@@ -94,7 +94,8 @@ func (s *Shard) Head(ctx context.Context, topic, key []byte) (event.Head, positi
 	return event.Head(h), s.position(max(last, h.Offset)), err
 }
 
-// Streams lists a topic's streams in the byte order of their keys.
+// Streams lists up to limit of a topic's streams whose keys start with prefix, in the byte order of the keys. If
+// hasAfter is set, it starts after the key after. The boolean result reports whether more streams may follow.
 func (s *store) Streams(topic, prefix, after []byte, hasAfter bool, limit int) ([]event.StreamHead, bool, error) {
 	if err := s.acquire(); err != nil {
 		return nil, false, err

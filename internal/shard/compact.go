@@ -22,16 +22,18 @@ import (
 // compactDir is the subdirectory of a shard in which a segment is rewritten.
 const compactDir = "compact"
 
-// compactionTask identifies removed events that are still in a segment's file.
+// compactionTask describes a segment that is due for compaction, because its file still contains removed events.
 type compactionTask struct {
 	segment seglog.Segment
-	removal uint64
-	list    *event.List
+	removal uint64      // entry index of the segment's newest removal record; the generation of the new file
+	list    *event.List // the events to drop
 }
 
-// nextCompaction returns the next segment to compact. The removal record must be sealed on this replica, and with it
-// the events that supersede the removed ones: an unsealed entry can still be truncated, which would lose both the old
-// and the new events. worth reports whether a list justifies a rewrite.
+// nextCompaction returns the oldest segment to compact, or false if there is none. worth reports whether dropping a
+// list of events justifies rewriting the segment.
+//
+// The removal record must be in a sealed segment on this replica, and with it the events that supersede the removed
+// ones. An unsealed entry can still be truncated, which would lose both the old and the new events.
 func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, *event.List) bool) (compactionTask, bool) {
 	if len(l.hidden) == 0 {
 		return compactionTask{}, false
@@ -47,7 +49,7 @@ func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, 
 	return compactionTask{}, false
 }
 
-// compactor rewrites segments, one at a time.
+// compactor rewrites or replaces sealed segment files and their index tables, one at a time.
 type compactor struct {
 	log          *seglog.Log
 	ix           *index.Index
@@ -56,8 +58,8 @@ type compactor struct {
 	shard        uint64
 	removed      *removalState
 	tail         *tail
-	pace         func(bytes int) error
-	excludeReads func(func() error) error // runs a function with reads locked out
+	pace         func(bytes int) error    // called as bytes are read, to throttle the rewrite; may be nil
+	excludeReads func(func() error) error // runs its argument while no read is in progress
 }
 
 // run rewrites a segment without the removed events and returns the new segment.
@@ -90,7 +92,8 @@ func (c *compactor) run(d compactionTask) (made seglog.Segment, err error) {
 	return made, dropObsoleteFetches(seglog.Options{FS: c.fs, Dir: c.dir, Shard: c.shard})
 }
 
-// swap replaces a segment's file and its index table. The new table must already be written.
+// swap replaces a segment's file with the file of made in the directory in, and switches the index to the matching
+// table, which must already be written. Readers see both change at once.
 func (c *compactor) swap(made seglog.Segment, in string) error {
 	r, err := c.ix.Verify(made.First, IndexFile(c.dir, made.First))
 	if err != nil {
@@ -122,7 +125,8 @@ func (c *compactor) swap(made seglog.Segment, in string) error {
 // backupDir holds a hard link to a segment's old file until its index table has been swapped too.
 const backupDir = "before"
 
-// undoSwap restores the old file after the index has rejected the new table, typically for lack of space.
+// undoSwap restores a segment's old file from the directory before, after the index has rejected the new table with the
+// error why, typically for lack of space. It returns why, or errs.Corrupt if the file cannot be restored.
 func (c *compactor) undoSwap(made seglog.Segment, before string, why error) error {
 	if err := c.log.Replace(made.First, before); err != nil {
 		return errs.New(errs.Corrupt, "index no longer matches segment %s: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
@@ -133,21 +137,23 @@ func (c *compactor) undoSwap(made seglog.Segment, before string, why error) erro
 // entryRewriter strips removed events from entries.
 type entryRewriter struct {
 	shard       uint64
-	gone        *event.Offsets
-	uncompacted bool // never compacted before, so offsets are consecutive
-	data        []byte
-	commit      []record
-	next        uint64 // offset of the next event, valid if whole is set
+	gone        *event.Offsets // offsets of the events to strip
+	uncompacted bool           // never compacted before, so offsets are consecutive
+	data        []byte         // the rewritten entry; reused
+	commit      []record       // the records of the current commit
+	next        uint64         // offset of the next event, valid if uncompacted is set
 }
 
-// record is one record of a commit.
+// record is one record of the commit that an entryRewriter is processing.
 type record struct {
 	kind    event.Kind
 	raw     []byte // including the header
 	payload []byte
-	gone    bool
+	gone    bool // the record is to be dropped
 }
 
+// keep returns the data that remains of an entry in the compacted segment, or nil if nothing does. The result is valid
+// until the next call.
 func (r *entryRewriter) keep(e seglog.Entry) ([]byte, error) {
 	if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return e.Data, nil
@@ -190,6 +196,8 @@ func (r *entryRewriter) strip(e seglog.Entry) ([]byte, error) {
 	return r.data, w.Err()
 }
 
+// add adds w's current record to the current commit, and marks it if it is a removed event. data is the entry that w
+// iterates over.
 func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 	end := int(w.Off()) + seglog.RecordHeader + len(w.Payload())
 	rec := record{kind: event.Kind(w.Kind()), raw: data[w.Off():end], payload: w.Payload()}
@@ -242,7 +250,7 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 	return nil
 }
 
-// stateIsGone reports whether the event at a snapshot's revision is removed.
+// stateIsGone reports whether a snapshot record must be dropped, because the event at its revision is removed.
 func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
 	c, err := event.DecodeCarried(state.payload)
 	if err != nil {
@@ -264,15 +272,15 @@ func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
 	return false, nil
 }
 
-// canDeleteTrimmed reports whether trimmed segments at the start of the log can be deleted. The removal record must be sealed,
-// so that any replica that copies the log receives it, unless the disk is full. Leftovers from an interrupted deletion
-// can always be deleted.
+// canDeleteTrimmed reports whether the files of trimmed segments at the start of the log can be deleted. The removal
+// record must be in a sealed segment, so that any replica that copies the log receives it, unless full reports that the
+// disk is full. Leftovers from an interrupted deletion can always be deleted.
 func canDeleteTrimmed(log *seglog.Log, l *removalView, full bool) bool {
 	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
 }
 
-// deleteTrimmed deletes the segments that precede the entry index before, along with their index table files. It then calls
-// Index.Free through locked, which must run its argument with all reads excluded.
+// deleteTrimmed deletes the segment files that precede the entry index before, along with their index table files, and
+// releases their space in the index. excludeReads must run its argument while no read is in progress.
 func deleteTrimmed(log *seglog.Log, ix *index.Index, dir string, before uint64, excludeReads func(func() error) error) error {
 	if err := log.Trim(before); err != nil {
 		return err

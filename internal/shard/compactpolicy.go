@@ -36,8 +36,8 @@ func (k *maintainer) applyRemovals() {
 	}
 }
 
-// deleteTrimmed deletes the segments that precede the entry index before, and then immediately retries work that failed for lack
-// of space.
+// deleteTrimmed deletes the segment files that precede the entry index before. It then wakes the maintainer, so that
+// work that failed for lack of space is retried at once.
 func (k *maintainer) deleteTrimmed(before uint64) {
 	bytes := int64(0)
 	for _, s := range k.s.disk.Log.Segments() {
@@ -57,7 +57,8 @@ func (k *maintainer) deleteTrimmed(before uint64) {
 	k.wake()
 }
 
-// compact rewrites segments that contain removed events, until none is worth rewriting.
+// compact rewrites the segments that contain removed events and for which worth returns true. A failure is logged, and
+// that segment is skipped until the next call.
 func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 	k.compactMu.Lock()
 	defer k.compactMu.Unlock()
@@ -82,6 +83,7 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 	}
 }
 
+// newCompactor returns a compactor for the shard's files that yields to appends.
 func (k *maintainer) newCompactor() *compactor {
 	return &compactor{
 		log: k.s.disk.Log, ix: k.s.ix, fs: k.s.o.FS, dir: k.s.o.Dir, shard: uint64(k.s.o.Number),
@@ -89,6 +91,7 @@ func (k *maintainer) newCompactor() *compactor {
 	}
 }
 
+// stopped reports whether the shard is being closed.
 func (k *maintainer) stopped() bool {
 	select {
 	case <-k.stop:
@@ -98,15 +101,17 @@ func (k *maintainer) stopped() bool {
 	}
 }
 
-// exclusively runs a function with all reads locked out.
+// exclusively runs do while no read is in progress and no other goroutine changes the index's tables.
 func (k *maintainer) exclusively(do func() error) error {
 	k.tablesMu.Lock()
 	defer k.tablesMu.Unlock()
 	return k.s.withWriteLock(do)
 }
 
-// compactionPolicy returns a function that decides whether a segment is worth compacting: if it contains erased events,
-// if a quarter of its events are removed, or if the lists of hidden events use too much memory.
+// compactionPolicy returns a function that decides whether a segment is worth compacting now. It is if it contains
+// events to be erased, if a quarter of its events are removed, or if the lists of hidden events use too much memory.
+// Compaction is delayed while a follower still needs the segment (see followerGracePeriod), and may be delayed for
+// deduplication (see maxHoldTime).
 func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	events, remembered, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
 	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, maxHoldTime)).UnixNano()
@@ -131,8 +136,9 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	}
 }
 
-// maxHoldTime limits how long compaction leaves deleted events in the segment files so that late retries of their
-// appends can still be deduplicated.
+// maxHoldTime limits how long compaction is delayed for the sake of deduplication. A removal can ask (with
+// event.List.Hold) that its events stay in the segment file during the deduplication window, so that a late retry of
+// their append is still recognized as a duplicate. If the window is longer than this, they are compacted away sooner.
 const maxHoldTime = 24 * time.Hour
 
 // recentSegments is the number of segments before the active one to which followerGracePeriod applies.
@@ -149,8 +155,8 @@ func (k *maintainer) waitedFor(segment uint64) time.Duration {
 	return time.Since(k.firstConsidered[segment])
 }
 
-// pace throttles compaction while appends are running, so that it is idle most of the time and leaves them the disk and
-// CPU.
+// pace is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them the
+// disk and CPU. It returns an error if the shard is being closed.
 func (k *maintainer) pace(bytes int) error {
 	if k.bytesSincePause += bytes; k.bytesSincePause < paceBytes {
 		return nil

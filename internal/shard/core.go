@@ -25,9 +25,10 @@ type Config struct {
 	// Replica is this replica's ID in the shard's Raft group.
 	Replica uint64
 	Limits  limits.Limits
-	// NewHistory returns a random history ID for a new shard.
+	// NewHistory returns a random history ID for a new shard. Positions carry it, so that a position from another log
+	// is rejected.
 	NewHistory func() uint64
-	// Lineage records the forks of the log. It may be nil if there are none.
+	// Lineage records where forced recoveries and restores have forked the log. It may be nil if none has.
 	Lineage *Lineage
 	// Salt returns the random salt of each segment file. If nil, the system's random source is used.
 	Salt func() uint64
@@ -38,8 +39,9 @@ type Config struct {
 	// failure cannot explain. The segment is truncated there, and the replica restricts its voting until it has caught
 	// up past the entries that it may have lost.
 	Salvage bool
-	// Used reports whether a topic is marked as having events. Use marks topics before their first event is written to
-	// this shard; it may be slow, and if it fails, nothing is written. If they are nil, topics are not checked.
+	// Used reports whether the cluster's metadata marks a topic as having events. Use sets that mark, before a topic's
+	// first event is written to this shard; it may be slow, and if it fails, nothing is written. If they are nil,
+	// topics are not checked.
 	Used func(topic []byte) bool
 	Use  func(topics []string) error
 	// Check validates a commit against the registered schemas. It uses a schema version at least as new as its second
@@ -96,7 +98,9 @@ type Core struct {
 
 // Step lists the actions that the caller must perform after Advance.
 type Step struct {
-	Writes   []*replica.Write
+	// Writes must be made durable in order, and each then reported to Wrote.
+	Writes []*replica.Write
+	// Messages must be sent to the other replicas.
 	Messages []*pb.Message
 	// Resolve lists the tasks whose lookups must be repeated. Pass each to the resolver, and then to Resolved.
 	Resolve []*task
@@ -110,17 +114,17 @@ type Step struct {
 	Fatal error
 }
 
-// completion is a result that is ready to be delivered to its caller.
+// completion is an append, a read barrier or a removal whose result is ready. finish delivers it to the caller.
 type completion interface{ finish() }
 
 // pendingReply is a result that wrote nothing, such as a conflict or a duplicate. It is held until the entries that it
 // was validated against are applied and this replica's leadership has been confirmed after the validation.
 type pendingReply struct {
-	to        completion
-	fail      func(error)
+	to        completion  // delivers the result
+	fail      func(error) // replaces the result with an error
 	deadline  time.Time
 	after     uint64 // last proposed index at validation time
-	confirm   uint64 // the confirmation round that covers it
+	confirm   uint64 // the confirmation round that covers it, or 0 if none is requested yet
 	ticks     int    // ticks since that round was requested
 	applied   uint64 // once confirmed, the index that must be applied
 	confirmed bool
@@ -130,12 +134,13 @@ type pendingReply struct {
 type proposal struct {
 	index, term uint64
 	proposedAt  time.Time
-	tasks       []*task
-	undo        []undo
-	ids         []uint64
+	tasks       []*task  // the appends in the entry
+	undo        []undo   // restores the pending stream heads if Raft rejects the entry
+	ids         []uint64 // hashes of the entry's event and command IDs
 	removal     *removal // set if the entry is a removal record
 }
 
+// newCore returns a core for a loaded directory. It has no Raft replica yet; see openCore.
 func newCore(cfg Config, l *loaded) *Core {
 	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, ix: l.index, tail: newTail(tailBytes)}
 	c.settings, c.lastOffset, c.lastTime, c.segment, c.removed = l.settings, l.lastOffset, l.lastTime, l.segment, l.removed
@@ -160,12 +165,13 @@ func (c *Core) Tick() {
 	}
 }
 
-// idle reports whether no work or timeout is pending. A replica in doubt is never idle, because it counts ticks between
-// its queries.
+// idle reports whether no work or timeout is pending. A replica that may have lost acknowledged entries (see
+// replica.Doubt) is never idle, because it counts ticks between its queries to the other replicas.
 func (c *Core) idle() bool {
 	return len(c.removals)+len(c.queue)+len(c.inFlight)+len(c.parked)+len(c.followerBarriers)+len(c.replies)+c.writing == 0 && c.rep.Doubt().UpTo == 0
 }
 
+// leads reports whether this replica is the Raft leader. It may not be serving appends yet.
 func (c *Core) leads() bool { return c.rep.Status().Role == replica.Leader }
 
 // Wrote reports that a write is durable.
@@ -176,7 +182,7 @@ func (c *Core) Wrote(w *replica.Write) {
 	c.out.Messages = append(c.out.Messages, c.rep.Wrote(w)...)
 }
 
-// Resolved returns a task from Step.Resolve to the core.
+// Resolved reports that the lookups of a task from Step.Resolve have been repeated, so that validation can continue.
 func (c *Core) Resolved(t *task) {
 	if c.held == t {
 		c.held = nil
@@ -209,6 +215,7 @@ func (c *Core) Advance(now time.Time) Step {
 // about ten times a second. Recorded times never decrease, whatever the clock does.
 const clockJumpThreshold = time.Minute
 
+// warnOnClockJump logs a warning if the wall clock has moved by more than clockJumpThreshold since the last step.
 func (c *Core) warnOnClockJump(now time.Time) {
 	// Round(0) strips the monotonic reading, which never jumps.
 	if d := now.Round(0).Sub(c.now.Round(0)); !c.now.IsZero() && (d > clockJumpThreshold || d < -clockJumpThreshold) {
@@ -216,6 +223,8 @@ func (c *Core) warnOnClockJump(now time.Time) {
 	}
 }
 
+// ready drains Raft's output. Committed entries are applied through Apply, and the writes, messages and snapshot offers
+// are added to the current Step.
 func (c *Core) ready() {
 	for {
 		o, more := c.rep.Ready()
@@ -238,8 +247,8 @@ func (c *Core) ready() {
 	}
 }
 
-// RoleChanged discards all validation results from the previous term, because they may depend on entries that will
-// never commit.
+// RoleChanged is called by the Raft replica when its term, role or leader changes. It discards all validation results,
+// because they may depend on entries that will never commit.
 func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	// A held task stays held until the resolver returns it.
 	c.serving, c.termApplied = false, false
@@ -253,6 +262,7 @@ func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	c.cfg.Logger.Info("role changed", "term", term, "role", role.String(), "leader", c.nodeOf(leader))
 }
 
+// nodeOf returns the name of a replica's node for log messages, or "none" for replica 0.
 func (c *Core) nodeOf(replica uint64) string {
 	if replica == 0 {
 		return "none"
@@ -263,7 +273,8 @@ func (c *Core) nodeOf(replica uint64) string {
 	return strconv.FormatUint(replica, 10)
 }
 
-// Confirmed marks the pending replies that confirmation round n covers.
+// Confirmed is called by the Raft replica when confirmation round n has succeeded with the commit index index. The
+// replies and barriers of that and earlier rounds then wait only for their entries to be applied.
 func (c *Core) Confirmed(n, index uint64) {
 	for _, a := range c.replies {
 		if !a.confirmed && a.confirm != 0 && a.confirm <= n {
@@ -273,12 +284,14 @@ func (c *Core) Confirmed(n, index uint64) {
 	c.confirmFollowerBarriers(n, index)
 }
 
-// mayLead reports whether it is worth waiting: this replica is the leader, or no leader is known.
+// mayLead reports whether this replica is the leader or no leader is known. Queued requests then wait instead of
+// failing.
 func (c *Core) mayLead() bool {
 	s := c.rep.Status()
 	return s.Role == replica.Leader || s.Leader == 0
 }
 
+// notLeader returns the error for a request that must go to another replica, which is the leader.
 func (c *Core) notLeader() error {
 	return errs.New(errs.NoLeader, "replica %d is not the leader of shard %d; the leader is replica %d", c.cfg.Replica, c.cfg.Number, c.rep.Status().Leader)
 }
@@ -286,6 +299,8 @@ func (c *Core) notLeader() error {
 // lastProposed returns the index of the last entry that this leader has proposed, including membership changes.
 func (c *Core) lastProposed() uint64 { return c.rep.Next() - 1 }
 
+// queueReply delays the result to, which wrote nothing, until it is safe to deliver; see pendingReply. If leadership is
+// lost or the deadline passes first, fail is called to replace the result with an error.
 func (c *Core) queueReply(to completion, fail func(error), deadline time.Time) {
 	c.replies = append(c.replies, &pendingReply{to: to, fail: fail, deadline: deadline, after: c.lastProposed()})
 }
@@ -314,6 +329,7 @@ func (c *Core) confirmBy(index uint64) {
 	}
 }
 
+// releaseReplies completes the pending replies that are confirmed and whose entries are applied.
 func (c *Core) releaseReplies() {
 	applied := c.rep.Status().Applied
 	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
@@ -355,11 +371,13 @@ func (c *Core) expire() {
 	})
 }
 
+// fail completes a task with an error in the current Step.
 func (c *Core) fail(t *task, err error) {
 	t.call.Err = err
 	c.out.Done = append(c.out.Done, t)
 }
 
+// position returns the client-visible position of an offset in this shard's current history.
 func (c *Core) position(offset uint64) position.Position {
 	return position.Position{Shard: c.cfg.Number, History: c.cfg.Lineage.history(c.settings.History), Offset: offset}
 }

@@ -11,22 +11,26 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Fold decodes consecutive entries. It is the one place that knows the structure of a shard's entries, and is also used
-// at startup and by offline checks.
+// Fold decodes a shard's entries one after another, and checks that each continues the previous one. It is the one
+// place that knows the structure of an entry, and is used when applying entries, at startup and by offline checks.
 type Fold struct {
-	Shard      uint32
+	Shard uint32
+	// LastOffset and LastTime are the last offset and the recorded time of the previous entry. Entry advances them.
 	LastOffset uint64
 	LastTime   int64
-	Settings   *event.Settings
-	Events     []index.Event
-	Commands   []Command
-	States     []State
-	Begins     []uint64 // offsets of events that start a stream above revision 1
-	Schemas    uint64   // the newest schema version recorded in the log
-	// Compacted allows events to be missing. Removal is set if the entry is a removal record.
+	// Settings is set once an entry with the shard's settings has been decoded.
+	Settings *event.Settings
+	// Events, Commands, States and Begins describe the last entry decoded.
+	Events   []index.Event
+	Commands []Command
+	States   []State
+	Begins   []uint64 // offsets of events that start a stream above revision 1
+	Schemas  uint64   // the newest schema version recorded in the log
+	// Compacted is set by the caller for entries of a compacted segment, in which events may be missing.
 	Compacted bool
-	Removal   *event.Removal
-	entry     uint64
+	// Removal is set if the last entry decoded is a removal record.
+	Removal *event.Removal
+	entry   uint64 // index of the last entry decoded
 
 	statesSeen   int // number of States whose event has been seen
 	commandsSeen int // number of Commands whose first event has been seen
@@ -83,6 +87,7 @@ func (f *Fold) Entry(e replica.Entry) error {
 	return nil
 }
 
+// record decodes w's current record of entry e, according to its kind.
 func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 	switch kind := event.Kind(w.Kind()).Base(); kind {
 	case event.KindEvent:
@@ -119,6 +124,7 @@ func (f *Fold) record(e replica.Entry, w *seglog.Records) error {
 	return nil
 }
 
+// event decodes an event record, checks that its offset is the next one, and adds it to Events.
 func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	v, err := viewOf(w.Payload())
 	if err != nil {
@@ -153,11 +159,13 @@ func (f *Fold) event(e replica.Entry, w *seglog.Records) error {
 	return nil
 }
 
+// viewOf parses the payload of an event record. The view points into the payload.
 func viewOf(recorded []byte) (v eventwire.View, err error) {
 	err = eventwire.ViewRecorded(recorded, &v)
 	return v, err
 }
 
+// tagHashes returns the hashes under which an event's tags are indexed.
 func tagHashes(v *eventwire.View) (hashes []uint64, err error) {
 	tags := eventwire.WalkTags(v.Event)
 	for tags.Next() {
@@ -166,6 +174,7 @@ func tagHashes(v *eventwire.View) (hashes []uint64, err error) {
 	return hashes, tags.Err()
 }
 
+// state decodes an entity snapshot record and adds it to States.
 func (f *Fold) state(e replica.Entry, w *seglog.Records) error {
 	c, err := event.DecodeCarried(w.Payload())
 	if err != nil {
@@ -180,7 +189,7 @@ func (s *State) belongsTo(v *eventwire.View) bool {
 	return v.Revision == s.Revision && bytes.Equal(v.Topic, s.Topic) && bytes.Equal(v.Key, s.Key)
 }
 
-// addToDraft adds the entry to an index table that is being rebuilt.
+// addToDraft adds the last entry decoded to an index table that is being rebuilt.
 func (f *Fold) addToDraft(d *index.Draft) {
 	d.Add(f.Events)
 	for _, c := range f.Commands {
@@ -192,6 +201,7 @@ func (f *Fold) addToDraft(d *index.Draft) {
 	}
 }
 
+// index adds the last entry decoded to the in-memory part of the index.
 func (f *Fold) index(ix *index.Index) {
 	ix.Add(f.Events)
 	for _, c := range f.Commands {

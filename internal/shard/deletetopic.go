@@ -7,10 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// Deleting a topic with its events first closes the topic at an offset. Its index entries up to that offset are then
-// ignored, so its streams are empty and their IDs can be reused. The events are removed afterward in the usual way.
+// Deleting a topic with its events first records its newest offset in a removal record (event.Loss.Closed). Its index
+// entries up to that offset are then ignored, so its streams are empty and their IDs can be reused. The events
+// themselves are removed afterward, like any others.
 
-// liveHead returns h, or an empty head if h belongs to a deleted topic.
+// liveHead returns the stream head h, or an empty head if h was written before its topic was deleted.
 func (l *removalView) liveHead(topic []byte, h index.Head) index.Head {
 	if len(l.Losses) > 0 && h.Offset <= l.forTopic(topic).Closed {
 		return index.Head{}
@@ -28,13 +29,14 @@ func (l *removalView) head(ix *index.Index, topic, key []byte) (index.Head, erro
 	return l.liveHead(topic, h), err
 }
 
-// inClosedTopic reports whether an event belongs to a deleted topic.
+// inClosedTopic reports whether the event at an offset was written before its topic was deleted.
 func (l *removalView) inClosedTopic(topic []byte, offset uint64) bool {
 	return len(l.Losses) > 0 && offset <= l.forTopic(topic).Closed
 }
 
-// CloseTopic removes all events of a topic that no longer receives writes. Calling it again resumes an interrupted
-// removal.
+// CloseTopic deletes all events of a topic that no longer receives writes. It first marks the topic as deleted up to
+// its newest event, and then erases the events in batches of at most limit. Calling it again resumes an interrupted
+// deletion. It works only on the leader.
 func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
@@ -64,8 +66,8 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 	return err
 }
 
-// closeUpTo invalidates all current events of a topic and returns the offset of the last one. It returns 0 if the topic
-// has never had an event in this shard.
+// closeUpTo marks a topic as deleted up to its newest event, which makes its streams empty, and returns that event's
+// offset. It returns 0 if the topic has never had an event in this shard.
 func (s *Shard) closeUpTo(ctx context.Context, topic []byte) (closed uint64, err error) {
 	closed = s.removed.load().forTopic(topic).Closed
 	loss := event.Loss{Topic: string(topic)}
@@ -131,7 +133,8 @@ func (s *store) eachInTopic(topic []byte, from uint64, f func(index.Posting) boo
 	}
 }
 
-// streams lists a topic's streams, excluding those from before the topic was deleted.
+// streams implements Streams, and skips the streams from before the topic was deleted. The caller must hold the read
+// lock (see acquire).
 func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
 	removals := s.removed.load()
 	for more = true; more && len(all) < limit; hasAfter = true {

@@ -3,7 +3,29 @@
 // index for lookups. Package cluster opens the shards of a node.
 //
 // Start with [Shard.Submit] in call.go, then follow an append through resolve.go, validate.go, build.go and apply.go.
-// Reads start in read.go.
+// Reads start in read.go, deletion in remove.go, and background work in maintainer.go.
+//
+// # Terms
+//
+//   - A commit is one atomic append to one or more streams. An entry is one Raft log entry, identified by its index; it
+//     holds a batch of commits as a sequence of records, the first of which is a header called the prelude.
+//   - An offset numbers an event within the shard, and a revision within its stream. A stream's head is its newest
+//     event. A tombstone is an event that marks its stream as deleted. A posting is the index's reference to an event.
+//   - A snapshot (State in identifiers) is an entity's state, stored with an event. It is unrelated to a Raft snapshot.
+//   - System topics hold Gesta's own data, such as subscription cursors.
+//   - A segment is one file of the log, identified by its first entry index. A full segment is sealed: it becomes
+//     immutable and gets an index table on disk. Unsealed segments are indexed in memory.
+//   - A task is an append being processed. The resolver performs its disk lookups.
+//   - A read barrier (query) waits until all acknowledged writes are applied locally. A confirmation round is a Raft
+//     ReadIndex request, which proves that the leader is still the leader.
+//   - A removal record is a log entry that deletes events. A trim deletes whole segments from the start of the log.
+//     Other removed events are hidden from readers at once, and stay in their file until compaction rewrites it. An
+//     erasure is a removal whose files must be rewritten soon.
+//   - A segment's generation is the index of the removal record for which it was last compacted, or 0. The index has an
+//     unrelated generation, a counter that changes when data moves from memory to its tables.
+//   - A history is one line of descent of the log, with a random ID that client positions carry. A forced recovery or a
+//     restore forks a new history; see [Lineage].
+//   - A replica is in doubt if it may have lost entries that it acknowledged; see replica.Doubt.
 //
 // # Guarantees
 //
@@ -19,8 +41,15 @@
 //
 // [Core] contains all logic for validating, proposing, applying and completing calls. One goroutine drives it, and
 // time, messages and completed writes are passed in as arguments, so a simulator can run several cores
-// deterministically from a seed. [Shard] is the runtime around one Core: the main loop, a goroutine that writes to disk
-// (and calls seglog.Log.Mark when idle), goroutines that prepare, seal and compact segments, and the readers.
+// deterministically from a seed. [Stepped] wraps a Core for that purpose.
+//
+// [Shard] is the runtime around one Core. Its parts are:
+//
+//   - mainLoop, the goroutine that drives the Core, and mailbox, which carries requests to it;
+//   - admission, which limits the queued appends and rejects them on a full disk;
+//   - replica.Pump, the goroutine that writes entries to disk;
+//   - store, through which readers on any goroutine use the log and the index;
+//   - maintainer, whose goroutines preallocate, seal, compact and delete segments.
 //
 // The core never reads the disk. The submitting goroutine looks up the data that validation needs from sealed segments
 // (stream heads and events with the same ID) before it queues the task. The index generation shows whether a segment

@@ -15,8 +15,8 @@ import (
 // which its files contain nothing that must be erased. For each segment it must therefore know the oldest erasure that
 // is still outstanding, which the segment's newest list alone does not show.
 
-// erasingAfter returns, after applying a removal, the segments that await an erasure and the removal since which each
-// has waited. Both lists are sorted by segment.
+// erasingAfter returns the segments that await an erasure once the removal record r at entry is applied, each with the
+// oldest removal for which it waits. before is the same list prior to r. Both are sorted by segment.
 func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event.Listed {
 	after := slices.DeleteFunc(slices.Clone(before), func(l event.Listed) bool { return l.Segment < r.Entry })
 	for i := range r.Lists {
@@ -35,7 +35,7 @@ func (l *removalView) awaitsErasure(segment uint64) bool {
 	return waits
 }
 
-// erasedUpTo returns the newest removal up to which the files contain nothing that must be erased.
+// erasedUpTo returns the highest entry index such that this replica's files reflect every erasure recorded up to it.
 func (l *removalView) erasedUpTo() uint64 {
 	upTo := max(l.at, 1)
 	for _, waits := range l.erasing {
@@ -47,8 +47,8 @@ func (l *removalView) erasedUpTo() uint64 {
 // Removed returns the entry index of the newest applied removal record, or 0 if there is none.
 func (s *store) Removed() uint64 { return s.removed.load().at }
 
-// ErasedUpTo returns the entry index of the newest removal up to which this replica's files contain nothing that must
-// be erased. known is false while segments are being fetched, rewritten or deleted.
+// ErasedUpTo returns an entry index such that this replica's files reflect every erasure recorded up to it. known is
+// false while segments are being fetched, rewritten or deleted, since stray copies of erased events may then exist.
 func (s *store) ErasedUpTo() (entry uint64, known bool, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, false, err
@@ -63,6 +63,7 @@ func (s *store) ErasedUpTo() (entry uint64, known bool, err error) {
 	return l.erasedUpTo(), l.Entry <= s.disk.Log.First(), nil
 }
 
+// hasFiles reports whether the subdirectory name of dir exists and is not empty.
 func hasFiles(fsys vfs.FS, dir, name string) (bool, error) {
 	names, err := fsys.List(filepath.Join(dir, name))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -44,7 +44,7 @@ func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, bu
 	return counts, s.reportCorruption(err)
 }
 
-// bucketStart returns the start of the i-th of n equal buckets.
+// bucketStart returns the start of the i-th of n equal buckets of the range [from, to), without overflowing.
 func bucketStart(from, to int64, i, n int) int64 {
 	high, low := bits.Mul64(uint64(to-from), uint64(i))
 	at, _ := bits.Div64(high, low, uint64(n))

@@ -37,6 +37,7 @@ type Source interface {
 // does not disturb clients. A nil Pace never delays.
 type Pace func(ctx context.Context, bytes int) error
 
+// wait blocks until the limiter allows the given number of bytes. It fails if ctx is done.
 func (p Pace) wait(ctx context.Context, bytes int) error {
 	if err := ctx.Err(); err != nil || p == nil {
 		return err
@@ -75,7 +76,7 @@ func Fetch(ctx context.Context, f FetchOptions) error {
 	return nil
 }
 
-// prepareDir creates the directory and deletes the leftovers of other manifests from it.
+// prepareDir creates the download directory in, and deletes the files in it that this manifest does not list.
 func (f *FetchOptions) prepareDir(in string) error {
 	if err := f.FS.MkdirAll(in); err != nil {
 		return diskError(err, in)
@@ -99,23 +100,25 @@ func (f *FetchOptions) prepareDir(in string) error {
 	return f.sync(in)
 }
 
+// sync makes the download directory in, and the names of its files, durable.
 func (f *FetchOptions) sync(in string) error {
 	return diskError(errors.Join(f.FS.SyncDir(in), f.FS.SyncDir(f.Dir)), in)
 }
 
+// log returns the options with which package seglog reads this shard's segment files in dir.
 func (f *FetchOptions) log(dir string) seglog.Options {
 	return seglog.Options{FS: f.FS, Dir: dir, Shard: uint64(f.Manifest.Shard)}
 }
 
-// has reports whether a directory contains a sealed segment with the piece's entries, possibly compacted differently.
+// has reports whether dir contains a sealed segment with the same entries as p, possibly of another generation.
 func (f *FetchOptions) has(dir string, p *Piece) bool {
 	s, err := seglog.Describe(f.log(dir), p.First)
 	return err == nil && f.fits(p, s)
 }
 
-// fits reports whether a file can stand in for a piece: it covers the same entries, possibly in another generation. The
-// removal record for that generation must be covered by the manifest, so that events are never missing without the
-// events that supersede them. Any outstanding compaction is repeated locally.
+// fits reports whether the file s is an acceptable copy of the manifest's segment p: it covers the same entries,
+// possibly in another generation. The removal record for that generation must be covered by the manifest, so that
+// events are never missing without the events that supersede them. Any outstanding compaction is repeated locally.
 func (f *FetchOptions) fits(p *Piece, s seglog.Segment) bool {
 	if s.Generation == p.Generation {
 		return s.Last == p.Last && s.Digest == p.Digest
@@ -123,7 +126,7 @@ func (f *FetchOptions) fits(p *Piece, s seglog.Segment) bool {
 	return s.Last == p.Last && s.Generation <= f.Manifest.Index
 }
 
-// fetchSegment tries each source in turn for a segment.
+// fetchSegment downloads a segment into the directory in, trying each source until one succeeds.
 func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *Piece) (err error) {
 	name := seglog.Name(p.First)
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -205,10 +208,11 @@ func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p 
 	return ctx.Err()
 }
 
-// errHeaderComplete stops a transfer once enough bytes have arrived.
+// errHeaderComplete stops the transfer in fetchHeader once the whole header has arrived.
 var errHeaderComplete = errors.New("enough")
 
-// transfer copies a file. It resumes after the intact prefix of a partial copy of the same file.
+// transfer downloads a segment into a partial file in the directory in. If an earlier attempt left a copy of the same
+// file, it resumes after that copy's intact prefix.
 func (f *FetchOptions) transfer(ctx context.Context, src Source, in string, p *Piece) error {
 	name := seglog.Name(p.First)
 	page, err := f.fetchHeader(ctx, src, name)
@@ -248,7 +252,8 @@ func (f *FetchOptions) fetchHeader(ctx context.Context, src Source, name string)
 	return page, err
 }
 
-// resume opens the partial file and truncates it to its intact prefix.
+// resume opens or creates a segment's partial file and truncates it to its intact prefix, whose length is whole. page
+// is the source file's header; if the partial file has a different one, nothing is kept.
 func (f *FetchOptions) resume(in string, p *Piece, page []byte) (w *incomingFile, whole int64, err error) {
 	name := seglog.Name(p.First) + partExt
 	path := filepath.Join(in, name)
@@ -274,17 +279,18 @@ func (f *FetchOptions) resume(in string, p *Piece, page []byte) (w *incomingFile
 	return w, whole, nil
 }
 
-// incomingFile is a file being received.
+// incomingFile is a file that is being downloaded from another replica.
 type incomingFile struct {
 	ctx       context.Context // of one transfer
 	pace      Pace
 	file      vfs.File
 	path      string
-	at        int64
-	size      int64
+	at        int64 // bytes written so far
+	size      int64 // maximum number of bytes to accept
 	unflushed int64 // bytes not yet flushed
 }
 
+// write appends received bytes to the file, subject to the rate limit, and flushes it periodically.
 func (w *incomingFile) write(b []byte) error {
 	if w.at+int64(len(b)) > w.size {
 		return errs.New(errs.Corrupt, "received more than the expected %d bytes of %s", w.size, w.path)
@@ -304,8 +310,8 @@ func (w *incomingFile) write(b []byte) error {
 	return diskError(vfs.Push(w.file, w.at-due, due), w.path)
 }
 
-// rewrite writes the existing prefix again. The previous transfer may have failed to sync it, in which case it may not
-// be on disk.
+// rewrite writes the first to bytes of the file again. The previous transfer may have failed to sync them, in which
+// case they are readable but may not be on disk.
 func (w *incomingFile) rewrite(to int64) error {
 	b := make([]byte, min(to, flushBytes))
 	for w.at < to {
@@ -320,11 +326,13 @@ func (w *incomingFile) rewrite(to int64) error {
 	return nil
 }
 
+// end syncs and closes the file.
 func (w *incomingFile) end() error {
 	return diskError(errors.Join(w.file.SyncData(), w.file.Close()), w.path)
 }
 
-// diskError wraps a disk error with the appropriate code.
+// diskError wraps an error from a file operation on path with the code errs.NoSpace or errs.Unavailable. It returns nil
+// for nil.
 func diskError(err error, path string) error {
 	switch {
 	case err == nil:
@@ -338,6 +346,7 @@ func diskError(err error, path string) error {
 // Pieces lists the shard's sealed segments, for a peer that compares or repairs its own.
 func (s *store) Pieces() []Piece { return pieces(s.Segments()) }
 
+// pieces returns the descriptions of the sealed segments among segs.
 func pieces(segs []seglog.Segment) (all []Piece) {
 	for _, seg := range segs {
 		if seg.Sealed {
@@ -347,7 +356,7 @@ func pieces(segs []seglog.Segment) (all []Piece) {
 	return all
 }
 
-// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+// FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
 func (s *store) StoredReason() uint64 { return s.removed.load().Entry }
 
 // OpenSegment opens a sealed segment or its index table by file name, for a peer to fetch. The file stays readable
@@ -367,6 +376,7 @@ func OpenSegment(fsys vfs.FS, dir string, number uint32, name string) (vfs.File,
 	return f, nil
 }
 
+// tableExt is the file name extension of an index table.
 const tableExt = ".idx"
 
 // segmentExt returns the extension that turns the stem of a table's name into its segment's name, or "" if name is not

@@ -19,6 +19,7 @@ type Lineage struct {
 	now atomic.Pointer[lineage]
 }
 
+// lineage is an immutable value of a Lineage: the current history ID and the earlier forks, oldest first.
 type lineage struct {
 	history uint64
 	forks   []Fork
@@ -27,7 +28,8 @@ type lineage struct {
 // Set sets the current history and the earlier forks, oldest first.
 func (l *Lineage) Set(history uint64, forks []Fork) { l.now.Store(&lineage{history, forks}) }
 
-// history returns the current history. original is the one recorded in the log.
+// history returns the ID of the current history. original is the ID that was written to the log when the shard was
+// created; it is returned unless the log has been forked.
 func (l *Lineage) history(original uint64) uint64 {
 	if l == nil {
 		return original
@@ -38,9 +40,9 @@ func (l *Lineage) history(original uint64) uint64 {
 	return original
 }
 
-// contains reports whether a position belongs to this log: to its current history, or to an earlier one at or before
-// the fork. original is the history recorded in the log. A position with history 0 and offset 0, which an empty log
-// issues, always belongs to it.
+// contains reports whether a client's position is valid in this log: it is in the current history, or in an earlier one
+// at or before the offset where that was forked. original is the history ID that was written to the log when the shard
+// was created. The zero position, which an empty log issues, is always valid.
 func (l *Lineage) contains(original uint64, p position.Position) bool {
 	if p.History == l.history(original) || p.History == 0 && p.Offset == 0 {
 		return true
@@ -49,7 +51,8 @@ func (l *Lineage) contains(original uint64, p position.Position) bool {
 	return known && p.Offset <= end
 }
 
-// forkOffset returns the last offset that the log shares with an earlier history.
+// forkOffset returns the last offset that the log shares with an earlier history. known is false if the log was not
+// forked from that history.
 func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 	if l == nil || l.now.Load() == nil {
 		return 0, false
@@ -62,7 +65,8 @@ func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 	return 0, false
 }
 
-// Recover makes the replica in dir the only member of its shard, for a forced recovery. The shard must not be open. See
+// Recover performs a forced recovery after a permanent loss of quorum: it makes the replica stored in dir the only
+// member of its Raft group. Entries that only other replicas had are lost. No Shard may have dir open. See
 // replica.Alone.
 func Recover(cfg Config, fsys vfs.FS, dir string) error {
 	if err := finishInstall(cfg, fsys, dir); err != nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
+// intentName is the name of the intent file in a shard's directory.
+//
 // An installation changes many files, so it starts by writing an intent file that describes the target state of the
 // directory. Until that file has its final name, the directory is unchanged. From then on the only possible outcome is
 // the target state, and any open of the directory completes the installation first. Every step is idempotent, and the
@@ -43,7 +45,9 @@ func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	return true, install(cfg, fsys, dir, m, doubt)
 }
 
-// install installs a manifest regardless of the log's contents.
+// install replaces the log in dir with a manifest's segments, whatever it contains. Each segment must be in the log or
+// already fetched. doubt is the highest entry index that the replica may have acknowledged and lost, or 0; the new log
+// keeps it.
 func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) error {
 	f := FetchOptions{FS: fsys, Dir: dir, Manifest: m}
 	in := filepath.Join(dir, incomingDir)
@@ -68,7 +72,8 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 	return finishInstall(cfg, fsys, dir)
 }
 
-// logCovers reports whether the log already contains the manifest's last entry. The log may have grown since the offer.
+// logCovers reports as held whether the log in dir already contains the manifest's last entry, since it may have grown
+// after the offer. doubt is the highest entry index that the replica may have acknowledged and lost, or 0.
 func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doubt uint64, err error) {
 	disk, err := replica.OpenDisk(logOptions(cfg, fsys, dir, nil), nil)
 	if err != nil {
@@ -78,10 +83,10 @@ func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doub
 	return held, doubt, disk.Close()
 }
 
-// changeTables deletes the index tables of segments that are dropped or replaced, and moves the fetched tables into
-// place. The next open ingests them, and rebuilds any that are missing or corrupt. This is safe before the intent file
-// is written: if a local segment with a fetched table is sealed, it has the same content, and if it is sealed later, it
-// gets its own table.
+// changeTables deletes the index tables in dir except those named in kept, and moves those named in fetched there from
+// the incoming directory. The next open ingests them, and rebuilds any that are missing or corrupt. This is safe before
+// the intent file is written: if a local segment with a fetched table is sealed, it has the same content, and if it is
+// sealed later, it gets its own table.
 func changeTables(fsys vfs.FS, dir string, kept map[string]bool, fetched []string) error {
 	names, err := fsys.List(dir)
 	if err != nil {
@@ -103,6 +108,7 @@ func changeTables(fsys vfs.FS, dir string, kept map[string]bool, fetched []strin
 	return diskError(fsys.SyncDir(dir), dir)
 }
 
+// writeIntent atomically creates the intent file, which commits the directory to installing m; see intentName.
 func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
 	b := binary.LittleEndian.AppendUint64(make([]byte, 4), doubt)
 	b = append(b, m.Encode()...)
@@ -111,6 +117,7 @@ func writeIntent(fsys vfs.FS, dir string, doubt uint64, m Manifest) error {
 	return diskError(vfs.Replace(fsys, path, b), path)
 }
 
+// readIntent returns the contents of the intent file in dir. found is false if no installation is in progress.
 func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, found bool, err error) {
 	path := filepath.Join(dir, intentName)
 	f, err := fsys.Open(path)
@@ -136,8 +143,8 @@ func readIntent(fsys vfs.FS, dir string) (doubt uint64, m Manifest, found bool, 
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err
 }
 
-// Installing reports whether dir has an unfinished Install of fetched segments, which the next Open completes. note is
-// the path of the intent file that records it.
+// Installing reports whether dir has an unfinished Install of fetched segments, which the next Open completes.
+// intentPath is the path of the file that records the installation.
 func Installing(fsys vfs.FS, dir string) (intentPath string, ok bool) {
 	intentPath = filepath.Join(dir, intentName)
 	_, err := fsys.Stat(intentPath)

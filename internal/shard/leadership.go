@@ -14,7 +14,8 @@ func (c *Core) leaderTerm() uint64 {
 	return c.rep.Status().Term
 }
 
-// checkTenure rejects an append that was bound to another term, or to a worker that has stopped.
+// checkTenure rejects an append whose fencing token (event.Tenure) is no longer valid, because it was issued in another
+// leader term or its worker has stopped.
 func (c *Core) checkTenure(t *task) error {
 	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leaderTerm()) {
 		return nil
@@ -23,7 +24,8 @@ func (c *Core) checkTenure(t *task) error {
 		t.call.Tenure.Term, c.cfg.Number)
 }
 
-// failExpiredTenures fails the queued appends that were bound to a past term. No later leader may accept them.
+// failExpiredTenures fails the queued appends whose fencing token (event.Tenure) is no longer valid. No later leader
+// may accept them.
 func (c *Core) failExpiredTenures() {
 	c.queue = slices.DeleteFunc(c.queue, func(t *task) bool {
 		err := c.checkTenure(t)

@@ -9,7 +9,7 @@ import (
 
 // Listener receives notifications from a shard. Any field may be nil, and no callback may block.
 type Listener struct {
-	// Loading reports how many segments have been indexed during startup.
+	// Loading reports progress during startup: done of the log's segments are indexed, after the given time.
 	Loading func(done, of int, since time.Duration)
 	// Cut reports that a possibly incomplete last batch was truncated during startup.
 	Cut func(seglog.Cut)

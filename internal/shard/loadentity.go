@@ -14,9 +14,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Command returns the newest outcome of a command ID in a stream within the deduplication window, and the digest of
-// that request. It sees only applied entries, so it does not find a command in flight. It reads only memory unless an
-// ID with the same hash exists.
+// Command returns the newest outcome of a command ID in a stream, and the digest of that request. ok is false if the ID
+// does not occur within the deduplication window. It sees only applied entries, so it does not find a command in
+// flight. It reads only memory unless an ID with the same hash exists.
 func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	if err := s.acquire(); err != nil {
 		return o, digest, false, err
@@ -29,7 +29,7 @@ func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 	return s.findCommand(topic, key, id)
 }
 
-// findCommand looks up a command whose ID hash is present in the index.
+// findCommand is the slow path of Command. It reads the log, because the index contains the hash of the ID.
 func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	t := task{call: &event.Call{Commit: &event.Commit{CommandID: id, Streams: []event.Append{{Topic: topic, Key: key}}, Request: &digest}}}
 	hashIDs(&t)
@@ -72,7 +72,8 @@ func (s *store) Revision(topic, key []byte) (uint64, error) {
 	return h.Revision, s.reportCorruption(err)
 }
 
-// Look looks up stream heads and command outcomes, after a single barrier for all of them.
+// Look fills in each lookup with its stream's newest revision and the outcomes of its command IDs. It is linearizable,
+// and uses a single read barrier for all of them.
 func (s *Shard) Look(ctx context.Context, lookups []*event.Lookup) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
@@ -85,6 +86,8 @@ func (s *Shard) Look(ctx context.Context, lookups []*event.Lookup) error {
 	return nil
 }
 
+// lookup fills in l with its stream's newest revision, and with the outcomes of those of its command IDs that are in
+// the deduplication window.
 func (s *store) lookup(l *event.Lookup) (err error) {
 	if l.Head, err = s.Revision(l.Topic, l.Key); err != nil {
 		return err
@@ -149,14 +152,16 @@ func (s *store) loadSnapshotOnly(spec *event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{Base: revision, Carried: &c.State}, nil
 }
 
-// loader builds one event.Loaded.
+// loader reads the data from which an entity's state is rebuilt: the newest usable snapshot, whose revision is called
+// the base, and the events after it.
 type loader struct {
 	event.Loaded
 	r    reader // reads records from memory or disk
 	spec event.LoadSpec
-	upTo uint64
+	upTo uint64 // the last revision to load
 }
 
+// load fills in l.Loaded as specified by l.spec.
 func (l *loader) load() error {
 	h, err := l.r.s.removed.load().head(l.r.s.ix, l.spec.Topic, l.spec.Key)
 	if err != nil {
@@ -177,7 +182,8 @@ func (l *loader) load() error {
 	return l.events()
 }
 
-// finishAtBase completes a load that has no events after its base.
+// finishAtBase completes a load that has no events after its snapshot or starting revision. It sets the position, and
+// fails if the event at that revision was removed.
 func (l *loader) finishAtBase() error {
 	if l.Revision == 0 {
 		return nil
@@ -196,7 +202,8 @@ func (l *loader) finishAtBase() error {
 	return nil
 }
 
-// findSnapshot finds the newest usable snapshot to start from.
+// findSnapshot sets the base to the newest snapshot of a type that the caller accepts, or to a newer tombstone. It
+// changes nothing if there is neither.
 func (l *loader) findSnapshot() error {
 	atMost := l.upTo
 	if l.spec.Below > 0 {
@@ -241,6 +248,7 @@ func (l *loader) isRetained(revision uint64) (bool, error) {
 	return ok && p.Revision == revision && !removals.gone(p.Offset), err
 }
 
+// state reads the snapshot record at loc, and checks that it belongs to this stream and revision.
 func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
 	payload, _, err := l.r.record(loc)
 	if err != nil {
@@ -253,7 +261,7 @@ func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
 	return c, err
 }
 
-// events reads the events after the base.
+// events reads the events after the base, up to l.upTo. If it reaches the size limit first, it sets More.
 func (l *loader) events() error {
 	it := l.r.s.ix.Stream(l.spec.Topic, l.spec.Key, l.Revision+1, false)
 	defer it.Close()
@@ -391,6 +399,8 @@ func (l *loader) beginAt(p index.Posting) error {
 	return l.events()
 }
 
+// event reads the event of a posting and adds it to the result. The event must have the next revision. A tombstone
+// discards everything loaded before it.
 func (l *loader) event(p index.Posting) error {
 	payload, _, err := l.r.record(p.Loc)
 	if err != nil {

@@ -26,7 +26,7 @@ type loaded struct {
 	removed    *removalState
 	lastOffset uint64
 	lastTime   int64
-	segment    uint64
+	segment    uint64 // first entry index of the last segment that was read into memory
 }
 
 // IndexFile returns the path of the index table stored next to a sealed segment. With these tables, rebuilding the
@@ -83,6 +83,8 @@ func (l *loaded) resetForeignIndex() error {
 	return nil
 }
 
+// loadSegment makes the index cover one segment. It prefers a table that the index already has (listed in in), then the
+// table file next to the segment, and otherwise reads the segment's entries.
 func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.SegmentSummary) error {
 	if m, ok := in[s.First]; ok && l.adoptEnd(s, m) {
 		return nil
@@ -101,8 +103,8 @@ func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.S
 	return l.rebuild(s)
 }
 
-// adoptEnd takes a segment's last offset and time from its table. It returns false if the table is of another
-// generation than the file.
+// adoptEnd takes the log's last offset and time so far from m, the summary of a segment's index table. It returns false
+// if the table is stale, because it was built for another generation of the file.
 func (l *loaded) adoptEnd(s seglog.Segment, m index.SegmentSummary) bool {
 	if m.Generation != s.Generation {
 		return false
@@ -118,6 +120,7 @@ func (l *loaded) ingest(segment uint64) error {
 	return l.index.Ingest(segment, IndexFile(l.dir, segment))
 }
 
+// rebuild writes a new index table for a sealed segment that was read into memory, and ingests it.
 func (l *loaded) rebuild(s seglog.Segment) error {
 	file := IndexFile(l.dir, s.First)
 	if err := l.fs.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -12,8 +12,8 @@ import (
 )
 
 // A log starts with its settings until its beginning is trimmed. From then on, the newest removal record carries the
-// settings and describes everything that was removed. The marks of the index tables locate that record, and segments
-// without a table are scanned.
+// settings and describes everything that was removed. The summaries of the index tables locate that record, and
+// segments without a table are scanned.
 
 // settingsOf reads a shard's settings. A new shard has none yet.
 func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings, error) {
@@ -65,7 +65,8 @@ func newestRemoval(disk *replica.Disk, tables IndexFS, dir string) (r *event.Rem
 	return r, entry, err
 }
 
-// removalIn scans a segment for its newest removal record.
+// removalIn scans a segment for its newest removal record, and returns it with its entry index. It returns nil if there
+// is none.
 func removalIn(disk *replica.Disk, s seglog.Segment) (found *event.Removal, entry uint64, err error) {
 	reader := disk.Log.NewReader(readAhead)
 	for i := s.First; i <= min(s.Last, disk.Loadable()); i++ {
@@ -82,6 +83,7 @@ func removalIn(disk *replica.Disk, s seglog.Segment) (found *event.Removal, entr
 	return found, entry, nil
 }
 
+// removalAt reads the removal record at an entry index. It returns errs.Corrupt if the entry is something else.
 func removalAt(log *seglog.Log, entry uint64) (*event.Removal, error) {
 	es, err := log.Entries(entry, entry+1, 1)
 	if err != nil {
@@ -107,6 +109,7 @@ func removalOf(e seglog.Entry) (*event.Removal, error) {
 	return &r, err
 }
 
+// preludeOf decodes an entry's first record, which holds its term, first offset, event count and recorded time.
 func preludeOf(e seglog.Entry) (event.Prelude, error) {
 	w := seglog.WalkRecords(e.Data)
 	if !w.Next() {
@@ -132,9 +135,9 @@ func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, er
 	}
 }
 
-// pastOf returns the index.Past of a compacted segment whose remaining entries f has read. The segment's last events
-// may have been removed, so its end offset comes from the next entry. That is at the latest its removal record, which
-// may also be the segment's own last entry.
+// pastOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining entries
+// f has decoded. The segment's last events may have been removed, so its end offset comes from the next entry. That is
+// at the latest its removal record, which may also be the segment's own last entry.
 func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 	past := index.Past{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
 	p, found, err := preludeFrom(log, s.Last+1)

@@ -23,17 +23,18 @@ type mailbox struct {
 
 // inbox collects the input that other goroutines post to the loop.
 type inbox struct {
-	tasks    []*task
-	resolved []*task
-	queries  []*query
-	messages []*pb.Message
-	wrote    []*replica.Write
+	tasks    []*task          // new appends
+	resolved []*task          // appends whose lookups were repeated
+	queries  []*query         // read barriers
+	messages []*pb.Message    // Raft messages from peers
+	wrote    []*replica.Write // writes that are now durable
 	removals []*removal
-	calls    []func(*replica.Replica)
-	err      error
+	calls    []func(*replica.Replica) // functions to run on the Raft replica
+	err      error                    // a failed write, which stops the shard
 }
 
-// post adds input for the loop. If the shard has stopped, calls and barriers fail with the reason.
+// post calls put to add input to the inbox, and wakes the loop. If the loop has stopped, the input is rejected with the
+// reason instead.
 func (m *mailbox) post(put func(*inbox)) {
 	m.mu.Lock()
 	put(&m.inbox)

@@ -178,7 +178,8 @@ func (l *mainLoop) publish() {
 	})
 }
 
-// reportLeads calls Options.Leads when the term in which this replica leads changes. Term 0 means that it does not lead.
+// reportLeads calls Options.Leads when the term in which this replica leads changes. Term 0 means that it is not the
+// leader.
 func (l *mainLoop) reportLeads(term uint64) {
 	if term == l.led {
 		return
@@ -189,7 +190,8 @@ func (l *mainLoop) reportLeads(term uint64) {
 	}
 }
 
-// halt stops the shard permanently. The outcome of entries in flight becomes unknown.
+// halt stops the shard permanently, and fails every pending request with why. The outcome of entries in flight becomes
+// unknown.
 func (l *mainLoop) halt(why error) {
 	in, first := l.mail.close(why)
 	if !first {

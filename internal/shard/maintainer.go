@@ -21,32 +21,35 @@ const (
 	prepareRetryInterval = time.Second
 )
 
-// maintainer does a shard's background work outside the main loop. It preallocates the next segment, seals full ones,
-// merges index tables and compacts segments.
+// maintainer does a shard's background work outside the main loop, in two goroutines. run preallocates the next segment
+// and seals full ones. merge merges index tables, deletes trimmed segments and compacts.
 type maintainer struct {
 	s         *store
 	admission *admission      // rejects appends on a full disk or a sealing backlog
 	halted    <-chan struct{} // closed when the main loop stops
-	wakeCh    chan struct{}
-	stop      chan struct{}
-	rejecting bool
+	wakeCh    chan struct{}   // wakes run
+	stop      chan struct{}   // closed by close
+	rejecting bool            // appends are being rejected for lack of space; used only by run
 	// sealed is the segment before which everything is sealed and ingested.
 	sealed         uint64
 	merging        chan struct{} // wakes merge
-	backpressureMu sync.Mutex
-	tablesMu       sync.Mutex  // held while changing the index's tables
-	outOfSpace     atomic.Bool // set while there is no space for the next segment
+	backpressureMu sync.Mutex    // serializes applyBackpressure
+	tablesMu       sync.Mutex    // held while changing the index's tables
+	outOfSpace     atomic.Bool   // set while there is no space for the next segment
 
-	// Compaction state; see applyRemovals.
-	compactMu       sync.Mutex   // compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
-	deletedBefore   uint64       // segments before this one are deleted, with their tables
-	freedBytes      atomic.Int64 // bytes freed by removals since the shard was opened
+	// compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
+	compactMu     sync.Mutex
+	deletedBefore uint64       // segments before this one are deleted, with their tables
+	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
+	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
-	bytesSincePause int
-	resumedAt       time.Time
-	lastEntry       uint64 // last entry of the log at the previous pause
+	bytesSincePause int       // bytes that compaction has read since it last paused
+	resumedAt       time.Time // when that pause ended
+	lastEntry       uint64    // last entry of the log at the previous pause
 }
 
+// newMaintainer returns a maintainer for the files of s. The caller starts its run and merge goroutines, which exit on
+// close or when halted is closed.
 func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
 		s: s, admission: a, halted: halted,
@@ -54,8 +57,10 @@ func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	}
 }
 
+// wake makes run check for segments to preallocate or seal.
 func (k *maintainer) wake() { wake(k.wakeCh) }
 
+// wake signals c without blocking. A signal that is already pending is enough.
 func wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -63,8 +68,10 @@ func wake(c chan<- struct{}) {
 	}
 }
 
+// close asks the maintainer's goroutines to exit. It does not wait for them.
 func (k *maintainer) close() { close(k.stop) }
 
+// run preallocates and seals segments whenever it is woken, and periodically to retry failures, until the shard stops.
 func (k *maintainer) run() {
 	again := time.NewTicker(prepareRetryInterval)
 	defer again.Stop()
@@ -100,8 +107,9 @@ func (k *maintainer) seal() {
 	k.applyBackpressure()
 }
 
-// preallocate preallocates the next segment file, well before the active segment is full. If the disk is full, the shard
-// rejects new appends until a later call succeeds; appends in flight still fit in the active segment.
+// preallocate creates the file for the next segment ahead of time, so that a full disk is noticed while the active
+// segment still has room for the appends in flight. On a full disk, the shard rejects new appends until a later call
+// succeeds. Other errors reject nothing; the next call retries.
 func (k *maintainer) preallocate() {
 	err := k.s.disk.Log.Prepare()
 	k.outOfSpace.Store(errs.CodeOf(err) == errs.NoSpace)
@@ -138,7 +146,8 @@ func unsealed(log *seglog.Log, ix *index.Index) []seglog.Segment {
 	return slices.DeleteFunc(log.From(ix.Newest()+1), func(s seglog.Segment) bool { return s.Sealed && s.First < front })
 }
 
-// sealFull seals every segment before the one that is being applied, oldest first.
+// sealFull seals every segment before applying, oldest first. applying is the segment to which entries are currently
+// being applied.
 func sealFull(log *seglog.Log, ix *index.Index, fsys vfs.FS, dir string, applying uint64) error {
 	for _, seg := range unsealed(log, ix) {
 		if seg.First >= applying {

@@ -16,7 +16,7 @@ import (
 type Manifest struct {
 	Cluster string
 	Shard   uint32
-	History uint64
+	History uint64 // the history ID in the shard's settings
 	// Sender is the offering replica. The file sizes are those of its files.
 	Sender uint64
 	// Index and Term identify the last entry of the newest segment. Conf is the group's configuration at that entry,
@@ -27,12 +27,13 @@ type Manifest struct {
 	Segments    []Piece
 }
 
-// Piece is one segment of a manifest.
+// Piece describes one sealed segment file, so that replicas can compare and fetch their copies.
 type Piece struct {
+	// First and Last are the indexes of the segment's first and last entry.
 	First, Last uint64
-	Bytes       int64
-	Generation  uint64
-	Digest      [32]byte
+	Bytes       int64    // file size
+	Generation  uint64   // the removal record for which the file was last compacted, or 0
+	Digest      [32]byte // identifies the contents; equal on all replicas for the same generation
 }
 
 // The encoding of a manifest, on the wire and on disk, is:
@@ -47,6 +48,7 @@ const (
 	pieceBytes      = 64
 )
 
+// castagnoli is the CRC-32C table for the checksums of manifests and intent files.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Encode returns the binary encoding of the manifest.
@@ -93,6 +95,8 @@ func DecodeManifest(b []byte) (Manifest, error) {
 	return m, nil
 }
 
+// decodeManifest decodes the part of a manifest after its header. ok is false if it is malformed or its segments are
+// not contiguous.
 func decodeManifest(b []byte) (m Manifest, ok bool) {
 	le := binary.LittleEndian
 	if len(b) < 4 || uint64(len(b)-4) < uint64(le.Uint32(b))+36 {
@@ -145,6 +149,7 @@ func (m *Manifest) piece(first uint64) *Piece {
 	return &m.Segments[i]
 }
 
+// firsts returns the first entry index of each segment.
 func (m *Manifest) firsts() (all []uint64) {
 	for i := range m.Segments {
 		all = append(all, m.Segments[i].First)
@@ -162,7 +167,8 @@ func (c *Core) snapshot() (replica.Snapshot, error) {
 	return replica.Snapshot{Index: m.Index, Term: m.Term, Data: m.Encode()}, nil
 }
 
-// buildManifest returns a manifest of a replica's sealed segments.
+// buildManifest returns a manifest of a replica's sealed segments. It returns errs.Unavailable if they cannot form the
+// start of another replica's log yet.
 func buildManifest(cfg *Config, disk *replica.Disk, ix *index.Index, history uint64, l *removalView) (Manifest, error) {
 	m := Manifest{Cluster: cfg.Cluster, Shard: cfg.Number, History: history, Sender: cfg.Replica}
 	for _, s := range disk.Log.Segments() {
@@ -219,11 +225,13 @@ func (s *store) Offer() (Manifest, error) {
 	return buildManifest(&s.o.Config, s.disk, s.ix, s.Settings().History, s.removed.load())
 }
 
+// pieceOf returns the description of a sealed segment that replicas exchange.
 func pieceOf(s seglog.Segment) Piece {
 	return Piece{First: s.First, Last: s.Last, Bytes: s.Bytes, Generation: s.Generation, Digest: s.Digest}
 }
 
-// handleOffer accepts a leader's snapshot offer if it matches this shard.
+// handleOffer decodes the manifest in a leader's Raft snapshot and passes it to the caller as Step.Offer. A manifest of
+// another shard, cluster or history is logged and ignored.
 func (c *Core) handleOffer(s replica.Snapshot) {
 	m, err := DecodeManifest(s.Data)
 	switch {

@@ -9,13 +9,14 @@ func (s *Shard) ChangeConf(changes ...replica.ConfChange) error {
 	return s.do(func(r *replica.Replica) error { return r.ChangeConf(changes...) })
 }
 
-// Settled returns the members if no membership change is in progress. It works only on the leader.
+// Settled returns the members of the Raft group if its membership is stable. It fails with errs.Busy during a
+// membership change, and with errs.NoLeader unless this replica is the leader.
 func (s *Shard) Settled() (ms []replica.Member, err error) {
 	err = s.do(func(r *replica.Replica) (err error) { ms, err = r.Settled(); return err })
 	return ms, err
 }
 
-// Transfer transfers leadership to another voter.
+// Transfer asks Raft to transfer leadership to the voter with the given replica ID. It does not wait for the transfer.
 func (s *Shard) Transfer(to uint64) error {
 	return s.do(func(r *replica.Replica) error { r.Transfer(to); return nil })
 }
@@ -25,7 +26,7 @@ func (s *Shard) Unreachable(id uint64) {
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { r.Unreachable(id) }) })
 }
 
-// do runs f in the shard's loop.
+// do runs f on the main loop, which owns the Raft replica, and returns its result. It fails if the shard has stopped.
 func (s *Shard) do(f func(*replica.Replica) error) error {
 	done := make(chan error, 1)
 	s.mail.post(func(in *inbox) { in.calls = append(in.calls, func(r *replica.Replica) { done <- f(r) }) })
@@ -37,7 +38,7 @@ func (s *Shard) do(f func(*replica.Replica) error) error {
 	}
 }
 
-// Leader returns the leader known to this replica, or 0 if there is none.
+// Leader returns the replica ID of the leader as known to this replica, or 0 if there is none.
 func (s *Shard) Leader() uint64 { return s.status.Load().Leader }
 
 // Running reports whether the shard has not stopped.

@@ -65,6 +65,7 @@ func idWindow(cfg Config, settings event.Settings) uint64 {
 	return settings.IDWindowEvents
 }
 
+// logOptions returns the options for opening a shard's log in dir. l may be nil.
 func logOptions(cfg Config, fsys vfs.FS, dir string, l *seglog.Listener) seglog.Options {
 	return seglog.Options{FS: fsys, Dir: dir, Shard: uint64(cfg.Number), SegmentBytes: cfg.Limits.SegmentBytes, MaxBatchEntries: maxBatchEntries, Salvage: cfg.Salvage, Salt: cfg.Salt, Listener: l}
 }
@@ -72,6 +73,7 @@ func logOptions(cfg Config, fsys vfs.FS, dir string, l *seglog.Listener) seglog.
 // maxBatchEntries limits the entries in one write, and with it the entries that a corrupt last batch may have held.
 const maxBatchEntries = 1024
 
+// start brings an opened index up to date with its log, creates the core, and starts the shard's goroutines.
 func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settings) (*Shard, error) {
 	o.Shared = o.Turns.Shared
 	l, err := load(o.Config, o.FS, o.Dir, disk, ix, settings)

@@ -6,9 +6,9 @@ package shard
 type pendingState struct {
 	lastOffset uint64
 	lastTime   int64
-	heads      map[string]head
+	heads      map[string]head   // by streamKey
 	ids        map[uint64]uint64 // ID hash → entry index
-	scratch    []byte
+	scratch    []byte            // buffer for building keys of heads
 }
 
 // head is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
@@ -19,23 +19,26 @@ type head struct {
 	deleted  bool
 }
 
-// undo restores a head if Raft rejects the entry that changed it.
+// undo restores a stream's pending head if Raft rejects the entry that changed it.
 type undo struct {
-	stream string
+	stream string // see streamKey
 	before head
-	had    bool
+	had    bool // the stream had a pending head, namely before
 }
 
+// reset discards all pending state and continues from the given applied offset and time.
 func (p *pendingState) reset(lastOffset uint64, lastTime int64) {
 	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]head{}, ids: map[uint64]uint64{}}
 }
 
+// head returns a stream's newest proposed event, or false if the stream has none in flight.
 func (p *pendingState) head(topic, key []byte) (head, bool) {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	h, ok := p.heads[string(p.scratch)]
 	return h, ok
 }
 
+// setHead records a stream's newest proposed event, and returns the information needed to revert that.
 func (p *pendingState) setHead(topic, key []byte, h head) undo {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	s := string(p.scratch)
@@ -66,6 +69,7 @@ func (p *pendingState) rollback(f *proposal) {
 	p.forgetIDs(f)
 }
 
+// forgetIDs drops the ID hashes of an entry, except those that a later entry has proposed again.
 func (p *pendingState) forgetIDs(f *proposal) {
 	for _, id := range f.ids {
 		if p.ids[id] == f.index {

@@ -25,9 +25,10 @@ type ticker struct {
 	turns      *replica.Turns
 	from       time.Time // the time from which the next ticks are counted
 	leaderSeen bool      // a leader's message has arrived since the timer fired
-	idle       bool
+	idle       bool      // the timer is set to the longer interval of an idle group
 }
 
+// newTicker starts a ticker. turns, which may be nil, aligns its ticks with those of the node's other shards.
 func newTicker(turns *replica.Turns) *ticker {
 	return &ticker{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
 }
@@ -49,7 +50,8 @@ func (t *ticker) observe(m *pb.Message) {
 	}
 }
 
-// reschedule resets the timer after it has fired, or when work arrives for an idle group.
+// reschedule resets the timer if it has fired, or if work has arrived for an idle group. idle is set if the core has no
+// pending work, and leads if this replica is the leader.
 func (t *ticker) reschedule(fired, idle, leads bool) {
 	if !fired && (idle || !t.idle) {
 		return

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Budget returns a Pace with a fixed rate, shared by all its users. Unused capacity accumulates for at most a quarter
-// of a second.
+// Budget returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a
+// quarter of a second. A rate of 0 or less means no limit.
 func Budget(bytesPerSecond int64) Pace {
 	if bytesPerSecond <= 0 {
 		return nil

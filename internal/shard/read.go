@@ -33,8 +33,8 @@ func (s *store) startsAhead(spec *event.ReadSpec) bool {
 	return spec.From.Kind == event.AtPosition && spec.From.Position.Offset > last
 }
 
-// Read starts a read. Unless the read is stale, it first waits until every previously acknowledged write is readable.
-// It then finds the starting point.
+// Read starts a read at the point given in spec. Unless spec allows stale results, it first waits until every
+// previously acknowledged write is readable on this replica. The caller must close the reader.
 func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	if spec.Backwards && spec.Follow {
 		return nil, errs.New(errs.Invalid, "follow cannot be combined with a backwards read").With("field", "follow")
@@ -60,7 +60,8 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 // defaultReadTimeout is how long a read waits for a leader to confirm the commit index.
 const defaultReadTimeout = 5 * time.Second
 
-// readBarrier is the Barrier for a read. A following read waits for a leader until ctx is done.
+// readBarrier waits until every acknowledged write is readable. A read that follows the log waits for a leader until
+// ctx is done; any other read gives up after the read timeout.
 func (s *Shard) readBarrier(ctx context.Context, spec *event.ReadSpec) error {
 	if spec.Follow {
 		return s.Barrier(ctx)
@@ -95,31 +96,32 @@ type reader struct {
 	end      uint64 // the newest applied offset known to the reader
 	reported uint64 // the value of next in the last batch returned
 
-	revision    uint64 // a stream's first revision to read, if the starting point determines it
-	minRevision uint64
-	postings    *index.Iter   // of a stream or a topic
-	finder      *index.Finder // candidates for the filter, possibly a superset
-	scanUpTo    uint64        // up to this offset, scan the log because any event may match
-	at          [128]index.Posting
-	fetched     []index.Posting
-	lastEntry   uint64 // entry of the last posting consumed, or 0 after a skip
+	revision    uint64             // a stream's first revision to read, if the starting point determines it
+	minRevision uint64             // events with a lower revision are skipped
+	postings    *index.Iter        // of a stream or a topic
+	finder      *index.Finder      // candidates for the filter, possibly a superset
+	scanUpTo    uint64             // up to this offset, scan the log because any event may match
+	at          [128]index.Posting // buffer for fetched
+	fetched     []index.Posting    // postings that were fetched but not yet examined
+	lastEntry   uint64             // entry of the last posting consumed, or 0 after a skip
 
-	resolves      bool   // the starting point was trimmed, so the first batch reports the actual start
-	resolved      uint64 // the actual start offset
-	swaps         uint64 // store.swaps when the postings were fetched
-	live, done    bool
-	progressTimer *time.Timer // fires when a following read has reported nothing for a while
-	fired         bool
+	resolves      bool           // the starting point was trimmed, so the first batch reports the actual start
+	resolved      uint64         // the actual start offset
+	swaps         uint64         // store.swaps when the postings were fetched
+	live, done    bool           // caught up with the log at least once; nothing more to return
+	progressTimer *time.Timer    // fires when a following read has reported nothing for a while
+	fired         bool           // progressTimer has fired since it was last reset
 	failed        error          // the terminal error, returned after the events found before it
 	view          eventwire.View // the event being examined
-	batch         event.Batch
-	bytes         int
-	arena         []byte
+	batch         event.Batch    // the batch being filled
+	bytes         int            // total size of its events
+	arena         []byte         // holds copies of the batch's events that were read from disk
 	// cancelled is the Done channel of the current call of Next, if the read evaluates expressions.
 	cancelled <-chan struct{}
 }
 
-// Next returns the next batch.
+// Next returns the next batch of events, or io.EOF at the end of the read. A read that follows the log blocks until
+// there is something to report. The batch is valid until the next call.
 func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 	if r.spec.Where != nil || r.spec.Latest != nil {
 		r.cancelled = ctx.Done()
@@ -233,7 +235,8 @@ func (r *reader) fill() (caughtUp bool, err error) {
 	return r.fillPostings()
 }
 
-// consider examines an event, adds it to the batch if it matches, and advances past it.
+// consider examines an event, adds it to the batch if it matches, and advances past it. copied is set if payload must
+// be copied, because the next disk read overwrites it.
 func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error {
 	if r.abandoned() {
 		return errAbandoned
@@ -263,7 +266,8 @@ func (r *reader) advancePast(offset uint64) {
 	}
 }
 
-// addToBatch adds an event to the batch. It copies bytes that the next disk read would overwrite.
+// addToBatch adds an event to the batch. If copied is set, it copies the bytes, which the next disk read would
+// overwrite.
 func (r *reader) addToBatch(payload []byte, copied bool) {
 	if copied {
 		start := len(r.arena)
@@ -282,8 +286,10 @@ func (r *reader) addToBatch(payload []byte, copied bool) {
 	}
 }
 
+// limitReached reports whether the read has returned as many events as its limit allows.
 func (r *reader) limitReached() bool { return r.spec.Limit > 0 && r.remaining == 0 }
 
+// full reports whether the current batch should be returned without examining more events.
 func (r *reader) full() bool {
 	return r.limitReached() || r.bytes >= batchBytes || len(r.batch.Events) >= batchEvents || r.progressDue() || r.abandoned()
 }
@@ -308,4 +314,5 @@ func (r *reader) abandoned() bool {
 // events.
 func (r *reader) progressDue() bool { return distance(r.next, r.reported) > batchOffsets }
 
+// distance returns the absolute difference of two offsets.
 func distance(a, b uint64) uint64 { return max(a, b) - min(a, b) }

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// filtered reports whether the index has posting lists for the read's filter.
+// filtered reports whether the read filters by event type, tag or key prefix, for which the index has posting lists.
 func (r *reader) filtered() bool {
 	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || r.spec.Scope == event.ScopeTopic && len(r.spec.KeyPrefix) > 0
 }
@@ -18,6 +18,7 @@ func (r *reader) filtered() bool {
 // usesIndex reports whether the index has any posting list for the read: by stream, topic or filter.
 func (r *reader) usesIndex() bool { return r.spec.Scope != event.ScopeAll || r.filtered() }
 
+// query returns the index query for the read's scope and filter.
 func (r *reader) query() index.Query {
 	q := index.Query{Types: r.types, Tags: r.spec.Tags}
 	if r.spec.Removals {
@@ -76,6 +77,8 @@ func (r *reader) migrated(payload []byte, v *eventwire.View) ([]byte, error) {
 	return made, nil
 }
 
+// inScope reports whether an event is in the read's stream or topic. A read of the whole shard covers all but the
+// system topics.
 func (r *reader) inScope(v *eventwire.View) bool {
 	switch r.spec.Scope {
 	case event.ScopeStream:
@@ -86,6 +89,8 @@ func (r *reader) inScope(v *eventwire.View) bool {
 	return !event.IsSystem(v.Topic)
 }
 
+// matchesType reports whether an event has one of the read's types, or an alias of one in the event's topic. A read
+// without types matches every event.
 func (r *reader) matchesType(v *eventwire.View) bool {
 	switch {
 	case len(r.spec.Types) == 0 || containsBytes(r.spec.Types, v.Type):
@@ -96,6 +101,7 @@ func (r *reader) matchesType(v *eventwire.View) bool {
 	return r.spec.Scope != event.ScopeAll || containsBytes(r.s.o.Names(v.Topic, r.spec.Types), v.Type)
 }
 
+// containsBytes reports whether all has an element equal to one.
 func containsBytes(all [][]byte, one []byte) bool {
 	return slices.ContainsFunc(all, func(other []byte) bool { return bytes.Equal(one, other) })
 }
@@ -119,6 +125,7 @@ func hasTags(v *eventwire.View, wanted [][]byte) (bool, error) {
 	return true, nil
 }
 
+// hasTag reports whether an encoded event has a tag.
 func hasTag(event, tag []byte) (bool, error) {
 	has := eventwire.WalkTags(event)
 	for has.Next() {

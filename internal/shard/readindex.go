@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// fillPostings reads the events that the index lists for a stream, a topic or a filter.
+// fillPostings fills the batch with the events that the index lists for a stream, a topic or a filter. It returns true
+// if there are no more for now.
 func (r *reader) fillPostings() (bool, error) {
 	for !r.full() || r.midEntry() {
 		if r.next <= r.scanUpTo {
@@ -42,7 +43,8 @@ func (r *reader) midEntry() bool {
 	return !r.spec.Backwards && !r.limitReached() && r.lastEntry != 0 && (len(r.fetched) == 0 || r.fetched[0].Loc.Entry == r.lastEntry)
 }
 
-// fetch loads the next postings, up to the reader's known end. If there are none, the reader advances past that end.
+// fetch loads the next postings into r.fetched, up to the newest offset known to the reader. If there are none, it
+// advances the reader past that offset and returns false.
 func (r *reader) fetch() (bool, error) {
 	r.swaps = r.s.swaps.Load()
 	if r.filtered() {
@@ -111,6 +113,8 @@ func (r *reader) first() uint64 {
 	return r.next
 }
 
+// openPostings opens the iterator over the postings of the read's topic or stream, at the reader's position. It leaves
+// r.postings nil if a backward read has nothing left.
 func (r *reader) openPostings() error {
 	if r.spec.Scope == event.ScopeTopic {
 		r.postings = r.s.ix.Topic(r.spec.Topic, r.first(), r.spec.Backwards)
@@ -132,6 +136,7 @@ func (r *reader) openPostings() error {
 	return nil
 }
 
+// dropPostings closes the index iterators and discards the fetched postings. They are reopened on demand.
 func (r *reader) dropPostings() {
 	if r.postings != nil {
 		r.postings.Close()
@@ -142,6 +147,8 @@ func (r *reader) dropPostings() {
 	r.revision = 0
 }
 
+// posting reads the event of a posting and adds it to the batch if it matches. It skips an event that was removed
+// meanwhile.
 func (r *reader) posting(p index.Posting) error {
 	payload, inMemory, err := r.recordOf(p)
 	if isGone(err) {
@@ -172,6 +179,8 @@ func (r *reader) recordOf(p index.Posting) (payload []byte, inMemory bool, err e
 	return r.record(p.Loc)
 }
 
+// record returns the payload of the record at loc. inMemory is set if it came from the tail cache; otherwise the next
+// disk read overwrites it.
 func (r *reader) record(loc index.Loc) (payload []byte, inMemory bool, err error) {
 	if data, ok := r.s.tail.entry(loc.Entry); ok {
 		return recordAt(data, loc), true, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// fillTail fills the batch from the in-memory tail, for any scope.
+// fillTail fills the batch from entries in the tail cache, for any scope. It returns true if the reader has caught up.
 func (r *reader) fillTail(es []tailEntry) (bool, error) {
 	r.dropPostings()
 	for _, e := range es {
@@ -25,7 +25,8 @@ func (r *reader) fillTail(es []tailEntry) (bool, error) {
 	return r.next > r.end, nil
 }
 
-// fillLog scans entries sequentially, through the one that contains the given offset.
+// fillLog fills the batch by scanning entries on disk, through the one that contains offset to. It returns true if the
+// reader has caught up.
 func (r *reader) fillLog(to uint64) (bool, error) {
 	loc, err := r.s.ix.LocateNear(r.next, false)
 	for i := loc.Entry; err == nil && r.next <= to && !r.full(); i++ {
@@ -69,7 +70,7 @@ func (r *reader) walk(data []byte, copied bool) error {
 	return w.Err()
 }
 
-// fillBackwards scans entries from newest to oldest.
+// fillBackwards fills the batch by scanning entries from newest to oldest. It returns true at the start of the log.
 func (r *reader) fillBackwards() (bool, error) {
 	bottom := max(r.s.removed.load().Offset, 1)
 	for r.next > bottom && !r.full() {
@@ -92,6 +93,7 @@ func (r *reader) fillBackwards() (bool, error) {
 	return r.next <= bottom, nil
 }
 
+// entry returns the data of the entry at index i, from the tail cache or from disk.
 func (r *reader) entry(i uint64) ([]byte, error) {
 	if data, ok := r.s.tail.entry(i); ok {
 		return data, nil
@@ -100,6 +102,7 @@ func (r *reader) entry(i uint64) ([]byte, error) {
 	return e.Data, err
 }
 
+// walkBackwards examines one entry's events below r.next, newest first.
 func (r *reader) walkBackwards(data []byte) error {
 	var payloads [][]byte
 	v := &r.view

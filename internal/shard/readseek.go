@@ -47,6 +47,7 @@ func (r *reader) checkTrimmed() error {
 	return nil
 }
 
+// resolve sets the reader's position from the read's starting point, without regard to trimming.
 func (r *reader) resolve() error {
 	p := r.spec.From
 	switch p.Kind {
@@ -75,6 +76,7 @@ func (r *reader) startAt(offset uint64) {
 	}
 }
 
+// fromNumber starts a stream read at revision n, or a read of the whole shard at offset n.
 func (r *reader) fromNumber(n uint64) error {
 	switch {
 	case r.spec.Scope == event.ScopeTopic:
@@ -109,6 +111,8 @@ func (r *reader) fromNumber(n uint64) error {
 	return nil
 }
 
+// fromPosition starts the read after a position that an earlier read or append returned. It fails if the position is
+// not in this log.
 func (r *reader) fromPosition(p event.Point) error {
 	here := r.s.position(r.end)
 	at := p.Position
@@ -127,6 +131,7 @@ func (r *reader) fromPosition(p event.Point) error {
 	return nil
 }
 
+// fromTime starts the read at the first event recorded at or after t, or at or before t for a backward read.
 func (r *reader) fromTime(t time.Time) error {
 	nanos := t.UnixNano()
 	if r.spec.Backwards {
@@ -141,6 +146,7 @@ func (r *reader) fromTime(t time.Time) error {
 	return nil
 }
 
+// fromID starts a stream read at the event with the given ID.
 func (r *reader) fromID(id []byte) error {
 	if r.spec.Scope != event.ScopeStream {
 		return errs.New(errs.Invalid, "event IDs are unique only within a stream; specify the stream's key, or use another starting point").With("field", "from")

@@ -66,8 +66,8 @@ func (r *reader) watch(ctx context.Context) (again bool, err error) {
 	return true, nil
 }
 
-// progressInterval is how long a following read stays quiet while only unrelated events arrive. It then reports its
-// position.
+// progressInterval is how long a read that follows the log stays quiet while only unrelated events arrive. It then
+// reports its position.
 const progressInterval = time.Second
 
 // resetProgressTimer restarts the progress timer.

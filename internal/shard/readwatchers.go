@@ -22,7 +22,7 @@ type watchers struct {
 	last  uint64                // offset of the newest notified event
 }
 
-// watcher is one wait of a reader.
+// watcher is the registration of one reader that waits for the next event in its stream or topic.
 type watcher struct {
 	hash uint64
 	from uint64 // earlier offsets have been examined
@@ -30,6 +30,7 @@ type watcher struct {
 	hit  chan struct{}
 }
 
+// newWatchers returns an empty set of watchers.
 func newWatchers() *watchers {
 	return &watchers{seed: maphash.MakeSeed(), by: map[uint64][]*watcher{}}
 }
@@ -61,6 +62,7 @@ func (s *watchers) remove(w *watcher) {
 	}
 }
 
+// keep stores the remaining watchers of a hash, or deletes the map entry if there are none. The caller must hold s.mu.
 func (s *watchers) keep(hash uint64, list []*watcher) {
 	if len(list) == 0 {
 		delete(s.by, hash)
@@ -106,7 +108,8 @@ func (s *watchers) resumeOffset(w *watcher) uint64 {
 	}
 }
 
-// wake notifies the watchers of a hash that no event before the offset matches them.
+// wake wakes and unregisters the watchers of a hash, which resume reading at offset. It skips those that have already
+// read past it. The caller must hold s.mu.
 func (s *watchers) wake(hash, offset uint64) {
 	list := s.by[hash]
 	if len(list) == 0 {
@@ -125,6 +128,7 @@ func (s *watchers) wake(hash, offset uint64) {
 	s.keep(hash, left)
 }
 
+// topicHash returns the key under which the watchers of a topic are registered.
 func (s *watchers) topicHash(topic []byte) uint64 { return maphash.Bytes(s.seed, topic) }
 
 // streamHash hashes a stream. Its input differs from every topic's, because no topic contains a zero byte.

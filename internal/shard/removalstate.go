@@ -29,12 +29,14 @@ type removalView struct {
 	erasing []event.Listed
 }
 
+// newRemovalState returns the state of a log from which nothing was removed.
 func newRemovalState() *removalState {
 	l := &removalState{}
 	l.now.Store(&removalView{})
 	return l
 }
 
+// load returns the current state, without locking. The caller must not modify it.
 func (l *removalState) load() *removalView { return l.now.Load() }
 
 // apply applies the removal record at an entry.
@@ -57,7 +59,7 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 }
 
 // restore applies the newest removal record when a log is opened. r.Lists must hold the lists of all segments that
-// still contain their removed events.
+// still contain their removed events, and listed is the result of newestLists for the original record.
 func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Listed) {
 	for i := range r.Lists {
 		r.Lists[i].Again = false // the removals already applied to the file are no longer known
@@ -71,7 +73,8 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Li
 	l.now.Store(&now)
 }
 
-// newestLists returns the removal record that holds the newest list of each segment, including the lists in r itself.
+// newestLists returns, for each segment with removed events, the entry index of the removal record that holds its
+// newest list of them. r is the newest removal record, at index entry. The result is sorted by segment.
 func newestLists(entry uint64, r *event.Removal) []event.Listed {
 	all := slices.Clone(r.Listed)
 	for i := range r.Lists {
@@ -104,8 +107,8 @@ func (l *removalState) markCompacted(segment, removal uint64) {
 	l.now.Store(&next)
 }
 
-// restoreHidden records that a segment's file once more contains the events in a removal's list. It does nothing unless
-// that is the segment's newest list.
+// restoreHidden hides a list's events again after their segment's file was replaced with a less compacted copy that
+// still contains them. It does nothing unless removal is the segment's newest removal record.
 func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,7 +142,8 @@ func (l *removalView) hiddenIn(segment uint64) *event.List {
 	return &l.hidden[i]
 }
 
-// gone reports whether the event at an offset is hidden, or precedes the first retained event.
+// gone reports whether the event at an offset is trimmed or hidden. It may return false for an event that compaction
+// has already dropped from its file.
 func (l *removalView) gone(offset uint64) bool {
 	if offset < l.Offset {
 		return true

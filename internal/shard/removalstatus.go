@@ -2,7 +2,7 @@ package shard
 
 import "time"
 
-// Removals describes the work that removals have left for this replica.
+// Removals describes the deletions that are recorded in the log but not yet carried out in this replica's files.
 type Removals struct {
 	// Events counts the hidden events that are still in files. They are deleted when a rewrite is worthwhile or
 	// required.
@@ -44,8 +44,8 @@ func (s *Shard) Removals() Removals {
 	return r
 }
 
-// RemovalOpen reports whether compaction is blocked because the newest removal record is not sealed, and whether any
-// erasure is outstanding.
+// RemovalOpen reports why removed events may still be in the files. open is set if compaction must wait, because the
+// newest removal record is in a segment that is not sealed yet. erases is set if any erasure is outstanding.
 func (s *store) RemovalOpen() (open, erases bool) {
 	l := s.removed.load()
 	return len(l.hidden) > 0 && l.at >= s.disk.Log.Behind(0), len(l.erasing) > 0

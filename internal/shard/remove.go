@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// removal is a request to remove events. build receives a copy of the newest removal record and extends it. Only one
-// removal is in flight at a time.
+// removal is a request to delete events by appending a removal record to the log. Only one is in flight at a time.
 type removal struct {
+	// build receives a copy of the newest removal record and adds the events to delete.
 	build func(*event.Removal) error
 	// deferred is set if the files need not be rewritten soon, so the active segment stays open. Otherwise many small
 	// deletions would create as many small segments.
@@ -20,6 +20,7 @@ type removal struct {
 	err      error
 }
 
+// finish delivers the removal's result to its caller.
 func (r *removal) finish() { r.done(r.err) }
 
 // Remove removes events. It calls build with a copy of the current removal record, to which build adds the events to
@@ -29,6 +30,7 @@ func (s *Shard) Remove(ctx context.Context, build func(*event.Removal) error) er
 	return s.submitRemoval(ctx, &removal{build: build})
 }
 
+// submitRemoval passes a removal to the main loop, and waits until its record is applied or it fails.
 func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	got := make(chan error, 1)
 	r.done = func(err error) { got <- err }
@@ -41,8 +43,9 @@ func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
 	}
 }
 
-// proposeNextRemoval proposes the removal record for the next queued request to delete events. It does nothing while an earlier
-// removal record is in flight, because each record builds on the previous one.
+// proposeNextRemoval takes the next queued request to delete events, and proposes the removal record that lists them.
+// It does nothing while an earlier removal record is uncommitted, because each record extends the previous one. On a
+// follower, it fails all queued requests.
 func (c *Core) proposeNextRemoval() {
 	if len(c.removals) == 0 || slices.ContainsFunc(c.inFlight, func(f *proposal) bool { return f.removal != nil }) {
 		return
@@ -65,6 +68,7 @@ func (c *Core) proposeNextRemoval() {
 	}
 }
 
+// failRemovals fails all queued requests to delete events.
 func (c *Core) failRemovals(why error) {
 	for _, r := range c.removals {
 		r.err = why
@@ -73,6 +77,8 @@ func (c *Core) failRemovals(why error) {
 	c.removals = nil
 }
 
+// proposeRemoval proposes next, the removal record built for request r. Unless r is deferred, the record also ends the
+// active segment, so that it is sealed and compaction can start soon.
 func (c *Core) proposeRemoval(r *removal, next *event.Removal) error {
 	next.Listed = slices.DeleteFunc(next.Listed, func(l event.Listed) bool {
 		return l.Segment < next.Entry || slices.ContainsFunc(next.Lists, func(own event.List) bool { return own.Segment == l.Segment })

@@ -64,6 +64,8 @@ func suspectedGap(log seglog.Options, cause error) (seglog.Gap, bool) {
 	return seglog.Gap{First: s.First, Last: s.Last, Term: s.Term, Err: err}, err != nil && unknown == nil
 }
 
+// repairGap replaces one missing or corrupt segment of a closed log. It first tries to fetch only that segment from
+// another replica, and falls back to repairFromManifest.
 func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Options, g seglog.Gap) error {
 	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
 	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, lastSealed(log, g), func(Piece) bool { return true })
@@ -83,7 +85,8 @@ func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Optio
 	return fmt.Errorf("%w; repair failed: %w", g.Err, err)
 }
 
-// fill moves a fetched segment into place and deletes its index table, which is rebuilt later.
+// fill moves a segment that was fetched into the directory from into the log's gap. It deletes the old index table,
+// which the next open rebuilds.
 func fill(log seglog.Options, g seglog.Gap, from string) error {
 	if err := seglog.Fill(log, g, from); err != nil {
 		return err
@@ -134,7 +137,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglo
 	return err
 }
 
-// repair fills a gap in a log from the manifest.
+// repair repairs a closed log that lacks the segment g, using the segments of f's manifest.
 func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) error {
 	r, err := inspectSuffix(cfg, f.FS, f.Dir, g, &f.Manifest)
 	if err != nil {
@@ -194,12 +197,12 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 	return errors.Join(log.DropPassed(), log.Close())
 }
 
-// logSuffix describes the part of a log after a gap.
+// logSuffix describes the part of a log after a missing or corrupt segment, compared with a peer's manifest.
 type logSuffix struct {
 	extendsPast bool         // it extends beyond the manifest's last entry
 	unsealed    []seglog.Gap // segments of the manifest that are not sealed locally
-	doubt       uint64
-	voter       bool // the replica is a voter in its own configuration
+	doubt       uint64       // the highest entry index that may have been acknowledged and lost, or 0
+	voter       bool         // the replica is a voter in its own configuration
 }
 
 // inspectSuffix reads the log after a gap and compares it with a manifest.

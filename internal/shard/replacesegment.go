@@ -81,8 +81,8 @@ func hasGeneration(log *seglog.Log, other seglog.Segment) bool {
 	return slices.ContainsFunc(log.Segments(), func(s seglog.Segment) bool { return s.First == other.First && s.Generation == other.Generation })
 }
 
-// hide hides the removed events that a replacement file still contains. The removal record that lists them may be in
-// that segment itself.
+// hide hides the removed events that the replacement file s still contains. own is the newest removal record inside s
+// and at is its entry index, or nil and 0. It is passed in because the log's copy of s is unreadable.
 func (c *compactor) hide(s seglog.Segment, own *event.Removal, at uint64) error {
 	due := c.removed.load().newestFor(s.First)
 	if due <= s.Generation {

@@ -22,11 +22,13 @@ type resolver struct {
 	check      func(c *event.Commit, minSchemas uint64) (event.Checked, error)
 }
 
+// newResolver returns a resolver that shares a core's log, index and caches.
 func newResolver(c *Core) *resolver {
 	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.Check}
 }
 
-// resolve stores in a task the log's data on its streams and IDs. Calling it again starts over.
+// resolve looks up a task's stream heads and any earlier uses of its IDs, checks its schemas, and stores the results in
+// the task. Calling it again starts over.
 func (r *resolver) resolve(t *task) error {
 	if err := r.checkSchemas(t); err != nil {
 		return err
@@ -86,8 +88,8 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 	return h, err
 }
 
-// candidates returns the offsets of the events that may have an ID. Hashes can collide, so the caller must compare each
-// in full.
+// candidates appends to room the offsets of the events whose ID has the given hash. Hashes can collide, so the caller
+// must compare each ID in full.
 func (r *resolver) candidates(hash uint64, room []uint64) ([]uint64, error) {
 	offsets, err := r.ix.SealedIDs(hash, room)
 	if err != nil {
@@ -96,6 +98,8 @@ func (r *resolver) candidates(hash uint64, room []uint64) ([]uint64, error) {
 	return r.ix.ActiveIDs(hash, offsets), nil
 }
 
+// findID adds to t.found the stored events that have the same ID as event j of stream s. n is that event's index among
+// all events of the task.
 func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 	var room [4]uint64
 	offsets, err := r.candidates(t.ids[n], room[:0])
@@ -121,8 +125,9 @@ func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 	return nil
 }
 
-// findExpected compares an append that expects an exact revision, or no events, with the events after that revision.
-// This recognizes a retry indefinitely, even outside the deduplication window.
+// findExpected recognizes the retry of an append that expects an exact revision or an empty stream, even outside the
+// deduplication window. If the stored events after the expected revision equal those of s, it adds them to t.found.
+// first is the index of s's first event in the task, and newest is the stream's revision.
 func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint64) error {
 	after := s.Expect.Revision
 	if s.Expect.Kind == event.None {
@@ -194,6 +199,7 @@ func (r *resolver) view(offset uint64) (eventwire.View, error) {
 	return v, eventwire.ViewRecorded(payload, &v)
 }
 
+// recordAt returns the payload of the record at loc within an entry's data.
 func recordAt(data []byte, loc index.Loc) []byte {
 	start := loc.Off + seglog.RecordHeader
 	return data[start : start+loc.Size : start+loc.Size]

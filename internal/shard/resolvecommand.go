@@ -34,12 +34,14 @@ func (r *resolver) findCommand(t *task) error {
 	return nil
 }
 
+// isIn reports whether s appends to the stream with the given topic and key.
 func isIn(s *event.Append, topic, key []byte) bool {
 	return bytes.Equal(s.Topic, topic) && bytes.Equal(s.Key, key)
 }
 
-// compare records a commit with the task's command ID as the prior outcome, unless a newer one is known. A commit with
-// different streams is the same command only if it has the same first stream; otherwise its ID is in another scope.
+// compare records found, a stored commit with the task's command ID, as the task's prior outcome, unless a newer one is
+// known. sameScope is set if both have the same first stream. Otherwise they are the same command only if they have the
+// same set of streams.
 func (t *task) compare(found *storedCommand, sameScope bool) {
 	order := t.orderOf(found.streams)
 	if order == nil && !sameScope || t.prior != nil && t.prior.Position.Offset >= found.outcome.Position.Offset {

@@ -23,7 +23,8 @@ func (r *resolver) checkSchemas(t *task) (err error) {
 	return err
 }
 
-// hasNewerSchemas reports whether the log has a newer schema version than the task was checked against.
+// hasNewerSchemas reports whether the log has a newer schema version than the task was checked against. It also records
+// that version in the task, as the minimum for the next check.
 func (c *Core) hasNewerSchemas(t *task) bool {
 	t.minSchemas = c.schemas
 	return c.cfg.Check != nil && t.schemas.By < c.schemas

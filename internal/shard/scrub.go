@@ -52,7 +52,7 @@ type ScrubOptions struct {
 // scrubTarget is the part of an open shard that a Scrubber uses.
 type scrubTarget interface {
 	Segments() []seglog.Segment
-	// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+	// FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
 	StoredReason() uint64
 	Replace(first uint64, from string) error
 }
@@ -62,8 +62,8 @@ type scrubTarget interface {
 type Scrubber struct {
 	o        ScrubOptions
 	s        scrubTarget
-	suspect  chan uint64
-	repairMu sync.Mutex // allows one repair at a time
+	suspect  chan uint64 // segments to verify immediately, by first entry index
+	repairMu sync.Mutex  // allows one repair at a time
 }
 
 // maxSuspects limits the queue of suspected segments. A dropped one is found again by the next read or scan.
@@ -182,6 +182,7 @@ func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, pace Pace) {
 	}
 }
 
+// reportCorruption logs corruption that the scrubber cannot repair, and passes it to ScrubOptions.Damaged.
 func (b *Scrubber) reportCorruption(err error) {
 	b.o.Logger.Error("corruption was not repaired", "shard", b.o.Number, "error", err)
 	if b.o.Damaged != nil {
@@ -214,8 +215,8 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 	return b.s.Replace(s.First, in)
 }
 
-// fetchOne fetches one segment into repairDir from a replica whose copy has the same bounds and satisfies the given
-// predicate. sealed is the last locally sealed entry.
+// fetchOne fetches segment p into repairDir from a replica whose copy has the same bounds and satisfies same. sealed is
+// the last entry that is sealed locally; a copy that was compacted for a later removal record is not accepted.
 func fetchOne(ctx context.Context, o ScrubOptions, p Piece, sealed uint64, same func(Piece) bool) error {
 	if o.Peers == nil {
 		return errs.New(errs.Unavailable, "no other replica exists")

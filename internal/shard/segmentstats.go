@@ -5,13 +5,15 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Portion is a part of the log that can be trimmed as a unit, namely a sealed segment. The last portion covers all
-// unsealed segments and is never trimmed.
+// Portion describes a part of the log that retention can trim as a unit, namely a sealed segment. The last portion
+// covers all unsealed segments and is never trimmed.
 type Portion struct {
 	// Segment is the index of the first entry, which identifies the segment to TrimBefore.
-	Segment    uint64
+	Segment uint64
+	// Generation is the entry index of the removal record for which the file was last compacted, or 0.
 	Generation uint64
-	// Hides is the newest removal record whose events are still in the sealed segment's file, or 0 if there is none.
+	// Hides is the entry index of the newest removal record whose events are still in the sealed segment's file, or 0
+	// if there is none.
 	Hides uint64
 	// FirstOffset and LastOffset are the offsets of the first and last event. In a portion without events, LastOffset
 	// is that of the preceding event.
@@ -96,21 +98,23 @@ func (s *store) TopicsIn(e *Portion, f func(topic []byte, events uint64)) error 
 	return s.ix.EachTopic(e.Segment, f)
 }
 
-// TopicSize is the number and total size of a topic's events in the log. Next is the first offset not yet counted.
+// TopicSize accumulates the number and total size of a topic's events over calls of MeasureTopic.
 type TopicSize struct {
 	Events uint64
 	Bytes  int64
-	Next   uint64
-	// Kept is set by the caller to count only retained events, and not those that were removed but are still in the
-	// segment files.
+	// Next is the first offset not yet counted. The caller sets it to the start of the range.
+	Next uint64
+	// RetainedOnly is an input. If it is set, events that were removed but are still in the segment files are not
+	// counted.
 	Kept bool
 }
 
-// measureBatchSize is the number of events that Weigh counts before it releases the lock.
+// measureBatchSize is the number of events that one call of MeasureTopic examines, which bounds how long it holds the
+// read lock.
 const measureBatchSize = 4096
 
-// MeasureTopic adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it must be
-// called again.
+// MeasureTopic adds a topic's events from w.Next up to an offset to w, a few thousand per call. It reports whether it
+// must be called again.
 func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, err error) {
 	if err := s.acquire(); err != nil {
 		return false, err
@@ -178,19 +182,21 @@ func (s *store) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 	return one[0].Offset, err
 }
 
-// Cut is the logical start of the log: the first retained segment and offset. It is zero if nothing has been trimmed.
+// Cut is the point up to which the log has been trimmed: the first retained segment and offset. It is zero if nothing
+// has been trimmed.
 type Cut struct{ Segment, Offset uint64 }
 
-// Cut returns the logical start of the log.
+// Cut returns the first retained segment and offset. Files may still contain earlier ones.
 func (s *store) Cut() Cut {
 	l := s.removed.load()
 	return Cut{l.Entry, l.Offset}
 }
 
-// StreamOf identifies a system stream.
+// StreamOf identifies a stream of a system topic.
 type StreamOf struct{ Topic, Key string }
 
-// KeptBefore lists the system streams that would make TrimBefore fail for a segment.
+// StreamsBlockingTrim lists the system streams whose latest state precedes a segment. TrimBefore fails for that segment
+// until they are appended again.
 func (s *store) KeptBefore(segment uint64) (all []StreamOf, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err

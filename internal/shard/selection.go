@@ -11,20 +11,20 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Selection collects individual events to remove. It must never include a stream's newest event, which records the
-// stream's revision.
+// Selection collects individual events for Shard.RemoveSelected to delete. It must never include a stream's newest
+// event, which records the stream's revision. The zero value is empty and ready to use.
 type Selection struct {
 	// Hold keeps the events in the files while their IDs are in the deduplication window, for at most a day.
 	Hold bool
 
 	bySegment   map[uint64]*event.Offsets // by segment
 	newest      map[string]uint64         // newest selected offset, by topic
-	events      int
-	systemBytes int64 // size of the system events
-	bytes       int64 // size of all events
+	events      int                       // number of selected events
+	systemBytes int64                     // size of the system events
+	bytes       int64                     // size of all events
 }
 
-// Add adds the event of a posting. Adding an event twice has no effect.
+// Add selects the event to which an index posting of the given topic refers. Adding an event twice has no effect.
 func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) { x.add(s.disk.Log, topic, p) }
 
 // add implements Add. It uses the log to find the event's segment.
@@ -59,7 +59,7 @@ func (x *Selection) Len() int { return x.events }
 // Newest returns the highest selected offset of a topic, or 0 if there is none.
 func (x *Selection) Newest(topic string) uint64 { return x.newest[topic] }
 
-// Bytes returns the size of the selected events in the log, and the share of system events.
+// Bytes returns the size in the log of all selected events, and of those in system topics.
 func (x *Selection) Bytes() (all, system int64) { return x.bytes, x.systemBytes }
 
 // RemoveSelected removes the selected events, using as many removal records as needed. If erase is set, every replica
@@ -82,10 +82,12 @@ func (s *Shard) RemoveSelected(ctx context.Context, x *Selection, erase bool) er
 	return nil
 }
 
-// errStaleList means that a list is incomplete because another removal was committed first.
+// errStaleList means that a segment's list of removed events must be rebuilt, because another removal for that segment
+// was committed first.
 var errStaleList = errors.New("a newer removal record covers events in this segment")
 
-// removeBatch removes as many events as one entry can list, and returns the number of segments covered.
+// removeBatch commits one removal record with the selected events of the first n segments, as many as fit in an entry.
+// losses summarizes the whole selection by topic.
 func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64, losses []event.Loss, erase bool) (n int, err error) {
 	known := s.removed.load()
 	limit := int(min(int64(s.o.Limits.EntryBytes), s.status.Load().settings.SegmentBytes/2))
@@ -139,7 +141,8 @@ func (s *store) removalAt(entry uint64) (event.Removal, error) {
 	return *r, nil
 }
 
-// extendList returns a segment's list from an earlier removal record, extended by the given offsets.
+// extendList returns a segment's list of removed events from the earlier removal record before, extended by offsets.
+// erase requests that the file be rewritten soon.
 func extendList(segment uint64, before *event.Removal, offsets *event.Offsets, erase bool) event.List {
 	list := event.List{Segment: segment, Erase: erase, Gone: offsets.Tight()}
 	for i := range before.Lists {

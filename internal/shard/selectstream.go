@@ -68,6 +68,7 @@ func (s *store) Extent(p Span) (e Extent, err error) {
 	return e, err
 }
 
+// recordedAt returns the recorded time of the event at an offset.
 func (s *store) recordedAt(offset uint64) (time.Time, error) {
 	if err := s.acquire(); err != nil {
 		return time.Time{}, err

@@ -14,10 +14,11 @@ type CompactionMode struct {
 	// Newest supersedes everything before the newest event. Events without a key are not updates of one item, and are
 	// kept.
 	Newest bool
-	// States supersedes everything before the newest snapshot of these types that is followed by Spares more of them.
+	// States, unless Newest is set, selects entity snapshots by type. The newest Spares of them are kept as fallbacks,
+	// and the one before those supersedes all earlier events.
 	States event.States
 	Spares int
-	// Looked counts the streams examined, and Found those that have such a snapshot.
+	// Examined and Found are outputs: the number of streams searched for such a snapshot, and of those that have one.
 	Looked, Found uint64
 }
 
@@ -91,6 +92,7 @@ type streamInSegment struct {
 // are kept.
 func (r *streamInSegment) isKeyless() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
+// streamsToCompact lists the streams that have events in the segment and for which mode returns a compaction mode.
 func (c *supersededScan) streamsToCompact(mode func(topic, key []byte) *CompactionMode) (all []streamInSegment, err error) {
 	if err := c.s.acquire(); err != nil {
 		return nil, err
@@ -123,7 +125,8 @@ func (c *supersededScan) selectInStream(r *streamInSegment) (err error) {
 	return c.selectBefore(r, first)
 }
 
-// selectPrevious selects a stream's newest event before a segment. Earlier scans left no other there.
+// selectPrevious selects a stream's newest event before the scanned segment. The scans of earlier segments have already
+// selected all older ones.
 func (c *supersededScan) selectPrevious(r *streamInSegment) error {
 	if r.head.Revision <= 1 || c.segment <= 1 || r.isKeyless() {
 		return nil
@@ -181,7 +184,7 @@ func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInS
 	return nil
 }
 
-// offsetsOf collects a stream's offsets in a segment that starts at offset first.
+// offsetsOf adds the offsets of a stream's events in the scanned segment to to. first is the segment's first offset.
 func (c *supersededScan) offsetsOf(ctx context.Context, r *streamInSegment, first uint64, to *event.Offsets) error {
 	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, r.head.Revision)
 	defer it.Close()
@@ -204,8 +207,8 @@ func (c *supersededScan) offsetsOf(ctx context.Context, r *streamInSegment, firs
 	return nil
 }
 
-// baseSnapshot returns the revision of the snapshot from which a stream can be loaded, at or before its newest event in
-// a segment. It returns 0 if there is none.
+// baseSnapshot returns the revision of the snapshot that supersedes a stream's earlier events: the newest one up to the
+// end of the scanned segment that is followed by enough spare snapshots. It returns 0 if there is none.
 func (c *supersededScan) baseSnapshot(r *streamInSegment) (revision uint64, err error) {
 	behind := 0
 	countOnly := func() bool { return behind >= maxSparesRead && behind < r.mode.Spares }

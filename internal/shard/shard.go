@@ -29,8 +29,8 @@ type Options struct {
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64
-	// Hold, if set, records the replica's existence outside its directory, before the replica participates in the
-	// group.
+	// Hold, if set, durably records outside the shard's directory that this replica exists, so that the loss of the
+	// directory can be detected. Open calls it before the replica participates in the group.
 	Hold  func() error
 	Clock clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
@@ -81,8 +81,8 @@ type Shard struct {
 	once  sync.Once      // makes Close idempotent
 }
 
-// diskFull rejects appends while entries that are already proposed wait for disk space. A nil error lifts the
-// rejection.
+// diskFull is called by the disk writer when it starts or stops waiting for disk space. It rejects new appends while
+// why is not nil.
 func (s *Shard) diskFull(why error) {
 	if why == nil {
 		s.o.Logger.Info("disk space is available again; storing pending writes")
@@ -111,7 +111,8 @@ func (s *Shard) ReportSnapshot(id uint64, installed bool) {
 // disk and a sealing backlog.
 func (s *Shard) Refuse(cause string, e *errs.Error) { s.admission.refuse(cause, e) }
 
-// Close stops the shard. It fails the pending calls, keeps the stored entries, and writes a mark.
+// Close stops the shard and closes its files. Pending calls fail, and stored entries are kept. It is safe to call more
+// than once.
 func (s *Shard) Close() error {
 	var err error
 	s.once.Do(func() {

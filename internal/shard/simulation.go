@@ -23,7 +23,7 @@ type Stepped struct {
 	core     *Core
 	resolver *resolver
 
-	offer *Manifest
+	offer *Manifest // the newest snapshot offer that Offer has not returned yet
 }
 
 // OpenStepped opens a shard's directory with an index that the caller has opened.
@@ -43,6 +43,7 @@ func OpenStepped(cfg Config, fsys vfs.FS, dir string, voters []uint64, ix *index
 	return &Stepped{cfg: cfg, fs: fsys, dir: dir, disk: disk, ix: ix, core: core, resolver: newResolver(core)}, nil
 }
 
+// loadCore brings an index up to date with an opened log, and returns a core for both.
 func loadCore(cfg Config, fsys vfs.FS, dir string, disk *replica.Disk, ix *index.Index) (*Core, error) {
 	settings, err := settingsOf(disk, ix.FS(), dir)
 	if err != nil {
@@ -95,7 +96,7 @@ func (s *Stepped) Advance(now time.Time) ([]*replica.Write, []*pb.Message, error
 	return step.Writes, step.Messages, step.Fatal
 }
 
-// Store makes writes durable, as the pump would. Call Wrote afterward.
+// Store makes writes durable, as replica.Pump does in a running Shard. Call Wrote afterward.
 func (s *Stepped) Store(ws []*replica.Write) error { return s.disk.Store(ws) }
 
 // Wrote reports to the core that writes are durable.
@@ -105,7 +106,8 @@ func (s *Stepped) Wrote(ws []*replica.Write) {
 	}
 }
 
-// Mark writes a durable mark.
+// Mark appends a sync mark to the log, which proves after a crash that all earlier writes were complete. A running
+// Shard does this when it is idle.
 func (s *Stepped) Mark() error { return s.disk.Mark(s.core.rep.Status().Commit) }
 
 // Prepare preallocates the next segment.
@@ -141,6 +143,7 @@ func (s *Stepped) Compact() (bool, error) {
 	return err == nil, err
 }
 
+// newCompactor returns a compactor for the shard's files that neither pauses nor locks.
 func (s *Stepped) newCompactor() *compactor {
 	return &compactor{
 		log: s.disk.Log, ix: s.ix, fs: s.fs, dir: s.dir, shard: uint64(s.cfg.Number),
@@ -148,9 +151,10 @@ func (s *Stepped) newCompactor() *compactor {
 	}
 }
 
+// runDirectly runs do. It replaces the exclusion of reads in a Stepped shard, which has no concurrent readers.
 func runDirectly(do func() error) error { return do() }
 
-// Free deletes the trimmed segments.
+// Free deletes the files of trimmed segments, if that is safe yet.
 func (s *Stepped) Free() error {
 	l := s.core.removed.load()
 	if !canDeleteTrimmed(s.disk.Log, l, false) {
@@ -220,7 +224,8 @@ func (s *Stepped) Stored() (last uint64, doubt bool) { return s.disk.Log.Last(),
 // Doubt describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
 func (s *Stepped) Doubt() replica.Doubt { return s.core.rep.Doubt() }
 
-// Openings returns the ID of the current opening and the newest recorded opening of each peer; see package replica.
+// Openings returns the ID that this replica got when it was last opened, and the newest such ID that it has recorded
+// for each peer. Package replica uses them to detect a directory that was restored from a stale copy.
 func (s *Stepped) Openings() (own uint64, peers map[uint64]uint64) { return s.core.rep.Openings() }
 
 // Cut returns the possibly incomplete last batch that was truncated at open, if any.
@@ -232,7 +237,7 @@ func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 // Pieces lists the sealed segments, for a peer that compares or repairs its own.
 func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
 
-// StoredReason returns the first retained entry of the log. Files may still contain earlier entries.
+// FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
 func (s *Stepped) StoredReason() uint64 { return s.core.removed.load().Entry }
 
 // Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.

@@ -13,27 +13,34 @@ import (
 // Status is this replica's view of a shard.
 type Status struct {
 	replica.Status
+	// History is the ID of the current history, which positions carry.
 	History         uint64
-	originalHistory uint64 // the log's original history
-	LastOffset      uint64
+	originalHistory uint64 // the history ID in the log's settings
+	// LastOffset is the offset of the newest applied event.
+	LastOffset uint64
 	// LastEvent is the offset of the newest non-system event.
-	LastEvent        uint64
+	LastEvent uint64
+	// Serving is set if this replica is the leader and validates appends.
 	Serving          bool
 	Segments         int
 	UnsealedSegments int
 	LogBytes         int64
-	Queued           int64
+	// Queued is the total size in bytes of the appends in progress.
+	Queued int64
 	// Pace is the write latency of this replica's disk; see replica.Pump.
 	Pace     time.Duration
 	segment  uint64 // the segment being applied
 	settings event.Settings
-	Stopped  error
-	Refusal  *errs.Error
+	// Stopped is the reason why the shard has stopped, or nil while it runs.
+	Stopped error
+	// Refusal is the error with which appends are being rejected, or nil.
+	Refusal *errs.Error
 	// Members is the leader's latest view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
 	// Committed is the commit index at the time when Members was sampled.
 	Committed uint64
-	Conf      replica.Conf
+	// Conf is the Raft group's membership as applied on this replica.
+	Conf replica.Conf
 	// Doubt describes the entries that this replica may have acknowledged and then lost.
 	Doubt replica.Doubt
 }
@@ -82,7 +89,8 @@ func (s *store) Index() index.Metrics {
 	return s.ix.Metrics()
 }
 
-// describeDoubt explains why a replica withholds its vote and suggests a remedy.
+// describeDoubt explains why a replica that may have lost acknowledged entries withholds its vote, and suggests a
+// remedy. The result is a suffix for a message, and is empty if nothing was lost.
 func describeDoubt(d replica.Doubt) string {
 	switch {
 	case len(d.Differ) > 0:
@@ -97,6 +105,7 @@ func describeDoubt(d replica.Doubt) string {
 	return fmt.Sprintf(": this replica lost the end of its log, possibly including acknowledged entries, and cannot vote until it reaches %d more voters; start their nodes, or see \"Disaster recovery\" in the documentation", len(d.Unheard))
 }
 
+// staleCopyDetail ends a readiness message about a replica whose directory was restored from an outdated copy.
 const staleCopyDetail = ": the replica's directory on this node is a stale copy, and rejoins the quorum after catching up"
 
 // Ready reports whether the shard is serving. If not, it returns one sentence per reason.

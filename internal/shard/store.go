@@ -37,8 +37,8 @@ type store struct {
 	closed  bool // guarded by filesMu
 }
 
-// acquire keeps the log and the index open until release, or fails if they are closed. The caller must not block in
-// between.
+// acquire takes the read lock, which keeps the log and the index open and unswapped until release. It fails if they are
+// closed. The caller must not block while it holds the lock.
 func (s *store) acquire() error {
 	s.filesMu.RLock()
 	if s.closed {
@@ -51,7 +51,8 @@ func (s *store) acquire() error {
 // release releases the read lock that acquire took.
 func (s *store) release() { s.filesMu.RUnlock() }
 
-// withReadLock runs one step of a long read. Callers that need exclusive access can run between steps.
+// withReadLock runs do under the read lock, unless ctx is done. A long scan calls it once per step, so that a file swap
+// or Close can run between steps.
 func (s *store) withReadLock(ctx context.Context, do func() error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -91,17 +92,19 @@ func (s *store) errClosed() error {
 	return errs.New(errs.NoLeader, "the replica of shard %d on this node is closed; retry, or use another node", s.o.Number)
 }
 
+// position returns the client-visible position of an offset in this shard's current history.
 func (s *store) position(offset uint64) position.Position {
 	return position.Position{Shard: s.o.Number, History: s.o.Lineage.history(s.status.Load().originalHistory), Offset: offset}
 }
 
-// Settings returns the settings stored in the shard's log.
+// Settings returns the settings stored in the shard's log, such as the segment size and the deduplication window. They
+// are zero until a new shard's first leader has written them.
 func (s *store) Settings() event.Settings { return s.status.Load().settings }
 
 // Window returns the settings that define the deduplication window, as an event count and a maximum age.
 func (s *store) Window() event.Settings { return s.status.Load().settings }
 
-// Segments lists the segments of the shard's log. It returns nil once the shard is closed.
+// Segments lists the segments of the shard's log, oldest first. It returns nil once the shard is closed.
 func (s *store) Segments() []seglog.Segment {
 	if s.acquire() != nil {
 		return nil

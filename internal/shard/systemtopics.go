@@ -18,7 +18,8 @@ func (c *Core) recordLastEvent(events []index.Event) {
 	}
 }
 
-// countUserEvents counts the events of all non-system topics in each time bucket.
+// countUserEvents counts the events of all non-system topics in each time bucket. times holds the bucket boundaries in
+// Unix nanoseconds.
 func (s *store) countUserEvents(times []int64) ([]uint64, error) {
 	counts, err := s.ix.Counts(nil, times)
 	for _, topic := range systemTopics {

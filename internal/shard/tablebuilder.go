@@ -15,10 +15,12 @@ type tableBuilder struct {
 	removal uint64 // the newest removal record in the segment
 }
 
+// newTableBuilder starts a new index table for the segment that begins at entry first.
 func (c *compactor) newTableBuilder(first uint64) *tableBuilder {
 	return &tableBuilder{c: c, draft: c.ix.Draft(first), fold: Fold{Shard: uint32(c.shard), Compacted: true}}
 }
 
+// add decodes the segment's next entry and adds it to the table.
 func (t *tableBuilder) add(e seglog.Entry) error {
 	if err := t.fold.Entry(e); err != nil {
 		return err
@@ -99,6 +101,7 @@ func (f *asyncIndexer) flush() error {
 	})
 }
 
+// begin waits for the work in progress, swaps the two batches, and runs work in a new goroutine.
 func (f *asyncIndexer) begin(work func() error) error {
 	if err := f.wait(); err != nil {
 		return err
@@ -109,7 +112,7 @@ func (f *asyncIndexer) begin(work func() error) error {
 	return nil
 }
 
-// wait waits for the work in progress.
+// wait waits for the work in progress, and returns the first error of any work so far.
 func (f *asyncIndexer) wait() error {
 	if f.result != nil {
 		f.err = <-f.result

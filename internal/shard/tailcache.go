@@ -10,14 +10,15 @@ import (
 // reader at the tail never touches the disk.
 const tailBytes = 16 << 20
 
-// tail keeps the newest applied entries for readers, and wakes the readers that wait for more.
+// tail caches the newest applied entries for readers, and wakes the readers that wait for more. It is safe for
+// concurrent use.
 type tail struct {
 	mu      sync.Mutex
-	limit   int
-	bytes   int
+	limit   int // maximum of bytes
+	bytes   int // total size of entries
 	entries []tailEntry
-	last    uint64 // the newest applied offset
-	grown   chan struct{}
+	last    uint64        // the newest applied offset
+	grown   chan struct{} // closed and replaced when events are added
 	closed  bool
 	ended   chan struct{} // closed when the tail is closed
 	watch   *watchers
@@ -30,10 +31,13 @@ type tailEntry struct {
 	data        []byte
 }
 
+// newTail returns an empty cache that keeps about limit bytes of entries.
 func newTail(limit int) *tail {
 	return &tail{limit: limit, grown: make(chan struct{}), ended: make(chan struct{}), watch: newWatchers()}
 }
 
+// add appends an applied entry whose events have the offsets first to last, evicts the oldest entries beyond the size
+// limit, and wakes the waiting readers. An entry without events is not cached.
 func (t *tail) add(e replica.Entry, first, last uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -71,6 +75,7 @@ func (t *tail) set(last uint64) {
 	t.mu.Unlock()
 }
 
+// close wakes all waiting readers for good, when the shard stops.
 func (t *tail) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -81,7 +86,8 @@ func (t *tail) close() {
 	}
 }
 
-// end returns the newest applied offset, and a channel that is closed when a newer one is applied.
+// end returns the newest applied offset, a channel that is closed when a newer one is applied, and whether the shard
+// has stopped.
 func (t *tail) end() (last uint64, grown <-chan struct{}, closed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/index"
 )
 
-// task is a call that is being processed by the core, with the results of the resolver's lookups.
+// task is an append (an event.Call) on its way through the core, with the results of the resolver's lookups.
 type task struct {
 	call *event.Call
 	// generation is the index generation at the time of the lookups. While it is unchanged, everything that was in
@@ -23,7 +23,7 @@ type task struct {
 	// ids holds the hashes of the event IDs of all streams in order, followed by the hashes of the command ID in the
 	// scope of each stream.
 	ids     []uint64
-	command bool
+	command bool // the commit has a command ID
 	// baseID is the hash of the event ID on which the commit depends. baseSealed is set if the first stream's sealed
 	// head has that ID, and baseMatches if its current head has it at validation.
 	baseID      uint64
@@ -46,6 +46,7 @@ type task struct {
 	// priorDigest is the digest of that earlier command.
 	priorDigest [32]byte
 
+	// These arrays back the slices above and the outcome, so that an append to one stream needs no allocation for them.
 	head1    [1]index.Head
 	delete1  [1]bool
 	end1     [1]streamEnd
@@ -53,11 +54,13 @@ type task struct {
 	outcome1 [1]event.StreamOutcome
 }
 
-// streamEnd is the end of a stream: either a proposed head, or the applied event at an offset.
+// streamEnd is a stream's newest event as validation sees it: either a proposed event, or the applied event at an
+// offset.
 type streamEnd struct {
 	head
 	offset uint64 // 0 if the head is proposed or the stream is empty
-	// For an empty stream, the revision after which it starts, because the topic has dropped older streams.
+	// floor is, for an empty stream, the revision after which it starts. It is not 0 if whole streams of the topic were
+	// deleted, so that revisions are never reused.
 	floor uint64
 }
 
@@ -70,6 +73,7 @@ type idMatch struct {
 	expected         bool // it directly follows the call's exact expected revision
 }
 
+// finish delivers the append's outcome or error to its caller.
 func (t *task) finish() { t.call.Done(t.call) }
 
 // baseRevision returns the revision after which the events of the call's i-th stream are numbered.
@@ -87,6 +91,7 @@ type query struct {
 	done     func(error)
 }
 
+// finish delivers the barrier's result to its caller.
 func (q *query) finish() { q.done(q.err) }
 
 // streamKey appends a stream's map key to dst. The separator is safe because a topic never contains a zero byte.
@@ -96,6 +101,7 @@ func streamKey(dst []byte, topic, key []byte) []byte {
 	return append(dst, key...)
 }
 
+// hashIDs computes the hashes of a task's event IDs and command IDs, and stores them in the task.
 func hashIDs(t *task) {
 	c := t.call.Commit
 	events := 0

@@ -28,12 +28,12 @@ const (
 // tombstoneCache caches the offsets of tombstones. It is safe for concurrent use.
 type tombstoneCache struct {
 	mu     sync.Mutex
-	blocks map[uint64]*tombstoneBlock
-	n      int
+	blocks map[uint64]*tombstoneBlock // by block number, which is offset / blockSize
+	n      int                        // total number of cached offsets
 }
 
-// tombstoneBlock holds the tombstones of one block, as ascending offsets relative to its start. whole is set once none
-// can be missing.
+// tombstoneBlock holds the tombstones of one block, as ascending offsets relative to its start. complete is set once
+// none can be missing.
 type tombstoneBlock struct {
 	at       []uint32
 	complete bool
@@ -219,6 +219,7 @@ func (e *tombstoneCache) drop(p *tombstoneBlock, number uint64) {
 	}
 }
 
+// found adds the offset of a tombstone to the block p, which is being loaded.
 func (e *tombstoneCache) found(p *tombstoneBlock, offset uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -258,6 +259,7 @@ func (c *Core) endsInTombstone(t *task, i int) (deleted, known bool) {
 	}
 }
 
+// errStreamDeleted returns the error for an append to a stream that ends in a tombstone at the given revision.
 func errStreamDeleted(s *event.Append, revision uint64) error {
 	return errs.New(errs.Gone, "%s/%s was deleted at revision %d; it accepts no more events unless an attached handler allows recreating it", s.Topic, s.Key, revision).
 		With("topic", string(s.Topic)).With("key", string(s.Key)).With("revision", strconv.FormatUint(revision, 10))

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// TrimBefore removes all segments before the one that starts at the given entry. They must be sealed. If a cursor or an
-// erasure would be lost, it returns a conflict that names the stream, which its owner must first re-append. Other
-// system streams belong to events and are removed with them.
+// TrimBefore deletes all segments before the one that starts at the given entry index. They must be sealed. If that
+// would delete the latest state of a cursor or of an erasure request, it returns a conflict that names the system
+// stream, which the caller must append again first. Other system streams describe events and are deleted with them.
 func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 	return s.TrimForgetting(ctx, segment, func(string) bool { return false })
 }
@@ -61,6 +61,9 @@ func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r ev
 	return r, nil
 }
 
+// planTrimSegment adds to losses the effect on each topic of trimming the segment from. segment and firstKept are the
+// first segment and offset that the trim retains. It fails if the trim would delete the latest state of a durable
+// system stream, except a cursor for which forgets returns true.
 func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[string]event.Loss, forgets func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, there index.Head) bool {
 		var head index.Head
@@ -84,7 +87,8 @@ func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[stri
 	return err
 }
 
-// checkSystemStream returns an error if a trim would remove a system stream's newest event or newest snapshot.
+// checkSystemStream returns a conflict if a trim would delete a system stream's newest event or newest snapshot.
+// segment and firstKept are the first segment and offset that the trim retains.
 func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, firstKept uint64) error {
 	behind, err := s.stateIsBefore(topic, key, head, segment, firstKept)
 	if err != nil || !behind {
@@ -93,7 +97,8 @@ func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, f
 	return errs.New(errs.Conflict, "cannot trim the log: it would delete the latest state of internal stream %s/%s", topic, key).With("topic", string(topic)).With("key", string(key))
 }
 
-// stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment.
+// stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment, whose first
+// offset is firstKept.
 func (s *store) stateIsBefore(topic, key []byte, head index.Head, segment, firstKept uint64) (bool, error) {
 	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
 	return head.Offset < firstKept || carries && loc.Entry < segment, err

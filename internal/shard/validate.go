@@ -93,6 +93,7 @@ func (c *Core) checkSize(t *task) error {
 	return nil
 }
 
+// canValidate reports whether this replica is the leader and has started serving; see startServing.
 func (c *Core) canValidate() bool {
 	return c.serving && c.rep.Status().Role == replica.Leader
 }
@@ -211,8 +212,8 @@ func (c *Core) findDuplicate(t *task) (o event.Outcome, same, any bool) {
 	return o, same, hits > 0 || same && (expected || t.call.Try)
 }
 
-// bestMatch returns the stored event that matches the task's n-th event. It prefers one that reserves the ID, then one
-// at the expected revision, and then the newest.
+// bestMatch returns the stored event with the same ID as the task's n-th event, or nil. It prefers one in the
+// deduplication window, in which case taken is set, then one at the expected revision, and then the newest.
 func (c *Core) bestMatch(t *task, n int) (best *idMatch, taken bool) {
 	for i := range t.found {
 		f := &t.found[i]
@@ -229,7 +230,8 @@ func (c *Core) bestMatch(t *task, n int) (best *idMatch, taken bool) {
 	return best, false
 }
 
-// replyDuplicate replies with the original outcome, or rejects an ID that is reused for different content.
+// replyDuplicate answers an append whose IDs were used before. If same is set, it is a retry and receives the original
+// outcome o. Otherwise it is rejected for reusing an ID with different content.
 func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 	for i := 0; same && i < len(o.Streams); i++ {
 		same = startsAt(&t.call.Commit.Streams[i], 0, o.Streams[i].FirstRevision)
@@ -243,8 +245,8 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 	c.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
 
-// validateHeads checks the expected revisions against the streams' heads, and checks that the event on which the commit
-// depends is still the head.
+// validateHeads checks a task's expected revisions, the event on which it depends, its schema validation result, and
+// that none of its streams is deleted. A violation is queued as the reply.
 func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
 	unmet, permanent := -1, false
@@ -334,6 +336,8 @@ func isPermanent(e event.Expect, actual uint64) bool {
 	return e.Kind == event.None || e.Kind == event.Exact && actual > e.Revision
 }
 
+// conflict returns the error for an append to a stream that is at revision actual instead of the expected one.
+// permanent is set if no retry of the append can succeed.
 func conflict(s *event.Append, actual uint64, permanent bool) error {
 	want := map[event.ExpectKind]string{event.None: "no events", event.Exists: "events"}[s.Expect.Kind]
 	if s.Expect.Kind == event.Exact {
@@ -349,8 +353,8 @@ func errBaseChanged(s *event.Append, actual uint64) error {
 	return conflictDetails(e, s, actual, true)
 }
 
-// conflictDetails adds machine-readable details to a conflict. "lasting" means that no later attempt of the same commit
-// can be accepted, which resolves an earlier attempt with an unknown outcome.
+// conflictDetails adds machine-readable details to a conflict. permanent sets the detail "lasting": no later attempt of
+// the same commit can be accepted, which resolves an earlier attempt with an unknown outcome.
 func conflictDetails(e *errs.Error, s *event.Append, actual uint64, permanent bool) *errs.Error {
 	if e = e.With("topic", string(s.Topic)).With("key", string(s.Key)).With("actual_revision", strconv.FormatUint(actual, 10)); permanent {
 		e = e.With("lasting", "true")
