@@ -25,7 +25,7 @@ func (c *Core) Apply(e replica.Entry) {
 	}
 	c.completeProposals(e)
 	if s := c.rep.Status(); s.Role == replica.Leader && e.Term == s.Term {
-		c.confirmBy(e.Index)
+		c.confirms.confirmBy(e.Index)
 		c.termApplied = true
 		c.startServing()
 	}
@@ -51,29 +51,6 @@ func (c *Core) startServing() {
 // settingsInFlight reports whether the entry with a new shard's settings (see proposeSettings) has been proposed but
 // not yet applied. A leader proposes nothing else before it starts serving, so any unapplied entry must be that one.
 func (c *Core) settingsInFlight() bool { return c.rep.Next() > c.rep.Status().Applied+1 }
-
-// applyRecords decodes a committed entry and adds its contents to the index, the caches and the removal state. It fails
-// if the entry's term, first offset or time contradicts the values for which the leader validated it.
-func (c *Core) applyRecords(e replica.Entry) error {
-	f := Fold{Shard: c.cfg.Number, LastOffset: c.lastOffset, LastTime: c.lastTime}
-	if err := f.Entry(e); err != nil {
-		return err
-	}
-	if f.Settings != nil {
-		c.settings = *f.Settings
-	}
-	f.index(c.ix)
-	if f.Removal != nil {
-		c.applyRemoval(e.Index, f.Removal)
-	}
-	c.tombstones.add(f.Events)
-	c.tail.add(e, c.lastOffset+1, f.LastOffset)
-	c.tail.watch.notify(f.Events)
-	c.recordLastEvent(f.Events)
-	c.recordSchemaVersion(f.Schemas)
-	c.lastOffset, c.lastTime = f.LastOffset, f.LastTime
-	return nil
-}
 
 // completeProposals completes the calls whose entry is now either committed as proposed or overwritten by another
 // leader. Terms never decrease along a log, so a pending proposal from a term before that of a committed entry is lost

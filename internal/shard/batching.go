@@ -28,13 +28,13 @@ type lingerState struct {
 }
 
 // nodeIsShared reports whether other shards on the node are busy too.
-func (c *Core) nodeIsShared() bool { return c.cfg.Shared != nil && c.cfg.Shared() }
+func (c *Config) nodeIsShared() bool { return c.Shared != nil && c.Shared() }
 
 // maxInFlight returns the number of proposed but uncommitted entries at which validation pauses. If the limit is only
 // temporary, it sets Step.Again to the time when it ends.
 func (c *Core) maxInFlight() int {
 	n := len(c.inFlight)
-	if n == 0 || !c.nodeIsShared() {
+	if n == 0 || !c.cfg.nodeIsShared() {
 		return n + pipelineDepth
 	}
 	left := maxPipelineWait - c.now.Sub(c.inFlight[n-1].proposedAt)
@@ -58,7 +58,7 @@ func (c *Core) startLinger(f *proposal) {
 // deadline.
 func (c *Core) lingering() bool {
 	left := c.linger.until.Sub(c.now)
-	if left <= 0 || len(c.inFlight) > 0 || len(c.queue) == 0 || len(c.queue) >= c.linger.tasks || !c.nodeIsShared() {
+	if left <= 0 || len(c.inFlight) > 0 || len(c.queue) == 0 || len(c.queue) >= c.linger.tasks || !c.cfg.nodeIsShared() {
 		return false
 	}
 	c.out.Again = left

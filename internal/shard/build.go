@@ -10,6 +10,7 @@ import (
 
 // builder assembles a log entry from a batch of accepted commits, numbered as they will be in the log.
 type builder struct {
+	shard    uint64        // the shard number, which record checksums cover
 	data     []byte        // the encoded entry so far
 	prelude  event.Prelude // the entry's first record, which is rewritten when the entry is complete
 	start    int           // position of the prelude in data
@@ -62,7 +63,7 @@ func (c *Core) newBuilder(need int) *builder {
 		need += t.encodedSize()
 	}
 	p := &c.proposed
-	b := &builder{lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.replies), proposal: &proposal{index: c.rep.Next()}}
+	b := &builder{shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: &proposal{index: c.rep.Next()}}
 	p.lastTime = max(c.now.UnixNano(), p.lastTime)
 	b.prelude = event.Prelude{Term: c.rep.Status().Term, FirstOffset: p.lastOffset + 1, Recorded: p.lastTime}
 	b.data = make([]byte, 0, need+2*recordOverhead)
@@ -76,10 +77,10 @@ func (c *Core) newBuilder(need int) *builder {
 func (c *Core) write(b *builder, t *task) {
 	commit := t.call.Commit
 	if t.command {
-		c.writeCommand(b, commit)
+		b.writeCommand(commit)
 	}
 	if commit.State != nil {
-		c.writeStates(b, commit, t.baseRevision(0))
+		b.writeStates(commit, t.baseRevision(0))
 	}
 	t.call.Outcome.Streams = slices.Grow(t.outcome1[:0], len(commit.Streams))
 	b.proposal.undo = slices.Grow(b.proposal.undo, len(commit.Streams))
@@ -108,7 +109,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 	for j := range s.Events {
 		revision++
 		if len(attached) > 0 && attached[0].At == j {
-			c.writeAttachments(b, s, &attached[0], revision)
+			b.writeAttachments(s, &attached[0], revision)
 			attached = attached[1:]
 		}
 		p.lastOffset++
@@ -123,7 +124,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 		if j == 0 && revision > 1 && t.ends[i].revision == 0 {
 			b.data = eventwire.AppendBegins(b.data)
 		}
-		seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.proposal.index)
+		seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 	}
 	b.prelude.Events += uint32(len(s.Events))
 	h.revision, h.deleted = revision, s.Events[len(s.Events)-1].EndsStream()
@@ -133,53 +134,53 @@ func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.
 }
 
 // writeCommand writes the record for a commit's command ID and, if there is one, its reply.
-func (c *Core) writeCommand(b *builder, commit *event.Commit) {
+func (b *builder) writeCommand(commit *event.Commit) {
 	var room [1]uint32
 	cmd := event.Command{Topic: commit.Streams[0].Topic, Key: commit.Streams[0].Key, ID: commit.CommandID, Digest: commit.Digest(), Events: room[:0]}
 	for i := range commit.Streams {
 		cmd.Events = append(cmd.Events, uint32(len(commit.Streams[i].Events)))
 	}
-	c.writeCommandAndReply(b, &cmd, commit.Reply)
+	b.writeCommandAndReply(&cmd, commit.Reply)
 }
 
 // writeCommandAndReply writes a command record, followed by its reply if it has one.
-func (c *Core) writeCommandAndReply(b *builder, cmd *event.Command, reply *event.Payload) {
+func (b *builder) writeCommandAndReply(cmd *event.Command, reply *event.Payload) {
 	start := len(b.data)
 	b.data = event.AppendCommand(seglog.BeginRecord(b.data, byte(event.KindCommand)), cmd)
-	seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.proposal.index)
+	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 	if reply == nil {
 		return
 	}
 	start = len(b.data)
 	b.data = event.AppendReply(seglog.BeginRecord(b.data, byte(event.KindReply)), reply)
-	seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.proposal.index)
+	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 }
 
 // writeAttachments writes the command, reply and snapshot that are attached to a single event, ahead of that event.
-func (c *Core) writeAttachments(b *builder, s *event.Append, attached *event.DecisionData, revision uint64) {
+func (b *builder) writeAttachments(s *event.Append, attached *event.DecisionData, revision uint64) {
 	if len(attached.CommandID) > 0 {
-		c.writeCommandAndReply(b, &event.Command{Topic: s.Topic, Key: s.Key, ID: attached.CommandID, Digest: attached.Digest, Events: []uint32{1}}, attached.Reply)
+		b.writeCommandAndReply(&event.Command{Topic: s.Topic, Key: s.Key, ID: attached.CommandID, Digest: attached.Digest, Events: []uint32{1}}, attached.Reply)
 	}
 	if attached.State != nil && attached.Revision == revision {
-		c.writeState(b, s, revision, attached.State)
+		b.writeState(s, revision, attached.State)
 	}
 }
 
 // writeStates writes the snapshots of the commit's first stream, either after each new event or only after the last.
 // revision is the stream's revision before the commit.
-func (c *Core) writeStates(b *builder, commit *event.Commit, revision uint64) {
+func (b *builder) writeStates(commit *event.Commit, revision uint64) {
 	for i := range commit.EarlierStates {
-		c.writeState(b, &commit.Streams[0], revision+uint64(i)+1, &commit.EarlierStates[i])
+		b.writeState(&commit.Streams[0], revision+uint64(i)+1, &commit.EarlierStates[i])
 	}
-	c.writeState(b, &commit.Streams[0], revision+uint64(len(commit.Streams[0].Events)), commit.State)
+	b.writeState(&commit.Streams[0], revision+uint64(len(commit.Streams[0].Events)), commit.State)
 }
 
 // writeState writes a record with the entity snapshot of stream s at a revision.
-func (c *Core) writeState(b *builder, s *event.Append, revision uint64, state *event.State) {
+func (b *builder) writeState(s *event.Append, revision uint64, state *event.State) {
 	carried := event.Carried{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
 	start := len(b.data)
 	b.data = event.AppendCarried(seglog.BeginRecord(b.data, byte(event.KindState)), &carried)
-	seglog.EndRecord(b.data, start, uint64(c.cfg.Number), b.proposal.index)
+	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 }
 
 // propose finishes an entry and proposes it. If Raft rejects it, its effects are rolled back and its calls fail.
@@ -188,7 +189,7 @@ func (c *Core) propose(b *builder) {
 		return
 	}
 	head := event.AppendPrelude(b.data[:b.start+seglog.RecordHeader], &b.prelude)
-	seglog.EndRecord(b.data[:len(head)], b.start, uint64(c.cfg.Number), b.proposal.index)
+	seglog.EndRecord(b.data[:len(head)], b.start, b.shard, b.proposal.index)
 	index, term, err := c.rep.Propose(b.data)
 	if err != nil {
 		c.proposed.rollback(b.proposal)
@@ -197,11 +198,7 @@ func (c *Core) propose(b *builder) {
 			t.call.Outcome = event.Outcome{}
 			c.fail(t, err)
 		}
-		for _, a := range c.replies[b.firstReply:] {
-			a.fail(err)
-			c.out.Done = append(c.out.Done, a.to)
-		}
-		c.replies = c.replies[:b.firstReply]
+		c.confirms.failReplies(b.firstReply, err)
 		return
 	}
 	b.proposal.index, b.proposal.term, b.proposal.proposedAt = index, term, c.now

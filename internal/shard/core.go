@@ -11,7 +11,6 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -62,19 +61,10 @@ type Core struct {
 	rep  *replica.Replica
 	disk *replica.Disk
 	log  *seglog.Log
-	ix   *index.Index
-	now  time.Time
+	now  time.Time // the argument of the latest Advance
 
-	// Applied state.
-	settings   event.Settings
-	lastOffset uint64
-	lastEvent  uint64 // offset of the newest non-system event
-	lastTime   int64
-	segment    uint64
-	tail       *tail
-	tombstones tombstoneCache
-	schemas    uint64 // newest schema version that is applied or proposed
-	removed    *removalState
+	appliedState
+	confirms confirmations
 
 	// State that this leader has validated but not yet applied.
 	serving     bool
@@ -84,16 +74,12 @@ type Core struct {
 	writing     int // writes with entries that are not durable yet
 	linger      lingerState
 
-	queue            []*task
-	parked           []*query // barriers waiting for a leader
-	followerBarriers []*followerBarrier
-	removals         []*removal
-	held             *task // the head of the queue, while it waits for the resolver
-	replies          []*pendingReply
-	confirm          uint64
-	refusal          error // why appends are rejected (for example, a full disk), or nil
+	queue    []*task    // appends waiting for validation, in arrival order
+	held     *task      // the head of the queue, while it waits for the resolver
+	removals []*removal // requests to delete events that are not proposed yet
+	refusal  error      // why appends are rejected (for example, a full disk), or nil
 
-	out Step
+	out Step // the actions collected for the next return from Advance
 }
 
 // Step lists the actions that the caller must perform after Advance.
@@ -117,19 +103,6 @@ type Step struct {
 // completion is an append, a read barrier or a removal whose result is ready. finish delivers it to the caller.
 type completion interface{ finish() }
 
-// pendingReply is a result that wrote nothing, such as a conflict or a duplicate. It is held until the entries that it
-// was validated against are applied and this replica's leadership has been confirmed after the validation.
-type pendingReply struct {
-	to        completion  // delivers the result
-	fail      func(error) // replaces the result with an error
-	deadline  time.Time
-	after     uint64 // last proposed index at validation time
-	confirm   uint64 // the confirmation round that covers it, or 0 if none is requested yet
-	ticks     int    // ticks since that round was requested
-	applied   uint64 // once confirmed, the index that must be applied
-	confirmed bool
-}
-
 // proposal is an entry that was proposed and is neither committed nor lost yet.
 type proposal struct {
 	index, term uint64
@@ -142,8 +115,11 @@ type proposal struct {
 
 // newCore returns a core for a loaded directory. It has no Raft replica yet; see openCore.
 func newCore(cfg Config, l *loaded) *Core {
-	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, ix: l.index, tail: newTail(tailBytes)}
-	c.settings, c.lastOffset, c.lastTime, c.segment, c.removed = l.settings, l.lastOffset, l.lastTime, l.segment, l.removed
+	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, appliedState: appliedState{
+		shard: cfg.Number, ix: l.index, tail: newTail(tailBytes), removed: l.removed,
+		settings: l.settings, lastOffset: l.lastOffset, lastTime: l.lastTime, segment: l.segment,
+	}}
+	c.confirms.out = &c.out
 	c.proposed.reset(c.lastOffset, c.lastTime)
 	return c
 }
@@ -157,7 +133,7 @@ func (c *Core) Receive(m *pb.Message) { c.rep.Step(m) }
 // Tick advances time by one tick.
 func (c *Core) Tick() {
 	c.rep.Tick()
-	c.retryConfirm()
+	c.confirms.retryConfirm()
 	c.expire()
 	c.beginSegment()
 	if c.termApplied { // Raft may have dropped the settings entry during a leadership transfer.
@@ -168,7 +144,7 @@ func (c *Core) Tick() {
 // idle reports whether no work or timeout is pending. A replica that may have lost acknowledged entries (see
 // replica.Doubt) is never idle, because it counts ticks between its queries to the other replicas.
 func (c *Core) idle() bool {
-	return len(c.removals)+len(c.queue)+len(c.inFlight)+len(c.parked)+len(c.followerBarriers)+len(c.replies)+c.writing == 0 && c.rep.Doubt().UpTo == 0
+	return len(c.removals)+len(c.queue)+len(c.inFlight)+c.confirms.waiting()+c.writing == 0 && c.rep.Doubt().UpTo == 0
 }
 
 // leads reports whether this replica is the Raft leader. It may not be serving appends yet.
@@ -199,13 +175,12 @@ func (c *Core) Advance(now time.Time) Step {
 	c.validateQueue()
 	c.proposeNextRemoval()
 	c.ready()
-	if c.confirmNeeded() {
-		c.confirm++
-		c.rep.Confirm(c.confirm)
+	if c.serving && c.confirms.confirmNeeded() {
+		c.confirms.startRound()
 		c.ready()
 	}
-	c.releaseReplies()
-	c.releaseFollowerBarriers()
+	c.confirms.releaseReplies()
+	c.confirms.releaseFollowerBarriers()
 	out := c.out
 	c.out = Step{}
 	return out
@@ -253,35 +228,19 @@ func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	// A held task stays held until the resolver returns it.
 	c.serving, c.termApplied = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
-	for _, a := range c.replies {
-		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))
-		c.out.Done = append(c.out.Done, a.to)
-	}
-	c.replies = nil
-	c.parkFollowerBarriers()
-	c.cfg.Logger.Info("role changed", "term", term, "role", role.String(), "leader", c.nodeOf(leader))
+	c.confirms.leaderChanged()
+	c.cfg.Logger.Info("role changed", "term", term, "role", role.String(), "leader", c.cfg.nodeOf(leader))
 }
 
 // nodeOf returns the name of a replica's node for log messages, or "none" for replica 0.
-func (c *Core) nodeOf(replica uint64) string {
+func (c *Config) nodeOf(replica uint64) string {
 	if replica == 0 {
 		return "none"
 	}
-	if c.cfg.Node != nil {
-		return c.cfg.Node(replica)
+	if c.Node != nil {
+		return c.Node(replica)
 	}
 	return strconv.FormatUint(replica, 10)
-}
-
-// Confirmed is called by the Raft replica when confirmation round n has succeeded with the commit index index. The
-// replies and barriers of that and earlier rounds then wait only for their entries to be applied.
-func (c *Core) Confirmed(n, index uint64) {
-	for _, a := range c.replies {
-		if !a.confirmed && a.confirm != 0 && a.confirm <= n {
-			a.confirmed, a.applied = true, max(a.after, index)
-		}
-	}
-	c.confirmFollowerBarriers(n, index)
 }
 
 // mayLead reports whether this replica is the leader or no leader is known. Queued requests then wait instead of
@@ -294,51 +253,6 @@ func (c *Core) mayLead() bool {
 // notLeader returns the error for a request that must go to another replica, which is the leader.
 func (c *Core) notLeader() error {
 	return errs.New(errs.NoLeader, "replica %d is not the leader of shard %d; the leader is replica %d", c.cfg.Replica, c.cfg.Number, c.rep.Status().Leader)
-}
-
-// lastProposed returns the index of the last entry that this leader has proposed, including membership changes.
-func (c *Core) lastProposed() uint64 { return c.rep.Next() - 1 }
-
-// queueReply delays the result to, which wrote nothing, until it is safe to deliver; see pendingReply. If leadership is
-// lost or the deadline passes first, fail is called to replace the result with an error.
-func (c *Core) queueReply(to completion, fail func(error), deadline time.Time) {
-	c.replies = append(c.replies, &pendingReply{to: to, fail: fail, deadline: deadline, after: c.lastProposed()})
-}
-
-// confirmNeeded assigns to the next confirmation round the pending replies that no round and no later entry covers. It
-// reports whether there are any.
-func (c *Core) confirmNeeded() bool {
-	if !c.serving {
-		return false
-	}
-	need := false
-	for _, a := range c.replies {
-		if a.confirm == 0 && !a.confirmed && a.after >= c.lastProposed() {
-			a.confirm, need = c.confirm+1, true
-		}
-	}
-	return need
-}
-
-// confirmBy confirms the pending replies that were validated before this leader proposed the applied entry at index.
-func (c *Core) confirmBy(index uint64) {
-	for _, a := range c.replies {
-		if !a.confirmed && a.after < index {
-			a.confirmed, a.applied = true, index
-		}
-	}
-}
-
-// releaseReplies completes the pending replies that are confirmed and whose entries are applied.
-func (c *Core) releaseReplies() {
-	applied := c.rep.Status().Applied
-	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
-		if !a.confirmed || a.applied > applied {
-			return false
-		}
-		c.out.Done = append(c.out.Done, a.to)
-		return true
-	})
 }
 
 // expire fails the calls whose deadline has passed. Each error states whether the call may have been written.
@@ -360,15 +274,7 @@ func (c *Core) expire() {
 			return true
 		})
 	}
-	c.expireQueries(late)
-	c.replies = slices.DeleteFunc(c.replies, func(a *pendingReply) bool {
-		if !late(a.deadline) {
-			return false
-		}
-		a.fail(errs.New(errs.NoLeader, "deadline exceeded while confirming leadership; nothing was written, retry"))
-		c.out.Done = append(c.out.Done, a.to)
-		return true
-	})
+	c.confirms.expire(late)
 }
 
 // fail completes a task with an error in the current Step.

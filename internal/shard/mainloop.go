@@ -222,11 +222,11 @@ func (l *mainLoop) halt(why error) {
 		r.err = why
 		r.finish()
 	}
-	for _, q := range l.core.queries() {
+	for _, q := range l.core.confirms.queries() {
 		q.err = why
 		q.finish()
 	}
-	for _, a := range l.core.replies {
+	for _, a := range l.core.confirms.replies {
 		a.fail(why)
 		l.admission.finishAll([]completion{a.to})
 	}

@@ -136,6 +136,6 @@ func openCore(cfg Config, l *loaded) (*Core, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open Raft group of shard %d: %w", cfg.Number, err)
 	}
-	c.rep = rep
+	c.rep, c.confirms.rep = rep, rep
 	return c, nil
 }

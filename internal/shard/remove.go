@@ -110,15 +110,6 @@ func (c *Core) singleRecordEntry(recorded int64, kind event.Kind, payload []byte
 	return seglog.AppendRecord(data, shard, index, byte(kind|event.EndOfCommit), payload)
 }
 
-// applyRemoval applies a removal record, which hides its events from all later reads.
-func (c *Core) applyRemoval(entry uint64, r *event.Removal) {
-	c.removed.apply(entry, r)
-	if r.Entry > 0 {
-		c.ix.Drop(r.Entry, r.Offset)
-		c.tail.drop(r.Entry)
-	}
-}
-
 // beginSegment proposes an empty entry if the log ends in a removal record. A segment can be sealed only once another
 // follows it, and compaction and snapshot offers wait for that seal.
 func (c *Core) beginSegment() {

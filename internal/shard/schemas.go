@@ -32,7 +32,7 @@ func (c *Core) hasNewerSchemas(t *task) bool {
 
 // recordSchemaVersion tracks the newest schema version. It is harmless if the proposed entry is lost, because the
 // version was registered anyway.
-func (c *Core) recordSchemaVersion(change uint64) { c.schemas = max(c.schemas, change) }
+func (a *appliedState) recordSchemaVersion(change uint64) { a.schemas = max(a.schemas, change) }
 
 // loadSchemaVersion reads the newest schema version when the log is opened. If that event is corrupt, the leader's
 // schema worker writes it again.

@@ -9,10 +9,10 @@ import (
 var systemTopics = event.SystemTopics
 
 // recordLastEvent tracks the offset of the newest non-system event.
-func (c *Core) recordLastEvent(events []index.Event) {
+func (a *appliedState) recordLastEvent(events []index.Event) {
 	for i := len(events) - 1; i >= 0; i-- {
 		if !event.IsSystem(events[i].Topic) {
-			c.lastEvent = events[i].Offset
+			a.lastEvent = events[i].Offset
 			return
 		}
 	}

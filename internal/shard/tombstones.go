@@ -230,12 +230,12 @@ func (e *tombstoneCache) found(p *tombstoneBlock, offset uint64) {
 
 // findDeletedStream returns the index of a deleted stream among a task's streams, or -1. unknown is set if a lookup is
 // needed first.
-func (c *Core) findDeletedStream(t *task) (stream int, unknown bool) {
+func (a *appliedState) findDeletedStream(t *task) (stream int, unknown bool) {
 	for i := range t.call.Commit.Streams {
 		if t.ends[i].revision == 0 || t.call.Commit.MayFollowDeletion(i) {
 			continue
 		}
-		deleted, known := c.endsInTombstone(t, i)
+		deleted, known := a.endsInTombstone(t, i)
 		if !known {
 			return -1, true
 		}
@@ -247,14 +247,14 @@ func (c *Core) findDeletedStream(t *task) (stream int, unknown bool) {
 }
 
 // endsInTombstone reports whether the newest event of a task's i-th stream is a tombstone.
-func (c *Core) endsInTombstone(t *task, i int) (deleted, known bool) {
+func (a *appliedState) endsInTombstone(t *task, i int) (deleted, known bool) {
 	switch e := &t.ends[i]; e.offset {
 	case 0:
 		return e.deleted, true
 	case t.heads[i].Offset:
 		return t.deletes[i], true
 	default:
-		deleted, known = c.tombstones.at(e.offset)
+		deleted, known = a.tombstones.at(e.offset)
 		return deleted, known && !deleted // a tombstone must be read to learn whether it ends the stream
 	}
 }

@@ -86,9 +86,9 @@ func (c *Core) checkDeadline(t *task) error {
 
 // checkSize rejects a commit that does not fit in this log's segments. The segment size is fixed when the shard is
 // created, regardless of the current limits.
-func (c *Core) checkSize(t *task) error {
-	if n := t.encodedSize() + recordOverhead; int64(n) > c.settings.SegmentBytes/2 {
-		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, c.cfg.Number, c.settings.SegmentBytes).With("limit", "segment_bytes")
+func (a *appliedState) checkSize(t *task) error {
+	if n := t.encodedSize() + recordOverhead; int64(n) > a.settings.SegmentBytes/2 {
+		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, a.shard, a.settings.SegmentBytes).With("limit", "segment_bytes")
 	}
 	return nil
 }
@@ -147,10 +147,10 @@ func (c *Core) validate(t *task) verdict {
 
 // idsChecked reports whether every in-memory event that shares a hash with one of the task's IDs has been compared in
 // full.
-func (c *Core) idsChecked(t *task) bool {
+func (a *appliedState) idsChecked(t *task) bool {
 	var room [4]uint64
 	for _, h := range t.ids {
-		for _, offset := range c.ix.ActiveIDs(h, room[:0]) {
+		for _, offset := range a.ix.ActiveIDs(h, room[:0]) {
 			if !contains(t.checked, offset) {
 				return false
 			}
@@ -242,7 +242,7 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 	} else {
 		t.call.Err = errs.New(errs.Invalid, "an ID in this append was already used with different content; use a new ID for a new event, and send retries unchanged").With("field", "id")
 	}
-	c.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
+	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 }
 
 // validateHeads checks a task's expected revisions, the event on which it depends, its schema validation result, and
@@ -275,7 +275,7 @@ func (c *Core) validateHeads(t *task) verdict {
 		}
 		t.call.Err = errStreamDeleted(&commit.Streams[ended], t.ends[ended].revision)
 	}
-	c.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
+	c.confirms.queueReply(t, func(err error) { t.call.Err = err }, t.call.Deadline)
 	return answered
 }
 
@@ -322,12 +322,12 @@ func (c *Core) readEnds(t *task) {
 // isBaseAt reports whether the applied event at an offset is the one on which a task depends (Commit.RestsOn). It
 // compares only ID hashes. A collision within one stream is extremely unlikely, and could only admit a commit whose
 // expected revision is correct.
-func (c *Core) isBaseAt(t *task, offset uint64, inMemory bool) bool {
+func (a *appliedState) isBaseAt(t *task, offset uint64, inMemory bool) bool {
 	if !inMemory {
 		return t.baseSealed
 	}
 	var room [4]uint64
-	return contains(c.ix.ActiveIDs(t.baseID, room[:0]), offset)
+	return contains(a.ix.ActiveIDs(t.baseID, room[:0]), offset)
 }
 
 // isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic
