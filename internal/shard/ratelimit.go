@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Budget returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a
@@ -32,13 +34,6 @@ func Varying(bytesPerSecond func() int64) Pace {
 		if wait <= 0 {
 			return ctx.Err()
 		}
-		t := time.NewTimer(wait)
-		defer t.Stop()
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-t.C:
-			return nil
-		}
+		return retry.Sleep(ctx, wait)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
@@ -81,10 +82,8 @@ func (b *Scrubber) Run(ctx context.Context) {
 	group.Go(func() { b.checkSuspects(ctx) })
 	for {
 		b.Round(ctx)
-		select {
-		case <-ctx.Done():
+		if retry.Sleep(ctx, b.o.Every) != nil {
 			return
-		case <-time.After(b.o.Every):
 		}
 	}
 }
