@@ -19,7 +19,7 @@ const maxBuckets = 10_000
 func (s *Shard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
 	switch {
 	case !from.Before(to):
-		return nil, errs.New(errs.Invalid, "to must be after from").With("field", "to")
+		return nil, errs.New(errs.Invalid, "invalid time range: to (%s) must be after from (%s)", to.UTC().Format(time.RFC3339Nano), from.UTC().Format(time.RFC3339Nano)).With("field", "to")
 	case from.Before(time.Unix(0, 0)) || to.After(time.Unix(0, math.MaxInt64)):
 		return nil, errs.New(errs.Invalid, "time range must be between the years 1970 and 2262").With("field", "from")
 	case buckets < 1 || buckets > maxBuckets:
