@@ -152,7 +152,7 @@ func TestEveryState(t *testing.T) {
 		for i := range n - 1 {
 			c.EarlierStates = append(c.EarlierStates, state(after+i+1))
 		}
-		c.Streams = append(c.Streams, one("bank", key+" beside", event.Expect{}, ids[0]).Streams...)
+		c.Streams = append(c.Streams, one("bank", key+" other", event.Expect{}, ids[0]).Streams...)
 		c.Bytes += c.EarlierBytes()
 		r.mustAppend(c)
 	}

@@ -43,7 +43,7 @@ func TestTryWritesNothing(t *testing.T) {
 func TestTriedIDsStayKnown(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
-	r.mustAppend(one("a", "1", event.Expect{}, "somebody else's"))
+	r.mustAppend(one("a", "1", event.Expect{}, "another writer's"))
 	late := r.mustAppend(one("a", "1", event.Expect{}, "x"))
 	r.clock.Advance(2 * r.o.Limits.IDWindow)
 	r.mustAppend(one("a", "2", event.Expect{}, "y"))
