@@ -193,13 +193,13 @@ var List = []Mutation{
 	},
 	{
 		Rule: "answers: a result without a write is returned without confirming leadership",
-		File: "internal/shard/core.go",
+		File: "internal/shard/confirmations.go",
 		Old:  "		if !a.confirmed || a.applied > applied {",
 		New:  "		if a.applied > applied {",
 	},
 	{
 		Rule: "answers: a result without a write is returned before the entries it depends on are applied",
-		File: "internal/shard/core.go",
+		File: "internal/shard/confirmations.go",
 		Old:  "		if !a.confirmed || a.applied > applied {",
 		New:  "		if !a.confirmed || applied == 0 {",
 	},
@@ -218,8 +218,8 @@ var List = []Mutation{
 	{
 		Rule: "validate: ids in flight are not consulted",
 		File: "internal/shard/validate.go",
-		Old:  "		if _, flying := c.proposed.ids[h]; flying {",
-		New:  "		if _, flying := c.proposed.ids[h]; false && flying {",
+		Old:  "		if _, inFlight := c.proposed.ids[h]; inFlight {",
+		New:  "		if _, inFlight := c.proposed.ids[h]; false && inFlight {",
 	},
 	{
 		Rule: "validate: a stream starts at revision 1 regardless of its first append",
