@@ -55,10 +55,10 @@
 //
 // # Implementation
 //
-// Appends and commands travel on lanes (batchlane.go). A lane batches the calls of all goroutines into frames, which are
-// the messages of one gRPC stream to one node. That stream is a session (session.go), and the lane replaces it after a
-// failure or a leader change. Most other calls are unary (unary.go). The client discovers the cluster's nodes and shard
-// leaders in the background (discovery.go).
+// Appends and commands travel on lanes (batchlane.go). A lane batches the calls of all goroutines into frames, which
+// are the messages of one gRPC stream to one node. That stream is a session (session.go), and the lane replaces it
+// after a failure or a leader change. Most other calls are unary (unary.go). The client discovers the cluster's nodes
+// and shard leaders in the background (discovery.go).
 //
 // A handler's connection to a server is an attachment (attachment.go). The server sends it frames of tasks. A task
 // consists of the commands for one entity, and the snapshot and events that bring the handler's in-memory copy of that

@@ -88,7 +88,8 @@ func (p *Projection) check(o ReadOptions) error {
 	return nil
 }
 
-// project applies events from the stored position. It returns errPositionAdvanced if another process advances the position.
+// project applies events from the stored position. It returns errPositionAdvanced if another process advances
+// the position.
 func (c *Client) project(ctx context.Context, scope Scope, p *Projection, o ReadOptions) error {
 	at, err := p.position(ctx)
 	if err != nil {

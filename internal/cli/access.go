@@ -28,6 +28,7 @@ type sinceFlag struct {
 	Since string `name:"since" placeholder:"DURATION" help:"How far back to look for denied requests, for example 10m (default 1d)."`
 }
 
+// duration returns the value of --since, or 0 if it was not given.
 func (s sinceFlag) duration() (time.Duration, error) {
 	if s.Since == "" {
 		return 0, nil
@@ -39,6 +40,7 @@ func (s sinceFlag) duration() (time.Duration, error) {
 	return time.Duration(d), nil
 }
 
+// invalidFlag returns an error about the value of a flag. The message starts with the flag's name.
 func invalidFlag(name, format string, args ...any) error {
 	return errs.New(errs.Invalid, "--"+name+" "+format, args...).With("field", name)
 }
@@ -121,6 +123,7 @@ func (c *accessStatusCmd) Run(a *app) error {
 	return a.listRefusals(c.output, &s)
 }
 
+// accessText describes the access control mode.
 func accessText(s *client.AccessStatus) string {
 	text := "permissive: access rules are not enforced"
 	if s.Closed {
@@ -132,6 +135,7 @@ func accessText(s *client.AccessStatus) string {
 	return text
 }
 
+// blockedText lists the blocked subjects.
 func blockedText(all []client.Block) string {
 	var names []string
 	for _, b := range all {
@@ -143,6 +147,7 @@ func blockedText(all []client.Block) string {
 	return strings.Join(names, ", ")
 }
 
+// listRefusals prints the requests that were denied, or would be denied in enforced mode.
 func (a *app) listRefusals(o output, s *client.AccessStatus) error {
 	if len(s.Refusals) == 0 {
 		a.note("no denied requests: the rules allow all recent requests")

@@ -71,6 +71,7 @@ type commands struct {
 	Man        manCmd        `cmd:"" name:"man" group:"other" help:"Generate man pages."`
 }
 
+// description is the introduction of gesta --help.
 const description = `Gesta is an event-sourcing database in a single binary.
 
 Run "gesta serve" to start a server, or "gesta demo" for a guided tour.`
@@ -145,6 +146,7 @@ func (a *app) newParser() (*kong.Kong, error) {
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
+// run parses a command line and runs the selected command.
 func (a *app) run(args []string) error {
 	parser, err := a.newParser()
 	if err != nil {
@@ -186,6 +188,7 @@ func (a *app) checkFlagValues(parsed *kong.Context) error {
 	return nil
 }
 
+// isEmpty reports whether a flag's value is an empty string, or a list that is empty or ends with an empty string.
 func isEmpty(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.String:
@@ -235,6 +238,7 @@ func joinRelativeTimes(args []string) []string {
 	return joined
 }
 
+// isRelativeTime reports whether s starts like a relative time, such as -2h.
 func isRelativeTime(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >= '0' && s[1] <= '9' }
 
 // showHelp handles a command line without a command. It prints the help to standard error and exits with code 2.

@@ -41,7 +41,7 @@ type appendJSON struct {
 	Offset   uint64 `json:"offset"`
 	Position string `json:"position"`
 	Repeated bool   `json:"repeated"`
-	// Overtaken is copied from client.Result.
+	// Overtaken is true if another Kafka producer wrote to the key first; see client.Result.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
@@ -81,6 +81,7 @@ func (c *appendCmd) options() []client.AppendOption {
 	return nil
 }
 
+// event builds the event from the flags and the data argument.
 func (c *appendCmd) event(a *app) (client.Event, error) {
 	metadata, err := parseMetadata(c.Meta)
 	if err != nil {
@@ -132,6 +133,7 @@ func (a *app) noteCreated(topics []string) {
 	}
 }
 
+// print prints the result of a successful append, with notes about anything unexpected.
 func (c *appendCmd) print(a *app, to target, e client.Event, r client.Result) error {
 	at := r.Streams[0]
 	if r.Repeated {

@@ -23,11 +23,11 @@ func (a *app) setCredentials(o *client.Options, file string) error {
 	if o.Token = strings.TrimSpace(a.getenv("GESTA_TOKEN", "")); o.Token != "" {
 		return checkToken(o.Token, "GESTA_TOKEN")
 	}
-	kept, err := readCredentials(a.credentialsFile())
+	stored, err := readCredentials(a.credentialsFile())
 	if err != nil {
 		return err
 	}
-	if kept.tokenFor(o.Addrs) != "" {
+	if stored.tokenFor(o.Addrs) != "" {
 		o.TokenSource = func(context.Context) (string, error) {
 			now, err := readCredentials(a.credentialsFile())
 			return now.tokenFor(o.Addrs), err

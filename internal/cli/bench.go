@@ -132,6 +132,7 @@ func (c *benchExecuteCmd) Run(a *app) error {
 	})
 }
 
+// verifiedCommands describes the outcome of verifying a command benchmark.
 func verifiedCommands(r bench.ExecuteResult) string {
 	text := fmt.Sprintf("%s: %s acknowledged, %s events found", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found))
 	if r.Failed > 0 {
@@ -148,6 +149,7 @@ func warmup(d time.Duration) time.Duration {
 	return d
 }
 
+// verifiedAppends describes the outcome of reading back a benchmark's events. skipped is true with --no-verify.
 func verifiedAppends(r bench.AppendResult, skipped bool) string {
 	text := fmt.Sprintf("%s: %s acknowledged, %s read back, %s duplicated", yesNo(r.Verified), thousands(r.Acknowledged), thousands(r.Found), thousands(r.Duplicates))
 	if skipped {
@@ -169,6 +171,7 @@ func (c *benchReadCmd) Run(a *app) error {
 	})
 }
 
+// offsetsRead describes whether the read benchmark saw every offset.
 func offsetsRead(skipped uint64) string {
 	if skipped == 0 {
 		return "offsets are contiguous"
@@ -232,6 +235,7 @@ func (a *app) bench(r remote, o output, run func(bench.Target) (result any, veri
 	return a.printBench(o, result, verified, details)
 }
 
+// printBench prints result as JSON, or details as name and value pairs. It returns an error unless verified is true.
 func (a *app) printBench(o output, result any, verified bool, details []string) error {
 	var err error
 	if o.json() {
@@ -245,10 +249,12 @@ func (a *app) printBench(o output, result any, verified bool, details []string) 
 	return err
 }
 
+// latencies returns the name and value pairs that describe a latency distribution.
 func latencies(what string, l bench.Latency) []string {
 	return []string{"latency of " + what, fmt.Sprintf("p50 %.2f ms, p90 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms", l.P50, l.P90, l.P99, l.P999, l.Max)}
 }
 
+// perSecond formats a rate as a whole number with thousands separators.
 func perSecond(rate float64) string { return thousands(uint64(rate + 0.5)) }
 
 func yesNo(b bool) string {

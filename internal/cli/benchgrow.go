@@ -57,10 +57,12 @@ func (c *benchFilterCmd) Run(a *app) error {
 	})
 }
 
+// partRead describes the result of one filtered read of gesta bench filter.
 func partRead(p bench.PartRead) string {
 	return fmt.Sprintf("%s in %.2f ms", count(uint64(p.Events), "event"), median(p.Seconds)*1000)
 }
 
+// times formats the median of ratios as a multiple of the baseline named by what.
 func times(ratios []float64, what string) string {
 	return fmt.Sprintf(", %.2f × %s", median(ratios), what)
 }

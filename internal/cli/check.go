@@ -53,6 +53,7 @@ func (c *checkCmd) Run(a *app) error {
 	return errs.New(errs.Corrupt, "%s is corrupt in %s", c.Dir, count(uint64(corruptionCount(&report)), "place"))
 }
 
+// corruptionCount returns the number of findings that are corruption.
 func corruptionCount(r *inspect.Report) int {
 	n := 0
 	for _, f := range r.Findings {
@@ -87,6 +88,7 @@ func (c *checkCmd) print(a *app, r *inspect.Report) error {
 	return nil
 }
 
+// findingText describes one finding of gesta check.
 func findingText(f inspect.Finding) string {
 	kind := "corruption"
 	if f.Doubtful {

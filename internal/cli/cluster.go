@@ -113,7 +113,7 @@ func (c *clusterStatusCmd) Run(a *app) error {
 	return nil
 }
 
-// weakest returns the Raft groups whose fault tolerance is as low as that of the whole cluster.
+// weakest returns the Raft groups that limit the cluster's fault tolerance, because they tolerate the fewest failures.
 func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
 	for _, g := range s.Groups {
 		if g.Tolerates == s.Tolerates {
@@ -156,6 +156,7 @@ func membersText(g client.ClusterGroup) string {
 	return text
 }
 
+// toleranceText describes how many node failures are tolerated. A negative number means that a shard is unavailable.
 func toleranceText(nodes int) string {
 	if nodes < 0 {
 		return "no failures; a shard has no known leader or has lost quorum"

@@ -17,8 +17,9 @@ type clusterChange struct {
 	Shard  *uint32 `json:"shard,omitempty"`
 }
 
-// change makes a cluster change by calling do, and reports it. If until is not nil, change then polls the cluster
-// status until that function reports completion. Its second result describes what is still pending.
+// change makes a cluster change by calling do, and prints message or, with -o json, result. If until is not nil, change
+// then polls the cluster status until that function reports completion. The string that until returns describes what is
+// still pending.
 func (a *app) change(r remote, o output, result clusterChange, message string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
 	server, err := a.connect(r)
 	if err != nil {
@@ -99,6 +100,7 @@ func replicasReplaced(node string) func(client.ClusterStatus) (bool, string) {
 	}
 }
 
+// groupStateText describes a Raft group's members, or says that it has no leader.
 func groupStateText(g client.ClusterGroup) string {
 	if g.Leader == "" {
 		return groupText(g.Shard) + " has no leader"
@@ -161,6 +163,7 @@ func (c *clusterAddCmd) Run(a *app) error {
 		func(s *client.Client) error { return s.AddNode(a.ctx, node, addr) }, nil)
 }
 
+// nodeHint adds advice to a not-found error for a node or shard.
 func (a *app) nodeHint(err error) error {
 	if client.CodeOf(err) == client.CodeNotFound {
 		return withHint(err, `run "gesta cluster status" to list nodes, or "gesta shards list" to list shards`)
@@ -244,6 +247,7 @@ func ledBy(shard uint32, node string) func(client.ClusterStatus) (bool, string) 
 	}
 }
 
+// groupText names the Raft group of a shard. Shard 0 is the meta group.
 func groupText(shard uint32) string {
 	if shard == 0 {
 		return "the meta group"

@@ -81,6 +81,7 @@ complete -o default -F _gesta gesta
 `
 }
 
+// paths returns all command paths as the pattern of a shell case statement.
 func paths(root *kong.Node) string {
 	var all []string
 	walk(root, nil, func(path []string, _ *kong.Node) {
@@ -91,6 +92,7 @@ func paths(root *kong.Node) string {
 	return strings.Join(all, "|")
 }
 
+// fishCompletion returns the completion script for fish.
 func fishCompletion(root *kong.Node) string {
 	var b strings.Builder
 	walk(root, nil, func(path []string, n *kong.Node) {
@@ -112,6 +114,7 @@ func fishCompletion(root *kong.Node) string {
 	return b.String()
 }
 
+// fishWord quotes s for fish.
 func fishWord(s string) string {
 	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s) + "'"
 }

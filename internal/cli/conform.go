@@ -53,6 +53,7 @@ func (c *conformCmd) Run(a *app) error {
 	return err
 }
 
+// scripts returns the scripts named by --script, or the built-in ones.
 func (c *conformCmd) scripts() ([]conformance.Script, error) {
 	if len(c.Script) == 0 {
 		return conformance.Scripts()
@@ -98,6 +99,7 @@ func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan
 	return ended, nil
 }
 
+// runScripts runs the scripts in order, and stops at the first failure or when the handler exits.
 func (c *conformCmd) runScripts(ctx context.Context, a *app, server *conformance.Server, scripts []conformance.Script, ended <-chan struct{}) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

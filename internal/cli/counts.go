@@ -49,6 +49,7 @@ func (c *topicsCountsCmd) Run(a *app) error {
 	return a.chart(c.output, counts)
 }
 
+// printBuckets prints one JSON object for each interval of a histogram.
 func (a *app) printBuckets(c client.Counts) error {
 	for i, n := range c.Counts {
 		from := c.From.Add(time.Duration(i) * c.Width)

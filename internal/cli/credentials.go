@@ -35,6 +35,7 @@ func (a *app) credentialsFile() string {
 	return filepath.Join(dir, "gesta", "credentials.json")
 }
 
+// readCredentials reads the credentials file. A missing file yields empty credentials.
 func readCredentials(file string) (credentials, error) {
 	var c credentials
 	if file == "" {

@@ -39,6 +39,7 @@ Projections: projects the events into a SQL table and queries it.
 The directory is removed on exit.`
 }
 
+// demoTopic is the topic of the demo's events. It has one stream for each file of the sample repository.
 const demoTopic = "files"
 
 // demoRun holds the state of one run of gesta demo.
@@ -149,6 +150,7 @@ func (d *demoRun) stopHandler() {
 	}
 }
 
+// load imports the sample events.
 func (d *demoRun) load() error {
 	history, size := demo.History()
 	from, err := newSource("the history", history, size)
@@ -192,6 +194,7 @@ func (d *demoRun) fold() error {
 	return d.busiest()
 }
 
+// streams returns the keys of the demo's streams.
 func (d *demoRun) streams() ([]string, error) {
 	var keys []string
 	for s, err := range d.server.Streams(d.ctx, demoTopic, "") {
@@ -206,6 +209,7 @@ func (d *demoRun) streams() ([]string, error) {
 // demoReaders is the number of streams that are read concurrently.
 const demoReaders = 16
 
+// foldAll replays the given streams concurrently and returns the state of each file.
 func (d *demoRun) foldAll(keys []string) (map[string]demo.File, error) {
 	p := startProgress(d.World, "replaying  ", "streams")
 	defer p.finish()
@@ -259,6 +263,7 @@ func (d *demoRun) foldStream(ctx context.Context, key string, limit uint64) (dem
 	}
 }
 
+// busiest prints the five most frequently changed files.
 func (d *demoRun) busiest() error {
 	paths := demo.Busiest(d.files, 5)
 	limit := d.files[paths[0]].Changes
@@ -273,6 +278,7 @@ func (d *demoRun) busiest() error {
 	return t.flush()
 }
 
+// screenWidth returns the terminal's width, or 0 if the output is not a terminal.
 func (d *demoRun) screenWidth() int {
 	if d.OutTerminal {
 		return d.Width
@@ -299,6 +305,7 @@ func (d *demoRun) queryPastState() error {
 	return nil
 }
 
+// check compares the replayed states with those that Git reports.
 func (d *demoRun) check() error {
 	want, err := demo.Expected()
 	if err != nil {
@@ -337,6 +344,7 @@ func (d *demoRun) title(format string, values ...any) {
 	d.printf("%s", d.bold(fmt.Sprintf(format, values...)))
 }
 
+// step prints the name and the result of one step of the demo.
 func (d *demoRun) step(name, format string, values ...any) {
 	d.printf("  %s  %s", d.bold(pad(name, 26, false)), fmt.Sprintf(format, values...))
 }

@@ -53,6 +53,7 @@ type commandTally struct {
 	err                error
 }
 
+// add counts the outcome of one command. An error other than a rejection is kept in t.err.
 func (t *commandTally) add(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -131,6 +131,7 @@ func (d *demoRun) queryProjection(db *sql.DB) error {
 	return t.flush()
 }
 
+// years runs the query demoYears.
 func (d *demoRun) years(db *sql.DB) (years []yearTotals, err error) {
 	rows, err := db.QueryContext(d.ctx, demoYears)
 	if err != nil {

@@ -178,6 +178,7 @@ func (d *devSession) commandLoop() error {
 	}
 }
 
+// do executes one interactive command, such as "kill 2".
 func (d *devSession) do(words []string) error {
 	switch {
 	case len(words) == 0:
@@ -208,6 +209,7 @@ func (d *devSession) do(words []string) error {
 	return err
 }
 
+// start restarts a node, and waits until it is ready if enough nodes are running for a quorum.
 func (d *devSession) start(n *localcluster.Node) error {
 	if err := d.fleet.Start(n); err != nil {
 		return err
@@ -230,6 +232,7 @@ func (d *devSession) start(n *localcluster.Node) error {
 	return nil
 }
 
+// running returns the number of running nodes.
 func (d *devSession) running() (n int) {
 	for _, node := range d.fleet.Nodes() {
 		if d.fleet.Running(node) {
@@ -242,6 +245,7 @@ func (d *devSession) running() (n int) {
 // statusTimeout limits the request made by the status command.
 const statusTimeout = 5 * time.Second
 
+// status prints the state of each process, followed by the cluster status.
 func (d *devSession) status() error {
 	for _, n := range d.fleet.Nodes() {
 		state := "is stopped"
@@ -282,6 +286,7 @@ func (d *devSession) printf(format string, values ...any) {
 	d.printAbovePrompt(d.Out, fmt.Sprintf(format, values...))
 }
 
+// printAbovePrompt prints a line and redraws the prompt below it. d.mu must be held.
 func (d *devSession) printAbovePrompt(out io.Writer, text string) {
 	if d.prompting {
 		fmt.Fprint(d.Out, "\r\x1b[K")

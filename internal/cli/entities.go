@@ -91,6 +91,7 @@ func (c *entitiesVerifyCmd) Run(a *app) error {
 	return &client.Error{Code: client.CodeInternal, Message: number(uint64(differ)) + " of the snapshots did not match the replayed state; increase the handler's state version"}
 }
 
+// all calls one for each selected entity of a kind, until it returns false or an error.
 func (c *entitiesVerifyCmd) all(a *app, server *client.Client, kind string, one func(kind, key string) (bool, error)) error {
 	for s, err := range server.Streams(a.ctx, kind, c.Prefix) {
 		if err != nil {
@@ -103,22 +104,23 @@ func (c *entitiesVerifyCmd) all(a *app, server *client.Client, kind string, one 
 	return nil
 }
 
+// verify compares an entity's latest snapshot with the state replayed from its events.
 func (c *entitiesVerifyCmd) verify(a *app, server *client.Client, kind, key string) (verifyJSON, error) {
 	v := verifyJSON{Kind: kind, Key: key, Result: stateNone}
-	kept, err := latestSnapshot(a, server, kind, key)
-	if kept == nil || err != nil {
+	stored, err := latestSnapshot(a, server, kind, key)
+	if stored == nil || err != nil {
 		return v, err
 	}
-	v.Revision = kept.Revision
-	made, err := server.State(a.ctx, kind, key, client.AtRevision(kept.Revision), client.FromEvents())
+	v.Revision = stored.Revision
+	made, err := server.State(a.ctx, kind, key, client.AtRevision(stored.Revision), client.FromEvents())
 	switch {
 	case client.CodeOf(err) == client.CodeTrimmed:
 		v.Result = stateOnlySnapshot
 	case err != nil:
 		return v, err
-	case made.Type != kept.State.Type || made.Version != kept.State.Version:
+	case made.Type != stored.State.Type || made.Version != stored.State.Version:
 		v.Result = stateOther
-	case !bytes.Equal(made.Data, kept.State.Data):
+	case !bytes.Equal(made.Data, stored.State.Data):
 		v.Result = stateDiffers
 	default:
 		v.Result = stateSame

@@ -161,8 +161,8 @@ func (c *eraseCmd) printSummary(a *app, all []client.Erasure) error {
 	return nil
 }
 
-// streamCount returns the number of streams that the erasures cover. all must not be empty. It holds either one erasure
-// per stream, or erasures of individual events of a single stream.
+// streamCount returns the number of streams that the receipts in all cover. all must not be empty. A request erases
+// either whole streams, with one receipt each, or individual events of a single stream.
 func streamCount(all []client.Erasure) uint64 {
 	if all[0].EventID != "" {
 		return 1
@@ -210,6 +210,7 @@ func (c *eraseCmd) streams(a *app) (all []target, err error) {
 // eraseBatchSize is the maximum number of streams per erase request.
 const eraseBatchSize = 1_000
 
+// erase erases the streams, which must be sorted, in batches. With dry, it only reports what would be erased.
 func (c *eraseCmd) erase(a *app, server *client.Client, streams []target, dry bool) (all []client.Erasure, err error) {
 	o := client.EraseOptions{Events: c.Event, Now: c.Now, DryRun: dry}
 	for len(streams) > 0 {
@@ -278,6 +279,7 @@ func (c *erasuresCmd) Run(a *app) error {
 	}
 }
 
+// receipts returns the erasure receipts for the streams and topics named on the command line.
 func (c *erasuresCmd) receipts(a *app, server *client.Client) (all []client.Erasure, err error) {
 	for _, name := range c.Stream {
 		t, err := parseTarget(name)

@@ -89,6 +89,7 @@ func parseStreamLine(line string, first bool) (t target, ok bool, err error) {
 	return t, err == nil, err
 }
 
+// unquoted removes the CSV quoting from a line that starts with a double quote.
 func unquoted(line string) (string, error) {
 	body, closed := strings.CutSuffix(line[1:], `"`)
 	if closed && !strings.Contains(strings.ReplaceAll(body, `""`, ""), `"`) {

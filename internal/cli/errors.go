@@ -45,6 +45,7 @@ func usageError(err error) error {
 	return withHint(coded, append(parseHints(parse), `run "gesta `+commandPath(parse.Context.Selected())+` --help" for usage`)...)
 }
 
+// commandPath returns a command's full name without "gesta", for example "topics create".
 func commandPath(n *kong.Node) string {
 	if n.Parent == nil || n.Parent.Type == kong.ApplicationNode {
 		return n.Name

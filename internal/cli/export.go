@@ -85,6 +85,7 @@ func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed t
 	return n, p.finish(), err
 }
 
+// writeEvent writes an event as one line of CloudEvents JSON.
 func writeEvent(out *jsonLines, e *client.Recorded) error {
 	line, err := cloudevents.MarshalJSON(e)
 	if err != nil {
@@ -93,6 +94,7 @@ func writeEvent(out *jsonLines, e *client.Recorded) error {
 	return out.write(line)
 }
 
+// fractionOf returns n as a fraction of whole for a progress bar, or a negative value if whole is 0.
 func fractionOf(n int64, whole uint64) float64 {
 	if whole == 0 {
 		return -1

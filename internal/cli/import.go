@@ -35,8 +35,9 @@ Examples:
     gesta export --topic orders | gesta import - --topic orders --addr other:7070`
 }
 
-// forever is the timeout of an import when --timeout is not given.
-const forever = 100 * 365 * 24 * time.Hour
+// noTimeout is a timeout that never expires in practice. Imports use it unless --timeout is given, so that they wait out
+// any outage.
+const noTimeout = 100 * 365 * 24 * time.Hour
 
 func (c *importCmd) Run(a *app) error {
 	key, err := parseKeyFrom(c.KeyFrom)
@@ -49,7 +50,7 @@ func (c *importCmd) Run(a *app) error {
 	}
 	defer from.close()
 	if !a.timeoutGiven {
-		c.Timeout = forever
+		c.Timeout = noTimeout
 	}
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -98,6 +99,7 @@ func (a *app) noteImported(t importTotals) {
 		secondsText(elapsed), rate(t.New+t.Known, elapsed))
 }
 
+// secondsText formats a duration in seconds, or as M:SS or H:MM:SS from one minute.
 func secondsText(d time.Duration) string {
 	if d >= time.Minute {
 		return clockTime(d)

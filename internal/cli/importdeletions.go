@@ -20,8 +20,8 @@ func newDeletions() deletions {
 	return deletions{maphash.MakeSeed(), map[uint64]struct{}{}}
 }
 
-// observe records the next event of the file, and reports whether it may recreate a deleted stream. If the topic
-// already has an event of the recreated stream, any newer deletion did not come from the file and must be respected.
+// observe records the next event of the file, and reports whether it may recreate a deleted stream. known is true if
+// the topic already has the event. Any newer deletion then did not come from the file and must be respected.
 func (d *deletions) observe(key string, e *client.Event, known bool) bool {
 	hash := maphash.String(d.seed, key)
 	_, deleted := d.keys[hash]

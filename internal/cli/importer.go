@@ -248,6 +248,7 @@ func (m *importer) send(l *parsedLine) error {
 	return nil
 }
 
+// options returns the options for one append. recreate allows it to append to a deleted stream.
 func (m *importer) options(recreate bool) (options []client.AppendOption) {
 	if m.noCreate {
 		options = append(options, client.NoCreate())
@@ -276,6 +277,7 @@ func (m *importer) collect() {
 	}
 }
 
+// collectRest processes the results of the appends that were in flight when the import stopped.
 func (m *importer) collectRest() {
 	for {
 		select {
@@ -290,6 +292,7 @@ func (m *importer) collectRest() {
 	}
 }
 
+// outcome waits for the result of a line's append and counts it.
 func (m *importer) outcome(line sentLine) {
 	defer m.window.leave()
 	result, err := line.pending.Wait(m.inFlightCtx)
@@ -345,6 +348,7 @@ func (m *importer) handleBadLine(number int, err error) error {
 	return nil
 }
 
+// count updates the totals under the lock.
 func (m *importer) count(change func(*importTotals)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

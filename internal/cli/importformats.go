@@ -90,6 +90,7 @@ func (m *importer) explainCSV(text []byte, err error) error {
 		" | gesta import - --topic "+shellWord(m.topic)+" --type "+cmp.Or(m.typ, "TYPE")+" --key-from data.COLUMN")
 }
 
+// matches reports whether object has all members that identify the format.
 func (f foreignFormat) matches(object map[string]json.RawMessage) bool {
 	for _, name := range f.members {
 		if object[name] == nil {

@@ -45,6 +45,7 @@ func parseKeyFrom(s string) (keyFrom, error) {
 	return keyFromExtension(s), nil
 }
 
+// keyFromExtension returns a keyFrom that uses a CloudEvents extension attribute.
 func keyFromExtension(name string) keyFrom {
 	return func(_ string, e *client.Event) (string, error) {
 		key, ok := e.Metadata[name]

@@ -106,6 +106,7 @@ func (m *importer) findIn(key string, event *client.Event) lookupResult {
 	return lookupResult{err: err}
 }
 
+// first returns the first event of a stream that matches options, or io.EOF.
 func (m *importer) first(key string, options client.ReadOptions) (*client.Recorded, error) {
 	options.Limit = 1
 	r := m.server.Read(m.ctx, client.StreamScope(m.topic, key), options)

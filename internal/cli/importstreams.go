@@ -9,9 +9,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// streamCache caches the events that already existed in short streams when the import first read them, so that the
-// import can skip those events without looking up each one. Events that the import itself writes are covered by the
-// server's deduplication.
+// streamCache lets an import into a non-empty topic recognize events that an earlier import wrote. It reads each short
+// stream once and remembers its event IDs, which avoids one lookup per line. Events that this import writes later are
+// covered by the server's deduplication.
 type streamCache struct {
 	read func(ctx context.Context, key string, limit int) eventReader
 
@@ -61,6 +61,7 @@ func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (re
 	return had[eventIdentity{e.ID, e.Source}], had != nil, nil
 }
 
+// readAll reads and indexes a stream. It returns nil if the stream is too long to cache.
 func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, error) {
 	r := s.read(ctx, key, shortStream+1)
 	defer r.Close()
@@ -80,6 +81,7 @@ func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, err
 	}
 }
 
+// remember caches the index of a stream.
 func (s *streamCache) remember(key string, had streamIndex) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,6 +13,7 @@ type listing struct {
 	n     uint64
 }
 
+// newListing returns a listing of at most limit objects, or of all if limit is 0. noun names the objects in notes.
 func newListing(a *app, o output, limit uint64, noun string, columns ...column) *listing {
 	l := &listing{app: a, noun: noun, limit: limit}
 	if o.json() {

@@ -36,20 +36,20 @@ func (c *loginCmd) Run(a *app) error {
 	if file == "" {
 		return errs.New(errs.Invalid, "cannot locate a directory for the credentials file; set HOME, or set GESTA_CREDENTIALS to a file path")
 	}
-	kept, err := readCredentials(file)
+	stored, err := readCredentials(file)
 	if err != nil {
 		return err
 	}
 	if err := a.verifyToken(c.remote, token); err != nil {
 		return err
 	}
-	if kept.Tokens == nil {
-		kept.Tokens = map[string]string{}
+	if stored.Tokens == nil {
+		stored.Tokens = map[string]string{}
 	}
 	for _, addr := range c.Addr {
-		kept.Tokens[addr] = token
+		stored.Tokens[addr] = token
 	}
-	if err := kept.write(file); err != nil {
+	if err := stored.write(file); err != nil {
 		return errs.New(errs.Invalid, "cannot save the token: %w", err)
 	}
 	a.note("saved the token for %s in %s", strings.Join(c.Addr, ", "), file)

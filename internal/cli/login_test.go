@@ -29,9 +29,9 @@ func TestLoginSavesToken(t *testing.T) {
 	if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
 		t.Fatal(o)
 	}
-	kept, err := readCredentials(file)
-	if err != nil || len(kept.Tokens) != 1 || kept.Tokens[addr] != "gesta_marked" {
-		t.Error(kept, err)
+	stored, err := readCredentials(file)
+	if err != nil || len(stored.Tokens) != 1 || stored.Tokens[addr] != "gesta_marked" {
+		t.Error(stored, err)
 	}
 	if info, err := os.Stat(file); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 		t.Error(info, err)
@@ -72,13 +72,13 @@ func tokenSentTo(t *testing.T, environ []string, file, addr string) (token strin
 // TestTokenPrecedence checks the order of the token sources, and that only the first one present is used.
 func TestTokenPrecedence(t *testing.T) {
 	dir := t.TempDir()
-	file, kept := filepath.Join(dir, "token"), filepath.Join(dir, "kept.json")
+	file, stored := filepath.Join(dir, "token"), filepath.Join(dir, "kept.json")
 	for name, text := range map[string]string{"token": "from-file\n", "admin.token": "from-node\n", "kept.json": `{"tokens":{"a:1":"from-login"}}`, "empty": "\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	all := []string{"GESTA_TOKEN=from-variable", "GESTA_CREDENTIALS=" + kept, "GESTA_DATA=" + dir}
+	all := []string{"GESTA_TOKEN=from-variable", "GESTA_CREDENTIALS=" + stored, "GESTA_DATA=" + dir}
 	for _, c := range []struct {
 		environ    []string
 		file, addr string

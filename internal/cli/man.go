@@ -108,6 +108,7 @@ type roff struct {
 	heading string
 }
 
+// manPage starts a man page with its title and NAME section. what is the one-line description.
 func manPage(name, what, version string) *roff {
 	p := &roff{}
 	fmt.Fprintf(p, ".TH %s 1 \"\" %q\n", strings.ToUpper(escaped(name)), "gesta "+version)
@@ -162,6 +163,7 @@ func (p *roff) text(s string) {
 	}
 }
 
+// line writes one line of escaped text.
 func (p *roff) line(s string) {
 	s = escaped(s)
 	if strings.HasPrefix(s, ".") || strings.HasPrefix(s, "'") {

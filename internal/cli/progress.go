@@ -38,6 +38,7 @@ func startProgress(w World, verb, unit string) *progress {
 	return p
 }
 
+// run redraws the line until finish is called.
 func (p *progress) run() {
 	defer p.stopped.Done()
 	tick := time.NewTicker(redrawInterval)
@@ -99,11 +100,13 @@ func (p *progress) finish() time.Duration {
 	return time.Since(p.started)
 }
 
+// bar draws a bar of n cells, of which the given fraction is filled.
 func bar(fraction float64, n int) string {
 	full := int(fraction * float64(n))
 	return strings.Repeat("█", full) + strings.Repeat("░", n-full)
 }
 
+// rate formats n per elapsed time, for example "1,200/s".
 func rate(n int64, elapsed time.Duration) string {
 	if elapsed < time.Millisecond {
 		elapsed = time.Millisecond

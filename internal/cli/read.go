@@ -76,6 +76,7 @@ func (c *readCmd) Run(a *app) error {
 // maxTail limits --tail, because the events are reversed in memory.
 const maxTail = 100_000
 
+// scope returns the stream, topic or shard to read, both as a name for messages and as a scope for the client.
 func (c *readCmd) scope() (target, client.Scope, error) {
 	switch {
 	case c.Shard > 0 && c.Target != "":

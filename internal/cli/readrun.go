@@ -32,6 +32,7 @@ func (r *readRun) spansShards() bool {
 	return err == nil && len(t.Partitions) > 1
 }
 
+// run prints the selected events, and follows new ones if --follow was given.
 func (r *readRun) run() error {
 	o := r.cmd.options()
 	if r.cursor != nil && o.From == "" && r.cursor.at != "" {
@@ -158,6 +159,7 @@ func (r *readRun) noteGap(events *client.Reader) {
 	}
 }
 
+// noteMore explains how to continue after a full page. last is the position at the end of the page.
 func (r *readRun) noteMore(last string) error {
 	if err := r.printer.flush(); err != nil {
 		return err
@@ -242,6 +244,7 @@ type shardEvent struct {
 	shard uint32
 }
 
+// last reads the latest n events, newest first.
 func (r *readRun) last(n uint64) (tailResult, error) {
 	o := r.cmd.options()
 	o.Backwards, o.Follow, o.Limit, o.ByTime = true, false, n, true

@@ -83,6 +83,7 @@ func envText(f *kong.Flag) string {
 	return " Environment variable: `" + strings.Join(f.Envs, "`, `") + "`."
 }
 
+// flagText formats a flag with its short name and placeholder, escaped for a Markdown table.
 func flagText(f *kong.Flag) string {
 	text := "--" + f.Name
 	if f.Short != 0 {
@@ -97,6 +98,7 @@ func flagText(f *kong.Flag) string {
 // cell escapes text for a Markdown table cell.
 func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
 
+// commandSection writes the reference section of one command.
 func commandSection(b *strings.Builder, path []string, n *kong.Node) {
 	fmt.Fprintf(b, "%s gesta %s\n\n%s\n\n", strings.Repeat("#", len(path)+1), strings.Join(path, " "), n.Help)
 	if len(n.Children) > 0 {
@@ -112,12 +114,14 @@ func commandSection(b *strings.Builder, path []string, n *kong.Node) {
 	}
 }
 
+// detail writes a command's detailed help as a paragraph, if it has any.
 func detail(b *strings.Builder, text string) {
 	if text != "" {
 		fmt.Fprintf(b, "%s\n\n", text)
 	}
 }
 
+// arguments writes the table of a command's positional arguments.
 func arguments(b *strings.Builder, n *kong.Node) {
 	if len(n.Positional) == 0 {
 		return
@@ -167,10 +171,12 @@ func runsServer(n *kong.Node) bool {
 	return ok
 }
 
+// isSetting reports whether f is the flag of a server setting.
 func isSetting(f *kong.Flag) bool {
 	return slices.ContainsFunc(node.AcceptedFields(), func(s node.Field) bool { return s.Flag() == f.Name })
 }
 
+// commonFlagsOf returns the common flags that a command accepts.
 func commonFlagsOf(n *kong.Node) []string {
 	var taken []string
 	for _, f := range n.Flags {

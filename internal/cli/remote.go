@@ -41,6 +41,7 @@ func (a *app) connectNoWait(r remote) (*client.Client, error) {
 	return client.New(options)
 }
 
+// clientOptions converts the connection flags to client options, including the credentials.
 func (a *app) clientOptions(r remote) (client.Options, error) {
 	if r.Timeout <= 0 {
 		return client.Options{}, errs.New(errs.Invalid, "--timeout is %s; it must be greater than zero", r.Timeout).With("field", "timeout")
@@ -53,6 +54,7 @@ func (a *app) clientOptions(r remote) (client.Options, error) {
 	return options, a.setCredentials(&options, r.TokenFile)
 }
 
+// tls returns the TLS configuration that the flags select, or nil for plaintext.
 func (r remote) tls() (*tls.Config, error) {
 	switch {
 	case r.TLSCA != "":
@@ -63,6 +65,7 @@ func (r remote) tls() (*tls.Config, error) {
 	return nil, nil
 }
 
+// tlsConfigWithCA returns a TLS configuration that trusts the CA certificates in a PEM file.
 func tlsConfigWithCA(file string) (*tls.Config, error) {
 	pem, err := readFile(file)
 	if err != nil {

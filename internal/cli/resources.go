@@ -182,6 +182,7 @@ type applyJSON struct {
 	Effects []client.ResourceEffect `json:"effects"`
 }
 
+// printEffects prints the effect of a change on each resource. change is the number of the latest change.
 func (a *app) printEffects(o output, dry bool, effects []client.ResourceEffect, change uint64) error {
 	if o.json() {
 		return a.printJSON(applyJSON{dry, change, effects})

@@ -56,6 +56,7 @@ func (c *schemasListCmd) Run(a *app) error {
 	return l.end("", "no schemas found; create one with \"gesta apply FILE\"")
 }
 
+// violationCounts returns the numbers of violating events that were written and that were rejected.
 func violationCounts(s *client.SchemaStatus) (written, refused uint64) {
 	for _, m := range s.Misfits {
 		written, refused = written+m.Written, refused+m.Refused

@@ -127,6 +127,7 @@ func (d *typeDraft) isMessage(version uint32) bool {
 	return d.descriptor != nil && d.messages[version] > 0 && d.versions[version] == nil && slices.Contains(d.descriptor.Versions, version)
 }
 
+// add updates the draft with one event.
 func (d *typeDraft) add(e *client.Recorded) {
 	d.events++
 	if e.ContentType != "" && !jsondata.IsType(e.ContentType) {
@@ -160,6 +161,7 @@ func (d *typeDraft) add(e *client.Recorded) {
 	f.events, f.last = f.events+1, placeText(e)
 }
 
+// placeText identifies an event by its key and revision.
 func placeText(e *client.Recorded) string { return fmt.Sprintf("%s revision %d", e.Key, e.Revision) }
 
 // existingSchemas indexes the registered schemas by name and by the event types of one topic.
@@ -200,9 +202,9 @@ func (s declaredSchema) jsonVersions() map[uint32]*schema.JSON {
 	return all
 }
 
-// mergeInto merges the registered versions into the drafted ones. A registered version is kept if it has no events or
-// all its events satisfy it. Otherwise only its migration is carried over. fits holds the registered schemas that all
-// their events satisfy, by version.
+// mergeInto merges the registered versions of s into versions, which holds the drafted ones. A registered version is
+// kept if it has no events or is in fits, the versions that all of their events satisfy. Otherwise the drafted version
+// is kept, and only the migration is carried over.
 func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[uint32]*schema.JSON) {
 	for name, v := range s.Versions {
 		n, err := strconv.ParseUint(name, 10, 32)
@@ -217,6 +219,7 @@ func (s declaredSchema) mergeInto(versions map[uint32]map[string]any, fits map[u
 	}
 }
 
+// indexSchemas indexes the registered schemas for drafting the schemas of a topic.
 func indexSchemas(declared []client.Resource, topic string) existingSchemas {
 	t := existingSchemas{map[string]string{}, map[string]bool{}, map[string]string{}, map[string]declaredSchema{}}
 	for _, r := range declared {
@@ -286,6 +289,7 @@ func (c *schemasDraftCmd) write(a *app, types map[string]*typeDraft, names exist
 	return nil
 }
 
+// write writes the drafted schema as a YAML resource. was is the registered schema for the type, if any.
 func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSchema) error {
 	forms := slices.SortedFunc(maps.Values(d.shapes), func(a, b *shape) int {
 		return cmp.Or(cmp.Compare(a.version, b.version), cmp.Compare(b.events, a.events),

@@ -48,7 +48,7 @@ type sendJSON struct {
 	Repeated bool         `json:"repeated"`
 	Reply    *payloadJSON `json:"reply,omitempty"`
 	State    *payloadJSON `json:"state,omitempty"`
-	// Overtaken is copied from client.Outcome.
+	// Overtaken is true if another Kafka producer wrote to the key first; see client.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
@@ -62,6 +62,7 @@ type payloadJSON struct {
 	Base64      []byte          `json:"data_base64,omitempty"`
 }
 
+// with returns a copy of v that contains data.
 func (v payloadJSON) with(data []byte) *payloadJSON {
 	if json.Valid(data) {
 		v.Data = data
@@ -100,6 +101,7 @@ func (c *sendCmd) Run(a *app) error {
 	return c.print(a, outcome)
 }
 
+// command builds the command from the flags and arguments.
 func (c *sendCmd) command(a *app) (client.Command, error) {
 	to, err := parseEntity(c.Entity)
 	if err != nil {

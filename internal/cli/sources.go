@@ -20,6 +20,7 @@ type sourcesListCmd struct {
 	output `embed:""`
 }
 
+// namedSource provides the connection flags and the name argument of the commands for one source.
 type namedSource struct {
 	remote `embed:""`
 	Name   string `arg:"" name:"name" help:"Source name."`
@@ -104,13 +105,13 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 		if s.RowsTotal > 0 {
 			total = thousands(s.RowsTotal)
 		}
-		kept := thousands(s.HeldBytes)
+		stored := thousands(s.HeldBytes)
 		if s.State == "paused" {
-			kept = "unknown" // a paused source does not query its upstream
+			stored = "unknown" // a paused source does not query its upstream
 		}
 		err := a.printDetails(c.output, "source", s.Source, "shard", number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,
 			"rows read", thousands(s.RowsRead), "rows total", total, "position", s.Position, "lag", sourceLag(&s),
-			"lag bytes", thousands(s.LagBytes), "upstream bytes retained", kept, "commits", thousands(s.Commits),
+			"lag bytes", thousands(s.LagBytes), "upstream bytes retained", stored, "commits", thousands(s.Commits),
 			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "last error at", timeText(s.Failed),
 			"warnings", strings.Join(s.Warnings, "; "))
 		if err != nil {

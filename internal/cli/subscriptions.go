@@ -36,6 +36,7 @@ type subscriptionsListCmd struct {
 	output   `embed:""`
 }
 
+// namedSubscription provides the connection flags and the name argument of the commands for one subscription.
 type namedSubscription struct {
 	remote `embed:""`
 	Name   string `arg:"" name:"name" help:"Subscription name."`
@@ -182,6 +183,7 @@ func suspendedPolicyText(s client.SubscriptionLane) string {
 	return "suspended: failed events are retried indefinitely until you run \"gesta subscriptions resume " + s.Subscription + " --with-policy\""
 }
 
+// describeLane prints the status of one lane of a subscription, followed by its blocked streams.
 func (a *app) describeLane(o output, s client.SubscriptionLane) error {
 	err := a.printDetails(o, "subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
 		"reason", s.Reason, "offset", thousands(s.Offset), "head", thousands(s.Head), "lag", thousands(s.Lag), "waiting since", timeText(s.WaitingSince),
@@ -269,6 +271,7 @@ func (c *subscriptionsRebuildCmd) Run(a *app) error {
 	})
 }
 
+// rebuildInterval is how often the progress of a rebuild is polled.
 const rebuildInterval = 250 * time.Millisecond
 
 // waitForRebuild waits until a rebuild's temporary subscription no longer exists. It prints each new reason why the

@@ -16,6 +16,7 @@ type column struct {
 // pageRows is the number of rows shown in a terminal, and the number of rows measured before the first is printed.
 const pageRows = 100
 
+// gap separates the columns of a table.
 const gap = "  "
 
 // table prints rows under a header. Column widths are computed from the first page of rows, so memory use is bounded.
@@ -75,6 +76,7 @@ func (t *table) printBuffered() error {
 	return nil
 }
 
+// begin computes the column widths and prints the header.
 func (t *table) begin() error {
 	t.measure()
 	if t.bare {
@@ -132,6 +134,7 @@ func (t *table) shrink() {
 	}
 }
 
+// print prints one row, truncated to the terminal's width if there is one.
 func (t *table) print(values []string) error {
 	var line strings.Builder
 	for i, v := range values {

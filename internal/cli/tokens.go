@@ -92,6 +92,7 @@ func (c *tokensListCmd) Run(a *app) error {
 	return l.end("", "no tokens found; create one with \"gesta tokens create NAME\"")
 }
 
+// expiry formats a token's expiration time.
 func expiry(t client.IssuedToken) string {
 	if t.Expires.IsZero() {
 		return "never"

@@ -84,6 +84,7 @@ func (topicsDeleteCmd) Help() string {
 not recreate the topic; use "gesta topics create". Revisions in a recreated topic start above the deleted ones.`
 }
 
+// withEvents deletes the topic and its events or, without --yes, reports what would be deleted.
 func (c *topicsDeleteCmd) withEvents(a *app, server *client.Client) error {
 	t, err := server.DeleteTopicWithEvents(a.ctx, c.Topic, !c.Yes)
 	if err != nil {

@@ -48,6 +48,7 @@ func (r *utf16Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// character reads one character, which may be a surrogate pair.
 func (r *utf16Reader) character() (rune, error) {
 	c, err := r.unit()
 	if err != nil || !utf16.IsSurrogate(c) {
@@ -60,6 +61,7 @@ func (r *utf16Reader) character() (rune, error) {
 	return c, err
 }
 
+// unit reads one 16-bit code unit.
 func (r *utf16Reader) unit() (rune, error) {
 	var b [2]byte
 	_, err := io.ReadFull(r.in, b[:])

@@ -45,8 +45,10 @@ func (c *whoamiCmd) Run(a *app) error {
 	return nil
 }
 
+// listed joins names with commas, and returns a dash for an empty list.
 func listed(all []string) string { return cmp.Or(strings.Join(all, ", "), "-") }
 
+// allowed describes the actions that the caller may perform.
 func allowed(me client.Self) string {
 	if !me.Closed {
 		return "everything (permissive mode); in enforced mode: " + cmp.Or(strings.Join(me.Actions, ", "), "nothing")

@@ -15,7 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// entityLog implements journal.Log on the server's topic for Chief of State entities.
+// entityLog is the destination of a Chief of State import. It implements journal.Log on the server's topic for Chief of
+// State entities.
 type entityLog struct{ server *client.Client }
 
 // Newest implements journal.Log.

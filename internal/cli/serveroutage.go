@@ -39,6 +39,7 @@ type outageTimer struct {
 	timer   *time.Timer // nil unless an outage is in progress
 }
 
+// begin starts the timer, unless an outage is already in progress. why becomes part of the timeout error.
 func (p *outageTimer) begin(why string) {
 	if p.timer == nil {
 		p.timer = time.AfterFunc(p.timeout, func() {
@@ -47,6 +48,7 @@ func (p *outageTimer) begin(why string) {
 	}
 }
 
+// end stops the timer because the server has responded.
 func (p *outageTimer) end() {
 	if p.timer != nil {
 		p.timer.Stop()

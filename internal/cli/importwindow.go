@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// window limits the number of operations in flight.
+// window limits the number of appends that an import has in flight. Unlike a plain semaphore, it can also wait until
+// none is in flight.
 type window struct {
 	mu    sync.Mutex
 	moved sync.Cond

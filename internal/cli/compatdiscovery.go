@@ -63,6 +63,7 @@ func ownAddress() string {
 	return "127.0.0.1"
 }
 
+// ownAddresses returns the IP addresses of this machine's network interfaces.
 func ownAddresses() (ips []net.IP) {
 	all, _ := net.InterfaceAddrs()
 	for _, one := range all {

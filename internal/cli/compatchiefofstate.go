@@ -14,12 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-type asCmd struct {
-	ChiefOfState chiefOfStateCmd `cmd:"" name:"chief-of-state" help:"Start a server with the ports, protocol and settings of Chief of State."`
-	Goethe       goetheCmd       `cmd:"" name:"goethe" help:"Start a server with the ports, protocol and settings of Goethe."`
-	BKES         bkesCmd         `cmd:"" name:"bkes" help:"Start a server with the port, protocol and settings of BKES, on its existing Kafka topic."`
-}
-
 type chiefOfStateCmd struct {
 	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Ignored. Accepted because Chief of State deployments pass it."`
 

@@ -27,7 +27,7 @@ func (w valueError) Unwrap() error { return w.error }
 type inputLine struct {
 	text   []byte
 	long   bool // exceeded maxLine and was discarded
-	hashed bool // already added to lineSource.prefix
+	hashed bool // already added to lineSource.prefix, the running hash from which event IDs are derived
 }
 
 // next returns the next JSON value, which the caller may retain. A value may occupy one line or several. Values may
@@ -246,6 +246,7 @@ func (s *lineSource) dropLine() {
 	s.at, s.nth = 0, 0
 }
 
+// hash adds the current line to the running hash, unless it has already been added.
 func (s *lineSource) hash() {
 	if l := &s.ahead[0]; !l.hashed {
 		l.hashed = true

@@ -37,6 +37,7 @@ func collectAttachments(texts []client.Declarations) (attachments, error) {
 	return a, nil
 }
 
+// addReferences attaches the files that one resource references. Their paths are relative to dir.
 func (a *attachments) addReferences(d *resource.Declaration, dir string) error {
 	documents, protos, others := registry.Files(d)
 	for _, name := range documents {

@@ -70,7 +70,7 @@ func (c *importJournalCmd) Run(a *app) error {
 		return err
 	}
 	if !a.timeoutGiven {
-		c.Timeout = forever
+		c.Timeout = noTimeout
 	}
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -139,10 +139,12 @@ type importedReadSide struct {
 	Paused []int  `json:"paused,omitempty"` // paused tags
 }
 
+// step returns a callback that reports the progress of the phase named verb.
 func (i *journalImport) step(verb string) journal.Step {
 	return func(events int64, fraction float64) { i.progress.setPhase(verb, events, fraction) }
 }
 
+// run plans the import, copies and verifies the events, and then recreates the read sides.
 func (i *journalImport) run(settings chiefofstate.Settings) error {
 	ctx := i.app.ctx
 	defined, err := readside.Definitions(&settings.ReadSides)
@@ -241,6 +243,7 @@ func (i *journalImport) alreadyCompleted(ctx context.Context) (bool, error) {
 	return err == nil && e.Type == journal.Ended, err
 }
 
+// compare verifies the imported entities against the journal.
 func (i *journalImport) compare(ctx context.Context, plan *journal.Plan) error {
 	same, err := i.from.Compare(ctx, plan, i.to, i.step("comparing"))
 	i.total.States, i.total.Eventless = same.States, same.Lost
@@ -254,6 +257,7 @@ func (i *journalImport) mark(ctx context.Context, what string) error {
 	return err
 }
 
+// plan fills in the totals that are known before the import starts.
 func (t *journalTotals) plan(p *journal.Plan) {
 	t.Events, t.Entities, t.ReadSides = p.Events, p.Entities, []importedReadSide{}
 	t.Incomplete, t.LeftOut, t.Without = p.Gaps, p.LeftOut, p.Without
@@ -313,6 +317,7 @@ func (t *journalTotals) print(a *app, elapsed time.Duration) {
 	}
 }
 
+// entities formats a number of entities, for example "1 entity".
 func entities(n int64) string {
 	if n == 1 {
 		return "1 entity"

@@ -51,8 +51,8 @@ func (r *readSideImport) importOne(ctx context.Context, side *journal.ReadSide) 
 	return r.apply(ctx, side.Name, spec)
 }
 
-// spec returns the subscription that replaces a Chief of State read side (a projection). A read side without a
-// definition gets a placeholder handler, which the server replaces when it starts in Chief of State compatibility mode.
+// spec returns the subscription that replaces the named read side. If the environment does not define the read side,
+// the subscription gets a placeholder handler address. "gesta as chief-of-state" later sets the real one.
 func (r *readSideImport) spec(name string) *resource.Subscription {
 	if i := slices.IndexFunc(r.defined, func(d readside.Definition) bool { return d.ID == name }); i >= 0 {
 		spec := r.defined[i].Spec(r.tags)
@@ -63,6 +63,7 @@ func (r *readSideImport) spec(name string) *resource.Subscription {
 		Port: 1}}).Spec(r.tags)
 }
 
+// apply creates or updates the subscription for a read side, even if its handler is unreachable.
 func (r *readSideImport) apply(ctx context.Context, name string, spec *resource.Subscription) error {
 	text, err := json.Marshal(struct {
 		Kind string `json:"kind"`

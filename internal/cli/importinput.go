@@ -13,7 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// lineSource reads JSON values from a file or pipe, decompressing gzip if necessary.
+// lineSource reads the JSON values of an import from a file or pipe. It decompresses gzip and converts UTF-16 if
+// necessary.
 type lineSource struct {
 	name  string
 	size  int64 // size as stored, in bytes; 0 if unknown
@@ -110,6 +111,7 @@ func decompressCommand(program, name string) string {
 	return "… | " + program
 }
 
+// countingReader counts the bytes that are read through it, for the progress bar.
 type countingReader struct {
 	r io.Reader
 	n *atomic.Int64

@@ -17,6 +17,7 @@ import (
 // payload that a server can be configured to accept, so that oversized input is detected.
 const maxData = 16<<20 + 1
 
+// standardInput is the name of standard input in messages.
 const standardInput = "standard input"
 
 // readData resolves a DATA, @FILE or - argument to a payload and its content type. The type is the declared one if
@@ -42,11 +43,11 @@ func (a *app) readData(argument, declared string) (data []byte, contentType stri
 	if err != nil {
 		return nil, "", err
 	}
-	kept, contentType, err := classify(data, declared, name)
+	stored, contentType, err := classify(data, declared, name)
 	if err != nil {
 		return nil, "", withHint(errs.New(errs.Invalid, "%s %w", name, err).With("field", "data"), dataHint(argument, declared, utf8.Valid(data))...)
 	}
-	return kept, contentType, nil
+	return stored, contentType, nil
 }
 
 // isQuoted reports whether JSON is enclosed in literal single quotes, as left by a variable or by a shell that does not
@@ -63,11 +64,11 @@ func classify(data []byte, declared, name string) ([]byte, string, error) {
 	if declared == "" && (extension == ".json" || extension == ".geojson" || extension == ".jsonld") {
 		return jsondata.Classify(data, jsondata.TypeJSON)
 	}
-	kept, contentType, err := jsondata.Classify(data, declared)
+	stored, contentType, err := jsondata.Classify(data, declared)
 	if err != nil && declared == "" && (extension == ".txt" || extension == ".log" || extension == ".md" || extension == ".csv") {
 		return jsondata.Classify(data, jsondata.TypeText)
 	}
-	return kept, contentType, err
+	return stored, contentType, err
 }
 
 // dataHint returns advice for data that was rejected as invalid JSON: it may not be meant as JSON, or the shell may
@@ -84,6 +85,7 @@ func dataHint(argument, declared string, text bool) []string {
 	return []string{"fix the JSON (the shell may have removed its quotes), or pass --content-type text/plain if the data is not JSON"}
 }
 
+// readFile reads a file named on the command line, up to the size of the largest event.
 func readFile(name string) ([]byte, error) {
 	f, err := openFile(name)
 	if err != nil {
@@ -114,6 +116,7 @@ func fileError(err error) error {
 	return errs.New(errs.Invalid, "%w", err)
 }
 
+// readAll reads r to the end, and fails if it exceeds the size of the largest event. name identifies r in errors.
 func readAll(r io.Reader, name string) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxData))
 	switch {

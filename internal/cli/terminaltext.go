@@ -22,6 +22,7 @@ func visible(s string) string {
 	return b.String()
 }
 
+// isVisible reports whether s can be printed without escaping.
 func isVisible(s string) bool {
 	if !utf8.ValidString(s) {
 		return false
@@ -35,6 +36,7 @@ func isHidden(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
+// writeVisible writes r, whose encoding is raw, escaping it if it is invalid or hidden.
 func writeVisible(b *strings.Builder, r rune, raw string) {
 	switch {
 	case r == utf8.RuneError && len(raw) == 1:
@@ -98,6 +100,7 @@ func displayWidth(s string) int {
 	return n
 }
 
+// runeWidth returns the number of terminal columns that r occupies.
 func runeWidth(r rune) int {
 	switch {
 	case r < 0x300:

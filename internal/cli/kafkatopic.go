@@ -15,6 +15,7 @@ type backedTopic struct {
 	Source client.SourceStatus `json:"source"`
 }
 
+// guarantees describes a topic's guarantees in words, for gesta topics describe.
 type guarantees struct {
 	Durability string `json:"durability"`
 	Order      string `json:"order"`
@@ -22,6 +23,7 @@ type guarantees struct {
 	Appends    string `json:"appends"`
 }
 
+// kafkaGuarantees are the guarantees of every Kafka-backed topic.
 var kafkaGuarantees = guarantees{
 	Durability: "determined by Kafka (replication factor and min.insync.replicas); events are also stored in Gesta's log",
 	Order:      "Kafka's order, per key",
